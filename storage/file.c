@@ -5,6 +5,8 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -72,6 +74,15 @@ void file_close(int descriptor) {
         close(descriptor);
     }
     errno = error;
+}
+
+bool file_sync_parent(const char *path) {
+    char copy[PATH_MAX];
+    snprintf(copy, sizeof copy, "%s", path);
+    int descriptor = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    bool synced = descriptor >= 0 && fsync(descriptor) == 0;
+    file_close(descriptor);
+    return synced;
 }
 
 bool file_each_name(int directory, void (*each)(void *context, int directory, const char *name), void *context) {

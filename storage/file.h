@@ -20,6 +20,9 @@ bool file_read(int directory, const char *name, size_t max_bytes, char **out_byt
  * one, name included, once this has answered true. */
 bool file_replace(int directory, const char *name, const char *temporary, const void *bytes, size_t size);
 
+/* Syncs the directory that contains `path`. */
+bool file_sync_parent(const char *path);
+
 /* Calls `each` with every name in an open directory. */
 bool file_each_name(int directory, void (*each)(void *context, int directory, const char *name), void *context);
 

@@ -4,6 +4,7 @@
 #include "api/client/learn.h"
 #include "api/client/pause.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -25,10 +26,13 @@ void call_begin(struct raftclient *client) {
 }
 
 const struct raftclient_answer *call_say(struct raftclient *client, enum raftclient_outcome outcome, const char *code,
-                                         const char *detail) {
+                                         const char *format, ...) {
     client->answer.outcome = outcome;
     snprintf(client->problem.code, sizeof client->problem.code, "%s", code);
-    snprintf(client->problem.detail, sizeof client->problem.detail, "%s", detail);
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(client->problem.detail, sizeof client->problem.detail, format, arguments);
+    va_end(arguments);
     return &client->answer;
 }
 

@@ -32,7 +32,7 @@ uint64_t call_deadline(const struct raftclient *client);
 void call_begin(struct raftclient *client);
 /* Sets the answer to one of our own making. */
 const struct raftclient_answer *call_say(struct raftclient *client, enum raftclient_outcome outcome, const char *code,
-                                         const char *detail);
+                                         const char *format, ...) __attribute__((format(printf, 4, 5)));
 
 /* Runs it to its end and sets the answer, whose attempts are counted on from what they are. */
 const struct raftclient_answer *call_run(struct raftclient *client, const struct call *call);

@@ -2,21 +2,15 @@
 
 #include "api/client/call.h"
 #include "api/client/clock.h"
-#include "api/client/propose.h"
 
+#include "server/base/fail.h"
 #include "server/base/memory.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 enum { ATTEMPT_MAX_MS = 60000, TOKEN_MAX = 256, PATH_MAX_BYTES = 4000 };
-
-static bool complain(char *error, size_t error_size, const char *what, const char *name) {
-    snprintf(error, error_size, "%s%.300s", what, name);
-    return false;
-}
 
 /* -- Options -- */
 
@@ -34,11 +28,11 @@ static bool files_fit(const struct raftclient_options *options, char *error, siz
     const char *const files[] = {options->tls_ca, options->tls_cert, options->tls_key};
     for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
         if (files[i] != NULL && access(files[i], R_OK) != 0) {
-            return complain(error, error_size, "cannot be read: ", files[i]);
+            return fail_text(error, error_size, "cannot be read: %.300s", files[i]);
         }
     }
     if ((options->tls_cert == NULL) != (options->tls_key == NULL)) {
-        return complain(error, error_size, "a certificate needs a key, and a key a certificate", "");
+        return fail_text(error, error_size, "a certificate needs a key, and a key a certificate");
     }
     return true;
 }
@@ -49,18 +43,18 @@ static bool read_options(const struct raftclient_options *given, struct raftclie
     if (given != NULL) {
         /* A caller compiled with another version may have a shorter struct, or a longer one whose rest must be zero. */
         if (given->size < sizeof given->size) {
-            return complain(error, error_size, "the size field of the options is not set", "");
+            return fail_text(error, error_size, "the size field of the options is not set");
         }
         memcpy(&options, given, given->size < sizeof options ? given->size : sizeof options);
         if (!memory_rest_is_zero(given, sizeof options, given->size)) {
-            return complain(error, error_size, "this version does not know one of the options", "");
+            return fail_text(error, error_size, "this version does not know one of the options");
         }
     }
     if (options.token != NULL && !token_fits(options.token)) {
-        return complain(error, error_size, "a token is 1 to 256 printable ASCII characters without blanks", "");
+        return fail_text(error, error_size, "a token is 1 to 256 printable ASCII characters without blanks");
     }
     if (options.attempt_ms > ATTEMPT_MAX_MS) {
-        return complain(error, error_size, "an attempt may take at most 60 s", "");
+        return fail_text(error, error_size, "an attempt may take at most 60 s");
     }
     if (!files_fit(&options, error, error_size)) {
         return false;
@@ -89,7 +83,7 @@ struct raftclient *raftclient_create(const char *urls, const struct raftclient_o
         return NULL;
     }
     if (!exchange_open(&client->setting, &client->options)) {
-        complain(error, error_size, "libcurl cannot be used", "");
+        fail_text(error, error_size, "libcurl cannot be used");
         free(client);
         return NULL;
     }
@@ -161,12 +155,8 @@ static struct nodes_entry *find_node(struct raftclient *client, const char *url,
     if (!nodes_url_read(url, strlen(url), place->url)) {
         return NULL;
     }
-    for (size_t i = 0; i < client->nodes.count; i++) {
-        if (strcmp(client->nodes.list[i].url, place->url) == 0) {
-            return &client->nodes.list[i];
-        }
-    }
-    return place;
+    struct nodes_entry *known = nodes_find_url(&client->nodes, place->url);
+    return known != NULL ? known : place;
 }
 
 static const struct raftclient_answer *run_request(struct raftclient *client, const struct raftclient_request *request,

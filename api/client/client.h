@@ -34,6 +34,9 @@ static inline const struct verdict_problem *client_problem_of(const struct raftc
     return &((const struct raftclient *)((const char *)answer - offsetof(struct raftclient, answer)))->problem;
 }
 
+/* Closes the session, if there is one and a node answers within RAFTCLIENT_CLOSE_MS. */
+void propose_close(struct raftclient *client);
+
 /* Like raftclient_call, but returns after the first attempt. */
 const struct raftclient_answer *client_call_once(struct raftclient *client, const struct raftclient_request *request);
 

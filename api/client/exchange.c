@@ -52,12 +52,8 @@ bool exchange_open(struct exchange_setting *setting, const struct raftclient_opt
 }
 
 void exchange_close(struct exchange_setting *setting) {
-    if (setting->easy != NULL) {
-        curl_easy_cleanup(setting->easy);
-    }
-    if (setting->multi != NULL) {
-        curl_multi_cleanup(setting->multi);
-    }
+    curl_easy_cleanup(setting->easy);
+    curl_multi_cleanup(setting->multi);
     if (setting->authorization != NULL) {
         explicit_bzero(setting->authorization, strlen(setting->authorization));
     }

@@ -29,9 +29,7 @@ bool learn_from(struct nodes *nodes, const char *body, size_t size) {
     nodes_list_begin(nodes);
     struct json_cursor cursor = json_open(list);
     while (json_next_element(&cursor, &member)) {
-        if (json_type(member) == JSON_OBJECT) {
-            add_member(nodes, member);
-        }
+        add_member(nodes, member);
     }
     nodes_list_end(nodes);
     return true;

@@ -1,5 +1,7 @@
 #include "api/client/nodes.h"
 
+#include "server/base/fail.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -31,7 +33,7 @@ bool nodes_url_read(const char *text, size_t size, char out_url[RAFTCLIENT_URL_M
     return true;
 }
 
-static struct nodes_entry *find_url(struct nodes *nodes, const char *url) {
+struct nodes_entry *nodes_find_url(struct nodes *nodes, const char *url) {
     for (size_t i = 0; i < nodes->count; i++) {
         if (strcmp(nodes->list[i].url, url) == 0) {
             return &nodes->list[i];
@@ -64,14 +66,13 @@ bool nodes_read(struct nodes *nodes, const char *urls, char *error, size_t error
         size_t size = strcspn(at, ",");
         char url[RAFTCLIENT_URL_MAX + 1];
         if (!nodes_url_read(at, size, url)) {
-            snprintf(error, error_size, "'%.*s' is not a URL like http://127.0.0.1:8001", size < 200 ? (int)size : 200, at);
-            return false;
+            return fail_text(error, error_size, "'%.*s' is not a URL like http://127.0.0.1:8001",
+                             size < 200 ? (int)size : 200, at);
         }
-        if (find_url(nodes, url) == NULL) {
+        if (nodes_find_url(nodes, url) == NULL) {
             struct nodes_entry *node = add(nodes, url);
             if (node == NULL) {
-                snprintf(error, error_size, "more than %d URLs", RAFTCLIENT_NODES_MAX);
-                return false;
+                return fail_text(error, error_size, "more than %d URLs", RAFTCLIENT_NODES_MAX);
             }
             node->given = true;
         }
@@ -98,7 +99,7 @@ static bool only_https_given(const struct nodes *nodes) {
 }
 
 void nodes_list_add(struct nodes *nodes, const char *url, uint64_t id) {
-    struct nodes_entry *known = find_url(nodes, url);
+    struct nodes_entry *known = nodes_find_url(nodes, url);
     if (known == NULL && !(scheme_size(url) != 8 && only_https_given(nodes)) && find_id(nodes, id) == NULL) {
         known = add(nodes, url);
     } else if (known == NULL && (known = find_id(nodes, id)) != NULL && !known->given &&

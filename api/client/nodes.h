@@ -31,6 +31,9 @@ bool nodes_url_read(const char *text, size_t size, char out_url[RAFTCLIENT_URL_M
 /* Takes URLs separated by commas. False with a sentence in `error`. */
 bool nodes_read(struct nodes *nodes, const char *urls, char *error, size_t error_size);
 
+/* Returns the node with this URL, or NULL. */
+struct nodes_entry *nodes_find_url(struct nodes *nodes, const char *url);
+
 /* Takes a list of members over: nodes_list_begin, nodes_list_add for each, nodes_list_end, which forgets learnt ones that
  * are no longer in it. A node at an http URL is not learnt by a client that was given https ones only: its token would be
  * read on the way. */

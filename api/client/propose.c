@@ -1,8 +1,6 @@
 /* A session's proposal that is refused because the session is gone was not applied by that attempt. If it was the first
  * one, nothing of this proposal was, and it goes out in a new session; otherwise an earlier attempt may have been applied
  * before the session went, nobody can say any more, and it is not sent again. */
-#include "api/client/propose.h"
-
 #include "api/client/call.h"
 #include "api/client/clock.h"
 #include "api/client/query.h"
@@ -17,9 +15,8 @@ enum { PATH_SIZE = 96, HEADER_SIZE = 64 + RAFTCLIENT_KEY_MAX };
 static const struct raftclient_answer *read_answer(struct raftclient *client) {
     struct raftclient_answer *answer = &client->answer;
     if (answer->outcome == RAFTCLIENT_DONE && !reading_result(answer)) {
-        char detail[RAFTCLIENT_URL_MAX + 64];
-        snprintf(detail, sizeof detail, "%s answered %u, which is not a raftd response", client->node_url, answer->status);
-        return call_say(client, RAFTCLIENT_UNKNOWN, "bad_answer", detail);
+        return call_say(client, RAFTCLIENT_UNKNOWN, "bad_answer", "%s answered %u, which is not a raftd response",
+                        client->node_url, answer->status);
     }
     return answer;
 }

@@ -11,7 +11,7 @@ bool reading_result(struct raftclient_answer *answer) {
     struct json_span object, result = {NULL, 0};
     size_t offset;
     uint64_t index, term;
-    if (!json_scan_message(answer->body, answer->body_size, &object, &offset) || json_type(object) != JSON_OBJECT ||
+    if (!json_scan_message(answer->body, answer->body_size, &object, &offset) ||
         !json_member_uint64(object, "index", UINT64_MAX, &index) ||
         !json_member_uint64(object, "term", UINT64_MAX, &term)) {
         return false;
@@ -33,8 +33,7 @@ uint64_t reading_session(const char *body, size_t size) {
     struct json_span object;
     size_t offset;
     uint64_t session;
-    if (!json_scan(body, size, &object, &offset) || json_type(object) != JSON_OBJECT ||
-        !json_member_uint64(object, "session", UINT64_MAX, &session)) {
+    if (!json_scan(body, size, &object, &offset) || !json_member_uint64(object, "session", UINT64_MAX, &session)) {
         return 0;
     }
     return session;

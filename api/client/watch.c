@@ -37,52 +37,33 @@ struct watch {
     char cause_url[RAFTCLIENT_URL_MAX + 1]; /* That node; "": none. */
 };
 
-static bool on_command(struct watch *watch, const char *data, size_t size) {
-    struct json_span object, command;
-    struct raftclient_event event = {.data = data, .data_size = size};
+/* Passes on a command, or the result of a query. The event has it in the member `name`. */
+static bool deliver_event(struct watch *watch, const char *name, const char *data, size_t size) {
+    struct json_span object, value;
+    uint64_t index, term;
     size_t offset;
-    if (!json_scan_message(data, size, &object, &offset) || json_type(object) != JSON_OBJECT ||
-        !json_member_uint64(object, "index", UINT64_MAX - 1, &event.index) ||
-        !json_member_uint64(object, "term", UINT64_MAX - 1, &event.term) || !json_member(object, "command", &command)) {
+    if (!json_scan_message(data, size, &object, &offset) || !json_member_uint64(object, "index", UINT64_MAX - 1, &index) ||
+        !json_member_uint64(object, "term", UINT64_MAX - 1, &term) || !json_member(object, name, &value)) {
         watch->bad = true;
         return false;
     }
-    if (event.index < watch->next) {
+    if (watch->query_path == NULL && index < watch->next) {
         return true;
     }
-    event.command = command.data;
-    event.command_size = command.size;
-    watch->next = event.index + 1;
+    const struct raftclient_event event = {index, term, value.data, value.size, data, size};
+    const struct raftclient_change change = {index, term, value.data, value.size, data, size};
+    watch->next = index + 1;
     watch->heard = true;
-    watch->enough = !watch->on_event(watch->context, &event);
-    return !watch->enough;
-}
-
-static bool on_result(struct watch *watch, const char *data, size_t size) {
-    struct json_span object, result;
-    struct raftclient_change change = {.data = data, .data_size = size};
-    size_t offset;
-    if (!json_scan_message(data, size, &object, &offset) || json_type(object) != JSON_OBJECT ||
-        !json_member_uint64(object, "index", UINT64_MAX - 1, &change.index) ||
-        !json_member_uint64(object, "term", UINT64_MAX - 1, &change.term) || !json_member(object, "result", &result)) {
-        watch->bad = true;
-        return false;
-    }
-    change.result = result.data;
-    change.result_size = result.size;
-    watch->next = change.index + 1;
-    watch->heard = true;
-    watch->enough = !watch->on_change(watch->context, &change);
+    watch->enough =
+        watch->query_path == NULL ? !watch->on_event(watch->context, &event) : !watch->on_change(watch->context, &change);
     return !watch->enough;
 }
 
 static bool on_event(void *context, const char *name, const char *data, size_t size) {
     struct watch *watch = context;
-    if (watch->query_path == NULL && strcmp(name, "command") == 0) {
-        return on_command(watch, data, size);
-    }
-    if (watch->on_change != NULL && strcmp(name, "result") == 0) {
-        return on_result(watch, data, size);
+    if ((watch->query_path == NULL && strcmp(name, "command") == 0) ||
+        (watch->on_change != NULL && strcmp(name, "result") == 0)) {
+        return deliver_event(watch, name, data, size);
     }
     if (strcmp(name, "end") == 0) {
         verdict_read_problem(data, size, &watch->client->problem);
@@ -175,10 +156,8 @@ static bool judge(struct watch *watch, struct nodes_entry *node) {
         node->barred = exchange->end == EXCHANGE_REFUSED;
         nodes_failed(&client->nodes, node, clock_ms());
         if (client->problem.code[0] == '\0') {
-            char detail[RAFTCLIENT_URL_MAX + sizeof exchange->why + 4];
-            snprintf(detail, sizeof detail, "%s: %s", node->url,
+            call_say(client, RAFTCLIENT_UNAVAILABLE, "unreachable", "%s: %s", node->url,
                      watch->bad ? "an event cannot be understood" : exchange->why);
-            call_say(client, RAFTCLIENT_UNAVAILABLE, "unreachable", detail);
         }
     }
     return true;
@@ -246,17 +225,15 @@ static const struct raftclient_answer *finish(struct watch *watch) {
     client->answer.body = "";
     client->answer.body_size = 0;
     if (watch->enough) {
-        return call_say(client, RAFTCLIENT_DONE, "", "");
+        return call_say(client, RAFTCLIENT_DONE, "", "%s", "");
     }
     if (atomic_load(&client->setting.stopped)) {
         return call_say(client, RAFTCLIENT_UNAVAILABLE, "stopped", "the client was stopped");
     }
     if (watch->first_index != 0) {
-        char detail[128];
-        snprintf(detail, sizeof detail,
-                 "no node's log goes back to index %" PRIu64 "; the longest begins at index %" PRIu64, watch->next,
-                 watch->first_index);
-        return call_say(client, RAFTCLIENT_REJECTED, "compacted", detail);
+        return call_say(client, RAFTCLIENT_REJECTED, "compacted",
+                        "no node's log goes back to index %" PRIu64 "; the longest begins at index %" PRIu64, watch->next,
+                        watch->first_index);
     }
     const struct exchange_answer *exchange = &client->exchange;
     bool refused = exchange->end == EXCHANGE_ANSWERED && exchange->status >= 400 && exchange->status < 500;

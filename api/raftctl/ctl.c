@@ -188,6 +188,18 @@ int ctl_get(const struct ctl *ctl, const char *path, const struct raftclient_ans
     return ctl_judge(*out_answer);
 }
 
+int ctl_show(const struct ctl *ctl, const struct raftclient_answer *answer,
+             bool (*print)(const struct raftclient_answer *answer), const char *complaint) {
+    if (ctl->options->json) {
+        return ctl_line(answer->body, answer->body_size) ? CTL_DONE : CTL_FAILED;
+    }
+    if (!print(answer)) {
+        fprintf(stderr, "raftctl: the answer of %s %s\n", answer->node_url, complaint);
+        return CTL_FAILED;
+    }
+    return CTL_DONE;
+}
+
 int ctl_change(struct ctl *ctl, const struct raftclient_request *request, const struct raftclient_answer **out_answer) {
     interrupt_hold(ctl->client);
     *out_answer = raftclient_call(ctl->client, request);

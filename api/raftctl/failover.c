@@ -28,7 +28,7 @@ static uint64_t get_number(struct json_span object, const char *name) {
 
 static void add_steps(struct events *events, struct json_span node) {
     struct json_span steps, step;
-    if (json_type(node) != JSON_OBJECT || !json_member(node, "steps", &steps) || json_type(steps) != JSON_ARRAY) {
+    if (!json_member(node, "steps", &steps) || json_type(steps) != JSON_ARRAY) {
         return;
     }
     for (struct json_cursor cursor = json_open(steps); json_next_element(&cursor, &step);) {
@@ -90,12 +90,12 @@ static void print_missing_nodes(struct json_span nodes) {
     }
 }
 
-static bool print_failover(const char *body, size_t size) {
+static bool print_failover(const struct raftclient_answer *response) {
     struct json_span failover, nodes, node;
     size_t offset;
     char time[TEXT_MAX];
-    if (!json_scan(body, size, &failover, &offset) || json_type(failover) != JSON_OBJECT ||
-        !json_member(failover, "nodes", &nodes) || json_type(nodes) != JSON_ARRAY) {
+    if (!json_scan(response->body, response->body_size, &failover, &offset) || !json_member(failover, "nodes", &nodes) ||
+        json_type(nodes) != JSON_ARRAY) {
         return false;
     }
     if (json_member_text(failover, "time", time, sizeof time) >= sizeof time) {
@@ -127,15 +127,5 @@ static bool print_failover(const char *body, size_t size) {
 int failover_run(struct ctl *ctl) {
     const struct raftclient_answer *response;
     int code = ctl_get(ctl, "/v1/failover", &response);
-    if (code != CTL_DONE) {
-        return code;
-    }
-    if (ctl->options->json) {
-        return ctl_line(response->body, response->body_size) ? CTL_DONE : CTL_FAILED;
-    }
-    if (!print_failover(response->body, response->body_size)) {
-        fprintf(stderr, "raftctl: the answer of %s does not describe a failover\n", response->node_url);
-        return CTL_FAILED;
-    }
-    return CTL_DONE;
+    return code == CTL_DONE ? ctl_show(ctl, response, print_failover, "does not describe a failover") : code;
 }

@@ -1,4 +1,5 @@
 /* `raftctl lock NAME -- COMMAND`: acquires the lock, then runs the command while it is held. */
+#include "api/client/client.h"
 #include "api/client/clock.h"
 #include "api/raftctl/ctl.h"
 #include "api/raftctl/interrupt.h"
@@ -90,9 +91,9 @@ __attribute__((format(printf, 1, 2))) static char *format_text(const char *forma
 }
 
 /* Proposes a txn that is safe to retry: a repetition has no effect, or affects only a lock that this process holds.
- * Returns LEASE_HELD if its condition was true, LEASE_TAKEN if it was false, and LEASE_FAILED if the request failed. */
-static enum lease_result propose_txn(const struct lease *lease, struct raftclient *client, const char *command,
-                                     const struct raftclient_answer **out_response) {
+ * Frees `command`. Returns LEASE_HELD if its condition was true, LEASE_TAKEN if it was false, and LEASE_FAILED if the
+ * request failed. */
+static enum lease_result propose_txn(const struct lease *lease, struct raftclient *client, char *command) {
     const struct raftclient_request request = {.size = sizeof request,
                                                .method = "POST",
                                                .path = "/v1/propose",
@@ -104,7 +105,7 @@ static enum lease_result propose_txn(const struct lease *lease, struct raftclien
     struct json_span object, result;
     size_t offset;
     const struct raftclient_answer *response = raftclient_call(client, &request);
-    *out_response = response;
+    free(command);
     if (response->outcome != RAFTCLIENT_DONE || !json_scan(response->body, response->body_size, &object, &offset) ||
         !json_member(object, "result", &result)) {
         return LEASE_FAILED;
@@ -113,12 +114,10 @@ static enum lease_result propose_txn(const struct lease *lease, struct raftclien
 }
 
 /* Queries the holder of the lock. Sets `token` if this process holds it, and `other` if it does not. */
-static enum lease_result query_holder(struct lease *lease, struct raftclient *client,
-                                      const struct raftclient_answer **out_response) {
+static enum lease_result query_holder(struct lease *lease, struct raftclient *client) {
     char *query = format_text("{\"op\":\"get\",\"key\":%s,\"meta\":true}", lease->key);
     const struct raftclient_answer *response = raftclient_query(client, query, strlen(query), RAFTCLIENT_LINEARIZABLE, 0);
     free(query);
-    *out_response = response;
     if (response->outcome != RAFTCLIENT_DONE) {
         return LEASE_FAILED;
     }
@@ -134,18 +133,16 @@ static enum lease_result query_holder(struct lease *lease, struct raftclient *cl
 
 /* Acquires the lock if it is free, or detects that this process already holds it. With LEASE_HELD, sets `token`. The caller
  * must then still renew the lock: a retry only repeats the first attempt's response, so most of the TTL may have passed. */
-static enum lease_result lease_acquire(struct lease *lease, struct raftclient *client,
-                                       const struct raftclient_answer **out_response) {
+static enum lease_result lease_acquire(struct lease *lease, struct raftclient *client) {
     char id[CLOCK_ID_SIZE];
     char *command = format_text("{\"op\":\"set\",\"key\":%s,\"value\":%s,\"ttl_ms\":%" PRIu32 ",\"if\":{\"absent\":true}}",
                                 lease->key, lease->holder, lease->ttl_ms);
     const struct raftclient_answer *response =
         raftclient_propose_keyed(client, clock_random_id(id), command, strlen(command));
     free(command);
-    *out_response = response;
     /* If the outcome is unknown, this process may hold the lock already, or get it later. */
     bool may_be_held = response->outcome == RAFTCLIENT_DONE || response->outcome == RAFTCLIENT_UNKNOWN;
-    return may_be_held ? query_holder(lease, client, out_response) : LEASE_FAILED;
+    return may_be_held ? query_holder(lease, client) : LEASE_FAILED;
 }
 
 static char *format_get_query(const struct lease *lease) {
@@ -177,26 +174,20 @@ static bool lease_await(const struct lease *lease, struct raftclient *client) {
 }
 
 /* Renews the lock. With LEASE_HELD, it is held for `ttl_ms` from the start of the call. */
-static enum lease_result lease_renew(const struct lease *lease, struct raftclient *client,
-                                     const struct raftclient_answer **out_response) {
+static enum lease_result lease_renew(const struct lease *lease, struct raftclient *client) {
     char *command = format_text("{\"op\":\"txn\",\"if\":[{\"key\":%s,\"modified\":%" PRIu64
                                 "}],\"then\":[{\"op\":\"touch\",\"key\":%s,\"ttl_ms\":%" PRIu32 "}]}",
                                 lease->key, lease->token, lease->key, lease->ttl_ms);
-    enum lease_result outcome = propose_txn(lease, client, command, out_response);
-    free(command);
-    return outcome;
+    return propose_txn(lease, client, command);
 }
 
 /* Releases the lock, unless another client holds it by now. Needs no token, so it also works after an interrupted
  * lease_acquire. Returns LEASE_HELD if the lock was still held, and is now released. */
 static enum lease_result lease_release(const struct lease *lease, struct raftclient *client) {
-    const struct raftclient_answer *ignored;
     char *command =
         format_text("{\"op\":\"txn\",\"if\":[{\"key\":%s,\"equals\":%s}],\"then\":[{\"op\":\"delete\",\"key\":%s}]}",
                     lease->key, lease->holder, lease->key);
-    enum lease_result outcome = propose_txn(lease, client, command, &ignored);
-    free(command);
-    return outcome;
+    return propose_txn(lease, client, command);
 }
 
 /* -- Holding the lock -- */
@@ -239,9 +230,8 @@ static void *run_renewals(void *context) {
         if (wait_ms > 0) {
             continue;
         }
-        const struct raftclient_answer *response;
         raftclient_set_timeout(holder->renewer, (uint32_t)(until_ms - now_ms));
-        enum lease_result outcome = lease_renew(holder->lease, holder->renewer, &response);
+        enum lease_result outcome = lease_renew(holder->lease, holder->renewer);
         if (outcome == LEASE_TAKEN) {
             atomic_store(&holder->until_ms, 0);
             child_wake();
@@ -418,12 +408,12 @@ static void release_interrupted(const struct lock *lock) {
 }
 
 /* Acquires the lock and renews it at once. Only a renewal proves that the lock is held, and until when. */
-static enum lease_result try_acquire(struct lock *lock, const struct raftclient_answer **out_response) {
+static enum lease_result try_acquire(struct lock *lock) {
     interrupt_hold(lock->ctl->client);
-    enum lease_result outcome = lease_acquire(&lock->lease, lock->ctl->client, out_response);
+    enum lease_result outcome = lease_acquire(&lock->lease, lock->ctl->client);
     if (outcome == LEASE_HELD) {
         uint64_t now_ms = lease_now_ms();
-        outcome = lease_renew(&lock->lease, lock->ctl->client, out_response);
+        outcome = lease_renew(&lock->lease, lock->ctl->client);
         lock->until_ms = now_ms + lock->lease.ttl_ms;
     }
     ctl_keep_nodes(lock->ctl);
@@ -443,10 +433,9 @@ static int report_lock_busy(const struct lock *lock) {
 /* Returns CTL_DONE once the lock is held. With any other exit code, the command must not run. */
 static int acquire_lock(struct lock *lock) {
     struct raftclient *client = lock->ctl->client;
-    const struct raftclient_answer *response;
     enum lease_result outcome;
     bool printed = false;
-    while ((outcome = try_acquire(lock, &response)) == LEASE_TAKEN) {
+    while ((outcome = try_acquire(lock)) == LEASE_TAKEN) {
         if (lock->ctl->options->once) {
             return report_lock_busy(lock);
         }
@@ -469,8 +458,8 @@ static int acquire_lock(struct lock *lock) {
                 lock->lease.key, lock->lease.other);
         return CTL_UNAVAILABLE;
     }
-    int code = outcome == LEASE_HELD ? CTL_DONE : ctl_judge(response);
-    if (code == CTL_FAILED && strcmp(response->code, "invalid_command") == 0) {
+    int code = outcome == LEASE_HELD ? CTL_DONE : ctl_judge(&client->answer);
+    if (code == CTL_FAILED && strcmp(client->answer.code, "invalid_command") == 0) {
         fprintf(stderr, "raftctl: a lock needs the state machine hashmap, on nodes of this version\n");
     }
     return code == CTL_UNKNOWN ? CTL_UNAVAILABLE : code;

@@ -27,14 +27,10 @@ static void add_rows(struct table *table, const cJSON *configuration, const char
     }
 }
 
-static int show(const struct ctl *ctl, const struct raftclient_answer *answer) {
-    if (ctl->options->json) {
-        return ctl_line(answer->body, answer->body_size) ? CTL_DONE : CTL_FAILED;
-    }
+static bool print_members(const struct raftclient_answer *answer) {
     cJSON *configuration = response_json_parse(answer->body, answer->body_size);
     if (configuration == NULL) {
-        fprintf(stderr, "raftctl: the answer of %s is not a configuration\n", answer->node_url);
-        return CTL_FAILED;
+        return false;
     }
     struct table table = {0};
     table_row(&table, "ID", "ROLE", "URL", NULL);
@@ -43,7 +39,7 @@ static int show(const struct ctl *ctl, const struct raftclient_answer *answer) {
     add_rows(&table, configuration, "learners", "learner");
     cJSON_Delete(configuration);
     table_print(&table, stdout);
-    return CTL_DONE;
+    return true;
 }
 
 static bool is_unchanged(const struct raftclient_answer *answer) {
@@ -53,25 +49,31 @@ static bool is_unchanged(const struct raftclient_answer *answer) {
     return unchanged;
 }
 
-/* `state`: what the node was already when there is nothing to change. */
-static int change(struct ctl *ctl, const char *method, const char *path, const char *body, const char *state) {
+/* Sends a request that may take as long as a change of the members. `body` may be NULL. */
+static int send_change(struct ctl *ctl, const char *method, const char *path, const char *body, bool repeatable,
+                       const struct raftclient_answer **out_answer) {
     const struct raftclient_request request = {.size = sizeof request,
                                                .method = method,
                                                .path = path,
                                                .body = body,
                                                .body_size = body != NULL ? strlen(body) : 0,
-                                               .repeatable = true,
+                                               .repeatable = repeatable,
                                                .takes_timeout = true,
                                                .attempt_ms = CHANGE_TIMEOUT_MS};
     if (ctl->options->timeout_ms == 0) {
         raftclient_set_timeout(ctl->client, CHANGE_TIMEOUT_MS);
     }
+    return ctl_change(ctl, &request, out_answer);
+}
+
+/* `state`: what the node was already when there is nothing to change. */
+static int change(struct ctl *ctl, const char *method, const char *path, const char *body, const char *state) {
     const struct raftclient_answer *answer;
-    int code = ctl_change(ctl, &request, &answer);
+    int code = send_change(ctl, method, path, body, true, &answer);
     if (code == CTL_DONE && is_unchanged(answer)) {
         fprintf(stderr, "raftctl: nothing was changed: node %s %s\n", ctl->options->arguments[1], state);
     }
-    return code == CTL_DONE ? show(ctl, answer) : code;
+    return code == CTL_DONE ? ctl_show(ctl, answer, print_members, "is not a configuration") : code;
 }
 
 static int add(struct ctl *ctl, uint64_t id) {
@@ -103,7 +105,7 @@ int members_run(struct ctl *ctl) {
     }
     if (strcmp(deed, "list") == 0 && options->argument_count <= 1) {
         int code = ctl_get(ctl, "/v1/members", &answer);
-        return code == CTL_DONE ? show(ctl, answer) : code;
+        return code == CTL_DONE ? ctl_show(ctl, answer, print_members, "is not a configuration") : code;
     }
     if ((!adds && !promotes && !removes) || options->argument_count != (adds ? 3u : 2u) ||
         !options_number(options->arguments[1], 1, ID_MAX, &id)) {
@@ -143,19 +145,8 @@ int transfer_run(struct ctl *ctl) {
     if (options->argument_count == 1) {
         snprintf(body, sizeof body, "{\"to\":%" PRIu64 "}", id);
     }
-    const struct raftclient_request request = {
-        .size = sizeof request,
-        .method = "POST",
-        .path = "/v1/leader/transfer",
-        .body = body,
-        .body_size = strlen(body),
-        .repeatable = options->argument_count == 1, /* To whoever is the furthest, twice, may hand it over twice. */
-        .takes_timeout = true,
-        .attempt_ms = CHANGE_TIMEOUT_MS};
-    if (options->timeout_ms == 0) {
-        raftclient_set_timeout(ctl->client, CHANGE_TIMEOUT_MS);
-    }
     const struct raftclient_answer *answer;
-    int code = ctl_change(ctl, &request, &answer);
+    /* To whoever is the furthest, twice, may hand it over twice. */
+    int code = send_change(ctl, "POST", "/v1/leader/transfer", body, options->argument_count == 1, &answer);
     return code == CTL_DONE ? show_leader(ctl, answer) : code;
 }

@@ -4,6 +4,7 @@
 
 #include "server/base/command_line.h"
 #include "server/base/duration.h"
+#include "server/base/fail.h"
 #include "server/json/json.h"
 #include "server/json/word.h"
 
@@ -222,104 +223,72 @@ static const struct row table[] = {
 
 enum { ROWS = sizeof table / sizeof table[0] };
 
-static bool choose(const char *value, const char *const *words, size_t count, size_t *out_choice) {
-    for (size_t i = 0; i < count; i++) {
+/* Returns the position of `value` in `words`, which end with NULL, or -1. */
+static int find_word(const char *value, const char *const *words) {
+    for (int i = 0; words[i] != NULL; i++) {
         if (strcmp(value, words[i]) == 0) {
-            *out_choice = i;
-            return true;
+            return i;
         }
     }
-    return false;
+    return -1;
 }
 
-/* False: the value is none that the option could have. */
-static bool set(struct options *options, const struct row *row, const char *value) {
-    static const char *const outputs[] = {"table", "json"}, *const levels[] = {"linearizable", "lease", "stale"},
-                             *const nothing[] = {"0s", "0ms", "0m"};
+static bool set_number(char *at, const struct row *row, const char *value, char out_why[DESCRIPTION_MAX]) {
+    uint64_t number = RAFTCLIENT_FROM_NOW;
+    if (!(row->kind == FROM && strcmp(value, "now") == 0) && !options_number(value, row->minimum, row->maximum, &number)) {
+        return fail_text(out_why, DESCRIPTION_MAX, "it takes %sa number from %" PRIu64 " to %" PRIu64,
+                         row->kind == FROM ? "now, or " : "", row->minimum, row->maximum);
+    }
+    if (row->kind == NUMBER32) {
+        *(uint32_t *)(void *)at = (uint32_t)number;
+    } else {
+        *(uint64_t *)(void *)at = number;
+    }
+    return true;
+}
+
+/* Stores the value. Returns false if it is invalid, and `out_why` then says what the option takes. */
+static bool set(struct options *options, const struct row *row, const char *value, char out_why[DESCRIPTION_MAX]) {
+    static const char *const levels[] = {"linearizable", "lease", "stale", NULL};
+    static const char *const nothing[] = {"0s", "0ms", "0m", NULL};
     char *at = (char *)options + row->offset;
-    uint64_t number;
-    size_t choice;
     switch (row->kind) {
     case TEXT:
     case ANY_TEXT:
         memcpy(at, &value, sizeof value);
-        return value[0] != '\0' || row->kind == ANY_TEXT;
+        return value[0] != '\0' || row->kind == ANY_TEXT || fail_text(out_why, DESCRIPTION_MAX, "it must not be empty");
     case LIFETIME:
         *(uint64_t *)(void *)at = duration_parse(value, strlen(value), row->maximum);
-        return *(uint64_t *)(void *)at > 0;
+        return *(uint64_t *)(void *)at > 0 ||
+               fail_text(out_why, DESCRIPTION_MAX,
+                         "it takes a duration with a unit, such as 30s, 1.5s, 1h30m or 7d, of at most 100 years");
     case DURATION:
-        *(uint32_t *)(void *)at = (uint32_t)duration_parse(value, strlen(value), row->maximum);
-        return *(uint32_t *)(void *)at > 0;
     case TIMEOUT:
-        options->once = choose(value, nothing, 3, &choice);
-        options->timeout_ms = (uint32_t)duration_parse(value, strlen(value), row->maximum);
-        return options->once || options->timeout_ms > 0;
+        options->once = row->kind == TIMEOUT ? find_word(value, nothing) >= 0 : options->once;
+        *(uint32_t *)(void *)at = (uint32_t)duration_parse(value, strlen(value), row->maximum);
+        return *(uint32_t *)(void *)at > 0 || (row->kind == TIMEOUT && options->once) ||
+               fail_text(out_why, DESCRIPTION_MAX,
+                         "it takes a duration with a unit, such as 500ms, 30s or 1m, of at most %" PRIu64 "m",
+                         row->maximum / 60000);
     case NUMBER32:
-        if (!options_number(value, row->minimum, row->maximum, &number)) {
-            return false;
-        }
-        *(uint32_t *)(void *)at = (uint32_t)number;
-        return true;
     case NUMBER64:
-        return options_number(value, row->minimum, row->maximum, (uint64_t *)(void *)at);
-    case OUTPUT:
-        if (!choose(value, outputs, 2, &choice)) {
-            return false;
-        }
-        options->json = choice == 1;
-        return true;
-    case CONSISTENCY:
-        if (!choose(value, levels, 3, &choice)) {
-            return false;
-        }
-        options->consistency = (enum raftclient_consistency)choice;
-        return true;
     case FROM:
-        if (strcmp(value, "now") == 0) {
-            options->from = RAFTCLIENT_FROM_NOW;
-            return true;
-        }
-        return options_number(value, row->minimum, row->maximum, &options->from);
+        return set_number(at, row, value, out_why);
+    case OUTPUT:
+        options->json = strcmp(value, "json") == 0;
+        return options->json || strcmp(value, "table") == 0 ||
+               fail_text(out_why, DESCRIPTION_MAX, "it takes table or json");
+    case CONSISTENCY:
+        options->consistency = (enum raftclient_consistency)find_word(value, levels);
+        return find_word(value, levels) >= 0 ||
+               fail_text(out_why, DESCRIPTION_MAX, "it takes linearizable, lease or stale");
     case SWITCH:
     case STRICT_SWITCH:
         *(bool *)at = strcmp(value, "true") == 0;
-        return row->kind == SWITCH || *(bool *)at || strcmp(value, "false") == 0;
+        return row->kind == SWITCH || *(bool *)at || strcmp(value, "false") == 0 ||
+               fail_text(out_why, DESCRIPTION_MAX, "it takes no value");
     }
     return false;
-}
-
-/* What set would take. */
-static void describe(const struct row *row, char *out, size_t size) {
-    switch (row->kind) {
-    case TEXT:
-    case ANY_TEXT:
-        snprintf(out, size, "it must not be empty");
-        return;
-    case LIFETIME:
-        snprintf(out, size, "it takes a duration with a unit, such as 30s, 1.5s, 1h30m or 7d, of at most 100 years");
-        return;
-    case DURATION:
-    case TIMEOUT:
-        snprintf(out, size, "it takes a duration with a unit, such as 500ms, 30s or 1m, of at most %" PRIu64 "m",
-                 row->maximum / 60000);
-        return;
-    case OUTPUT:
-        snprintf(out, size, "it takes table or json");
-        return;
-    case CONSISTENCY:
-        snprintf(out, size, "it takes linearizable, lease or stale");
-        return;
-    case NUMBER32:
-    case NUMBER64:
-    case FROM:
-        snprintf(out, size, "it takes %sa number from %" PRIu64 " to %" PRIu64, row->kind == FROM ? "now, or " : "",
-                 row->minimum, row->maximum);
-        return;
-    case SWITCH:
-    case STRICT_SWITCH:
-        snprintf(out, size, "it takes no value");
-        return;
-    }
 }
 
 /* -- The help -- */
@@ -459,8 +428,7 @@ static enum options_end reject_command(struct reading *reading, const char *word
 static enum options_end read_value(struct reading *reading, const struct row *row, const char *dashes, const char *name,
                                    const char *value) {
     char takes[DESCRIPTION_MAX];
-    describe(row, takes, sizeof takes);
-    return set(&reading->options, row, value)
+    return set(&reading->options, row, value, takes)
                ? OPTIONS_RUN
                : wrong(reading, "%s%s: '%.*s' is not valid: %s", dashes, name, MESSAGE_TEXT_MAX, value, takes);
 }

@@ -26,7 +26,8 @@ struct processes {
     size_t count, capacity;
 };
 
-void descendants_adopt(void) {
+/* Makes this process a subreaper, so that descendants stay descendants when their parent ends. */
+static void descendants_adopt(void) {
     prctl(PR_SET_CHILD_SUBREAPER, 1);
 }
 
@@ -104,7 +105,9 @@ bool descendants_have_shell(pid_t group) {
     return found;
 }
 
-size_t descendants_signal(int number, pid_t except) {
+/* Sends the signal `number` to all descendants; 0 sends none. Skips zombies and the process `except`, which may be 0.
+ * Returns the number of descendants that were not skipped. */
+static size_t descendants_signal(int number, pid_t except) {
     struct processes all = read_processes();
     size_t found = partition_descendants(&all), count = 0;
     for (size_t i = 0; i < found; i++) {

@@ -6,23 +6,6 @@
 
 #include <string.h>
 
-static int ask(struct ctl *ctl, const char *query, size_t size, bool typed) {
-    const struct options *options = ctl->options;
-    struct json_span value;
-    size_t offset;
-    if (!json_scan(query, size, &value, &offset)) {
-        return ctl_bad_json("query", offset, typed ? ctl_hint(query, offset) : json_reason(query, size, offset));
-    }
-    const struct raftclient_answer *answer =
-        raftclient_query(ctl->client, query, size, options->consistency, options->min_index);
-    int code = ctl_judge(answer);
-    if (code != CTL_DONE) {
-        return code;
-    }
-    bool told = options->json ? ctl_line(answer->body, answer->body_size) : ctl_line(answer->result, answer->result_size);
-    return told ? CTL_DONE : CTL_FAILED;
-}
-
 struct tale {
     const struct ctl *ctl;
     bool unread;
@@ -37,14 +20,29 @@ static bool tell(void *context, const struct raftclient_change *change) {
 
 static int watch(struct ctl *ctl, const char *query, size_t size) {
     struct tale tale = {.ctl = ctl};
-    struct json_span value;
-    size_t offset;
-    if (!json_scan(query, size, &value, &offset)) {
-        return ctl_bad_json("query", offset, ctl_hint(query, offset));
-    }
     closed_output_start_monitor();
     int code = ctl_judge(raftclient_watch_query(ctl->client, query, size, ctl->options->consistency, tell, &tale));
     return tale.unread ? CTL_FAILED : code;
+}
+
+static int ask(struct ctl *ctl, const char *query, size_t size, bool typed) {
+    const struct options *options = ctl->options;
+    struct json_span value;
+    size_t offset;
+    if (!json_scan(query, size, &value, &offset)) {
+        return ctl_bad_json("query", offset, typed ? ctl_hint(query, offset) : json_reason(query, size, offset));
+    }
+    if (options->watch) {
+        return watch(ctl, query, size);
+    }
+    const struct raftclient_answer *answer =
+        raftclient_query(ctl->client, query, size, options->consistency, options->min_index);
+    int code = ctl_judge(answer);
+    if (code != CTL_DONE) {
+        return code;
+    }
+    bool told = options->json ? ctl_line(answer->body, answer->body_size) : ctl_line(answer->result, answer->result_size);
+    return told ? CTL_DONE : CTL_FAILED;
 }
 
 int query_run(struct ctl *ctl) {
@@ -54,9 +52,6 @@ int query_run(struct ctl *ctl) {
     }
     if (options->watch && (options->min_index != 0 || strcmp(options->arguments[0], "-") == 0)) {
         return ctl_wrong("query --watch takes one query (JSON in quotes), and no --min-index");
-    }
-    if (options->watch) {
-        return watch(ctl, options->arguments[0], strlen(options->arguments[0]));
     }
     if (strcmp(options->arguments[0], "-") != 0) {
         return ask(ctl, options->arguments[0], strlen(options->arguments[0]), true);

@@ -4,11 +4,11 @@
 #include "api/raftctl/ctl.h"
 #include "api/raftctl/interrupt.h"
 #include "api/raftctl/progress.h"
+#include "storage/file.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <libgen.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -72,18 +72,6 @@ static int download(struct ctl *ctl, raftclient_sink sink_to, struct save *save)
     return ctl_judge(answer);
 }
 
-/* The file's folder; its name in it is what counts after the rename. */
-static bool sync_folder(const char *path) {
-    char copy[PATH_MAX];
-    snprintf(copy, sizeof copy, "%s", path);
-    int folder = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    bool well = folder >= 0 && fsync(folder) == 0;
-    if (folder >= 0) {
-        close(folder);
-    }
-    return well;
-}
-
 /* The bytes came; now they get their name. */
 static int finish(struct save *save, const char *path) {
     if (save->error == 0 && save->total != 0 && save->written != save->total) {
@@ -102,7 +90,7 @@ static int finish(struct save *save, const char *path) {
         return CTL_FAILED;
     }
     save->temporary[0] = '\0';
-    if (!sync_folder(path)) {
+    if (!file_sync_parent(path)) {
         fprintf(stderr, "raftctl: %s is saved, but its folder cannot be synced: %s\n", path, strerror(errno));
         return CTL_FAILED;
     }

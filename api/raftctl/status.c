@@ -87,22 +87,18 @@ static void show(const struct view *view, uint64_t asked) {
     show_upgrade(view);
 }
 
-int status_run(struct ctl *ctl) {
-    const struct raftclient_answer *answer;
-    int code = ctl_get(ctl, "/v1/cluster", &answer);
-    if (code != CTL_DONE) {
-        return code;
-    }
-    if (ctl->options->json) {
-        return ctl_line(answer->body, answer->body_size) ? CTL_DONE : CTL_FAILED;
-    }
+static bool print_cluster(const struct raftclient_answer *answer) {
     struct view *view = memory_alloc(sizeof *view);
     bool read = view_read(answer->body, answer->body_size, view);
     if (read) {
         show(view, answer->node);
-    } else {
-        fprintf(stderr, "raftctl: the answer of %s does not describe a cluster\n", answer->node_url);
     }
     free(view);
-    return read ? CTL_DONE : CTL_FAILED;
+    return read;
+}
+
+int status_run(struct ctl *ctl) {
+    const struct raftclient_answer *answer;
+    int code = ctl_get(ctl, "/v1/cluster", &answer);
+    return code == CTL_DONE ? ctl_show(ctl, answer, print_cluster, "does not describe a cluster") : code;
 }

@@ -12,7 +12,7 @@ static void warn_of_old_leader(const struct raftclient_answer *response) {
     struct json_span body;
     size_t offset;
     uint64_t level;
-    if (json_scan(response->body, response->body_size, &body, &offset) && json_type(body) == JSON_OBJECT &&
+    if (json_scan(response->body, response->body_size, &body, &offset) &&
         json_member_uint64(body, "level", SNAPSHOT_LEVEL_MAX - 1, &level)) {
         fprintf(stderr,
                 "raftctl: warning: the leader runs an older raftd, so the cluster has feature level %" PRIu64

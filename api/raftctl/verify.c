@@ -166,84 +166,80 @@ static const char *check_etcd_file(const char *path, struct backup *backup) {
     return NULL;
 }
 
-static bool print_json(const struct backup *backup) {
+static void print_json(const struct backup *backup) {
     const struct snapshot_head *head = &backup->head;
     const struct etcd_import *import = backup->import;
-    bool printed = printf("{\"index\":%" PRIu64 ",\"term\":%" PRIu64
-                          ",\"machine\":\"%s\",\"cluster_id\":\"%s\",\"size_bytes\":%" PRIu64 ",\"state_loaded\":%s",
-                          head->id.index, head->id.term, head->machine, head->cluster_id, backup->bytes,
-                          backup->state_loaded ? "true" : "false") > 0;
-    if (printed && import != NULL) {
-        printed = printf(",\"revision\":%" PRId64 ",\"keys\":%" PRIu64 ",\"leases\":%" PRIu64
-                         ",\"auth_enabled\":%s,\"users\":%" PRIu64,
-                         import->store->revision, cow_tree_count(&import->store->keys),
-                         cow_tree_count(&import->store->leases.all), import->auth_enabled ? "true" : "false",
-                         import->user_count) > 0;
+    printf("{\"index\":%" PRIu64 ",\"term\":%" PRIu64 ",\"machine\":\"%s\",\"cluster_id\":\"%s\",\"size_bytes\":%" PRIu64
+           ",\"state_loaded\":%s",
+           head->id.index, head->id.term, head->machine, head->cluster_id, backup->bytes,
+           backup->state_loaded ? "true" : "false");
+    if (import != NULL) {
+        printf(",\"revision\":%" PRId64 ",\"keys\":%" PRIu64 ",\"leases\":%" PRIu64
+               ",\"auth_enabled\":%s,\"users\":%" PRIu64,
+               import->store->revision, cow_tree_count(&import->store->keys), cow_tree_count(&import->store->leases.all),
+               import->auth_enabled ? "true" : "false", import->user_count);
     }
-    return printed && printf("}\n") > 0;
+    printf("}\n");
 }
 
-static bool print_contents(const struct backup *backup, const char *path) {
+static void print_contents(const struct backup *backup, const char *path) {
     const struct snapshot_head *head = &backup->head;
     const struct etcd_import *import = backup->import;
-    bool printed = printf("%s is complete: %" PRIu64 " bytes", path, backup->bytes) > 0;
-    if (printed && (import == NULL || import->is_from_raftd)) {
-        printed = printf(", everything up to index %" PRIu64 " of the state machine %s, from cluster %s", head->id.index,
-                         head->machine, head->cluster_id) > 0;
+    printf("%s is complete: %" PRIu64 " bytes", path, backup->bytes);
+    if (import == NULL || import->is_from_raftd) {
+        printf(", everything up to index %" PRIu64 " of the state machine %s, from cluster %s", head->id.index,
+               head->machine, head->cluster_id);
     }
-    if (printed && import != NULL) {
-        printed = printf(".\nIt has etcd's format, with %" PRIu64 " keys and %" PRIu64 " leases at revision %" PRId64 "%s",
-                         cow_tree_count(&import->store->keys), cow_tree_count(&import->store->leases.all),
-                         import->store->revision,
-                         import->auth_enabled ? ".\nAuthentication was enabled in etcd. Its users and roles are not "
-                                                "restored, so the restore needs --token-file"
-                                              : "") > 0;
+    if (import != NULL) {
+        printf(".\nIt has etcd's format, with %" PRIu64 " keys and %" PRIu64 " leases at revision %" PRId64 "%s",
+               cow_tree_count(&import->store->keys), cow_tree_count(&import->store->leases.all), import->store->revision,
+               import->auth_enabled ? ".\nAuthentication was enabled in etcd. Its users and roles are not "
+                                      "restored, so the restore needs --token-file"
+                                    : "");
     }
-    if (printed && import != NULL && !import->auth_enabled && import->user_count > 0) {
-        printed =
-            printf(".\nWarning: a restore drops etcd's users (%" PRIu64 ") and roles. Authentication was disabled, so they "
-                   "protected nothing",
-                   import->user_count) > 0;
+    if (import != NULL && !import->auth_enabled && import->user_count > 0) {
+        printf(".\nWarning: a restore drops etcd's users (%" PRIu64 ") and roles. Authentication was disabled, so they "
+               "protected nothing",
+               import->user_count);
     }
-    return printed &&
-           printf(".\n%s\n", backup->state_loaded
-                                 ? ""
-                                 : "The state itself was not loaded, because this state machine is not built in.\n") > 0;
+    printf(".\n%s\n",
+           backup->state_loaded ? "" : "The state itself was not loaded, because this state machine is not built in.\n");
 }
 
-static int print_report(const struct ctl *ctl, const struct backup *backup, const char *path) {
+/* A failed write shows in ferror(stdout), which main checks. */
+static void print_report(const struct ctl *ctl, const struct backup *backup, const char *path) {
     static const char common_flags[] = "--listen 0.0.0.0:8001 --token-file TOKENS"
                                        " --cluster 1=http://node1:8001,2=http://node2:8001,3=http://node3:8001";
     const struct snapshot_head *head = &backup->head;
     char file[SHELL_WORD_SIZE(PATH_MAX)];
     shell_word(path, file, sizeof file);
     if (ctl->options->json) {
-        return print_json(backup) ? CTL_DONE : CTL_FAILED;
+        print_json(backup);
+        return;
     }
-    bool printed = print_contents(backup, path);
-    printed = printed && printf("It creates a new cluster with a new id; the old one, if it still runs, is not affected. "
-                                "Start nodes with empty\n"
-                                "data directories and the same list, and one of them (or all) with the file:\n"
-                                "\n") > 0;
-    for (int id = 1; printed && id <= 3; id++) {
-        printed = printf("  raftd --id %d --data-dir DIRECTORY --machine %s %s%s%s\n", id, head->machine, common_flags,
-                         id == 1 ? " --restore " : "", id == 1 ? file : "") > 0;
+    print_contents(backup, path);
+    printf("It creates a new cluster with a new id; the old one, if it still runs, is not affected. "
+           "Start nodes with empty\n"
+           "data directories and the same list, and one of them (or all) with the file:\n"
+           "\n");
+    for (int id = 1; id <= 3; id++) {
+        printf("  raftd --id %d --data-dir DIRECTORY --machine %s %s%s%s\n", id, head->machine, common_flags,
+               id == 1 ? " --restore " : "", id == 1 ? file : "");
     }
-    printed = printed && printf("\n"
-                                "The others get the state from the first. Until all listed nodes have joined, the cluster "
-                                "answers queries but rejects\n"
-                                "commands. Without tokens, use --insecure instead of --token-file TOKENS. For a state "
-                                "machine of your own, give its\n"
-                                "file to --machine. On a data directory that is not empty, --restore does nothing.\n") > 0;
-    if (printed && backup->import != NULL) {
-        printed = printf("\n"
-                         "To replace an etcd, stop all its members, move their data directories away, and start each with "
-                         "its options:\n"
-                         "\n"
-                         "  raftd etcd OPTIONS --restore %s\n",
-                         file) > 0;
+    printf("\n"
+           "The others get the state from the first. Until all listed nodes have joined, the cluster "
+           "answers queries but rejects\n"
+           "commands. Without tokens, use --insecure instead of --token-file TOKENS. For a state "
+           "machine of your own, give its\n"
+           "file to --machine. On a data directory that is not empty, --restore does nothing.\n");
+    if (backup->import != NULL) {
+        printf("\n"
+               "To replace an etcd, stop all its members, move their data directories away, and start each with "
+               "its options:\n"
+               "\n"
+               "  raftd etcd OPTIONS --restore %s\n",
+               file);
     }
-    return printed ? CTL_DONE : CTL_FAILED;
 }
 
 /* Checks a file in raftd's format. Returns NULL, or the error. */
@@ -268,8 +264,9 @@ int snapshot_verify(struct ctl *ctl, const char *path) {
     }
     if (error != NULL) {
         fprintf(stderr, "raftctl: %s %s\n", path, error);
+    } else {
+        print_report(ctl, &backup, absolute_path);
     }
-    int code = error != NULL ? CTL_FAILED : print_report(ctl, &backup, absolute_path);
     etcd_import_destroy(backup.import);
-    return code;
+    return error != NULL ? CTL_FAILED : CTL_DONE;
 }

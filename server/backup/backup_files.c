@@ -9,7 +9,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,21 +35,11 @@ static int open_directory(const char *path, struct storage_message *out_message)
     return descriptor;
 }
 
-/* The directory that this one is in. False with errno. */
-static bool sync_parent(const char *path) {
-    char copy[PATH_MAX];
-    snprintf(copy, sizeof copy, "%s", path);
-    int descriptor = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    bool synced = descriptor >= 0 && fsync(descriptor) == 0;
-    file_close(descriptor);
-    return synced;
-}
-
 bool backup_files_prepare(const char *directory, struct storage_message *out_message) {
     static const char trial[] = ".raftd-trial";
     char why[ERROR_TEXT_SIZE];
     bool made = mkdir(directory, 0700) == 0;
-    if ((!made && errno != EEXIST) || (made && !sync_parent(directory))) {
+    if ((!made && errno != EEXIST) || (made && !file_sync_parent(directory))) {
         return fail(out_message, "cannot make %.300s: %s", directory, error_text(errno, why));
     }
     int descriptor = open_directory(directory, out_message);

@@ -241,7 +241,7 @@ static const struct raftclient_answer *propose_batch(struct writing *writing) {
         bool is_cause = writing->pending_count > 0 && grant->code[0] != '\0';
         bool may_pass = writing->pending_count > 0 ? strcmp(grant->code, "forbidden") != 0 : code == LEASE_NOT_FOUND;
         if (!may_pass || clock_ms() >= deadline_ms) {
-            return call_say(client, RAFTCLIENT_REJECTED, is_cause ? grant->code : "rejected",
+            return call_say(client, RAFTCLIENT_REJECTED, is_cause ? grant->code : "rejected", "%s",
                             is_cause ? grant->detail : error);
         }
         exchange_sleep(&client->setting, clock_after(clock_ms(), RETRY_PAUSE_MS));

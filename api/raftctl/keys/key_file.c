@@ -556,8 +556,7 @@ const char *key_file_format_name(enum reader_format format) {
 }
 
 static bool has_member(struct json_span object, const char *name) {
-    struct json_span member;
-    return json_member(object, name, &member);
+    return find_member(object, name).data != NULL;
 }
 
 static bool has_nested_member(struct json_span object, const char *outer, const char *inner) {
