@@ -1,10 +1,6 @@
 #include "api/route_table.h"
 
 #include "api/routes/cluster/cluster.h"
-#include "api/routes/cluster/cluster_watch.h"
-#include "api/routes/cluster/failover.h"
-#include "api/routes/cluster/member_snapshot.h"
-#include "api/routes/cluster/trace.h"
 #include "api/routes/doctor/doctor.h"
 #include "api/http/parameters.h"
 #include "api/kv/kv.h"

@@ -4,6 +4,7 @@
 
 #include "api/client/exchange.h"
 #include "api/client/nodes.h"
+#include "api/client/sse.h"
 #include "api/client/verdict.h"
 
 struct raftclient {
@@ -39,5 +40,10 @@ void propose_close(struct raftclient *client);
 
 /* Like raftclient_call, but returns after the first attempt. */
 const struct raftclient_answer *client_call_once(struct raftclient *client, const struct raftclient_request *request);
+
+/* Follows the stream of /v1/kv at `path`, and continues on another node when one fails. Passes every event except `end` to
+ * `on_key_event`. Returns as raftclient_watch does. */
+const struct raftclient_answer *watch_keys(struct raftclient *client, const char *path, sse_on_event on_key_event,
+                                           void *context);
 
 #endif

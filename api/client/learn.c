@@ -21,9 +21,7 @@ static void add_member(struct nodes *nodes, struct json_span member) {
 
 bool learn_from(struct nodes *nodes, const char *body, size_t size) {
     struct json_span cluster, list, member;
-    size_t offset;
-    if (!json_scan(body, size, &cluster, &offset) || !json_member(cluster, "nodes", &list) ||
-        json_type(list) != JSON_ARRAY) {
+    if (!json_scan(body, size, &cluster, NULL) || !json_member(cluster, "nodes", &list) || json_type(list) != JSON_ARRAY) {
         return false;
     }
     nodes_list_begin(nodes);

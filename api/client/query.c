@@ -9,9 +9,8 @@
 
 bool reading_result(struct raftclient_answer *answer) {
     struct json_span object, result = {NULL, 0};
-    size_t offset;
     uint64_t index, term;
-    if (!json_scan_message(answer->body, answer->body_size, &object, &offset) ||
+    if (!json_scan_message(answer->body, answer->body_size, &object, NULL) ||
         !json_member_uint64(object, "index", UINT64_MAX, &index) ||
         !json_member_uint64(object, "term", UINT64_MAX, &term)) {
         return false;
@@ -31,9 +30,8 @@ bool reading_result(struct raftclient_answer *answer) {
 
 uint64_t reading_session(const char *body, size_t size) {
     struct json_span object;
-    size_t offset;
     uint64_t session;
-    if (!json_scan(body, size, &object, &offset) || !json_member_uint64(object, "session", UINT64_MAX, &session)) {
+    if (!json_scan(body, size, &object, NULL) || !json_member_uint64(object, "session", UINT64_MAX, &session)) {
         return 0;
     }
     return session;

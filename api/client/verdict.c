@@ -12,8 +12,7 @@ static void copy_string(struct json_span object, const char *name, char *out, si
 void verdict_read_problem(const char *body, size_t size, struct verdict_problem *out_problem) {
     struct verdict_problem problem = {.code = ""};
     struct json_span object, value;
-    size_t offset;
-    if (json_scan(body, size, &object, &offset) && json_type(object) == JSON_OBJECT) {
+    if (json_scan(body, size, &object, NULL) && json_type(object) == JSON_OBJECT) {
         copy_string(object, "code", problem.code, sizeof problem.code);
         copy_string(object, "detail", problem.detail, sizeof problem.detail);
         if (json_member(object, "outcome", &value) && json_type(value) == JSON_STRING) {

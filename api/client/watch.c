@@ -1,8 +1,7 @@
 /* A watch of commands or of a query goes from node to node: whenever a stream ends it goes on elsewhere behind the last
  * event that was told of, so that nothing is left out or told twice, whoever dies. */
-#include "api/client/watch.h"
-
 #include "api/client/call.h"
+
 #include "api/client/clock.h"
 #include "api/client/learn.h"
 #include "api/client/pause.h"
@@ -41,8 +40,7 @@ struct watch {
 static bool deliver_event(struct watch *watch, const char *name, const char *data, size_t size) {
     struct json_span object, value;
     uint64_t index, term;
-    size_t offset;
-    if (!json_scan_message(data, size, &object, &offset) || !json_member_uint64(object, "index", UINT64_MAX - 1, &index) ||
+    if (!json_scan_message(data, size, &object, NULL) || !json_member_uint64(object, "index", UINT64_MAX - 1, &index) ||
         !json_member_uint64(object, "term", UINT64_MAX - 1, &term) || !json_member(object, name, &value)) {
         watch->bad = true;
         return false;

@@ -92,9 +92,8 @@ static void print_missing_nodes(struct json_span nodes) {
 
 static bool print_failover(const struct raftclient_answer *response) {
     struct json_span failover, nodes, node;
-    size_t offset;
     char time[TEXT_MAX];
-    if (!json_scan(response->body, response->body_size, &failover, &offset) || !json_member(failover, "nodes", &nodes) ||
+    if (!json_scan(response->body, response->body_size, &failover, NULL) || !json_member(failover, "nodes", &nodes) ||
         json_type(nodes) != JSON_ARRAY) {
         return false;
     }

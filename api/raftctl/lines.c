@@ -1,6 +1,7 @@
 #include "api/raftctl/lines.h"
 
 #include "server/base/text_encoding.h"
+#include "server/json/word.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -16,10 +17,6 @@ bool lines_open(struct lines *lines, const char *path) {
     return lines->file != NULL;
 }
 
-static bool is_white(char byte) {
-    return byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n';
-}
-
 bool lines_next(struct lines *lines, const char **out_line, size_t *out_size) {
     ssize_t got;
     while ((got = getline(&lines->line, &lines->capacity, lines->file)) >= 0) {
@@ -31,10 +28,10 @@ bool lines_next(struct lines *lines, const char **out_line, size_t *out_size) {
             return false;
         }
         line += text_encoding_bom_size(line, (size_t)got);
-        while (line < end && is_white(*line)) {
+        while (line < end && json_is_white(*line)) {
             line++;
         }
-        while (end > line && is_white(end[-1])) {
+        while (end > line && json_is_white(end[-1])) {
             end--;
         }
         if (line < end) {

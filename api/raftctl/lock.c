@@ -103,10 +103,9 @@ static enum lease_result propose_txn(const struct lease *lease, struct raftclien
                                                .takes_timeout = true,
                                                .attempt_ms = lease->ttl_ms / ATTEMPTS};
     struct json_span object, result;
-    size_t offset;
     const struct raftclient_answer *response = raftclient_call(client, &request);
     free(command);
-    if (response->outcome != RAFTCLIENT_DONE || !json_scan(response->body, response->body_size, &object, &offset) ||
+    if (response->outcome != RAFTCLIENT_DONE || !json_scan(response->body, response->body_size, &object, NULL) ||
         !json_member(object, "result", &result)) {
         return LEASE_FAILED;
     }

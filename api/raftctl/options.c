@@ -1,15 +1,15 @@
 #include "api/raftctl/options.h"
 
-#include "api/raftctl/suggestion.h"
-
 #include "server/base/command_line.h"
 #include "server/base/duration.h"
 #include "server/base/fail.h"
 #include "server/json/json.h"
 #include "server/json/word.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -356,6 +356,116 @@ void options_print_help(FILE *file, enum options_command command) {
         file);
 }
 
+/* -- Suggestions: what a user probably meant, by its name in etcdctl or Consul, or by a near spelling -- */
+
+enum { WORD_MAX = 24 };
+
+struct synonym {
+    const char *foreign;
+    const char *ours;
+};
+
+static const struct synonym command_synonyms[] = {
+    {"set", "put"},
+    {"write", "put"},
+    {"read", "get"},
+    {"cat", "get"},
+    {"delete", "del"},
+    {"rm", "del"},
+    {"remove", "del"},
+    {"list", "ls"},
+    {"keys", "ls"},
+    {"dump", "export"},
+    {"load", "import"},
+    {"txn", "propose"},
+    {"endpoint", "status"},
+    {"health", "doctor"},
+    {"lease", "put --ttl"},
+    {"move-leader", "transfer"},
+    {"backup", "snapshot save"},
+    {"restore", "snapshot restore"},
+    {"help", "--help"},
+    {"version", "--version"},
+    {"kv", "put', 'get', 'del' or 'ls"},
+    {NULL, NULL},
+};
+
+static const struct synonym option_synonyms[] = {
+    {"recurse", "prefix"},
+    {"recursive", "prefix"},
+    {"r", "prefix"},
+    {"cas", "if-match"},
+    {"modify-index", "if-match"},
+    {"lease", "ttl"},
+    {"write-out", "output"},
+    {"w", "output"},
+    {"o", "output"},
+    {"f", "file"},
+    {"cacert", "tls-ca"},
+    {"cert", "tls-cert"},
+    {"print-value-only", "raw"},
+    {"http-addr", "endpoints"},
+    {NULL, NULL},
+};
+
+static size_t min_size(size_t left, size_t right) {
+    return left < right ? left : right;
+}
+
+/* Returns the number of insertions, deletions, replacements and swaps of neighbours that turn `word` into `name`. */
+static size_t count_edits(const char *word, size_t word_size, const char *name, size_t name_size) {
+    size_t edits[WORD_MAX + 1][WORD_MAX + 1];
+    for (size_t i = 0; i <= word_size; i++) {
+        for (size_t j = 0; j <= name_size; j++) {
+            if (i == 0 || j == 0) {
+                edits[i][j] = i + j;
+                continue;
+            }
+            bool is_same = tolower((unsigned char)word[i - 1]) == name[j - 1];
+            edits[i][j] = min_size(edits[i - 1][j - 1] + !is_same, min_size(edits[i - 1][j], edits[i][j - 1]) + 1);
+            if (i > 1 && j > 1 && word[i - 1] == name[j - 2] && word[i - 2] == name[j - 1]) {
+                edits[i][j] = min_size(edits[i][j], edits[i - 2][j - 2] + 1);
+            }
+        }
+    }
+    return edits[word_size][name_size];
+}
+
+static const char *find_nearest(const char *word, size_t size, const char *const *names, size_t count) {
+    const char *nearest = NULL;
+    size_t fewest = size <= 4 ? 2 : 3;
+    for (size_t i = 0; size > 1 && size <= WORD_MAX && i < count; i++) {
+        bool is_abbreviation = size >= 3 && strncmp(word, names[i], size) == 0;
+        size_t edits = count_edits(word, size, names[i], strnlen(names[i], WORD_MAX));
+        edits = is_abbreviation ? min_size(edits, 1) : edits;
+        if (edits < fewest) {
+            nearest = names[i];
+            fewest = edits;
+        }
+    }
+    return nearest;
+}
+
+static const char *find_synonym(const char *word, size_t size, const struct synonym *synonyms) {
+    while (synonyms->foreign != NULL && !json_span_is((struct json_span){word, size}, synonyms->foreign)) {
+        synonyms++;
+    }
+    return synonyms->ours;
+}
+
+/* Returns the one of `names` to type instead of `word`, or NULL. `word` has its dashes, and perhaps a value. */
+static const char *suggestion_for_option(const char *word, const char *const *names, size_t count) {
+    word += strspn(word, "-");
+    size_t size = strcspn(word, "=");
+    const char *synonym = find_synonym(word, size, option_synonyms);
+    for (size_t i = 0; synonym != NULL && i < count; i++) {
+        if (strcmp(synonym, names[i]) == 0) {
+            return synonym;
+        }
+    }
+    return find_nearest(word, size, names, count);
+}
+
 /* -- The command line -- */
 
 struct reading {
@@ -416,7 +526,8 @@ static enum options_end reject_command(struct reading *reading, const char *word
     for (size_t i = 0; i < OPTIONS_COMMANDS; i++) {
         names[i] = commands[i].name;
     }
-    const char *meant = suggestion_for_command(word, names, OPTIONS_COMMANDS);
+    const char *meant = find_synonym(word, strlen(word), command_synonyms);
+    meant = meant != NULL ? meant : find_nearest(word, strlen(word), names, OPTIONS_COMMANDS);
     if (meant != NULL) {
         return wrong(reading, "unknown command '%.*s'; did you mean '%s'? See raftctl --help", MESSAGE_TEXT_MAX, word,
                      meant);

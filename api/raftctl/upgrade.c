@@ -10,9 +10,8 @@
 /* An older leader reports success for the newest feature level that it supports itself. */
 static void warn_of_old_leader(const struct raftclient_answer *response) {
     struct json_span body;
-    size_t offset;
     uint64_t level;
-    if (json_scan(response->body, response->body_size, &body, &offset) &&
+    if (json_scan(response->body, response->body_size, &body, NULL) &&
         json_member_uint64(body, "level", SNAPSHOT_LEVEL_MAX - 1, &level)) {
         fprintf(stderr,
                 "raftctl: warning: the leader runs an older raftd, so the cluster has feature level %" PRIu64

@@ -4,23 +4,17 @@
 
 #include <string.h>
 
-static uint64_t number(const cJSON *object, const char *name) {
-    uint64_t found = 0;
-    response_json_number(object, name, &found);
-    return found;
-}
-
 static void read_status(const cJSON *status, struct view_node *node) {
     const cJSON *disk = response_json_object(status, "disk");
     snprintf(node->role, sizeof node->role, "%s", response_json_text(status, "role"));
     snprintf(node->version, sizeof node->version, "%s", response_json_text(status, "version"));
-    node->term = number(status, "term");
-    node->last_index = number(status, "last_index");
-    node->commit_index = number(status, "commit_index");
-    node->applied_index = number(status, "applied_index");
-    node->uptime_seconds = number(status, "uptime_seconds");
-    node->storage_bytes = number(status, "storage_bytes");
-    node->level = number(response_json_object(status, "level"), "known");
+    node->term = response_json_uint64(status, "term");
+    node->last_index = response_json_uint64(status, "last_index");
+    node->commit_index = response_json_uint64(status, "commit_index");
+    node->applied_index = response_json_uint64(status, "applied_index");
+    node->uptime_seconds = response_json_uint64(status, "uptime_seconds");
+    node->storage_bytes = response_json_uint64(status, "storage_bytes");
+    node->level = response_json_uint64(response_json_object(status, "level"), "known");
     snprintf(node->upgrade_adds, sizeof node->upgrade_adds, "%s",
              response_json_text(response_json_object(status, "level"), "upgrade_adds"));
     node->diverged = response_json_object(status, "diverged") != NULL;
@@ -45,8 +39,8 @@ static void find_leader(struct view *view) {
 bool view_read(const char *body, size_t size, struct view *out_view) {
     cJSON *cluster = response_json_parse(body, size);
     const cJSON *list = response_json_array(cluster, "nodes"), *element;
-    out_view->leader = number(cluster, "leader");
-    out_view->term = number(cluster, "term");
+    out_view->leader = response_json_uint64(cluster, "leader");
+    out_view->term = response_json_uint64(cluster, "term");
     out_view->count = out_view->newest_level = 0;
     cJSON_ArrayForEach(element, list) {
         if (out_view->count == VIEW_NODES_MAX) {
@@ -54,7 +48,7 @@ bool view_read(const char *body, size_t size, struct view *out_view) {
         }
         struct view_node *node = &out_view->nodes[out_view->count++];
         const cJSON *status = response_json_object(element, "status");
-        *node = (struct view_node){.id = number(element, "id")};
+        *node = (struct view_node){.id = response_json_uint64(element, "id")};
         node->reachable = response_json_is_true(element, "reachable") && status != NULL;
         if (node->reachable) {
             read_status(status, node);

@@ -15,9 +15,8 @@ struct tale {
 static void tell_origin(const struct raftclient_event *event) {
     static const char *const names[] = {"idempotency_key", "session", "seq"};
     struct json_span data, value;
-    size_t offset;
     char before = '\t';
-    bool whole = json_scan_message(event->data, event->data_size, &data, &offset);
+    bool whole = json_scan_message(event->data, event->data_size, &data, NULL);
     for (size_t i = 0; whole && i < sizeof names / sizeof names[0]; i++) {
         if (json_member(data, names[i], &value)) {
             printf("%c%s %.*s", before, names[i], (int)value.size, value.data);
@@ -44,12 +43,11 @@ static int tell_wait(const struct ctl *ctl) {
     const struct raftclient_answer *answer;
     struct json_span status;
     uint64_t last, from = ctl->options->from;
-    size_t offset;
     if (from == RAFTCLIENT_FROM_NOW || from <= 1) {
         return CTL_DONE;
     }
     int code = ctl_get(ctl, "/v1/status", &answer);
-    if (code == CTL_DONE && json_scan(answer->body, answer->body_size, &status, &offset) &&
+    if (code == CTL_DONE && json_scan(answer->body, answer->body_size, &status, NULL) &&
         json_member_uint64(status, "last_index", UINT64_MAX - 1, &last) && from > last + 1) {
         fprintf(stderr, "raftctl: the log of %s ends at index %" PRIu64 ": waiting for index %" PRIu64 "\n",
                 answer->node_url, last, from);

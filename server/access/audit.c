@@ -252,12 +252,10 @@ void audit_write(struct audit *audit, const struct audit_write *write) {
         json_write_member_text(line, "outcome", write->outcome);
     }
     if (write->error.size > 0) {
-        json_write_name(line, "error");
-        json_write_value(line, write->error);
+        json_write_member_value(line, "error", write->error);
     }
     if (write->keys.size > 0) {
-        json_write_name(line, "keys");
-        json_write_value(line, write->keys);
+        json_write_member_value(line, "keys", write->keys);
     }
     json_write_object_end(line);
     json_write_bytes(line, "\n", 1);

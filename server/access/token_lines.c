@@ -3,6 +3,7 @@
 #include "server/base/fail.h"
 #include "server/base/memory.h"
 
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -177,10 +178,6 @@ static struct json_span trim_blanks(struct json_span word) {
     return word;
 }
 
-static bool equals_text(struct json_span word, const char *text) {
-    return strlen(text) == word.size && memcmp(text, word.data, word.size) == 0;
-}
-
 static bool equals_ignoring_case(struct json_span word, const char *text) {
     return strlen(text) == word.size && strncasecmp(text, word.data, word.size) == 0;
 }
@@ -192,6 +189,23 @@ static bool is_printable(struct json_span word, char lowest) {
         }
     }
     return true;
+}
+
+/* The line that is being parsed. */
+struct place {
+    const char *path;
+    unsigned number;
+    struct tokens_message *message;
+};
+
+/* Sets the message, which begins with the file and the line. Returns false. */
+__attribute__((format(printf, 2, 3))) static bool reject(const struct place *place, const char *format, ...) {
+    char reason[TOKENS_MESSAGE_SIZE];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(reason, sizeof reason, format, arguments);
+    va_end(arguments);
+    return fail(place->message, "%s, line %u: %s", place->path, place->number, reason);
 }
 
 /* -- Characters that an editor shows as a space, or not at all -- */
@@ -228,13 +242,11 @@ static size_t character_size(struct json_span text) {
     return size;
 }
 
-static bool check_no_lookalikes(struct json_span line, const char *path, unsigned number,
-                                struct tokens_message *out_message) {
+static bool check_no_lookalikes(struct json_span line, const struct place *place) {
     for (unsigned column = 1; line.size > 0; column++) {
         const char *name = find_lookalike(line);
         if (name != NULL) {
-            return fail(out_message, "%s, line %u: character %u is %s; only ordinary spaces and tabs may separate words",
-                        path, number, column, name);
+            return reject(place, "character %u is %s; only ordinary spaces and tabs may separate words", column, name);
         }
         size_t size = character_size(line);
         line = (struct json_span){line.data + size, line.size - size};
@@ -249,15 +261,14 @@ static bool is_prefix_list(struct json_span word) {
 }
 
 /* Parses the prefixes of a line, if its role is such a list, and lowers the role to what they need. */
-static bool read_prefixes(struct token *token, struct json_span role, const char *path,
-                          struct tokens_message *out_message) {
+static bool read_prefixes(struct token *token, struct json_span role, const struct place *place) {
     const char *why;
     if (!is_prefix_list(role)) {
         return true;
     }
     token->prefixes = token_prefixes_parse(role.data, role.size, &why);
     if (token->prefixes == NULL) {
-        return fail(out_message, "%s, line %u: %s", path, token->line, why);
+        return reject(place, "%s", why);
     }
     token->has_doubtful_prefix = looks_mistyped(role.data, role.size);
     token->role = prefixes_allow_writes(token->prefixes) ? TOKENS_WRITE : TOKENS_READ;
@@ -269,7 +280,7 @@ static enum tokens_role read_role(struct json_span word) {
     if (is_prefix_list(word)) {
         return TOKENS_WRITE;
     }
-    while (role != TOKENS_NO_ROLE && !equals_text(word, tokens_role_name(role))) {
+    while (role != TOKENS_NO_ROLE && !json_span_is(word, tokens_role_name(role))) {
         role--;
     }
     return role;
@@ -286,111 +297,98 @@ const struct token *token_lines_find(const struct token_list *list, struct json_
 
 /* Appends a token and returns it. Returns NULL with a message if the list is full or already has it. */
 static struct token *add_unique_token(struct token_list *list, const char *noun, struct json_span text,
-                                      enum tokens_role role, const char *path, unsigned number,
-                                      struct tokens_message *out_message) {
+                                      enum tokens_role role, const struct place *place) {
     if (list->count == TOKENS_MAX) {
-        fail(out_message, "%s, line %u: there may be at most %d %ss", path, number, TOKENS_MAX, noun);
+        reject(place, "there may be at most %d %ss", TOKENS_MAX, noun);
         return NULL;
     }
     if (token_lines_find(list, text) != NULL) {
-        fail(out_message, "%s, line %u: this %s is in the file already, and can have one role only", path, number, noun);
+        reject(place, "this %s is in the file already, and can have one role only", noun);
         return NULL;
     }
     struct token *token = append_token(list);
     token->role = role;
-    token->line = number;
+    token->line = place->number;
     token->size = text.size;
     memcpy(token->text, text.data, text.size);
     return token;
 }
 
 /* Rejects `write:a/ read:b/ TOKEN`, whose token would be "read:b/". */
-static bool check_not_prefixes(struct json_span text, struct json_span role, const char *path, unsigned number,
-                               struct tokens_message *out_message) {
+static bool check_not_prefixes(struct json_span text, struct json_span role, const struct place *place) {
     return !is_prefix_list(role) || !may_continue_list(text) ||
-           fail(out_message, "%s, line %u: a list of prefixes has commas and no spaces: write:a/,read:b/", path, number);
+           reject(place, "a list of prefixes has commas and no spaces: write:a/,read:b/");
 }
 
 /* Parses the rest of `certificate ROLE NAME`. The name extends to the end of the line. */
-static bool read_certificate(struct token_list *list, struct json_span line, const char *path, unsigned number,
-                             struct tokens_message *out_message) {
+static bool read_certificate(struct token_list *list, struct json_span line, const struct place *place) {
     struct json_span role_word = take_word(&line);
     enum tokens_role role = read_role(role_word);
     struct json_span text = trim_blanks(line);
     if (role == TOKENS_NO_ROLE || role == TOKENS_PEER) {
-        return fail(out_message, "%s, line %u: \"certificate\" must be followed by a role: read, write or admin", path,
-                    number);
+        return reject(place, "\"certificate\" must be followed by a role: read, write or admin");
     }
     if (text.size == 0 || text.size > TOKENS_TOKEN_MAX || memchr(text.data, '\0', text.size) != NULL) {
-        return fail(out_message, "%s, line %u: the role must be followed by a name from the certificate, of 1 to %d bytes",
-                    path, number, TOKENS_TOKEN_MAX);
+        return reject(place, "the role must be followed by a name from the certificate, of 1 to %d bytes",
+                      TOKENS_TOKEN_MAX);
     }
-    if (!check_not_prefixes(text, role_word, path, number, out_message)) {
+    if (!check_not_prefixes(text, role_word, place)) {
         return false;
     }
-    struct token *token = add_unique_token(list, "certificate", text, role, path, number, out_message);
-    return token != NULL && read_prefixes(token, role_word, path, out_message);
+    struct token *token = add_unique_token(list, "certificate", text, role, place);
+    return token != NULL && read_prefixes(token, role_word, place);
 }
 
 /* Rejects a token that is a word of the grammar: after a slip such as `write certificate shop`, it is easy to guess. */
-static bool check_not_keyword(struct json_span token, const char *path, unsigned number,
-                              struct tokens_message *out_message) {
+static bool check_not_keyword(struct json_span token, const struct place *place) {
     if (equals_ignoring_case(token, "certificate")) {
-        return fail(out_message, "%s, line %u: \"certificate\" cannot be a token; it comes first: certificate ROLE NAME",
-                    path, number);
+        return reject(place, "\"certificate\" cannot be a token; it comes first: certificate ROLE NAME");
     }
-    if (equals_text(token, "#")) {
-        return fail(out_message, "%s, line %u: a comment needs a line of its own; the form is: ROLE TOKEN [NAME]", path,
-                    number);
+    if (json_span_is(token, "#")) {
+        return reject(place, "a comment needs a line of its own; the form is: ROLE TOKEN [NAME]");
     }
     for (enum tokens_role role = TOKENS_READ; role <= TOKENS_PEER; role++) {
         if (equals_ignoring_case(token, tokens_role_name(role))) {
-            return fail(out_message, "%s, line %u: a role cannot be a token, and a line has one role: ROLE TOKEN [NAME]",
-                        path, number);
+            return reject(place, "a role cannot be a token, and a line has one role: ROLE TOKEN [NAME]");
         }
     }
     return true;
 }
 
 /* Parses `ROLE TOKEN [NAME]`. Messages never quote the line: any word may be a secret in the wrong place. */
-static bool read_secret(struct token_list *list, struct json_span line, const char *path, unsigned number,
-                        struct tokens_message *out_message) {
+static bool read_secret(struct token_list *list, struct json_span line, const struct place *place) {
     struct json_span role_word = take_word(&line);
     enum tokens_role role = read_role(role_word);
     struct json_span text = take_word(&line);
     struct json_span name = trim_blanks(line);
     if (role == TOKENS_NO_ROLE) {
-        return fail(out_message, "%s, line %u: it must begin with a role: read, write, admin or peer", path, number);
+        return reject(place, "it must begin with a role: read, write, admin or peer");
     }
     if (text.size == 0 || text.size > TOKENS_TOKEN_MAX || !is_printable(text, '!')) {
-        return fail(out_message, "%s, line %u: the role must be followed by a token of 1 to %d visible ASCII characters",
-                    path, number, TOKENS_TOKEN_MAX);
+        return reject(place, "the role must be followed by a token of 1 to %d visible ASCII characters", TOKENS_TOKEN_MAX);
     }
-    if (!check_not_keyword(text, path, number, out_message) ||
-        !check_not_prefixes(text, role_word, path, number, out_message)) {
+    if (!check_not_keyword(text, place) || !check_not_prefixes(text, role_word, place)) {
         return false;
     }
     if (name.size > TOKENS_NAME_MAX || !is_printable(name, ' ')) {
-        return fail(out_message, "%s, line %u: the token's name may have up to %d ASCII characters", path, number,
-                    TOKENS_NAME_MAX);
+        return reject(place, "the token's name may have up to %d ASCII characters", TOKENS_NAME_MAX);
     }
-    struct token *token = add_unique_token(list, "token", text, role, path, number, out_message);
+    struct token *token = add_unique_token(list, "token", text, role, place);
     if (token != NULL) {
         memcpy(token->name, name.data, name.size);
     }
-    return token != NULL && read_prefixes(token, role_word, path, out_message);
+    return token != NULL && read_prefixes(token, role_word, place);
 }
 
-static bool read_line(struct token_lines *lines, struct json_span line, const char *path, unsigned number,
-                      struct tokens_message *out_message) {
+static bool read_line(struct token_lines *lines, struct json_span line, const struct place *place) {
     struct json_span rest = line;
-    if (!check_no_lookalikes(line, path, number, out_message)) {
+    if (!check_no_lookalikes(line, place)) {
         return false;
     }
-    if (equals_text(take_word(&rest), "certificate")) {
-        return read_certificate(&lines->certificates, rest, path, number, out_message);
+    if (json_span_is(take_word(&rest), "certificate")) {
+        return read_certificate(&lines->certificates, rest, place);
     }
-    return read_secret(&lines->secrets, line, path, number, out_message);
+    return read_secret(&lines->secrets, line, place);
 }
 
 bool token_lines_read(struct token_lines *out_lines, const char *bytes, size_t size, const char *path,
@@ -401,7 +399,8 @@ bool token_lines_read(struct token_lines *out_lines, const char *bytes, size_t s
         const char *end = memchr(bytes + begin, '\n', size - begin);
         size_t length = end != NULL ? (size_t)(end - bytes) - begin : size - begin;
         struct json_span line = trim_blanks((struct json_span){bytes + begin, length});
-        if (line.size > 0 && line.data[0] != '#' && !read_line(out_lines, line, path, number, out_message)) {
+        if (line.size > 0 && line.data[0] != '#' &&
+            !read_line(out_lines, line, &(struct place){path, number, out_message})) {
             return false;
         }
         begin += length + 1;

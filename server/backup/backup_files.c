@@ -87,10 +87,16 @@ struct found {
 };
 
 struct listing {
-    struct found *list; /* Owned; in no order. */
+    struct found *list; /* Owned; the newest first. */
     size_t count;
     size_t capacity;
 };
+
+static int by_index_downward(const void *left, const void *right) {
+    const struct found *a = left;
+    const struct found *b = right;
+    return a->index < b->index ? 1 : a->index > b->index ? -1 : strcmp(b->name, a->name);
+}
 
 static bool list_backups(const struct backup_files *files, struct listing *out_listing,
                          struct storage_message *out_message) {
@@ -117,13 +123,10 @@ static bool list_backups(const struct backup_files *files, struct listing *out_l
         free(out_listing->list);
         return fail(out_message, "cannot read %.300s: %s", files->directory, strerror(error));
     }
+    if (out_listing->count > 0) {
+        qsort(out_listing->list, out_listing->count, sizeof *out_listing->list, by_index_downward);
+    }
     return true;
-}
-
-static int by_index_downward(const void *left, const void *right) {
-    const struct found *a = left;
-    const struct found *b = right;
-    return a->index < b->index ? 1 : a->index > b->index ? -1 : strcmp(b->name, a->name);
 }
 
 bool backup_files_newest(const struct backup_files *files, raft_index *out_index, uint64_t *out_age_ms,
@@ -136,7 +139,6 @@ bool backup_files_newest(const struct backup_files *files, raft_index *out_index
     if (listing.count > 0) {
         char path[4096];
         struct stat status;
-        qsort(listing.list, listing.count, sizeof *listing.list, by_index_downward);
         snprintf(path, sizeof path, "%s/%s", files->directory, listing.list[0].name);
         time_t now = time(NULL);
         *out_index = listing.list[0].index;
@@ -150,27 +152,13 @@ bool backup_files_newest(const struct backup_files *files, raft_index *out_index
 
 /* -- Adding one -- */
 
-static bool write_all(int descriptor, const char *bytes, size_t size) {
-    while (size > 0) {
-        ssize_t written = write(descriptor, bytes, size);
-        if (written < 0 && errno != EINTR) {
-            return false;
-        }
-        if (written > 0) {
-            bytes += written;
-            size -= (size_t)written;
-        }
-    }
-    return true;
-}
-
 static bool copy(struct snapshot_file *file, uint64_t length, int descriptor) {
     char *block = memory_alloc(BLOCK_SIZE);
     bool copied = true;
     for (uint64_t at = 0; copied && at < length;) {
         size_t size = length - at < BLOCK_SIZE ? (size_t)(length - at) : BLOCK_SIZE;
         errno = EIO; /* Of a read that ends early. */
-        copied = snapshot_file_raw(file, at, block, size) && write_all(descriptor, block, size);
+        copied = snapshot_file_raw(file, at, block, size) && file_write_at(descriptor, block, size, at);
         at += size;
     }
     int error = errno;
@@ -240,13 +228,8 @@ static void thin_out(const struct backup_files *files, int directory) {
     if (!list_backups(files, &listing, &message)) {
         return;
     }
-    if (listing.count > 0) {
-        qsort(listing.list, listing.count, sizeof *listing.list, by_index_downward);
-    }
-    for (size_t i = 0; i < listing.count; i++) {
-        if (i >= files->keep) {
-            unlinkat(directory, listing.list[i].name, 0);
-        }
+    for (uint64_t i = files->keep; i < listing.count; i++) {
+        unlinkat(directory, listing.list[i].name, 0);
     }
     free(listing.list);
 }

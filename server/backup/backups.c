@@ -1,6 +1,7 @@
 #include "server/backup/backups.h"
 
 #include "server/backup/backup_files.h"
+#include "server/base/fail.h"
 #include "server/common/detached.h"
 
 #include "server/base/memory.h"
@@ -88,8 +89,7 @@ bool backups_prepare(const char *directory, const struct diagnostics *diagnostic
     struct detached *work = detached_begin(&(struct detached_work){.context = job, .run = prepare, .release = release});
     bool ok = true;
     if (work == NULL) {
-        snprintf(out_message->text, sizeof out_message->text, "cannot start a thread");
-        return false;
+        return fail(out_message, "cannot start a thread");
     }
     if (!detached_wait(work, BACKUPS_PATIENCE_MS)) {
         diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "backup", "%s does not respond; this node starts without it",
@@ -148,20 +148,12 @@ static void know_newest(struct backups *backups, raft_index index, uint64_t age_
 }
 
 static void looked(struct backups *backups, const struct backups_job *job) {
-    if (!job->ok) {
-        failed(backups, job->message.text);
-        return;
-    }
     know_newest(backups, job->index, job->age_ms);
     bool due = job->index == 0 || job->age_ms >= backups->options.every_ms;
     wait_for(backups, due ? 0 : backups->options.every_ms - job->age_ms);
 }
 
 static void copied(struct backups *backups, const struct backups_job *job) {
-    if (!job->ok) {
-        failed(backups, job->message.text);
-        return;
-    }
     know_newest(backups, job->snapshot.id.index, 0);
     if (job->written) {
         backups->status.taken++;
@@ -175,7 +167,11 @@ static void copied(struct backups *backups, const struct backups_job *job) {
 /* What hangs is nothing that could be begun anew: it is told of again and again. */
 static void look_at_work(struct backups *backups) {
     if (detached_wait(backups->work, 0)) {
-        (backups->state == BACKUPS_LOOKING ? looked : copied)(backups, backups->job);
+        if (backups->job->ok) {
+            (backups->state == BACKUPS_LOOKING ? looked : copied)(backups, backups->job);
+        } else {
+            failed(backups, backups->job->message.text);
+        }
         detached_leave(backups->work);
         backups->work = NULL;
     } else if (backups->now_ms >= backups->next_ms) {

@@ -1,9 +1,11 @@
 #include "server/bootstrap/discover_self.h"
 
+#include "server/base/fail.h"
 #include "server/bootstrap/lookup.h"
 
 #include "server/base/now.h"
 #include "server/base/told_to_end.h"
+#include "storage/file.h"
 #include "storage/identity.h"
 
 #include <arpa/inet.h>
@@ -18,23 +20,24 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { LOOK_MS = 100, ID_LOWEST = 100000000, ID_COUNT = 900000000 };
+enum { LOOK_MS = 100 };
 
-/* A store that cannot be read is told of when it is opened. */
-static bool find_id(const char *data_dir, uint64_t *out_id, struct storage_message *out_message) {
+uint64_t discover_self_stored_id(const char *data_dir) {
     struct storage_identity identity;
     struct storage_message ignored;
-    uint64_t random;
     int directory = open(data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     bool known = directory >= 0 && identity_read(directory, &identity, &ignored) == STORAGE_OK;
-    if (directory >= 0) {
-        close(directory);
+    file_close(directory);
+    return known ? identity.node_id : 0;
+}
+
+static bool find_id(const char *data_dir, uint64_t *out_id, struct storage_message *out_message) {
+    uint64_t random = 0;
+    const uint64_t stored_id = discover_self_stored_id(data_dir);
+    if (stored_id == 0 && getrandom(&random, sizeof random, 0) != (ssize_t)sizeof random) {
+        return fail(out_message, "no random bytes for an id: choose one with --id");
     }
-    if (!known && getrandom(&random, sizeof random, 0) != (ssize_t)sizeof random) {
-        snprintf(out_message->text, sizeof out_message->text, "no random bytes for an id: choose one with --id");
-        return false;
-    }
-    *out_id = known ? identity.node_id : ID_LOWEST + random % ID_COUNT;
+    *out_id = stored_id != 0 ? stored_id : members_id_of(random);
     return true;
 }
 
@@ -111,16 +114,6 @@ static bool find_named(const struct options *options, char out_url[MEMBERS_URL_S
     return any;
 }
 
-static bool find_address(const struct options *options, char out_url[MEMBERS_URL_SIZE],
-                         struct storage_message *out_message) {
-    if (find_named(options, out_url) || find_url(NULL, &options->listen, out_url)) {
-        return true;
-    }
-    snprintf(out_message->text, sizeof out_message->text,
-             "this machine has no address that other nodes can reach: add --advertise");
-    return false;
-}
-
 bool discover_self(struct options *options, struct storage_message *out_message) {
     if (options->discover == NULL) {
         return true;
@@ -128,8 +121,9 @@ bool discover_self(struct options *options, struct storage_message *out_message)
     if (options->id == 0 && !find_id(options->data_dir, &options->id, out_message)) {
         return false;
     }
-    if (options->advertise_url[0] == '\0' && !find_address(options, options->advertise_url, out_message)) {
-        return false;
+    if (options->advertise_url[0] == '\0' && !find_named(options, options->advertise_url) &&
+        !find_url(NULL, &options->listen, options->advertise_url)) {
+        return fail(out_message, "this machine has no address that other nodes can reach: add --advertise");
     }
     if (options->client_url[0] == '\0') {
         memcpy(options->client_url, options->advertise_url, sizeof options->client_url);

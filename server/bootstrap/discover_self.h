@@ -13,4 +13,7 @@ enum { DISCOVER_SELF_WAIT_MS = 5000 /* For the name to stand for an address of t
  * first that others can reach. False with a sentence: there is none. No-op without --discover. */
 bool discover_self(struct options *options, struct storage_message *out_message);
 
+/* Returns the ID of the store in `data_dir`, or 0. Opening the store reports why it cannot be read. */
+uint64_t discover_self_stored_id(const char *data_dir);
+
 #endif

@@ -35,11 +35,7 @@ static bool write_mark(const char *directory, enum mark mark, struct json_span t
                fsync(descriptor) == 0;
     file_close(file);
     file_close(descriptor);
-    if (!set) {
-        snprintf(out_message->text, sizeof out_message->text, "%.300s/%s cannot be written: %s", directory, names[mark],
-                 strerror(errno));
-    }
-    return set;
+    return set || fail(out_message, "%.300s/%s cannot be written: %s", directory, names[mark], strerror(errno));
 }
 
 bool marks_set(const char *directory, enum mark mark, struct storage_message *out_message) {
@@ -58,12 +54,11 @@ bool marks_set_members(const char *directory, enum mark mark, const struct membe
 bool marks_read_members(const char *directory, enum mark mark, struct members *out_members) {
     char *text = NULL;
     size_t size;
-    size_t offset;
     struct json_span value;
     struct members members;
     int descriptor = open_directory(directory);
     bool exists = descriptor >= 0 && file_read(descriptor, names[mark], MEMBERS_MAX_BYTES, &text, &size);
-    bool valid = exists && json_scan(text, size, &value, &offset) && members_read(value, &members);
+    bool valid = exists && json_scan(text, size, &value, NULL) && members_read(value, &members);
     if (exists) {
         free(text);
     }

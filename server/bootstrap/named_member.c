@@ -4,19 +4,17 @@
 #include "server/base/fnv.h"
 #include "server/base/memory.h"
 #include "server/bootstrap/cluster_probe.h"
+#include "server/bootstrap/discover_self.h"
 #include "server/bootstrap/lookup.h"
 #include "server/bootstrap/marks.h"
 #include "server/etcd_backup/import.h"
 #include "server/node/membership/rules.h"
 #include "server/options/option_value.h"
-#include "storage/identity.h"
 
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #define KEEP_LIST "RAFTD_KEEP_INITIAL_CLUSTER=true"
 
@@ -461,19 +459,6 @@ static void adopt_member_urls(struct members_member *self, const struct members 
 
 /* -- This node -- */
 
-/* Returns the ID of the store in `data_dir`, or 0. Opening the store reports why it cannot be read. */
-static raft_node_id read_stored_id(const char *data_dir) {
-    struct storage_identity identity;
-    struct storage_message ignored;
-    int directory = open(data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (directory < 0) {
-        return 0;
-    }
-    bool known = identity_read(directory, &identity, &ignored) == STORAGE_OK;
-    close(directory);
-    return known ? identity.node_id : 0;
-}
-
 bool named_member_prepare(struct options *options, struct storage_message *out_message) {
     struct options_member *given = &options->member;
     if (!derive_self(given, out_message)) {
@@ -481,7 +466,7 @@ bool named_member_prepare(struct options *options, struct storage_message *out_m
     }
     memcpy(options->advertise_url, given->self.url, sizeof options->advertise_url);
     given->is_reserved = given->existing && options->restore_file == NULL && !options->replace;
-    const raft_node_id stored_id = read_stored_id(options->data_dir);
+    const raft_node_id stored_id = discover_self_stored_id(options->data_dir);
     if (stored_id != 0 && etcd_is_data_directory(options->data_dir)) {
         return fail(out_message,
                     "etcd has run on raftd's data directory %.150s. It started empty, and raftd does not have what it "

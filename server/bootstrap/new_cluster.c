@@ -1,5 +1,6 @@
 #include "server/bootstrap/new_cluster.h"
 
+#include "server/base/fail.h"
 #include "server/machine/traits.h"
 #include "server/node/applier.h"
 
@@ -24,8 +25,7 @@ static raft_index lost_entries(void) {
 bool new_cluster_id(char out_cluster_id[STORAGE_CLUSTER_ID_SIZE + 1], struct storage_message *out_message) {
     unsigned char bytes[STORAGE_CLUSTER_ID_SIZE / 2];
     if (getrandom(bytes, sizeof bytes, 0) != (ssize_t)sizeof bytes) {
-        snprintf(out_message->text, sizeof out_message->text, "no random bytes for a cluster id: %s", strerror(errno));
-        return false;
+        return fail(out_message, "no random bytes for a cluster id: %s", strerror(errno));
     }
     for (size_t i = 0; i < sizeof bytes; i++) {
         snprintf(out_cluster_id + 2 * i, 3, "%02x", bytes[i]);

@@ -156,10 +156,9 @@ static struct etcd_import *read_import(const struct restore_request *request, co
 
 size_t restore_read_members(const struct etcd_import *import, struct members *out_members) {
     struct json_span value;
-    size_t offset;
     size_t count = 0;
     if (import->configuration.size == 0 ||
-        !json_scan(import->configuration.data, import->configuration.size, &value, &offset) ||
+        !json_scan(import->configuration.data, import->configuration.size, &value, NULL) ||
         !members_read(value, out_members)) {
         *out_members = (struct members){0};
     }

@@ -42,10 +42,6 @@ static bool report_damage(struct importer *importer, const char *damage) {
     return false;
 }
 
-static bool has_name(struct json_span key, const char *name) {
-    return key_compare(key, json_span_of(name)) == 0;
-}
-
 static bool decode_record(const struct etcd_message *schema, struct json_span bytes, void *out_record) {
     struct etcd_arena arena = {0}; /* The records have only numbers and borrowed bytes. */
     struct etcd_why why;
@@ -207,13 +203,14 @@ static bool check_lease_sizes(struct importer *importer) {
 
 static bool on_meta(void *context, struct json_span key, struct json_span value) {
     int64_t revision;
-    bool is_compaction = has_name(key, ETCD_KEY_COMPACTION_FINISHED) || has_name(key, ETCD_KEY_COMPACTION_SCHEDULED);
+    bool is_compaction =
+        json_span_is(key, ETCD_KEY_COMPACTION_FINISHED) || json_span_is(key, ETCD_KEY_COMPACTION_SCHEDULED);
     return !is_compaction || read_revision(context, value, &revision);
 }
 
 static bool on_auth(void *context, struct json_span key, struct json_span value) {
     struct importer *importer = context;
-    if (has_name(key, ETCD_KEY_AUTH_ENABLED)) {
+    if (json_span_is(key, ETCD_KEY_AUTH_ENABLED)) {
         importer->import->auth_enabled = value.size != 1 || value.data[0] != 0;
     }
     return true;
@@ -230,9 +227,8 @@ static bool on_member(void *context, struct json_span key, struct json_span valu
     struct importer *importer = context;
     struct json_writer *members = &importer->import->members;
     struct json_span record;
-    size_t offset;
     (void)key;
-    if (members->size + value.size <= MEMBERS_BYTES_MAX && json_scan(value.data, value.size, &record, &offset)) {
+    if (members->size + value.size <= MEMBERS_BYTES_MAX && json_scan(value.data, value.size, &record, NULL)) {
         json_write_value(members, record);
     } else {
         importer->has_unusable_member = true;

@@ -35,12 +35,17 @@ static inline struct json_span json_span_of(const char *text) {
     return (struct json_span){text, strlen(text)};
 }
 
+/* Returns true if the span has exactly the bytes of `text`. Unlike json_string_is, it decodes nothing. */
+static inline bool json_span_is(struct json_span span, const char *text) {
+    return span.size == strlen(text) && memcmp(span.data, text, span.size) == 0;
+}
+
 enum json_type { JSON_NULL, JSON_FALSE, JSON_TRUE, JSON_NUMBER, JSON_STRING, JSON_ARRAY, JSON_OBJECT };
 
 /* Checks that `data` is one JSON value with nothing but white space around it.
  * True: `*out_value` is the value's span. False: `*out_offset` is the 0-based byte where the text stops being JSON: the
  * first byte that no JSON text could have there, the bracket that is one level too deep, or `size` when the text ends too
- * early. */
+ * early. `out_offset` may be NULL. */
 bool json_scan(const char *data, size_t size, struct json_span *out_value, size_t *out_offset);
 
 /* What is wrong at that offset, where people would not see it: ", which is not UTF-8" and the like, behind "at byte 7"; or
@@ -134,9 +139,29 @@ void json_write_value(struct json_writer *writer, struct json_span value);      
 void json_write_member_uint64(struct json_writer *writer, const char *name, uint64_t number);
 void json_write_member_text(struct json_writer *writer, const char *name, const char *text);
 void json_write_member_bool(struct json_writer *writer, const char *name, bool truth);
-/* The same, with CR and LF between tokens written as spaces, for line-based formats (NDJSON, Server-Sent Events). */
+/* Like json_write_value, with CR and LF between tokens written as spaces, for line-based formats (NDJSON, Server-Sent
+ * Events). */
 void json_write_value_one_line(struct json_writer *writer, struct json_span value);
 void json_write_bytes(struct json_writer *writer, const char *bytes, size_t size); /* Raw: no comma, no check. */
+
+static inline void json_write_raw(struct json_writer *writer, const char *text) {
+    json_write_bytes(writer, text, strlen(text));
+}
+
+static inline void json_write_member_value(struct json_writer *writer, const char *name, struct json_span value) {
+    json_write_name(writer, name);
+    json_write_value(writer, value);
+}
+
+static inline void json_write_member_array_begin(struct json_writer *writer, const char *name) {
+    json_write_name(writer, name);
+    json_write_array_begin(writer);
+}
+
+static inline void json_write_member_object_begin(struct json_writer *writer, const char *name) {
+    json_write_name(writer, name);
+    json_write_object_begin(writer);
+}
 
 /* About so many bytes will come: the buffer grows once, not again and again. */
 void json_writer_reserve(struct json_writer *writer, size_t size);

@@ -57,8 +57,7 @@ bool json_has_second_value(const char *data, size_t size, size_t offset) {
                         has_text_at(data, size, offset, "true") || has_text_at(data, size, offset, "false") ||
                         has_text_at(data, size, offset, "null");
     struct json_span value;
-    size_t ignored;
-    return begins_value && json_scan(data, offset, &value, &ignored);
+    return begins_value && json_scan(data, offset, &value, NULL);
 }
 
 bool json_is_too_deep(const char *data, size_t size, size_t offset) {

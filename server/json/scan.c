@@ -205,10 +205,15 @@ static enum step scan_after_value(struct scanner *scanner) {
     return STEP_VALUE_ENDED;
 }
 
+static bool fail_at(size_t offset, size_t *out_offset) {
+    if (out_offset != NULL)
+        *out_offset = offset;
+    return false;
+}
+
 static bool scan(const char *data, size_t size, unsigned depth_max, struct json_span *out_value, size_t *out_offset) {
     if (size == 0) {
-        *out_offset = 0;
-        return false;
+        return fail_at(0, out_offset);
     }
     struct scanner scanner;
     scanner.end = data + size;
@@ -226,8 +231,7 @@ static bool scan(const char *data, size_t size, unsigned depth_max, struct json_
     if (step == STEP_VALUE_ENDED)
         skip_white(&scanner);
     if (step == STEP_FAILED || scanner.at < scanner.end) {
-        *out_offset = (size_t)(scanner.at - data);
-        return false;
+        return fail_at((size_t)(scanner.at - data), out_offset);
     }
     *out_value = (struct json_span){begin, (size_t)(behind - begin)};
     return true;

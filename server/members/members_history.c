@@ -21,8 +21,7 @@ void members_history_clear(struct members_history *history) {
 bool members_history_read(const struct raft_entry *entry, struct members *out_members) {
     assert(entry->type == RAFT_CONFIGURATION);
     struct json_span value;
-    size_t offset;
-    return json_scan(entry->data, entry->size, &value, &offset) && members_read(value, out_members);
+    return json_scan(entry->data, entry->size, &value, NULL) && members_read(value, out_members);
 }
 
 bool members_history_append(struct members_history *history, const struct raft_entry *entry) {

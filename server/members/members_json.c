@@ -31,8 +31,7 @@ typedef bool chooser(const struct members_member *member);
 
 static void write_list(const struct members *members, const char *name, chooser *chosen, bool incarnations,
                        struct json_writer *writer) {
-    json_write_name(writer, name);
-    json_write_array_begin(writer);
+    json_write_member_array_begin(writer, name);
     for (size_t i = 0; i < members->count; i++) {
         const struct members_member *member = &members->list[i];
         if (!chosen(member)) {
@@ -69,8 +68,7 @@ static bool is_any(const struct members *members, chooser *chosen) {
 }
 
 static void write_ids(const struct members *members, const char *name, chooser *chosen, struct json_writer *writer) {
-    json_write_name(writer, name);
-    json_write_array_begin(writer);
+    json_write_member_array_begin(writer, name);
     for (size_t i = 0; i < members->count; i++) {
         if (chosen(&members->list[i])) {
             json_write_uint64(writer, members->list[i].id);
@@ -89,8 +87,7 @@ static void write_removed(const struct members *members, struct json_writer *wri
     if (members->removed_count == 0) {
         return;
     }
-    json_write_name(writer, "removed");
-    json_write_array_begin(writer);
+    json_write_member_array_begin(writer, "removed");
     for (size_t i = 0; i < members->removed_count; i++) {
         json_write_object_begin(writer);
         json_write_member_uint64(writer, "id", members->removed[i].id);
@@ -104,8 +101,7 @@ void members_write(const struct members *members, struct json_writer *writer) {
     json_write_object_begin(writer);
     members_write_lists(members, true, writer);
     if (is_any(members, is_next_voter)) {
-        json_write_name(writer, "next");
-        json_write_object_begin(writer);
+        json_write_member_object_begin(writer, "next");
         write_ids(members, "voters", is_next_voter, writer);
         write_ids(members, "learners", is_next_learner, writer);
         json_write_object_end(writer);

@@ -98,8 +98,7 @@ static void write_urls(const char *name, const char *urls, struct json_writer *w
         return;
     }
     struct json_span url;
-    json_write_name(writer, name);
-    json_write_array_begin(writer);
+    json_write_member_array_begin(writer, name);
     while (members_urls_next(&urls, &url)) {
         json_write_string(writer, url.data, url.size);
     }

@@ -42,29 +42,24 @@ static struct message_field *find(struct message_field *fields, size_t count, si
     return NULL;
 }
 
-static bool read_digits(struct json_span value, char *out) {
-    if (json_type(value) != JSON_STRING || value.size != MESSAGE_FIELD_DIGITS_SIZE + 2) {
+bool message_field_parse_digits(struct json_span text, char *out) {
+    if (text.size != MESSAGE_FIELD_DIGITS_SIZE) {
         return false;
     }
-    for (size_t i = 1; i <= MESSAGE_FIELD_DIGITS_SIZE; i++) {
-        char digit = value.data[i];
+    for (size_t i = 0; i < text.size; i++) {
+        char digit = text.data[i];
         if (!((digit >= '0' && digit <= '9') || (digit >= 'a' && digit <= 'f'))) {
             return false;
         }
     }
-    memcpy(out, value.data + 1, MESSAGE_FIELD_DIGITS_SIZE);
-    out[MESSAGE_FIELD_DIGITS_SIZE] = '\0';
+    memcpy(out, text.data, text.size);
+    out[text.size] = '\0';
     return true;
 }
 
-static bool read_whose(struct json_span value, char *out) {
-    if (json_type(value) != JSON_STRING) {
-        return false;
-    }
-    if (!read_digits(value, out)) {
-        out[0] = '\0';
-    }
-    return true;
+static bool read_digits(struct json_span value, char *out) {
+    return json_type(value) == JSON_STRING &&
+           message_field_parse_digits((struct json_span){value.data + 1, value.size - 2}, out);
 }
 
 static bool read_bool(struct json_span value, bool *out) {
@@ -105,7 +100,10 @@ static const char *read_value(const struct message_field *field) {
     case MESSAGE_FIELD_DIGITS:
         return read_digits(field->value, field->out) ? NULL : "must be a string of 32 hexadecimal digits in lower case";
     case MESSAGE_FIELD_WHOSE:
-        return read_whose(field->value, field->out) ? NULL : "must be a string";
+        if (json_type(field->value) == JSON_STRING && !read_digits(field->value, field->out)) {
+            *(char *)field->out = '\0';
+        }
+        return json_type(field->value) == JSON_STRING ? NULL : "must be a string";
     case MESSAGE_FIELD_STRING:
         return read_span(field->value, JSON_STRING, field->out) ? NULL : "must be a string";
     case MESSAGE_FIELD_ARRAY:

@@ -56,6 +56,10 @@ bool message_field_read_indexed(const struct json_index *index, struct json_span
 /* Fills in a bad_request that names a field: `"entries[3].term" <what>`. Answers false, for the caller to return. */
 bool message_field_refuse(struct problem *out_problem, struct message_place place, const char *name, const char *what);
 
+/* Copies `text` to `out` as MESSAGE_FIELD_DIGITS does. Returns false, and leaves `out` unchanged, if it has another form.
+ */
+bool message_field_parse_digits(struct json_span text, char *out);
+
 /* The string's text, NUL-terminated, for the caller to free. NULL when it has fewer than 1 or more than `size_max` bytes or
  * a control byte in it. */
 char *message_field_text(struct json_span string, size_t size_max);

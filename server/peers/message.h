@@ -192,10 +192,6 @@ struct message_answer {
     };
 };
 
-/* The request's body, one JSON object. Not of an INSTALL_SNAPSHOT. For APPEND_ENTRIES raft.append_entries.entries must be
- * filled in. */
-void message_request_write(const struct message_request *request, struct json_writer *writer);
-
 /* Decodes a scanned body. `body` is the buffer the span lies in. False, with a problem (bad_request naming the member),
  * when a member is missing, of the wrong type or out of range; nothing is owed then. Unknown members are ignored. */
 bool message_request_read(enum message_kind kind, struct json_span value, struct buffer *body,

@@ -11,12 +11,8 @@ enum { FIELDS_MAX = 4 + 13, HASH_DIGITS = 16, PROMISE_MS_MAX = 90 * 1000 };
 
 static const struct message_place top = {NULL, 0};
 
-/* Who answers, and the table that is being made for one object. */
+/* The table that is being made for one object. */
 struct head {
-    raft_node_id from;
-    char incarnation[STORAGE_INCARNATION_SIZE + 1];
-    raft_term term;
-    raft_round round;
     struct message_field fields[FIELDS_MAX];
     size_t field_count;
 };
@@ -35,8 +31,7 @@ static void write_vote(const struct raft_message *raft, struct json_writer *writ
 static void write_hash(struct state_hash_report report, struct json_writer *writer) {
     char digits[HASH_DIGITS + 1];
     snprintf(digits, sizeof digits, "%016" PRIx64, report.hash);
-    json_write_name(writer, "state_hash");
-    json_write_object_begin(writer);
+    json_write_member_object_begin(writer, "state_hash");
     json_write_member_uint64(writer, "index", report.index);
     json_write_member_text(writer, "hash", digits);
     json_write_object_end(writer);
@@ -150,11 +145,11 @@ static void add_field(struct head *head, const char *name, enum message_field_ty
 }
 
 /* A problem may come from somebody who never looked at the request: a gate before the node, or a proxy. */
-static void add_head(struct head *head, bool optional) {
-    add_field(head, "from", optional ? MESSAGE_FIELD_NUMBER : MESSAGE_FIELD_ID, optional, &head->from);
-    add_field(head, "incarnation", MESSAGE_FIELD_DIGITS, optional, head->incarnation);
-    add_field(head, "term", MESSAGE_FIELD_NUMBER, optional, &head->term);
-    add_field(head, "round", MESSAGE_FIELD_NUMBER, optional, &head->round);
+static void add_head(struct head *head, bool optional, struct message_answer *answer) {
+    add_field(head, "from", optional ? MESSAGE_FIELD_NUMBER : MESSAGE_FIELD_ID, optional, &answer->from);
+    add_field(head, "incarnation", MESSAGE_FIELD_DIGITS, optional, answer->incarnation);
+    add_field(head, "term", MESSAGE_FIELD_NUMBER, optional, &answer->term);
+    add_field(head, "round", MESSAGE_FIELD_NUMBER, optional, &answer->round);
 }
 
 static bool read_fields(struct json_span value, struct head *head) {
@@ -194,15 +189,14 @@ static struct state_hash_report read_hash(struct json_span object) {
 /* A success says how far the logs agree, a failure where to look next: what belongs to the other one is not believed. */
 static bool read_append(struct json_span value, struct head *head, struct raft_message *raft,
                         struct message_answer *out_answer) {
-    struct raft_append_answer answer = {0};
     struct raft_append_answer *out = &raft->append_answer;
     raft->type = RAFT_APPEND_ANSWER;
     uint64_t promise_ms = 0;
     size_t success = head->field_count;
-    add_field(head, "success", MESSAGE_FIELD_BOOL, false, &answer.success);
-    add_field(head, "match_index", MESSAGE_FIELD_NUMBER, true, &answer.match_index);
-    add_field(head, "conflict_term", MESSAGE_FIELD_NUMBER, true, &answer.conflict_term);
-    add_field(head, "conflict_index", MESSAGE_FIELD_NUMBER, true, &answer.conflict_index);
+    add_field(head, "success", MESSAGE_FIELD_BOOL, false, &out->success);
+    add_field(head, "match_index", MESSAGE_FIELD_NUMBER, true, &out->match_index);
+    add_field(head, "conflict_term", MESSAGE_FIELD_NUMBER, true, &out->conflict_term);
+    add_field(head, "conflict_index", MESSAGE_FIELD_NUMBER, true, &out->conflict_index);
     add_field(head, "promise_ms", MESSAGE_FIELD_NUMBER, true, &promise_ms);
     add_field(head, "storage_full", MESSAGE_FIELD_BOOL, true, &out_answer->storage_full);
     struct json_span hash = {0};
@@ -215,14 +209,12 @@ static bool read_append(struct json_span value, struct head *head, struct raft_m
     bool has_match = head->fields[success + 1].found;
     bool has_conflict = head->fields[success + 2].found && head->fields[success + 3].found;
     /* No promise is as long as a minute: what is more is not believed. */
-    *out = (struct raft_append_answer){.success = answer.success,
-                                       .promise_ms = promise_ms <= PROMISE_MS_MAX ? (uint32_t)promise_ms : 0};
-    if (answer.success) {
-        out->match_index = answer.match_index;
+    out->promise_ms = promise_ms <= PROMISE_MS_MAX ? (uint32_t)promise_ms : 0;
+    if (out->success) {
+        out->conflict_term = out->conflict_index = 0;
         return has_match;
     }
-    out->conflict_term = answer.conflict_term;
-    out->conflict_index = answer.conflict_index;
+    out->match_index = 0;
     return has_conflict;
 }
 
@@ -237,9 +229,9 @@ static bool read_raft(enum message_kind kind, struct json_span value, struct hea
     } else {
         good = read_append(value, head, &answer->raft, answer);
     }
-    answer->raft.from = head->from;
-    answer->raft.term = head->term;
-    answer->raft.round = head->round;
+    answer->raft.from = answer->from;
+    answer->raft.term = answer->term;
+    answer->raft.round = answer->round;
     return good;
 }
 
@@ -343,20 +335,18 @@ bool message_answer_read(enum message_kind kind, unsigned status, struct json_sp
     struct head head = {0};
     struct message_answer answer;
     answer.kind = kind;
+    answer.from = answer.term = answer.round = 0;
+    memset(answer.incarnation, 0, sizeof answer.incarnation);
     answer.problem = (struct problem){0};
     answer.storage_full = answer.diverged = false;
     answer.state_hash.index = 0;
     bool refused = status != 200;
-    add_head(&head, refused);
+    add_head(&head, refused, &answer);
     bool good = refused ? message_problem_read(value, status, &answer.problem) && read_fields(value, &head)
                         : read_kind(value, &head, &answer);
     if (!good) {
         return false;
     }
-    answer.from = head.from;
-    answer.term = head.term;
-    answer.round = head.round;
-    memcpy(answer.incarnation, head.incarnation, sizeof answer.incarnation);
     /* The member lists are by far the largest part of the union. */
     bool has_members = kind == MESSAGE_PROBE || kind == MESSAGE_CHANGE;
     memcpy(out_answer, &answer, has_members ? sizeof answer : offsetof(struct message_answer, raft) + sizeof answer.raft);

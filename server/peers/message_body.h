@@ -24,7 +24,8 @@ struct message_body {
     size_t inserted_bytes;
 };
 
-/* Writes the same text as message_request_write. The body retains the buffers that it needs. */
+/* Writes the request as one JSON object; not an INSTALL_SNAPSHOT. For APPEND_ENTRIES, raft.append_entries.entries must be
+ * filled in. The body retains the buffers that it needs. */
 void message_request_write_body(const struct message_request *request, struct message_body *out_body);
 
 /* Returns true if the entry has a command that is worth sending from its own buffer. */

@@ -49,8 +49,7 @@ void message_entry_write(const struct raft_entry *entry, struct json_writer *wri
         json_write_null(writer);
     }
     if (entry->type == RAFT_CONFIGURATION) {
-        json_write_name(writer, "configuration");
-        json_write_value(writer, (struct json_span){entry->data, entry->size});
+        json_write_member_value(writer, "configuration", (struct json_span){entry->data, entry->size});
     }
     json_write_object_end(writer);
 }

@@ -30,16 +30,6 @@ bool message_entries_read(const struct json_index *index, struct json_span array
                           struct buffer *body, struct raft_entry **out_entries, size_t *out_count,
                           struct problem *out_problem);
 
-/* `"origins":[...]`; nothing when all are plain. */
-void message_origins_write(const struct message_propose *propose, struct json_writer *writer);
-/* Reads them for commands that were read. False: `propose->origins` may be there all the same. */
-bool message_origins_read(struct json_span array, struct message_propose *propose, struct problem *out_problem);
-
-/* Writes "requests", the number of commands in each client's request. Writes nothing if `starts` is NULL. */
-void message_starts_write(const struct message_propose *propose, struct json_writer *writer);
-/* Reads "requests" after the commands. Returns false if it is invalid; `propose->starts` is allocated in either case. */
-bool message_starts_read(struct json_span array, struct message_propose *propose, struct problem *out_problem);
-
 void message_entries_free(const struct raft_entry *entries, size_t count);
 
 /* Reads a problem object. A code that is not known, or left out, is told by the status. Its outcome is unknown unless it

@@ -48,50 +48,29 @@ static bool refuse(struct problem *out_problem, const char *name, const char *wh
     return false;
 }
 
-static bool read_number(const char *text, size_t size, const struct parameter *parameter) {
-    return json_number_uint64((struct json_span){text, size}, parameter->maximum, parameter->number) &&
-           *parameter->number >= parameter->minimum;
-}
-
-static bool read_digits(const char *text, size_t size, char *out) {
-    if (size != MESSAGE_FIELD_DIGITS_SIZE) {
-        return false;
-    }
-    for (size_t i = 0; i < size; i++) {
-        if (!((text[i] >= '0' && text[i] <= '9') || (text[i] >= 'a' && text[i] <= 'f'))) {
-            return false;
-        }
-    }
-    memcpy(out, text, size);
-    out[size] = '\0';
-    return true;
-}
-
-static bool read_truth(const char *text, size_t size, bool *out) {
-    *out = size == 4 && memcmp(text, "true", 4) == 0;
-    return *out || (size == 5 && memcmp(text, "false", 5) == 0);
-}
-
-static bool read_value(const char *text, size_t size, struct parameter *parameter, struct problem *out_problem) {
+static bool read_value(struct json_span text, struct parameter *parameter, struct problem *out_problem) {
     if (parameter->found) {
         return refuse(out_problem, parameter->name, "is given twice");
     }
     parameter->found = true;
     if (parameter->number != NULL) {
-        return read_number(text, size, parameter) ||
+        return (json_number_uint64(text, parameter->maximum, parameter->number) &&
+                *parameter->number >= parameter->minimum) ||
                refuse(out_problem, parameter->name, "must be a number within its range");
     }
     if (parameter->digits != NULL) {
         parameter->digits[0] = '\0';
-        return read_digits(text, size, parameter->digits) || parameter->whose ||
+        return message_field_parse_digits(text, parameter->digits) || parameter->whose ||
                refuse(out_problem, parameter->name, "must be 32 hexadecimal digits, lower case");
     }
-    return read_truth(text, size, parameter->truth) || refuse(out_problem, parameter->name, "must be true or false");
+    *parameter->truth = json_span_is(text, "true");
+    return *parameter->truth || json_span_is(text, "false") ||
+           refuse(out_problem, parameter->name, "must be true or false");
 }
 
 static struct parameter *find(struct parameter *parameters, size_t count, const char *name, size_t size) {
     for (size_t i = 0; i < count; i++) {
-        if (strlen(parameters[i].name) == size && memcmp(parameters[i].name, name, size) == 0) {
+        if (json_span_is((struct json_span){name, size}, parameters[i].name)) {
             return &parameters[i];
         }
     }
@@ -110,7 +89,8 @@ static bool read_pairs(const char *query, size_t size, struct parameter *paramet
         const char *name_end = equals == NULL ? pair_end : equals;
         const char *value = equals == NULL ? pair_end : equals + 1;
         struct parameter *parameter = find(parameters, count, at, (size_t)(name_end - at));
-        if (parameter != NULL && !read_value(value, (size_t)(pair_end - value), parameter, out_problem)) {
+        if (parameter != NULL &&
+            !read_value((struct json_span){value, (size_t)(pair_end - value)}, parameter, out_problem)) {
             return false;
         }
         at = pair_end + 1;

@@ -32,10 +32,9 @@ static void on_status(void *context, unsigned status, const char *body, size_t s
     struct json_span value;
     struct json_span list;
     struct members members;
-    size_t offset;
     uint64_t index;
     fetch->ticket = 0;
-    if (status == 200 && json_scan(body, size, &value, &offset) && json_member(value, "configuration", &list) &&
+    if (status == 200 && json_scan(body, size, &value, NULL) && json_member(value, "configuration", &list) &&
         json_member_uint64(list, "index", RAFT_NUMBER_MAX, &index) && index >= hosts->fetched_index &&
         members_read(list, &members)) {
         hosts->fetched = members;

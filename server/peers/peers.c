@@ -1,6 +1,7 @@
 #include "server/peers/peers.h"
 
 #include "server/base/fatal_message.h"
+#include "server/base/list.h"
 #include "server/base/memory.h"
 #include "server/peers/append_connections.h"
 #include "server/peers/peers_exchange.h"
@@ -104,28 +105,15 @@ static void give_back(struct peers *peers, struct peers_exchange *exchange) {
 }
 
 static void start(struct peers *peers, struct peers_exchange *exchange) {
-    exchange->next = peers->under_way;
-    if (exchange->next != NULL) {
-        exchange->next->previous = exchange;
-    }
-    peers->under_way = exchange;
+    LIST_PUSH(peers->under_way, exchange);
     peers->due = true;
     check(curl_multi_add_handle(peers->multi, exchange->handle));
 }
 
 static void stop(struct peers *peers, struct peers_exchange *exchange) {
     check(curl_multi_remove_handle(peers->multi, exchange->handle));
-    if (exchange->previous != NULL) {
-        exchange->previous->next = exchange->next;
-    } else {
-        assert(peers->under_way == exchange);
-        peers->under_way = exchange->next;
-    }
-    if (exchange->next != NULL) {
-        exchange->next->previous = exchange->previous;
-    }
-    exchange->previous = NULL;
-    exchange->next = NULL;
+    assert(exchange->previous != NULL || peers->under_way == exchange);
+    LIST_UNLINK(peers->under_way, exchange);
 }
 
 void peers_destroy(struct peers *peers) {
@@ -139,8 +127,7 @@ void peers_destroy(struct peers *peers) {
         peers_exchange_destroy(exchange);
     }
     while (peers->idle != NULL) {
-        struct peers_exchange *exchange = take_exchange(peers);
-        peers_exchange_destroy(exchange);
+        peers_exchange_destroy(take_exchange(peers));
     }
     append_connections_clear(&peers->appends);
     free(peers->waits);
@@ -295,9 +282,8 @@ static void take_append_connection(struct peers *peers, struct peers_exchange *e
 static void report_answer(struct peers *peers, enum message_kind kind, uint64_t token, unsigned status, char *text,
                           size_t size) {
     struct json_span value;
-    size_t offset;
     struct message_answer answer;
-    if (json_scan_message(text, size, &value, &offset) && message_answer_read(kind, status, value, &answer)) {
+    if (json_scan_message(text, size, &value, NULL) && message_answer_read(kind, status, value, &answer)) {
         peer_traffic_add(&peers->traffic, answer.from, 0, size);
         peers->answered(peers->answered_context, token, TRANSPORT_ANSWERED, &answer, "");
         message_answer_clear(&answer);

@@ -31,6 +31,11 @@ bool response_json_number(const cJSON *object, const char *name, uint64_t *out_n
     return true;
 }
 
+uint64_t response_json_uint64(const cJSON *object, const char *name) {
+    uint64_t number;
+    return response_json_number(object, name, &number) ? number : 0;
+}
+
 bool response_json_is_true(const cJSON *object, const char *name) {
     return cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(object, name));
 }

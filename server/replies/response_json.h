@@ -20,6 +20,8 @@ cJSON *response_json_parse(const char *body, size_t size);
 /* Reads an integer from 0 to 2^53-1, such as an ID or index. Returns false, leaving *out_number unchanged, if there is
  * none. */
 bool response_json_number(const cJSON *object, const char *name, uint64_t *out_number);
+/* Returns such an integer, or 0 if there is none. */
+uint64_t response_json_uint64(const cJSON *object, const char *name);
 bool response_json_is_true(const cJSON *object, const char *name);
 /* Returns the string, or "" if there is none. Borrowed from `object`. */
 const char *response_json_text(const cJSON *object, const char *name);

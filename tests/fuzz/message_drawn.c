@@ -1,5 +1,7 @@
 #include "tests/fuzz/message_drawn.h"
 
+#include "tests/support/message_json.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -12,6 +12,7 @@
 #include "server/base/memory.h"
 #include "server/peers/message.h"
 #include "tests/fuzz/message_drawn.h"
+#include "tests/support/message_json.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

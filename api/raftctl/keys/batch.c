@@ -153,15 +153,11 @@ uint64_t batcher_lease_hash(const struct batcher *batcher) {
 
 /* -- Commands -- */
 
-static void append_text(struct json_writer *writer, const char *text) {
-    json_write_bytes(writer, text, strlen(text));
-}
-
 static void append_item(struct batcher *batcher, const char *before, size_t index, const char *after) {
     size_t begin = index > 0 ? batcher->ends[index - 1] : 0;
-    append_text(&batcher->command, before);
+    json_write_raw(&batcher->command, before);
     json_write_bytes(&batcher->command, batcher->items.data + begin, batcher->ends[index] - begin);
-    append_text(&batcher->command, after);
+    json_write_raw(&batcher->command, after);
 }
 
 static void write_hashmap_command(struct batcher *batcher, size_t count) {
@@ -179,14 +175,14 @@ static void write_etcd_command(struct batcher *batcher, size_t count) {
         append_item(batcher, "{\"put\":", 0, "}");
         return;
     }
-    append_text(&batcher->command, "{\"txn\":{\"success\":[");
+    json_write_raw(&batcher->command, "{\"txn\":{\"success\":[");
     for (size_t i = 0; i < count; i++) {
         bool ends_group = (i + 1) % batcher->group_size == 0 || i + 1 == count;
-        append_text(&batcher->command, i > 0 ? "," : "");
-        append_text(&batcher->command, i % batcher->group_size == 0 ? "{\"request_txn\":{\"success\":[" : "");
+        json_write_raw(&batcher->command, i > 0 ? "," : "");
+        json_write_raw(&batcher->command, i % batcher->group_size == 0 ? "{\"request_txn\":{\"success\":[" : "");
         append_item(batcher, "{\"request_put\":", i, ends_group ? "}]}}" : "}");
     }
-    append_text(&batcher->command, "]}}");
+    json_write_raw(&batcher->command, "]}}");
 }
 
 static int compare_leases(const void *left, const void *right) {

@@ -42,13 +42,12 @@ static int target_fetch(const struct ctl *ctl, struct target *out_target) {
     const struct raftclient_answer *response;
     struct json_span status, member;
     char machine[MACHINE_NAME_SIZE];
-    size_t offset;
     *out_target = (struct target){.operations_max = TXN_OPERATIONS};
     int code = ctl_get(ctl, "/v1/status", &response);
     if (code != CTL_DONE) {
         return code;
     }
-    if (!json_scan(response->body, response->body_size, &status, &offset) ||
+    if (!json_scan(response->body, response->body_size, &status, NULL) ||
         json_member_text(status, "machine", machine, sizeof machine) == 0) {
         fprintf(stderr, "raftctl: the response of %s is not a raftd response\n", response->node_url);
         return CTL_UNAVAILABLE;
@@ -131,8 +130,8 @@ static void read_lease_results(struct writing *writing, const char *line) {
     writing->grant_problem.code[0] = '\0';
     for (size_t i = 0; i < writing->pending_count; i++) {
         struct json_span object, result, ttl;
-        size_t size = strcspn(line, "\n"), offset;
-        if (!json_scan(line, size, &object, &offset) || !json_member(object, "result", &result) ||
+        size_t size = strcspn(line, "\n");
+        if (!json_scan(line, size, &object, NULL) || !json_member(object, "result", &result) ||
             !json_member(result, "TTL", &ttl)) {
             writing->pending[kept++] = writing->pending[i];
             if (writing->grant_problem.code[0] == '\0') {

@@ -289,10 +289,6 @@ static struct json_span find_member(struct json_span object, const char *name) {
     return json_member(object, name, &member) ? member : (struct json_span){0};
 }
 
-static bool is_named(struct json_span name, const char *text) {
-    return name.size == strlen(text) && memcmp(name.data, text, name.size) == 0;
-}
-
 /* -- A flat object -- */
 
 static bool read_flat_member(struct reader *reader) {
@@ -347,16 +343,17 @@ static bool read_etcdctl_member(struct reader *reader) {
     if (!read_name(reader, &name)) {
         return false;
     }
-    if (is_named(name, "kvs") && source_peek(&reader->source, 0) != 'n') {
+    if (json_span_is(name, "kvs") && source_peek(&reader->source, 0) != 'n') {
         return read_items(reader, '[', read_etcd_pair);
     }
-    if (!is_named(name, "header") && !is_named(name, "count") && !is_named(name, "more") && !is_named(name, "kvs")) {
+    if (!json_span_is(name, "header") && !json_span_is(name, "count") && !json_span_is(name, "more") &&
+        !json_span_is(name, "kvs")) {
         return source_fail(&reader->source, line, "the output of etcdctl get has only header, kvs, more and count");
     }
     if (!source_take_json(&reader->source, false, &value)) {
         return false;
     }
-    reader->is_partial = reader->is_partial || (is_named(name, "more") && json_type(value) == JSON_TRUE);
+    reader->is_partial = reader->is_partial || (json_span_is(name, "more") && json_type(value) == JSON_TRUE);
     return true;
 }
 
@@ -462,16 +459,16 @@ static bool read_list_member(struct reader *reader) {
     if (!read_name(reader, &name)) {
         return false;
     }
-    if (is_named(name, "entries")) {
+    if (json_span_is(name, "entries")) {
         return read_items(reader, '[', read_list_entry);
     }
-    if (!is_named(name, "index") && !is_named(name, "more")) {
+    if (!json_span_is(name, "index") && !json_span_is(name, "more")) {
         return source_fail(&reader->source, line, "a list of /v1/kv has only index, entries and more");
     }
     if (!source_take_json(&reader->source, false, &value)) {
         return false;
     }
-    reader->is_partial = is_named(name, "more") ? json_type(value) == JSON_TRUE : reader->is_partial;
+    reader->is_partial = json_span_is(name, "more") ? json_type(value) == JSON_TRUE : reader->is_partial;
     return true;
 }
 
@@ -528,7 +525,7 @@ static bool read_consul_pair(struct reader *reader) {
         }
         return source_fail(&reader->source, line, "\"value\" is not base64, as consul kv export writes it");
     }
-    reader->consul_flags += !is_named(flags, "0");
+    reader->consul_flags += !json_span_is(flags, "0");
     return reader->on_entry(reader->context, &entry);
 }
 
@@ -657,13 +654,13 @@ static enum reader_format detect_by_beginning(struct source *source) {
 
 static enum reader_format detect_object(struct source *source) {
     size_t limit = source->entry_max / 2 < DETECT_BYTES ? source->entry_max / 2 : DETECT_BYTES;
-    size_t size = source_measure_json(source, limit, false), next = size, offset;
+    size_t size = source_measure_json(source, limit, false), next = size;
     while (next < size + BEGINNING_SIZE && (source_peek(source, next) == '\n' || source_peek(source, next) == ' ')) {
         next++;
     }
     bool has_second_object = source_peek(source, next) == '{';
     struct json_span object;
-    if (!json_scan(source->data + source->at, size, &object, &offset)) {
+    if (!json_scan(source->data + source->at, size, &object, NULL)) {
         return detect_by_beginning(source);
     }
     if (is_etcdctl(object)) {

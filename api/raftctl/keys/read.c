@@ -127,8 +127,7 @@ static int print_one_key(const struct ctl *ctl, const struct request_path *path)
                           .value = {response->body, response->body_size},
                           .is_json = exchange->is_json,
                           .modified = exchange->etag};
-    size_t offset;
-    if (exchange->node == 0 || (entry.is_json && !json_scan(response->body, response->body_size, &entry.value, &offset))) {
+    if (exchange->node == 0 || (entry.is_json && !json_scan(response->body, response->body_size, &entry.value, NULL))) {
         return reject_response(response);
     }
     if (options->json) {
@@ -159,9 +158,8 @@ static bool print_page(const struct ctl *ctl, const struct raftclient_answer *re
                        struct json_span *out_after) {
     struct json_span page, entries, element;
     struct entry entry = {0};
-    size_t offset;
-    if (!json_scan_message(response->body, response->body_size, &page, &offset) ||
-        !json_member(page, "entries", &entries) || json_type(entries) != JSON_ARRAY) {
+    if (!json_scan_message(response->body, response->body_size, &page, NULL) || !json_member(page, "entries", &entries) ||
+        json_type(entries) != JSON_ARRAY) {
         return false;
     }
     for (struct json_cursor cursor = json_open(entries); json_next_element(&cursor, &element);) {

@@ -1,6 +1,5 @@
 #include "api/raftctl/keys/request.h"
 
-#include "api/client/watch.h"
 #include "server/json/utf8.h"
 #include "server/machine/etcd/codec/base64.h"
 
@@ -187,7 +186,6 @@ static bool on_event(void *context, const char *name, const char *data, size_t s
     struct events *events = context;
     struct json_span object;
     struct entry entry;
-    size_t offset;
     bool is_put = strcmp(name, "put") == 0;
     if (strcmp(name, "reset") == 0 || strcmp(name, "synced") == 0) {
         return events->callback(events->context, name[0] == 'r' ? EVENT_RESET : EVENT_SYNCED, NULL);
@@ -195,7 +193,7 @@ static bool on_event(void *context, const char *name, const char *data, size_t s
     if (!is_put && strcmp(name, "delete") != 0) {
         return true; /* An event of a later version. */
     }
-    events->is_invalid = !json_scan_message(data, size, &object, &offset) ||
+    events->is_invalid = !json_scan_message(data, size, &object, NULL) ||
                          entry_parse(object, &events->buffers, &entry) != NULL || entry.key.size > PAIR_KEY_SIZE_MAX ||
                          (is_put && entry.value.data == NULL);
     return !events->is_invalid && events->callback(events->context, is_put ? EVENT_PUT : EVENT_DELETE, &entry);

@@ -51,9 +51,8 @@ static void format_condition(const struct options *options, char out_header[HEAD
 static int print_result(struct ctl *ctl, const struct raftclient_answer *response) {
     const struct options *options = ctl->options;
     struct json_span object;
-    size_t offset;
     uint64_t index, deleted = 0, modified = ctl->client->exchange.etag;
-    if (!json_scan(response->body, response->body_size, &object, &offset) ||
+    if (!json_scan(response->body, response->body_size, &object, NULL) ||
         !json_member_uint64(object, "index", UINT64_MAX, &index)) {
         fprintf(stderr, "raftctl: the outcome is unknown: the response of %s is not a raftd response\n",
                 response->node_url);

@@ -45,8 +45,7 @@ static void respond_with_cluster(struct request *request, const struct node_requ
     json_write_object_begin(&writer);
     json_write_member_uint64(&writer, "leader", status->raft.leader);
     json_write_member_uint64(&writer, "term", status->raft.hard_state.term);
-    json_write_name(&writer, "nodes");
-    json_write_array_begin(&writer);
+    json_write_member_array_begin(&writer, "nodes");
     for (size_t i = 0; i < requests->count; i++) {
         write_node(request, &requests->list[i], status, &writer);
     }
@@ -83,8 +82,7 @@ static void respond_with_reach(struct request *request, const struct node_reques
     struct json_writer writer = {0};
     json_write_object_begin(&writer);
     json_write_member_uint64(&writer, "id", brief.id);
-    json_write_name(&writer, "reach");
-    json_write_array_begin(&writer);
+    json_write_member_array_begin(&writer, "reach");
     for (size_t i = 0; i < requests->count; i++) {
         if (requests->list[i].id != brief.id && node_member_url(node, requests->list[i].id) != NULL) {
             write_reach(&requests->list[i], &writer);

@@ -1,12 +1,39 @@
-/* GET /v1/cluster: every member as seen from this node. */
+/* The routes that involve all members, or another one. */
 #ifndef RAFTD_API_CLUSTER_H
 #define RAFTD_API_CLUSTER_H
 
 struct request;
 
+/* GET /v1/cluster: every member as seen from this node. */
 void cluster_handle(struct request *request);
 
 /* GET /raft/v1/reach: whom this node reaches, for a node that gathers it for GET /v1/doctor. */
 void peers_reached_handle(struct request *request);
+
+/* GET /v1/trace/{id}: the steps that all members recorded for the traced write at that index (server/node/traces.h). */
+void trace_handle(struct request *request);
+/* GET /raft/v1/trace/{id}: this node's steps, for the node that gathers them. */
+void trace_handle_own(struct request *request);
+
+/* GET /v1/failover: the last unplanned leader change, as all members recorded it (server/node/failovers.h). */
+void failover_handle(struct request *request);
+/* GET /raft/v1/failover: this node's record, for the node that gathers the records. */
+void failover_handle_own(struct request *request);
+
+/* POST /v1/members/{id}/snapshot: takes a snapshot on a member. The request is forwarded as POST /raft/v1/snapshot, so the
+ * client need not reach that member itself. */
+void member_snapshot_handle(struct request *request);
+
+enum {
+    CLUSTER_WATCH_FIRST_MS = 20, /* How often it is looked whether the first update is whole. */
+    CLUSTER_WATCH_STALLED_MS = 30000
+};
+
+/* GET /v1/cluster/watch: all members as seen from this node, live, as Server-Sent Events. What the page lives on.
+ *
+ * `cluster` has what GET /v1/cluster answers, every MEMBERS_LIVE_ROUND_MS; `events` what happened to one member, when there
+ * is something new. A reader that is slow misses updates: the next is written when it has taken the last. One that takes
+ * nothing for CLUSTER_WATCH_STALLED_MS is cut off. */
+void cluster_watch_handle(struct request *request);
 
 #endif

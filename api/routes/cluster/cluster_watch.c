@@ -1,4 +1,4 @@
-#include "api/routes/cluster/cluster_watch.h"
+#include "api/routes/cluster/cluster.h"
 
 #include "api/http/answer.h"
 #include "api/permission/permission.h"
@@ -22,30 +22,26 @@ struct follower {
     struct members_live_sent told[RAFT_MEMBERS_MAX + 1];
 };
 
-static void write_text(struct follower *follower, const char *text) {
-    json_write_bytes(&follower->out, text, strlen(text));
-}
-
 static void tell_events(void *context, raft_node_id id, uint64_t late_ms, struct json_span events) {
     struct follower *follower = context;
     struct json_writer *out = &follower->out;
-    write_text(follower, "event: events\ndata: ");
+    json_write_raw(&follower->out, "event: events\ndata: ");
     json_write_object_begin(out);
     json_write_member_uint64(out, "id", id);
     json_write_member_uint64(out, "late_ms", late_ms);
     json_write_name(out, "told");
     json_write_value_one_line(out, events);
     json_write_object_end(out);
-    write_text(follower, "\n\n");
+    json_write_raw(&follower->out, "\n\n");
 }
 
 static void write_update(struct follower *follower) {
     struct api *api = follower->request->api;
-    write_text(follower, "event: cluster\ndata: ");
+    json_write_raw(&follower->out, "event: cluster\ndata: ");
     struct json_span view = members_live_view(api, follower->inside);
     json_write_value(&follower->out, view);
     permission_hide_hashes(&follower->request->who, follower->out.data + follower->out.size - view.size, view.size);
-    write_text(follower, "\n\n");
+    json_write_raw(&follower->out, "\n\n");
     members_live_send_events(api, follower->told, tell_events, follower);
     follower->begun = true;
     follower->unsent = 0;
@@ -54,9 +50,9 @@ static void write_update(struct follower *follower) {
 }
 
 static void write_end(struct follower *follower, const struct problem *problem) {
-    write_text(follower, "event: end\ndata: ");
+    json_write_raw(&follower->out, "event: end\ndata: ");
     answer_problem_body(follower->request, problem, problem_status(problem->code), NULL, 0, &follower->out);
-    write_text(follower, "\n\n");
+    json_write_raw(&follower->out, "\n\n");
     follower->ended = true;
     http_resume(follower->request);
 }
@@ -145,7 +141,7 @@ void cluster_watch_handle(struct request *request) {
     request_stream(request, undo, due);
     request->revoke = on_revoked;
     members_live_turn(api);
-    write_text(follower, ": all members as seen from this node\n\n");
+    json_write_raw(&follower->out, ": all members as seen from this node\n\n");
     http_resume(request);
     http_set_due(request, CLUSTER_WATCH_FIRST_MS);
 }

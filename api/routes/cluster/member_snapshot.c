@@ -1,4 +1,4 @@
-#include "api/routes/cluster/member_snapshot.h"
+#include "api/routes/cluster/cluster.h"
 
 #include "api/http/answer.h"
 #include "api/http/internal.h"
@@ -36,8 +36,7 @@ static void on_response(void *context, unsigned status, const char *body, size_t
     struct request *request = context;
     struct json_span object = {0};
     struct problem problem;
-    size_t offset;
-    if (status == 0 || !json_scan(body, size, &object, &offset) || json_type(object) != JSON_OBJECT) {
+    if (status == 0 || !json_scan(body, size, &object, NULL) || json_type(object) != JSON_OBJECT) {
         object.size = 0;
     }
     if (status == 200 && object.size > 0) {

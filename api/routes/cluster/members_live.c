@@ -132,8 +132,7 @@ static void discard_views(struct members_live *live) {
 
 static bool take_object(const char *body, size_t size, char **out_body, size_t *out_size) {
     struct json_span value;
-    size_t offset;
-    if (!json_scan(body, size, &value, &offset) || json_type(value) != JSON_OBJECT) {
+    if (!json_scan(body, size, &value, NULL) || json_type(value) != JSON_OBJECT) {
         return false;
     }
     free(*out_body);
@@ -308,8 +307,7 @@ struct json_span members_live_view(struct api *api, bool inside) {
         json_write_object_begin(writer);
         json_write_member_uint64(writer, "leader", live->status.raft.leader);
         json_write_member_uint64(writer, "term", live->status.raft.hard_state.term);
-        json_write_name(writer, "nodes");
-        json_write_array_begin(writer);
+        json_write_member_array_begin(writer, "nodes");
         for (const struct place *place = next_place(live, 0); place != NULL; place = next_place(live, place->id)) {
             write_place(live, place, inside, writer);
         }

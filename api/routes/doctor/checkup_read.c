@@ -29,8 +29,7 @@ static void read_disk(const cJSON *status, struct checkup_node *node) {
     if (part != NULL) {
         double p99_ms = cJSON_GetNumberValue(cJSON_GetObjectItemCaseSensitive(part, "p99"));
         node->write_p99_ms = p99_ms > 0 ? p99_ms : 0; /* cJSON returns NaN for a missing number; that becomes 0. */
-        node->write_count = 0;
-        response_json_number(part, "count", &node->write_count);
+        node->write_count = response_json_uint64(part, "count");
     }
     node->free_bytes = UINT64_MAX;
     part = response_json_object(status, "disk");
@@ -69,10 +68,9 @@ static void read_waiting(const struct checkup *checkup, const cJSON *status, str
         if (size >= sizeof node->waits_for - 1) {
             return;
         }
-        uint64_t id = 0;
+        uint64_t id = response_json_uint64(element, "id");
         char why[PROBLEM_DETAIL_SIZE] = "";
         char name[MEMBERS_URL_SIZE] = "";
-        response_json_number(element, "id", &id);
         read_text(element, "why", why, sizeof why);
         translate_flag(checkup, why, "--replace", "replace");
         translate_flag(checkup, why, "--cluster list", "cluster");
@@ -161,22 +159,18 @@ bool checkup_take_status(struct checkup *checkup, size_t place, size_t time, con
     read_text(status, "version", node->version, sizeof node->version);
     read_text(status, "machine", node->machine, sizeof node->machine);
     read_text(status, "role", node->role, sizeof node->role);
-    node->level = 0;
-    response_json_number(response_json_object(status, "level"), "known", &node->level);
+    node->level = response_json_uint64(response_json_object(status, "level"), "known");
     node->upgrade_adds[0] = '\0';
     read_text(response_json_object(status, "level"), "upgrade_adds", node->upgrade_adds, sizeof node->upgrade_adds);
-    node->said_leader = 0;
-    response_json_number(response_json_object(status, "leader"), "id", &node->said_leader);
-    node->term = 0;
-    response_json_number(status, "term", &node->term);
+    node->said_leader = response_json_uint64(response_json_object(status, "leader"), "id");
+    node->term = response_json_uint64(status, "term");
     response_json_number(status, "last_index", &node->last_index);
     read_disk(status, node);
     read_waiting(checkup, status, node);
     read_token_warnings(status, node);
     read_open_urls(status, node);
     read_limits(status, node);
-    node->diverged_since = 0;
-    response_json_number(response_json_object(status, "diverged"), "since_index", &node->diverged_since);
+    node->diverged_since = response_json_uint64(response_json_object(status, "diverged"), "since_index");
     node->divergence_alarm = response_json_is_true(status, "divergence_alarm");
     response_json_number(status, "certificate_expires", &node->certificate_expires_s);
     node->tokens_optional = response_json_number(status, "without_token", &node->without_token);

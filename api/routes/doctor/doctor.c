@@ -110,8 +110,7 @@ static void tell(struct visit *visit) {
     json_write_member_uint64(&writer, "leader", visit->checkup.leader);
     json_write_member_uint64(&writer, "term", visit->checkup.term);
     json_write_member_bool(&writer, "healthy", !checkup_is_bad(findings));
-    json_write_name(&writer, "findings");
-    json_write_array_begin(&writer);
+    json_write_member_array_begin(&writer, "findings");
     for (size_t i = 0; i < findings->count; i++) {
         write_finding(&findings->list[i], &writer);
     }

@@ -10,10 +10,6 @@
 #include <stdio.h>
 #include <string.h>
 
-static void log_info(struct node *node, const char *text) {
-    diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "formation", "%s", text);
-}
-
 /* Sets a reason, and logs it if it changed. `id` 0 means this node. */
 static void set_why(struct node *node, raft_node_id id, char *why, const char *text) {
     char fresh[PROBLEM_DETAIL_SIZE];
@@ -22,13 +18,13 @@ static void set_why(struct node *node, raft_node_id id, char *why, const char *t
         return;
     }
     memcpy(why, fresh, sizeof fresh);
-    char line[PROBLEM_DETAIL_SIZE + 64];
     if (id == 0) {
-        snprintf(line, sizeof line, "%s", fresh[0] == '\0' ? "this node is no longer kept out of the cluster" : fresh);
+        diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "formation", "%s",
+                          fresh[0] == '\0' ? "this node is no longer kept out of the cluster" : fresh);
     } else {
-        snprintf(line, sizeof line, "node %" PRIu64 ": %s", id, fresh[0] == '\0' ? "is there" : fresh);
+        diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "formation", "node %" PRIu64 ": %s", id,
+                          fresh[0] == '\0' ? "is there" : fresh);
     }
-    log_info(node, line);
 }
 
 static struct formation_peer *find_peer(struct formation *formation, raft_node_id id) {
@@ -199,10 +195,8 @@ static void found_cluster(struct node *node) {
     for (size_t i = 0; i < sizeof bytes; i++) {
         snprintf(cluster_id + 2 * i, 3, "%02x", bytes[i]);
     }
-    char line[128];
-    snprintf(line, sizeof line, "all %zu listed nodes are up and empty: this node creates cluster %s", founding.count,
-             cluster_id);
-    log_info(node, line);
+    diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "formation",
+                      "all %zu listed nodes are up and empty: this node creates cluster %s", founding.count, cluster_id);
     write_founding(node, &founding, level, cluster_id);
 }
 
@@ -232,14 +226,14 @@ void formation_written(struct node *node) {
     formation->write = 0;
     formation->state = formation->next_state;
     if (formation->state == MESSAGE_FORMED) {
-        char line[128];
-        snprintf(line, sizeof line, "cluster %s is formed", node->identity.cluster_id);
-        log_info(node, line);
+        diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "formation", "cluster %s is formed",
+                          node->identity.cluster_id);
         start_core(node);
     } else {
         formation->since = node_new_number(node);
         choose_peers(node);
-        log_info(node, "has the first configuration; waits until every listed node has it");
+        diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "formation",
+                          "has the first configuration; waits until every listed node has it");
     }
 }
 

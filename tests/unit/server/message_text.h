@@ -10,6 +10,7 @@
 #include "server/base/memory.h"
 #include "server/json/json.h"
 #include "server/peers/message.h"
+#include "tests/support/message_json.h"
 #include "tests/unit/server/json/text.h"
 
 #define CLUSTER "c0ffee00c0ffee00c0ffee00c0ffee00"

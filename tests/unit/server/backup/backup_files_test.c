@@ -247,14 +247,14 @@ struct hanging {
 
 static _Thread_local struct hanging *hanging;
 
-ssize_t write(int descriptor, const void *bytes, size_t size) {
+ssize_t pwrite(int descriptor, const void *bytes, size_t size, off_t offset) {
     struct hanging *here = hanging;
     if (here != NULL) {
         hanging = NULL;
         sem_post(&here->hangs);
         sem_wait(&here->goes_on);
     }
-    return syscall(SYS_write, descriptor, bytes, size);
+    return syscall(SYS_pwrite64, descriptor, bytes, size, offset);
 }
 
 static void *add_hanging(void *context) {

@@ -1,5 +1,5 @@
 /* The stream of the page, with a second server as node 2 and nobody as node 3, on a clock that the test moves. */
-#include "api/routes/cluster/cluster_watch.h"
+#include "api/routes/cluster/cluster.h"
 
 #include "api/routes/cluster/members_live.h"
 #include "tests/support/check_main.h"

@@ -1,4 +1,4 @@
-#include "api/routes/cluster/failover.h"
+#include "api/routes/cluster/cluster.h"
 
 #include "tests/support/check_main.h"
 #include "tests/unit/api/harness.h"

@@ -1,4 +1,4 @@
-#include "api/routes/cluster/trace.h"
+#include "api/routes/cluster/cluster.h"
 
 #include "api/http/internal.h"
 #include "tests/support/check_main.h"
