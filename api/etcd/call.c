@@ -247,8 +247,7 @@ void gateway_wrap_request(enum etcd_call machine_call, struct json_span text, st
     const char *name = etcd_call_name(machine_call);
     json_writer_reserve(writer, strlen(name) + text.size + sizeof "{\"\":}");
     json_write_object_begin(writer);
-    json_write_name(writer, name);
-    json_write_value(writer, text);
+    json_write_member_value(writer, name, text);
     json_write_object_end(writer);
 }
 

@@ -101,8 +101,7 @@ static const char *phrase_of(unsigned status) {
 void gateway_json_stream_error(const struct gateway_error *error, struct json_writer *writer) {
     unsigned status = status_of(error->code);
     json_write_object_begin(writer);
-    json_write_name(writer, "error");
-    json_write_object_begin(writer);
+    json_write_member_object_begin(writer, "error");
     json_write_member_uint64(writer, "grpc_code", error->code);
     json_write_member_uint64(writer, "code", error->code); /* The member's name in etcd 3.6. */
     json_write_member_uint64(writer, "http_code", status);

@@ -170,8 +170,7 @@ bool gateway_scan_json(const char *text, size_t size, struct json_span *out_valu
         *out_size = 0;
         return true;
     }
-    size_t ignored;
-    if (offset < size && json_scan(text, offset, out_value, &ignored)) {
+    if (offset < size && json_scan(text, offset, out_value, NULL)) {
         *out_size = offset;
         return true;
     }

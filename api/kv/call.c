@@ -16,15 +16,11 @@ static bool reject(struct problem *out_problem, const char *detail) {
     return false;
 }
 
-static bool equals(struct json_span text, const char *word) {
-    return text.size == strlen(word) && memcmp(text.data, word, text.size) == 0;
-}
-
 /* -- Parameters -- */
 
 static bool read_flag(struct json_span text, bool *out_flag) {
-    *out_flag = text.size == 0 || equals(text, "true");
-    return *out_flag || equals(text, "false");
+    *out_flag = text.size == 0 || json_span_is(text, "true");
+    return *out_flag || json_span_is(text, "false");
 }
 
 /* target_parse has decoded the parameter. `call->key` is still the key of the path. */

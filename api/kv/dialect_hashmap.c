@@ -37,8 +37,7 @@ static void begin_condition(const struct kv_call *call, struct json_writer *writ
     }
     json_write_object_begin(writer);
     json_write_member_text(writer, "op", "txn");
-    json_write_name(writer, "if");
-    json_write_array_begin(writer);
+    json_write_member_array_begin(writer, "if");
     json_write_object_begin(writer);
     kv_write_key(writer, call->key, true);
     if (kind == KV_IF_ONE_OF || kind == KV_IF_NONE_OF) {
@@ -48,8 +47,7 @@ static void begin_condition(const struct kv_call *call, struct json_writer *writ
     }
     json_write_object_end(writer);
     json_write_array_end(writer);
-    json_write_name(writer, kind == KV_IF_NONE_OF ? "else" : "then");
-    json_write_array_begin(writer);
+    json_write_member_array_begin(writer, kind == KV_IF_NONE_OF ? "else" : "then");
 }
 
 static void end_command(const struct kv_call *call, struct json_writer *writer) {

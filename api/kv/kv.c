@@ -148,8 +148,7 @@ static void write_page(const struct kv_dialect *dialect, struct json_span result
         entries = json_string_is(name, "entries") ? value : entries;
         more = more || (json_string_is(name, "more") && json_type(value) == JSON_TRUE);
     }
-    json_write_name(body, "entries");
-    json_write_array_begin(body);
+    json_write_member_array_begin(body, "entries");
     cursor = json_open(entries);
     for (struct json_span element; json_index_next_element(&index, &cursor, &element);) {
         if (body->size >= PAGE_BYTES_MAX) {
@@ -324,9 +323,8 @@ static bool read_value(struct request *request, const struct kv_dialect *dialect
 /* Returns true if the command adds too many levels to a JSON value that was within the limit. */
 static bool is_too_deep(struct json_span value, const struct json_writer *command) {
     struct json_span scanned;
-    size_t offset;
     return value.size > JSON_DEPTH_MAX && json_type(value) >= JSON_ARRAY &&
-           !json_scan(command->data, command->size, &scanned, &offset);
+           !json_scan(command->data, command->size, &scanned, NULL);
 }
 
 static void put_key(struct request *request, const struct kv_dialect *dialect, const struct kv_call *call) {

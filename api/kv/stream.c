@@ -23,10 +23,6 @@ struct kv_stream {
     char key[];
 };
 
-static void write_text(struct json_writer *out, const char *text) {
-    json_write_bytes(out, text, strlen(text));
-}
-
 static struct kv_stream_scope find_scope(const struct request *request, struct json_span key, bool is_prefix) {
     struct node_brief brief;
     node_brief(request->api->node, &brief);
@@ -67,9 +63,9 @@ static void write_event(struct json_writer *out, const struct kv_stream *source,
                                         [KEY_EVENT_PUT] = "event: put\nid: ",
                                         [KEY_EVENT_DELETE] = "event: delete\nid: ",
                                         [KEY_EVENT_SYNCED] = "event: synced\nid: "};
-    write_text(out, heads[event->kind]);
+    json_write_raw(out, heads[event->kind]);
     kv_stream_id_write(out, &source->scope, &event->position);
-    write_text(out, "\ndata: ");
+    json_write_raw(out, "\ndata: ");
     json_write_object_begin(out);
     if (event->kind == KEY_EVENT_PUT) {
         write_put(out, source, &event->entry);
@@ -103,7 +99,7 @@ static void send_position(struct event_stream *stream, const struct key_position
     const struct kv_stream *source = stream->source;
     if (source->has_event) {
         struct json_writer *out = event_stream_write(stream);
-        write_text(out, "id: ");
+        json_write_raw(out, "id: ");
         kv_stream_id_write(out, &source->scope, position);
         event_stream_send(stream);
     }

@@ -121,8 +121,7 @@ void limit_hits_add(struct limit_hits all[LIMIT_COUNT], enum limit limit, uint64
 }
 
 void limit_hits_write_status(const struct limit_hits all[LIMIT_COUNT], uint64_t now_ms, struct json_writer *writer) {
-    json_write_name(writer, "limits");
-    json_write_array_begin(writer);
+    json_write_member_array_begin(writer, "limits");
     for (enum limit limit = LIMIT_NONE + 1; limit < LIMIT_COUNT; limit++) {
         const struct limit_hits *hits = &all[limit];
         if (hits->count > 0) {

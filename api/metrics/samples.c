@@ -99,8 +99,7 @@ void samples_write(const struct samples *samples, unsigned span, uint64_t now_ms
     uint64_t kept = ring->count < SAMPLES_KEPT ? ring->count : SAMPLES_KEPT;
     json_write_object_begin(writer);
     for (enum column column = 0; column < COLUMNS; column++) {
-        json_write_name(writer, column_names[column]);
-        json_write_array_begin(writer);
+        json_write_member_array_begin(writer, column_names[column]);
         for (uint64_t i = ring->count - kept; i < ring->count; i++) {
             write_value(&ring->kept[i % SAMPLES_KEPT], column, now_ms, writer);
         }

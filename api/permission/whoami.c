@@ -15,8 +15,7 @@ void whoami_handle(struct request *request) {
                            tokens_role_name(request->api->options.tokens == NULL ? TOKENS_ADMIN : principal->role));
     json_write_member_text(&writer, "credential", credential);
     if (principal->prefixes != NULL) {
-        json_write_name(&writer, "prefixes");
-        json_write_array_begin(&writer);
+        json_write_member_array_begin(&writer, "prefixes");
         for (size_t i = 0; i < principal->prefixes->count; i++) {
             const struct prefix *prefix = &principal->prefixes->list[i];
             json_write_object_begin(&writer);

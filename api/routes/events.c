@@ -26,8 +26,7 @@ static void write_event(const struct event *event, uint64_t now_ms, struct json_
 }
 
 static void write_downtimes(const struct downtimes *downtimes, uint64_t now_ms, struct json_writer *writer) {
-    json_write_name(writer, "downtimes");
-    json_write_array_begin(writer);
+    json_write_member_array_begin(writer, "downtimes");
     for (size_t i = 0; downtimes != NULL && i < downtimes->count; i++) {
         const struct downtime *downtime = &downtimes->list[i];
         uint64_t age_ms = downtimes_age_ms(downtimes, downtime, now_ms);
@@ -35,8 +34,7 @@ static void write_downtimes(const struct downtimes *downtimes, uint64_t now_ms, 
             json_write_object_begin(writer);
             json_write_member_uint64(writer, "age_ms", age_ms);
             json_write_member_uint64(writer, "duration_ms", downtime->to_ms - downtime->from_ms);
-            json_write_name(writer, "voters");
-            json_write_array_begin(writer);
+            json_write_member_array_begin(writer, "voters");
             for (size_t j = 0; j < DOWNTIMES_VOTERS_MAX && downtime->voters[j] != 0; j++) {
                 json_write_uint64(writer, downtime->voters[j]);
             }
@@ -55,8 +53,7 @@ void events_write(const struct api *api, struct json_writer *writer) {
     node_brief(api->node, &brief);
     json_write_object_begin(writer);
     json_write_member_uint64(writer, "id", brief.id);
-    json_write_name(writer, "events");
-    json_write_array_begin(writer);
+    json_write_member_array_begin(writer, "events");
     for (size_t i = 0; i < count; i++) {
         write_event(&events[i], now_ms, writer);
     }

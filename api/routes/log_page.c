@@ -17,8 +17,7 @@ static void done(void *context, const struct node_log_answer *answer) {
     json_write_member_uint64(&writer, "first_index", answer->first_index);
     json_write_member_uint64(&writer, "last_index", answer->last_index);
     json_write_member_uint64(&writer, "commit_index", answer->commit_index);
-    json_write_name(&writer, "entries");
-    json_write_array_begin(&writer);
+    json_write_member_array_begin(&writer, "entries");
     for (size_t i = 0; i < answer->count; i++) {
         message_entry_write(&answer->entries[i], &writer);
     }

@@ -32,11 +32,10 @@ void node_requests_destroy(struct node_requests *requests) {
 static void parse_body(struct node_request *request) {
     struct api *api = request->requests->api;
     struct json_span value;
-    size_t offset;
     char client_url[MEMBERS_URL_SIZE];
     struct node_brief brief;
     node_brief(api->node, &brief);
-    if (!json_scan(request->body, request->size, &value, &offset) || json_type(value) != JSON_OBJECT) {
+    if (!json_scan(request->body, request->size, &value, NULL) || json_type(value) != JSON_OBJECT) {
         return;
     }
     request->wrong_node = !status_is_of(value, request->id, brief.cluster_id);

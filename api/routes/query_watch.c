@@ -21,10 +21,6 @@ struct position {
     char cluster[CLUSTER_DIGITS + 1];
 };
 
-static void write_text(struct json_writer *out, const char *text) {
-    json_write_bytes(out, text, strlen(text));
-}
-
 /* -- Event ids -- */
 
 static void write_id(struct json_writer *out, const struct request *request, raft_index index, struct sessions_hash hash) {
@@ -115,9 +111,9 @@ static bool on_result(void *context, const struct node_query_result *result) {
         return false;
     }
     struct json_writer *out = event_stream_write(stream);
-    write_text(out, "event: result\nid: ");
+    json_write_raw(out, "event: result\nid: ");
     write_id(out, stream->request, result->index, result->hash);
-    write_text(out, "\ndata: ");
+    json_write_raw(out, "\ndata: ");
     query_write_result(out, result, true);
     return event_stream_send(stream);
 }

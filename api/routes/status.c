@@ -27,8 +27,7 @@ static void write_leader(const struct api *api, const struct node_status *status
         return;
     }
     const char *url = node_member_url(api->node, leader);
-    json_write_name(writer, "leader");
-    json_write_object_begin(writer);
+    json_write_member_object_begin(writer, "leader");
     json_write_member_uint64(writer, "id", leader);
     if (url != NULL) {
         json_write_member_text(writer, "url", url);
@@ -43,8 +42,7 @@ static const char *peer_state_name(enum raft_progress_state state) {
 }
 
 static void write_peers(const struct api *api, const struct node_status *status, struct json_writer *writer) {
-    json_write_name(writer, "peers");
-    json_write_array_begin(writer);
+    json_write_member_array_begin(writer, "peers");
     for (size_t i = 0; i < status->raft.peer_count; i++) {
         const struct raft_peer_status *peer = &status->raft.peers[i];
         const char *url = node_member_url(api->node, peer->id);
@@ -67,8 +65,7 @@ static void write_peers(const struct api *api, const struct node_status *status,
 }
 
 static void write_waiting(const struct node_status *status, struct json_writer *writer) {
-    json_write_name(writer, "waiting_for");
-    json_write_array_begin(writer);
+    json_write_member_array_begin(writer, "waiting_for");
     for (size_t i = 0; i < status->waiting_count; i++) {
         json_write_object_begin(writer);
         json_write_member_uint64(writer, "id", status->waiting[i].id);
@@ -99,8 +96,7 @@ static void write_log(const struct node_status *status, struct json_writer *writ
 }
 
 static void write_log_terms(const struct node_status *status, struct json_writer *writer) {
-    json_write_name(writer, "log_terms");
-    json_write_array_begin(writer);
+    json_write_member_array_begin(writer, "log_terms");
     for (size_t i = 0; i < status->log_term_count; i++) {
         json_write_object_begin(writer);
         json_write_member_uint64(writer, "from", status->log_terms[i].from);
@@ -113,8 +109,7 @@ static void write_log_terms(const struct node_status *status, struct json_writer
 static void write_proposals(const struct api *api, const struct node_status *status, struct json_writer *writer) {
     double p50_ms = 0;
     double p99_ms = 0;
-    json_write_name(writer, "proposals");
-    json_write_object_begin(writer);
+    json_write_member_object_begin(writer, "proposals");
     json_write_member_uint64(writer, "waiting", status->commands_waiting);
     json_write_name(writer, "latency_ms");
     if (propose_latency_read(&api->propose_latency, api->now_ms, &p50_ms, &p99_ms)) {
@@ -137,8 +132,7 @@ static void write_host(const struct api *api, struct json_writer *writer) {
     uint64_t up_ms = api->now_ms - api->options.started_ms;
     json_write_member_uint64(writer, "uptime_seconds", up_ms / 1000);
     json_write_member_uint64(writer, "storage_bytes", api->host.storage_bytes(api->host.context));
-    json_write_name(writer, "disk_write_ms");
-    json_write_object_begin(writer);
+    json_write_member_object_begin(writer, "disk_write_ms");
     json_write_name(writer, "p50");
     json_write_double(writer, p50_ms, 3);
     json_write_name(writer, "p99");
@@ -148,8 +142,7 @@ static void write_host(const struct api *api, struct json_writer *writer) {
 }
 
 static void write_disk(const struct node_disk_status *disk, struct json_writer *writer) {
-    json_write_name(writer, "disk");
-    json_write_object_begin(writer);
+    json_write_member_object_begin(writer, "disk");
     json_write_member_uint64(writer, "oldest_write_ms", disk->oldest_write_ms);
     json_write_member_bool(writer, "stalled", disk->stalled);
     if (disk->free_bytes == UINT64_MAX) {
@@ -168,8 +161,7 @@ static void write_quota(const struct node_quota_status *quota, struct json_write
         return;
     }
     bool is_high = quota->max_bytes > 0 && quota->bytes >= quota->max_bytes - (quota->max_bytes / 5); /* 80 % */
-    json_write_name(writer, "state");
-    json_write_object_begin(writer);
+    json_write_member_object_begin(writer, "state");
     json_write_member_uint64(writer, "bytes", quota->bytes);
     json_write_member_uint64(writer, "history_bytes", quota->history_bytes);
     json_write_member_uint64(writer, "max_bytes", quota->max_bytes);
@@ -206,8 +198,7 @@ static void write_state(const struct node_status *status, struct json_writer *wr
 
 /* What others compare with theirs. */
 static void write_times(const struct api *api, struct json_writer *writer) {
-    json_write_name(writer, "clock");
-    json_write_object_begin(writer);
+    json_write_member_object_begin(writer, "clock");
     json_write_member_uint64(writer, "elapsed_us", now_us(CLOCK_BOOTTIME));
     json_write_member_uint64(writer, "wall_ms", now_us(CLOCK_REALTIME) / 1000);
     json_write_object_end(writer);
@@ -234,8 +225,7 @@ static void write_open_urls(const struct api *api, struct json_writer *writer) {
     if (api->options.listener_count == 0) {
         return;
     }
-    json_write_name(writer, "open_urls");
-    json_write_array_begin(writer);
+    json_write_member_array_begin(writer, "open_urls");
     for (size_t i = 0; i < api->listener_count; i++) {
         if (api_is_open(api, &api->listeners[i])) {
             char url[PORTS_URL_SIZE];
@@ -247,8 +237,7 @@ static void write_open_urls(const struct api *api, struct json_writer *writer) {
 }
 
 static void write_token_warnings(const struct tokens *tokens, struct json_writer *writer) {
-    json_write_name(writer, "token_warnings");
-    json_write_object_begin(writer);
+    json_write_member_object_begin(writer, "token_warnings");
     for (enum token_warning_kind kind = 0; tokens != NULL && kind < TOKEN_WARNING_KINDS; kind++) {
         const struct token_warning *warning = tokens_warning(tokens, kind);
         if (warning->count > 0) {
@@ -264,15 +253,13 @@ static void write_token_warnings(const struct tokens *tokens, struct json_writer
 static void write_accepts(const struct request *request, struct json_writer *writer) {
     const struct api_options *options = &request->api->options;
     const struct prefixes *prefixes = request->who.prefixes;
-    json_write_name(writer, "accepts");
-    json_write_object_begin(writer);
+    json_write_member_object_begin(writer, "accepts");
     json_write_member_uint64(writer, "command_bytes", options->limits.command_bytes_max);
     json_write_member_uint64(writer, "txn_operations",
                              options->limits.txn_operations_max > 0 ? options->limits.txn_operations_max
                                                                     : MACHINE_TXN_OPERATIONS_DEFAULT);
     if (prefixes != NULL || request->who.role == TOKENS_READ) {
-        json_write_name(writer, "writable_prefixes");
-        json_write_array_begin(writer);
+        json_write_member_array_begin(writer, "writable_prefixes");
         for (size_t i = 0; prefixes != NULL && i < prefixes->count; i++) {
             if (prefixes->list[i].writable) {
                 base64_write(writer, prefixes->list[i].bytes);
@@ -312,8 +299,7 @@ static void write_members(const struct api *api, const struct node_status *statu
     write_log_terms(status, writer);
     write_proposals(api, status, writer);
     json_write_member_uint64(writer, "events", status->events);
-    json_write_name(writer, "level");
-    json_write_object_begin(writer);
+    json_write_member_object_begin(writer, "level");
     json_write_member_uint64(writer, "reached", status->level);
     json_write_member_uint64(writer, "known", status->newest_level);
     if (status->upgrade_adds != NULL) {

@@ -18,8 +18,7 @@ static void on_upgraded(void *context, const struct message_outcome *outcomes, s
     assert(has_level);
     struct json_writer writer = {0};
     json_write_object_begin(&writer);
-    json_write_name(&writer, "level");
-    json_write_value(&writer, level);
+    json_write_member_value(&writer, "level", level);
     json_write_member_text(&writer, "note", "no node of this cluster can go back to a raftd that does not know this level");
     json_write_object_end(&writer);
     answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON, .index = outcomes[0].id.index},

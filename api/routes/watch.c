@@ -6,19 +6,15 @@
 #include <stdio.h>
 #include <string.h>
 
-static void write_text(struct json_writer *out, const char *text) {
-    json_write_bytes(out, text, strlen(text));
-}
-
 static bool on_command(void *context, const struct raft_entry *entry) {
     struct event_stream *stream = context;
     if (!event_stream_reserve(stream, entry->size)) {
         return false;
     }
     struct json_writer *out = event_stream_write(stream);
-    write_text(out, "event: command\nid: ");
+    json_write_raw(out, "event: command\nid: ");
     json_write_uint64(out, entry->id.index);
-    write_text(out, "\ndata: ");
+    json_write_raw(out, "\ndata: ");
     json_write_object_begin(out);
     json_write_member_uint64(out, "index", entry->id.index);
     json_write_member_uint64(out, "term", entry->id.term);

@@ -203,8 +203,7 @@ static const char *read_snapshot(struct snapshot_reader *reader, struct state *s
         return NULL;
     }
     struct json_span value;
-    size_t offset;
-    if (!json_scan(bytes.data, bytes.size, &value, &offset) || value.size != bytes.size) {
+    if (!json_scan(bytes.data, bytes.size, &value, NULL) || value.size != bytes.size) {
         return "the value is not valid JSON";
     }
     store(state, value);

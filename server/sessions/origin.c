@@ -127,7 +127,6 @@ void origin_write_members(const struct origin *origin, struct json_writer *write
         json_write_member_uint64(writer, "seq", origin->sequence);
     }
     if (origin->key.size != 0) {
-        json_write_name(writer, "idempotency_key");
-        json_write_value(writer, origin->key);
+        json_write_member_value(writer, "idempotency_key", origin->key);
     }
 }

@@ -38,6 +38,5 @@ bool sessions_record_is_over(uint64_t since_ms, uint64_t now_ms) {
 
 bool sessions_record_is_kept(struct json_span result, size_t size_max) {
     struct json_span value;
-    size_t offset;
-    return result.size > 0 && result.size <= size_max && json_scan(result.data, result.size, &value, &offset);
+    return result.size > 0 && result.size <= size_max && json_scan(result.data, result.size, &value, NULL);
 }

@@ -57,8 +57,7 @@ static void write_json(const struct inspect_report *report, struct json_writer *
     } else {
         members_write(&report->members, out);
     }
-    json_write_name(out, "mended_at_start");
-    json_write_array_begin(out);
+    json_write_member_array_begin(out, "mended_at_start");
     for (size_t i = 0; i < report->mended_count; i++) {
         json_write_text(out, report->mended[i]);
     }

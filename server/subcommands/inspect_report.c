@@ -23,8 +23,7 @@ static void note_mended(void *context, const char *line) {
 
 static bool note_members(struct inspect_report *report, const char *text, size_t size, raft_index index) {
     struct json_span value;
-    size_t offset;
-    if (!json_scan(text, size, &value, &offset) || !members_read(value, &report->members)) {
+    if (!json_scan(text, size, &value, NULL) || !members_read(value, &report->members)) {
         snprintf(report->why.text, sizeof report->why.text, "the configuration of index %" PRIu64 " is invalid", index);
         return false;
     }

@@ -52,8 +52,7 @@ static enum gateway_sending send_large(struct gateway_stream *stream, const stru
     json_write_name(&revision->head, "result");
     etcd_message_write(&etcd_watch_response_schema, response, &revision->head);
     revision->head.size--; /* Reopens the response. "events" is its last member. */
-    json_write_name(&revision->head, "events");
-    json_write_array_begin(&revision->head);
+    json_write_member_array_begin(&revision->head, "events");
     const struct gateway_json_source source = {
         .context = revision, .write = write_large_revision, .close = close_large_revision};
     gateway_json_stream_send_source(stream->call, &source);

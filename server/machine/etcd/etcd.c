@@ -127,8 +127,7 @@ static const struct etcd_error *write_time_to_live(const struct store *store, co
     reply_int64(writer, "TTL", found ? left_s : -1);
     reply_int64(writer, "grantedTTL", found ? lease.ttl_s : 0);
     if (found && request->keys && lease.keys > 0) {
-        json_write_name(writer, "keys");
-        json_write_array_begin(writer);
+        json_write_member_array_begin(writer, "keys");
         leases_each_key(&store->leases, request->id, write_key, &(struct key_list){writer, &budget});
         json_write_array_end(writer);
     }
@@ -147,8 +146,7 @@ static void list_leases(const struct store *store, struct json_writer *writer) {
     json_write_object_begin(writer);
     reply_header(writer, store->revision);
     if (store->leases.all.root != NULL) {
-        json_write_name(writer, "leases");
-        json_write_array_begin(writer);
+        json_write_member_array_begin(writer, "leases");
         leases_each(&store->leases, write_lease_id, writer);
         json_write_array_end(writer);
     }
@@ -340,8 +338,7 @@ static void expire(void *state, uint64_t index, struct machine_output result) {
     uint64_t ends_ms;
     int64_t id;
     json_write_object_begin(&writer);
-    json_write_name(&writer, "leases");
-    json_write_array_begin(&writer);
+    json_write_member_array_begin(&writer, "leases");
     while (done < EXPIRED_KEYS_MAX && leases_first(&store->leases, &ends_ms, &id) && ends_ms <= store->now_ms) {
         done += 1 + store_revoke(store, id);
         write_lease_id(&writer, id);
@@ -479,8 +476,7 @@ bool etcd_is_query(const void *state, const struct etcd_request *request) {
 
 static void write_adoption(const char *cluster, struct json_writer *writer) {
     json_write_object_begin(writer);
-    json_write_name(writer, "adopt");
-    json_write_object_begin(writer);
+    json_write_member_object_begin(writer, "adopt");
     json_write_name(writer, "cluster");
     base64_write(writer, json_span_of(cluster));
     json_write_object_end(writer);

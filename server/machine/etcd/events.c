@@ -209,8 +209,7 @@ static void write_changes(const struct etcd_changes *changes, struct json_writer
     if (changes->compact_revision != 0) {
         reply_int64(writer, "compact_revision", changes->compact_revision);
     } else {
-        json_write_name(writer, "changes");
-        json_write_array_begin(writer);
+        json_write_member_array_begin(writer, "changes");
         for (size_t i = 0; i < changes->count; i++) {
             etcd_message_write(&etcd_revision_events_schema, &changes->list[i], writer);
         }

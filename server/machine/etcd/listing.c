@@ -362,8 +362,7 @@ static const struct etcd_error *write_pairs(struct etcd_listing *listing, struct
     if (pair == NULL) {
         return NULL;
     }
-    json_write_name(writer, "kvs");
-    json_write_array_begin(writer);
+    json_write_member_array_begin(writer, "kvs");
     for (; pair != NULL; pair = etcd_listing_next(listing)) {
         reply_kv(writer, pair, listing->request.keys_only);
         if (writer->size > REPLY_BYTES_MAX) {
@@ -434,8 +433,7 @@ void etcd_browse_write(const struct store *store, const struct etcd_browse *requ
     int64_t limit = request->limit > 0 ? request->limit : BROWSE_LIMIT_DEFAULT;
     json_write_object_begin(writer);
     reply_header(writer, store->revision);
-    json_write_name(writer, "entries");
-    json_write_array_begin(writer);
+    json_write_member_array_begin(writer, "entries");
     struct key_walk walk = key_walk_open(&store->keys, &query);
     enum key_walk_state state = key_walk_next(&walk);
     struct json_span last = {0};

@@ -47,8 +47,7 @@ void reply_int64(struct json_writer *writer, const char *name, int64_t number) {
         *--first = '-';
     }
     *--first = '"';
-    json_write_name(writer, name);
-    json_write_value(writer, (struct json_span){first, (size_t)(end - first)});
+    json_write_member_value(writer, name, (struct json_span){first, (size_t)(end - first)});
 }
 
 void reply_bytes(struct json_writer *writer, const char *name, struct json_span bytes) {
@@ -65,8 +64,7 @@ void reply_true(struct json_writer *writer, const char *name, bool truth) {
 }
 
 void reply_header(struct json_writer *writer, int64_t revision) {
-    json_write_name(writer, "header");
-    json_write_object_begin(writer);
+    json_write_member_object_begin(writer, "header");
     reply_int64(writer, "revision", revision);
     json_write_object_end(writer);
 }

@@ -182,8 +182,7 @@ bool etcd_read_needs_scope(const void *state, struct json_span text) {
 }
 
 static void write_prefixes(const struct prefixes *prefixes, bool writable, struct json_writer *writer) {
-    json_write_name(writer, writable ? "write" : "read");
-    json_write_array_begin(writer);
+    json_write_member_array_begin(writer, writable ? "write" : "read");
     for (size_t i = 0; i < prefixes->count; i++) {
         if (prefixes->list[i].writable == writable) {
             base64_write(writer, prefixes->list[i].bytes);

@@ -189,8 +189,7 @@ static const struct etcd_error *delete_keys(struct store *store, const struct et
     reply_int64(writer, "deleted", (int64_t)count);
     if (request->prev_kv && count > 0) {
         struct cow_cursor cursor = cow_cursor_seek(&store->keys, range.begin.data, range.begin.size, false);
-        json_write_name(writer, "prev_kvs");
-        json_write_array_begin(writer);
+        json_write_member_array_begin(writer, "prev_kvs");
         for (uint64_t i = 0; i < count && writer->size <= REPLY_BYTES_MAX; i++) {
             reply_kv(writer, cow_cursor_next(&cursor), false);
         }
@@ -238,8 +237,7 @@ static const struct etcd_error *run_operation(struct access store, const struct 
         json_write_name(writer, "response_delete_range");
         error = delete_keys(store.writable, operation->delete_range, writer);
     } else {
-        json_write_name(writer, "response_txn");
-        json_write_object_begin(writer);
+        json_write_member_object_begin(writer, "response_txn");
         reply_header(writer, 0);
         error = run_txn(store, operation->txn, writer);
     }
@@ -255,8 +253,7 @@ static const struct etcd_error *run_txn(struct access store, const struct etcd_t
     const struct etcd_operation *operations = chosen_branch(txn, &count);
     reply_true(writer, "succeeded", txn->succeeded);
     if (count > 0) {
-        json_write_name(writer, "responses");
-        json_write_array_begin(writer);
+        json_write_member_array_begin(writer, "responses");
         for (size_t i = 0; i < count; i++) {
             const struct etcd_error *error = run_operation(store, &operations[i], writer);
             if (error != NULL) {

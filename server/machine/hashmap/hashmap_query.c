@@ -151,8 +151,7 @@ static void write_entry(const struct hashmap_view *view, bool meta, uint64_t lon
     if (pair->value_size > longest) {
         json_write_member_uint64(writer, "bytes", pair->value_size);
     } else {
-        json_write_name(writer, "value");
-        json_write_value(writer, pair_value(pair));
+        json_write_member_value(writer, "value", pair_value(pair));
     }
     if (meta) {
         struct meta_text text = meta_of(view, pair);
@@ -190,8 +189,7 @@ static enum machine_verdict list(const struct hashmap_view *view, const struct o
     }
     struct json_writer writer = {0};
     json_write_object_begin(&writer);
-    json_write_name(&writer, "entries");
-    json_write_array_begin(&writer);
+    json_write_member_array_begin(&writer, "entries");
     struct key_walk walk = key_walk_open(&view->tree, &page.query);
     enum key_walk_state state = key_walk_next(&walk);
     struct json_span last = {0};

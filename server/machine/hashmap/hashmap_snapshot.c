@@ -56,8 +56,7 @@ static bool is_key(struct json_writer *writer, const char *key, size_t key_size)
     writer->size = 0;
     json_write_string(writer, key, key_size);
     struct json_span string;
-    size_t offset;
-    if (!json_scan(writer->data, writer->size, &string, &offset) || string.size > OPERATION_LITERAL_SIZE_MAX) {
+    if (!json_scan(writer->data, writer->size, &string, NULL) || string.size > OPERATION_LITERAL_SIZE_MAX) {
         return false;
     }
     char decoded[OPERATION_LITERAL_SIZE_MAX];
@@ -67,8 +66,7 @@ static bool is_key(struct json_writer *writer, const char *key, size_t key_size)
 /* One JSON value without anything around it. */
 static bool is_value(struct json_span bytes) {
     struct json_span value;
-    size_t offset;
-    return bytes.size > 0 && json_scan(bytes.data, bytes.size, &value, &offset) && value.size == bytes.size;
+    return bytes.size > 0 && json_scan(bytes.data, bytes.size, &value, NULL) && value.size == bytes.size;
 }
 
 /* Where the machine knows more of a key than its value. */

@@ -347,9 +347,8 @@ static bool restore(void *state, struct machine_input snapshot, struct machine_o
     }
     free(piece);
     struct json_span value;
-    size_t offset;
     bool restored =
-        text.size > 0 && text.size <= PROGRAM_FRAME_BYTES_MAX && json_scan_message(text.data, text.size, &value, &offset);
+        text.size > 0 && text.size <= PROGRAM_FRAME_BYTES_MAX && json_scan_message(text.data, text.size, &value, NULL);
     if (restored) {
         restored = ask_to_restore(state, value, why);
     } else {

@@ -57,11 +57,10 @@ static void pass_text(struct machine_output output, const char *format, ...) {
 /* What is wrong with a result; NULL: it is one. */
 static const char *fault_of(const struct said *said) {
     struct json_span value;
-    size_t offset;
     if (said->too_much) {
         return "with more than 16777216 bytes";
     }
-    return said->size > 0 && json_scan(said->bytes, said->size, &value, &offset) ? NULL : "with bytes that are no JSON";
+    return said->size > 0 && json_scan(said->bytes, said->size, &value, NULL) ? NULL : "with bytes that are no JSON";
 }
 _Static_assert(MACHINE_RESULT_BYTES_MAX == 16777216, "fault_of says so");
 

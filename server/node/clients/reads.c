@@ -275,8 +275,8 @@ static void write_session(const struct reads_query *query, const struct sessions
     if (last->sequence != 0) {
         json_write_member_uint64(writer, "index", last->id.index);
         json_write_member_uint64(writer, "term", last->id.term);
-        json_write_name(writer, last->omitted ? "result_omitted" : "result");
-        json_write_value(writer, last->omitted ? (struct json_span){"true", 4} : last->result);
+        json_write_member_value(writer, last->omitted ? "result_omitted" : "result",
+                                last->omitted ? (struct json_span){"true", 4} : last->result);
     }
     json_write_object_end(writer);
 }

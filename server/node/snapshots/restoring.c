@@ -43,8 +43,7 @@ static bool read_members(struct snapshot_file *file, struct members *out_members
         json_write_bytes(&text, bytes, size);
     }
     struct json_span value;
-    size_t offset;
-    bool sense = text.size > 0 && json_scan(text.data, text.size, &value, &offset) && members_read(value, out_members);
+    bool sense = text.size > 0 && json_scan(text.data, text.size, &value, NULL) && members_read(value, out_members);
     json_writer_discard(&text);
     return sense;
 }

@@ -421,8 +421,7 @@ static void write_enum_value(const struct etcd_enum *names, int32_t number, stru
 }
 
 static void write_enums(const struct etcd_field *field, uint32_t bits, struct json_writer *writer) {
-    json_write_name(writer, field->name);
-    json_write_array_begin(writer);
+    json_write_member_array_begin(writer, field->name);
     for (int32_t i = 0; i < field->names->count; i++) {
         if ((bits & UINT32_C(1) << i) != 0) {
             write_enum_value(field->names, i, writer);
@@ -443,8 +442,7 @@ static void write_list(const struct etcd_field *field, const struct etcd_list *l
     if (list->count == 0) {
         return;
     }
-    json_write_name(writer, field->name);
-    json_write_array_begin(writer);
+    json_write_member_array_begin(writer, field->name);
     for (size_t i = 0; i < list->count; i++) {
         if (field->kind == ETCD_LIST) {
             etcd_message_write(field->schema, (const char *)list->items + i * field->schema->size, writer);
