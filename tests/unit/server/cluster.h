@@ -568,7 +568,6 @@ static inline void cluster_set_around(struct cluster *cluster, bool faults[CLUST
 }
 
 #include "cluster_clients.h"
-#include "tests/support/message_json.h"
 
 /* Ends all nodes and checks that everybody was answered exactly once. */
 static inline void cluster_destroy(struct cluster *cluster) {

@@ -7,6 +7,8 @@
 #ifndef RAFTD_TESTS_SERVER_CLUSTER_NETWORK_H
 #define RAFTD_TESTS_SERVER_CLUSTER_NETWORK_H
 
+#include "tests/support/message_json.h"
+
 enum packet_state { PACKET_SENT, PACKET_ARRIVED, PACKET_ANSWERED, PACKET_GONE };
 
 struct packet {
