@@ -7,6 +7,8 @@
 
 /* Large charges leave this part of the account free, so that a small request rarely costs another client its connection. */
 enum { RESERVE_PART = 16 };
+/* So many of the newest clients are not dropped for their buffers: each may be a probe, or a peer that has yet to speak. */
+enum { NEWEST_SPARED = 16 };
 
 struct account_client {
     struct account *account;
@@ -66,10 +68,14 @@ void account_remove_client(struct account_client *client) {
  * be free. */
 static struct account_client *find_largest(const struct account *account, size_t *out_total) {
     struct account_client *largest = account->clients;
+    size_t most = 0;
+    size_t passed = 0;
     *out_total = account->excess;
     for (struct account_client *client = largest; client != NULL; client = client->next) {
         *out_total += client->held;
-        largest = client->held + client->buffers >= largest->held + largest->buffers ? client : largest;
+        size_t bytes = client->held + (passed++ < NEWEST_SPARED ? 0 : client->buffers);
+        largest = bytes >= most ? client : largest;
+        most = bytes >= most ? bytes : most;
     }
     return largest;
 }
@@ -84,7 +90,8 @@ bool account_admits(const struct account_client *client, size_t bytes) {
     }
     if (account->largest == 0 && account->clients != NULL) { /* One walk in a turn, however many charges are rejected. */
         size_t total;
-        account->largest = find_largest(account, &total)->held;
+        const struct account_client *largest = find_largest(account, &total);
+        account->largest = largest->held + largest->buffers;
     }
     /* The factor keeps clients of similar size from evicting each other, so that some of them finish. */
     return 2 * (client->held + bytes) < account->largest && account->used + bytes <= account->size + account->largest;

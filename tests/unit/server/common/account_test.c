@@ -90,12 +90,23 @@ START_TEST(buffers_count_beyond_their_allowance) {
     account.allowance = SIZE;
     account_set_buffers(holders[0].client, SIZE);
     ck_assert(try_mib(1, 15));
+    struct holder newest[16] = {0};
+    for (size_t i = 0; i < 16; i++) {
+        newest[i].client = account_add_client(&account, on_drop, &newest[i]);
+    }
     account_set_buffers(holders[2].client, (size_t)2 * MIB);
     ck_assert_uint_eq(account.used, SIZE + MIB);
     account_settle(&account);
     ck_assert_int_eq(holders[0].dropped_for, LIMIT_CONNECTIONS);
     ck_assert_int_eq(holders[1].dropped_for, LIMIT_NONE);
     ck_assert_uint_eq(account.used, (size_t)15 * MIB);
+    account_set_buffers(newest[15].client, SIZE); /* It takes most, but may be a probe. */
+    account_settle(&account);
+    ck_assert_int_eq(holders[1].dropped_for, LIMIT_RESPONSE_MEMORY);
+    for (size_t i = 0; i < 16; i++) {
+        ck_assert_int_eq(newest[i].dropped_for, LIMIT_NONE);
+        account_remove_client(newest[i].client);
+    }
 }
 END_TEST
 
