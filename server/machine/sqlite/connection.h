@@ -33,12 +33,6 @@ struct connection {
 
     bool inspects;       /* Statements are only compiled, so even a connection that reads allows writes. */
     bool trigger_writes; /* While `inspects` was set, a statement had a trigger that inserts or updates rows. */
-    bool selects;        /* A statement had a SELECT, or a VALUES list of several rows. */
-
-    /* The last estimate of a statement's growth. A batch repeats its SQL, and compiling that costs more than running it. */
-    char *explained;       /* EXPLAIN and the SQL; owned by sqlite.c. */
-    size_t explained_size; /* The estimate holds for statements up to this size. 0 if the schema may have changed since. */
-    uint64_t growth;
 };
 
 /* False: it cannot be opened; `connection` is then good for connection_close only. */

@@ -142,7 +142,6 @@ static int authorize(void *context, int action, const char *first, const char *s
     switch (action) {
     case SQLITE_SELECT:
     case SQLITE_RECURSIVE:
-        connection->selects = true;
         return SQLITE_OK;
     case SQLITE_FUNCTION:
         return may_call(second) ? SQLITE_OK : refuse(connection, "the function", second);

@@ -13,14 +13,22 @@
 #include "statement.h"
 #include "text.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+/* SQLite cannot tell what a statement will add, so its growth has no bound until its shape has proven to be small. */
+enum {
+    SHAPES = 4096,
+    PROVEN_RUNS = 32 /* More than a statement that doubles a table can run before it is large. */
+};
+
 struct state {
     struct image *image;
     struct connection writer;
-    struct connection *reader; /* Read-only. A query changes its counters, which are not part of the state. */
+    struct connection *reader;  /* Read-only. A query changes its counters, which are not part of the state. */
+    uint8_t small_runs[SHAPES]; /* The successive runs of each shape that added little. Only estimates depend on it. */
 };
 
 static void stop(const char *why) {
@@ -40,7 +48,6 @@ static bool open_both(struct state *state) {
 }
 
 static void close_database(struct state *state) {
-    sqlite3_free(state->reader->explained);
     connection_close(state->reader);
     connection_close(&state->writer);
     image_destroy(state->image);
@@ -122,6 +129,43 @@ static enum machine_verdict check(const char *command, size_t size, struct machi
     return good ? MACHINE_DONE : answer(output, false, &(struct text){0}, &why);
 }
 
+/* Returns the statement's SQL, which the caller frees, or NULL. */
+static char *copy_sql(struct value statement) {
+    struct value sql;
+    size_t size;
+    return value_member(statement, "sql", &sql) && sql.data[0] == '"' ? value_text(sql, &size) : NULL;
+}
+
+/* Returns a hash of the letters outside string literals. So numbers, strings and the length of lists do not matter. */
+static size_t find_shape(const char *sql) {
+    uint32_t hash = 2166136261U;
+    for (bool is_quoted = false; *sql != '\0'; sql++) {
+        is_quoted ^= *sql == '\'';
+        hash = !is_quoted && isalpha((unsigned char)*sql) ? (hash ^ (unsigned char)*sql) * 16777619U : hash;
+    }
+    return (hash ^ (hash >> 16)) % SHAPES;
+}
+
+/* Returns the growth that counts as little, for a request of that size. A short statement can compute a long row. */
+static uint64_t get_small_growth(size_t size) {
+    return VALUE_BYTES_MAX + (2 * (uint64_t)size);
+}
+
+struct run_record {
+    struct state *state;
+    bool is_small;
+};
+
+static bool record_run(void *context, struct value statement, struct text *why) {
+    const struct run_record *record = context;
+    char *sql = copy_sql(statement);
+    uint8_t *runs = &record->state->small_runs[find_shape(sql)];
+    (void)why;
+    *runs = record->is_small ? (uint8_t)(*runs + (*runs < PROVEN_RUNS)) : 0;
+    free(sql);
+    return true;
+}
+
 struct running {
     struct connection *connection;
     struct text *result;
@@ -142,8 +186,8 @@ static enum machine_verdict apply(void *opaque, uint64_t index, const char *comm
     struct value object = {command, size}, batch;
     struct text result = {0}, why = {0};
     struct running running = {writer, &result, value_member(object, "batch", &batch), 0};
+    const uint64_t small_bytes = image_used_bytes(state->image) + get_small_growth(size);
     (void)index;
-    state->reader->explained_size = 0;
     connection_begin(writer);
     if (!connection_run(writer, "BEGIN IMMEDIATE")) {
         stop("a transaction cannot begin");
@@ -156,6 +200,10 @@ static enum machine_verdict apply(void *opaque, uint64_t index, const char *comm
     }
     if (!done && !sqlite3_get_autocommit(writer->db) && !connection_run(writer, "ROLLBACK")) {
         stop("a transaction cannot be taken back");
+    }
+    if (done) {
+        (void)each_statement(object, record_run, &(struct run_record){state, image_used_bytes(state->image) <= small_bytes},
+                             &why);
     }
     return answer(output, done, &result, &why);
 }
@@ -209,88 +257,46 @@ static bool starts_with(const char *sql, const char *keyword) {
     return sqlite3_strnicmp(skip_comments(sql), keyword, (int)strlen(keyword)) == 0;
 }
 
-/* Returns the bytes that a statement writes, from the rows of its EXPLAIN, which also lists its triggers and foreign key
- * actions. `size` includes the arguments. Returns UINT64_MAX for a change of the schema, a recursion, and a loop that
- * writes selected rows, or computes or copies values for rows that no index picks. Any other loop counts as one row:
- * ordinary updates must not wait for each other. */
-static uint64_t estimate_writes(sqlite3_stmt *listing, bool selects, size_t size) {
-    uint64_t records = 0;
-    uint64_t rounds = 1; /* A coroutine yields each row of a VALUES list. */
-    uint64_t record_bytes = 2 * (uint64_t)PAGE_BYTES;
-    int last_output = -1; /* The address of the last instruction that passes a row on. */
-    bool loops = false;
-    bool computes = false;
-    bool has_key = false;
-    int code;
-    while ((code = sqlite3_step(listing)) == SQLITE_ROW) {
-        char opcode[32];
-        snprintf(opcode, sizeof opcode, " %s ", (const char *)sqlite3_column_text(listing, 1));
-        if (strstr(" OpenPseudo SetCookie ", opcode) != NULL) {
-            break;
-        }
-        int address = sqlite3_column_int(listing, 0); /* Each trigger begins at 0. */
-        last_output = strstr(" Insert IdxInsert Yield Gosub RowSetAdd Program ", opcode) != NULL ? address : last_output;
-        last_output = address > 0 ? last_output : -1;
-        loops |= strstr(" Next Prev VNext ", opcode) != NULL && sqlite3_column_int(listing, 3) <= last_output;
-        computes |= strstr(" Function PureFunc Concat RowData RowCell ", opcode) != NULL; /* The last two copy a row. */
-        has_key |= strcmp(" IdxGT ", opcode) == 0;
-        records += strstr(" Insert IdxInsert ", opcode) != NULL;
-        rounds += strstr(" Yield Gosub ", opcode) != NULL;
-        record_bytes += strstr(" Variable Blob ", opcode) != NULL ? size : (size_t)sqlite3_column_bytes(listing, 5);
-        record_bytes += computes || strstr(" Column VColumn Param ", opcode) != NULL ? VALUE_BYTES_MAX : 0;
-    }
-    if (code != SQLITE_DONE || (loops && (selects || (computes && !has_key)))) {
-        return UINT64_MAX;
-    }
-    return 1 + (records * rounds * (record_bytes < VALUE_BYTES_MAX ? record_bytes : VALUE_BYTES_MAX));
+/* Returns true if the statement can fire a trigger that inserts or updates rows, also through a foreign key. */
+static bool has_writing_trigger(struct connection *reader, const char *sql) {
+    sqlite3_stmt *statement = NULL;
+    reload_schema(reader);
+    reader->inspects = true;
+    reader->trigger_writes = false;
+    (void)went_well(sqlite3_prepare_v2(reader->db, sql, -1, &statement, NULL)); /* `apply` reports any error. */
+    sqlite3_finalize(statement);
+    reader->inspects = false;
+    return reader->trigger_writes;
 }
 
-/* Returns the growth of a statement. A deletion has none unless it can fire a trigger that inserts or updates rows. */
-static uint64_t estimate_statement(struct connection *reader, const char *sql, size_t size) {
-    if (reader->explained_size == 0) {
-        reload_schema(reader);
-    } else if (size <= reader->explained_size && strcmp(reader->explained + strlen("EXPLAIN "), sql) == 0) {
-        return reader->growth;
+static bool may_grow(struct connection *reader, const char *sql) {
+    if (starts_with(sql, "DELETE") || starts_with(sql, "DROP")) {
+        return has_writing_trigger(reader, sql);
     }
-    sqlite3_free(reader->explained);
-    reader->explained = sqlite3_mprintf("EXPLAIN %s", sql);
-    reader->explained_size = 2 * size;
-    sqlite3_stmt *listing = NULL;
-    reader->inspects = true;
-    reader->trigger_writes = reader->selects = false;
-    /* `apply` reports any other error. */
-    (void)went_well(reader->explained != NULL ? sqlite3_prepare_v2(reader->db, reader->explained, -1, &listing, NULL)
-                                              : SQLITE_NOMEM);
-    reader->inspects = false;
-    bool only_deletes = !reader->trigger_writes && (starts_with(sql, "DELETE") || starts_with(sql, "DROP"));
-    reader->growth = only_deletes ? 0 : estimate_writes(listing, reader->selects, reader->explained_size);
-    sqlite3_finalize(listing);
-    return reader->growth;
+    return !starts_with(sql, "SELECT");
 }
 
 struct estimate {
-    struct connection *reader;
+    const struct state *state;
     uint64_t growth;
 };
 
 static bool add_growth(void *context, struct value statement, struct text *why) {
     struct estimate *estimate = context;
-    struct value sql;
-    size_t size;
+    char *sql = copy_sql(statement);
     (void)why;
-    char *text = value_member(statement, "sql", &sql) && sql.data[0] == '"' ? value_text(sql, &size) : NULL;
-    bool writes = text != NULL && !starts_with(text, "SELECT");
-    uint64_t growth = writes ? estimate_statement(estimate->reader, text, statement.size) : 0;
-    estimate->growth = growth < UINT64_MAX - estimate->growth ? estimate->growth + growth : UINT64_MAX;
-    free(text);
+    if (sql != NULL && may_grow(estimate->state->reader, sql)) {
+        bool is_proven = estimate->state->small_runs[find_shape(sql)] == PROVEN_RUNS;
+        estimate->growth = is_proven ? estimate->growth + get_small_growth(statement.size) : UINT64_MAX;
+    }
+    free(sql);
     return estimate->growth < UINT64_MAX;
 }
 
 static uint64_t estimate_growth(const void *opaque, const char *command, size_t size) {
-    const struct state *state = opaque;
     struct text why = {0};
-    struct estimate estimate = {.reader = state->reader};
-    connection_begin(state->reader);
+    struct estimate estimate = {.state = opaque};
+    connection_begin(estimate.state->reader);
     (void)each_statement((struct value){command, size}, add_growth, &estimate, &why);
     free(why.bytes);
     return estimate.growth;

@@ -401,7 +401,7 @@ START_TEST(size_counts_the_pages_in_use_and_deletions_do_not_grow_it) {
     uint64_t empty = driver.machine->size(driver.state);
     sqlite_apply(&driver, insert, MACHINE_DONE);
     ck_assert_uint_ge(driver.machine->size(driver.state), empty + 490000);
-    ck_assert_uint_le(driver.machine->size(driver.state), empty + estimate_growth(&driver, insert));
+    ck_assert_uint_le(driver.machine->size(driver.state) - empty, estimate_growth(&driver, insert));
     ck_assert_uint_eq(estimate_growth(&driver, deletion), 0);
     ck_assert_uint_gt(estimate_growth(&driver, "{\"batch\":[{\"sql\":\"DROP TABLE t\"},{\"sql\":\"CREATE TABLE u (v)\"}]}"),
                       0);
@@ -442,69 +442,40 @@ START_TEST(deletion_counts_as_growth_if_it_fires_a_trigger_that_writes) {
 }
 END_TEST
 
-START_TEST(growth_has_a_bound_unless_the_statement_writes_in_bulk) {
-    static const struct {
-        const char *sql;
-        bool has_bound;
-    } cases[] = {
-        {"INSERT INTO t (k, v) VALUES (zeroblob(400000), zeroblob(500000))", true},
-        {"INSERT INTO t (v) VALUES (zeroblob(999000)), (zeroblob(999000)), (zeroblob(999000)), (zeroblob(999000))", true},
-        {"INSERT INTO t (k, v) VALUES (1, 1) ON CONFLICT (k) DO UPDATE SET v = v + 1", true},
-        {"REPLACE INTO t (k, v) VALUES (1, 1)", true},
-        {"UPDATE t SET v = zeroblob(900000) WHERE k = 1", true},
-        {"UPDATE t SET v = 2 WHERE id = 1", true},
-        {"INSERT INTO child VALUES (1)", true},
-        {"UPDATE t SET v = 1 WHERE id > 1", true},
-        {"UPDATE t SET id = id + 100 WHERE v = 7", true},
-        {"UPDATE child SET id = abs(id) WHERE id = 1", true},
-        {"UPDATE t SET v = zeroblob(9)", false},
-        {"UPDATE t SET v = v || v WHERE id > 1", false},
-        {"INSERT INTO child SELECT id FROM t", false},
-        {"INSERT INTO child SELECT min(id) FROM t GROUP BY k", false},
-        {"INSERT INTO child SELECT id FROM t ORDER BY v", false},
-        {"INSERT INTO t (v) SELECT 1 FROM (VALUES (1), (2)), (VALUES (1), (2))", false},
-        {"INSERT INTO t (v) SELECT value FROM json_each('[1]')", false},
-        {"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 9) INSERT INTO t (v) SELECT i FROM n",
-         false},
-        {"CREATE INDEX i ON t (v)", false},
-        {"CREATE TABLE copy (id)", false},
-        {"INSERT INTO copy SELECT * FROM child", false},
-        {"CREATE TABLE pairs (a, b, v, PRIMARY KEY (a, b)) WITHOUT ROWID", false},
-        {"UPDATE pairs SET v = 1 WHERE a = 1", true},
-        {"CREATE TRIGGER audit AFTER DELETE ON child BEGIN INSERT INTO t (v) VALUES (zeroblob(900000)); END", false},
-        {"DELETE FROM child WHERE rowid = 1", true},
-        {"CREATE TRIGGER g AFTER INSERT ON child BEGIN INSERT INTO t (v) SELECT id FROM child; END", false},
-        {"INSERT INTO child VALUES (1)", false},
-    };
-    struct driver driver = sqlite_driver();
-    sqlite_apply(&driver, "{\"sql\":\"CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, k UNIQUE, v)\"}", MACHINE_DONE);
-    sqlite_apply(&driver, "{\"sql\":\"CREATE TABLE child (id REFERENCES t ON DELETE CASCADE)\"}", MACHINE_DONE);
-    sqlite_apply(&driver, "{\"sql\":\"CREATE INDEX parents ON child (id)\"}", MACHINE_DONE);
-    ck_assert_uint_lt(estimate_growth(&driver, "{\"sql\":\"INSERT INTO child VALUES (?), (?)\",\"args\":[1,2]}"), 100000);
-    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        char command[200];
-        snprintf(command, sizeof command, "{\"sql\":\"%s\"}", cases[i].sql);
-        uint64_t before = driver.machine->size(driver.state);
-        uint64_t growth = estimate_growth(&driver, command);
-        ck_assert_msg((growth < UINT64_MAX) == cases[i].has_bound, "%s", cases[i].sql);
-        sqlite_apply(&driver, command, MACHINE_DONE);
-        ck_assert_msg(!cases[i].has_bound || driver.machine->size(driver.state) <= before + growth, "%s", cases[i].sql);
+/* Applies the SQL up to `count` times, while its growth has no bound. Returns the number of runs. */
+static int run_while_unbounded(struct driver *driver, const char *sql, int count) {
+    char command[200];
+    int runs = 0;
+    snprintf(command, sizeof command, "{\"sql\":\"%s\"}", sql);
+    for (; runs < count && estimate_growth(driver, command) == UINT64_MAX; runs++) {
+        sqlite_apply(driver, command, MACHINE_DONE);
     }
+    return runs;
+}
+
+START_TEST(growth_has_a_bound_once_a_shape_has_added_little) {
+    struct driver driver = sqlite_driver();
+    sqlite_apply(&driver, "{\"sql\":\"CREATE TABLE t (k, v)\"}", MACHINE_DONE);
+    ck_assert_int_eq(run_while_unbounded(&driver, "INSERT INTO t VALUES (1, 'one')", 99), 32);
+    ck_assert_int_eq(run_while_unbounded(&driver, "INSERT INTO t VALUES (22,'it''s'), (?, ?)", 1), 0);
+    ck_assert_uint_gt(estimate_growth(&driver, "{\"sql\":\"INSERT INTO t VALUES (1, 1)\"}"), 1000000);
+    ck_assert_int_eq(run_while_unbounded(&driver, "INSERT INTO t SELECT * FROM t", 14), 14);
+    ck_assert_uint_eq(
+        estimate_growth(&driver,
+                        "{\"batch\":[{\"sql\":\"INSERT INTO t VALUES (1, 1)\"},{\"sql\":\"UPDATE t SET v = 1\"}]}"),
+        UINT64_MAX);
     driver_destroy(&driver);
 }
 END_TEST
 
-START_TEST(growth_of_repeated_sql_follows_its_arguments_and_the_schema) {
-    static const char insert[] = "{\"sql\":\"INSERT INTO t VALUES (?)\",\"args\":[1]}";
-    static char large[100000];
-    snprintf(large, sizeof large, "{\"sql\":\"INSERT INTO t VALUES (?)\",\"args\":[\"%090000d\"]}", 0);
+START_TEST(growth_has_no_bound_after_a_shape_has_added_much) {
     struct driver driver = sqlite_driver();
-    sqlite_apply(&driver, "{\"sql\":\"CREATE TABLE t (v)\"}", MACHINE_DONE);
-    ck_assert_uint_lt(estimate_growth(&driver, insert), 90000);
-    ck_assert_uint_gt(estimate_growth(&driver, large), 90000);
-    sqlite_apply(&driver, "{\"sql\":\"CREATE TRIGGER g AFTER INSERT ON t BEGIN INSERT INTO t SELECT v FROM t; END\"}",
-                 MACHINE_DONE);
-    ck_assert_uint_eq(estimate_growth(&driver, insert), UINT64_MAX);
+    sqlite_apply(&driver, "{\"sql\":\"CREATE TABLE a (v)\"}", MACHINE_DONE);
+    sqlite_apply(&driver, "{\"sql\":\"CREATE TABLE b (v)\"}", MACHINE_DONE);
+    ck_assert_int_eq(run_while_unbounded(&driver, "INSERT INTO b SELECT * FROM a", 99), 32);
+    ck_assert_int_eq(run_while_unbounded(&driver, "INSERT INTO a VALUES (zeroblob(900000))", 2), 2);
+    sqlite_apply(&driver, "{\"sql\":\"INSERT INTO b SELECT * FROM a\"}", MACHINE_DONE);
+    ck_assert_int_eq(run_while_unbounded(&driver, "INSERT INTO b SELECT * FROM a", 2), 2);
     driver_destroy(&driver);
 }
 END_TEST
@@ -522,8 +493,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, each_limit_holds);
     tcase_add_test(tcase, size_counts_the_pages_in_use_and_deletions_do_not_grow_it);
     tcase_add_test(tcase, deletion_counts_as_growth_if_it_fires_a_trigger_that_writes);
-    tcase_add_test(tcase, growth_has_a_bound_unless_the_statement_writes_in_bulk);
-    tcase_add_test(tcase, growth_of_repeated_sql_follows_its_arguments_and_the_schema);
+    tcase_add_test(tcase, growth_has_a_bound_once_a_shape_has_added_little);
+    tcase_add_test(tcase, growth_has_no_bound_after_a_shape_has_added_much);
     tcase_add_test(tcase, a_frozen_view_stays_as_it_was);
     tcase_add_test(tcase, bytes_that_are_no_database_are_refused);
     tcase_add_test(tcase, query_sees_the_current_schema);
