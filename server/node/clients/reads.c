@@ -88,10 +88,41 @@ bool reads_is_catching_up(const struct reads *reads, uint64_t ticket) {
 
 bool reads_cancel(struct reads *reads, uint64_t ticket) {
     struct reads_query *query = find_query(reads, ticket);
-    if (query != NULL) {
+    if (query != NULL && query->done != NULL) {
         query->done = NULL;
+        buffer_release(query->body);
+        query->body = NULL;
+        reads->parked.cancelled += query < reads->list + reads->parked.count ? 1 : 0;
     }
     return query != NULL;
+}
+
+/* -- Parking -- */
+
+/* Parks the query that follows the parked ones, if it waits for an index or for a leader. */
+static void try_to_park(struct node *node, const struct reads_query *query) {
+    struct reads_parked *parked = &node->reads->parked;
+    bool needs_index = query->state == READS_WAITING && query->index > node->applier.applied.index;
+    bool needs_leader = query->state == READS_NEW && query->forward && node_leader(node) == 0;
+    if (query->done == NULL || !(needs_index || needs_leader)) {
+        return;
+    }
+    if (parked->count++ == 0) {
+        *parked = (struct reads_parked){1, 0, UINT64_MAX, UINT64_MAX, node_leader(node)};
+    }
+    parked->index = needs_index && query->index < parked->index ? query->index : parked->index;
+    parked->deadline_ms = query->deadline_ms < parked->deadline_ms ? query->deadline_ms : parked->deadline_ms;
+}
+
+/* Unparks all queries if one may be asked for, be ready or be over, or if most are cancelled. Must cover is_over. */
+static void unpark_if_due(struct node *node) {
+    struct reads_parked *parked = &node->reads->parked;
+    if (parked->count > 0 &&
+        (node->applier.applied.index >= parked->index || node_leader(node) != parked->leader ||
+         node_is_due(node, parked->deadline_ms) || parked->cancelled > parked->count / 2 || node->shutting_down ||
+         state_differs_differs(node) || own_membership_is_removed(node) || node->outage.cause == NODE_OUTAGE_DISK_FULL)) {
+        *parked = (struct reads_parked){0};
+    }
 }
 
 /* -- Asking -- */
@@ -102,7 +133,7 @@ static bool may_ask(const struct reads_query *query, bool lease, bool leading) {
 }
 
 static bool any_to_ask(const struct reads *reads, bool lease, bool leading) {
-    for (size_t i = 0; i < reads->count; i++) {
+    for (size_t i = reads->parked.count; i < reads->count; i++) {
         if (may_ask(&reads->list[i], lease, leading)) {
             return true;
         }
@@ -113,7 +144,7 @@ static bool any_to_ask(const struct reads *reads, bool lease, bool leading) {
 static uint64_t join_question(struct node *node, bool lease, bool leading) {
     struct reads *reads = node->reads;
     uint64_t question = node_new_number(node);
-    for (size_t i = 0; i < reads->count; i++) {
+    for (size_t i = reads->parked.count; i < reads->count; i++) {
         if (may_ask(&reads->list[i], lease, leading)) {
             reads->list[i].state = READS_ASKING;
             reads->list[i].question = question;
@@ -167,7 +198,7 @@ static void ask(struct node *node, bool lease) {
 /* -- Answers to questions -- */
 
 static void settle(struct reads *reads, uint64_t question, bool ok, raft_index index) {
-    for (size_t i = 0; i < reads->count; i++) {
+    for (size_t i = reads->parked.count; i < reads->count; i++) {
         struct reads_query *query = &reads->list[i];
         if (query->state != READS_ASKING || query->question != question) {
             continue;
@@ -213,6 +244,7 @@ static void ask_for_peers(struct node *node) {
 
 void reads_turn(struct node *node) {
     if (node->core != NULL) {
+        unpark_if_due(node);
         ask_for_peers(node);
         ask(node, false);
         ask(node, true);
@@ -422,7 +454,8 @@ void reads_deliver(struct node *node) {
     struct reads *reads = node->reads;
     uint64_t begun_us = reads->count > 0 ? node_metrics_now_us(node) : 0;
     uint64_t slice = work_done;
-    for (size_t i = 0; i < reads->count; i++) {
+    unpark_if_due(node);
+    for (size_t i = reads->parked.count; i < reads->count; i++) {
         struct reads_query query = reads->list[i];
         struct problem problem;
         bool over = is_over(node, &query, &problem);
@@ -440,8 +473,11 @@ void reads_deliver(struct node *node) {
             break;
         }
     }
-    size_t kept = 0;
-    for (size_t i = 0; i < reads->count; i++) {
+    size_t kept = reads->parked.count;
+    for (size_t i = kept; i < reads->count; i++) {
+        if (kept == reads->parked.count) {
+            try_to_park(node, &reads->list[i]);
+        }
         if (reads->list[i].state != READS_ENDED) {
             reads->list[kept++] = reads->list[i];
         }

@@ -57,10 +57,21 @@ struct reads_peer {
     raft_round round;
 };
 
+/* The first queries of the list, which wait for an index or for a leader. A turn skips them until one of them may end or
+ * be asked for. Skipping can only delay a query: it passes the same checks before its response. */
+struct reads_parked {
+    size_t count;
+    size_t cancelled;     /* This many of them have lost their client. */
+    raft_index index;     /* The lowest index that one waits for. */
+    uint64_t deadline_ms; /* The earliest deadline. */
+    raft_node_id leader;  /* The leader when they were parked, or 0. */
+};
+
 struct reads {
     struct reads_query *list; /* Owned. In order of tickets. */
     size_t count;
     size_t capacity;
+    struct reads_parked parked;
     struct reads_peer *peers; /* Owned. */
     size_t peer_count;
     size_t peer_capacity;

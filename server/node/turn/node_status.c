@@ -106,7 +106,7 @@ void node_status(const struct node *node, struct node_status *out_status) {
     };
     out_status->commands_waiting = node->proposals->commands_waiting;
     out_status->bytes_waiting = node->proposals->bytes_waiting;
-    out_status->queries_waiting = node->reads->count;
+    out_status->queries_waiting = node->reads->count - node->reads->parked.cancelled;
     out_status->watches = node->watches->count - node->watches->gone;
     out_status->query_watches = node->query_watches->watch_count;
     out_status->key_streams = node->key_streams->count;

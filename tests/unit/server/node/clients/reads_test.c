@@ -355,6 +355,28 @@ START_TEST(a_cancelled_read_is_not_answered) {
 }
 END_TEST
 
+START_TEST(parked_reads_end_by_their_own_index_deadline_or_cancellation) {
+    struct setting now = begin(14);
+    const struct reads *reads = cluster_node(now.cluster, now.follower)->reads;
+    raft_index next = cluster_status(now.cluster, now.follower).applied_index + 1;
+    struct client *cancelled = QUERY(now.cluster, now.follower, .min_index = next + 100);
+    struct client *late = QUERY(now.cluster, now.follower, .min_index = next + 100, .timeout_ms = 250);
+    struct client *served = QUERY(now.cluster, now.follower, .min_index = next);
+    assert_result(client_await(cluster_get(now.cluster, now.follower)), "{\"found\":true,\"value\":1}");
+    client_cancel(cancelled);
+    cluster_run(now.cluster, 50);
+    ck_assert_uint_eq(reads->parked.count, 3);
+    ck_assert_uint_eq(cluster_status(now.cluster, now.follower).queries_waiting, 2);
+    client_await(cluster_propose(now.cluster, now.leader, PUT("a", "2")));
+    assert_result(client_await(served), "{\"found\":true,\"value\":2}");
+    ck_assert_uint_eq(late->answers, 0);
+    cluster_run(now.cluster, 200);
+    assert_problem(late, PROBLEM_TIMEOUT, false);
+    ck_assert_uint_eq(reads->count, 0);
+    cluster_destroy(now.cluster);
+}
+END_TEST
+
 START_TEST(only_a_leader_answers_questions_of_others) {
     struct setting now = begin(15);
     struct message_request request = network_request(now.cluster, now.third, now.follower, MESSAGE_READ_INDEX);
@@ -477,6 +499,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, the_loop_turns_while_many_slow_queries_are_answered);
     tcase_add_test(tcase, a_node_that_ends_answers_all_queries_however_slow_they_are);
     tcase_add_test(tcase, a_cancelled_read_is_not_answered);
+    tcase_add_test(tcase, parked_reads_end_by_their_own_index_deadline_or_cancellation);
     tcase_add_test(tcase, only_a_leader_answers_questions_of_others);
     tcase_add_test(tcase, a_follower_waits_until_it_has_applied_what_the_leader_named);
 }
