@@ -59,7 +59,9 @@ static void free_gone(struct query_watches *watches) {
             table_remove(&watches->topics, topic, compare_topics);
             watches->list[topic->at] = watches->list[--watches->count];
             watches->list[topic->at]->at = topic->at;
-            watches->settled = watches->behind ? 0 : watches->count; /* The topic that has moved may be due. */
+            /* The topic that has moved may be due, unless all were settled. */
+            size_t settled = watches->settled > watches->count ? watches->count : topic->at;
+            watches->settled = settled < watches->settled ? settled : watches->settled;
             buffer_release(topic->body);
             free(topic);
         }
@@ -265,7 +267,7 @@ static uint64_t next_poll_ms(const struct query_watches *watches, const struct q
 /* Schedules the next round for the earliest due topic. If none is due, it sets the earliest time for a round after more
  * entries have been applied. */
 static void plan_round(struct query_watches *watches) {
-    uint64_t due_ms = UINT64_MAX;
+    uint64_t due_ms = watches->settled > 0 ? watches->settled_ms : UINT64_MAX;
     uint64_t idle_ms = watches->settled > 0 ? watches->rest_ms : UINT64_MAX;
     for (size_t i = watches->settled; i < watches->count; i++) {
         const struct query_watches_topic *topic = watches->list[i];
@@ -274,7 +276,8 @@ static void plan_round(struct query_watches *watches) {
         *soonest_ms = at_ms < *soonest_ms ? at_ms : *soonest_ms;
     }
     watches->behind = due_ms != UINT64_MAX;
-    watches->settled = watches->behind ? watches->settled : watches->count;
+    watches->settled = watches->count;
+    watches->settled_ms = due_ms;
     watches->next_ms = watches->behind ? due_ms : idle_ms;
 }
 
@@ -284,7 +287,9 @@ static void poll_topics(struct node *node) {
     uint64_t begun_us = node_metrics_now_us(node);
     uint64_t spent_us = 0;
     uint64_t slice = work_done;
-    watches->settled = watches->polled_index == node->applier.applied.index ? watches->settled : 0;
+    if (watches->polled_index != node->applier.applied.index || node->now_ms >= watches->settled_ms) {
+        watches->settled = 0;
+    }
     size_t begin = watches->settled;
     size_t count = watches->count - begin; /* Topics that callbacks add wait for the next round. */
     size_t first = watches->from < count ? watches->from : 0;

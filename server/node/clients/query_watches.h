@@ -63,7 +63,8 @@ struct query_watches {
     void *tickets;                    /* A table of the watches that are not gone. */
     size_t watch_count;               /* The number of those watches. */
     struct query_watches_watch *gone; /* A stack of the other watches. */
-    size_t settled;                   /* This many first topics of `list` are not due at `polled_index`. */
+    size_t settled;                   /* This many first topics of `list` need no poll at `polled_index`... */
+    uint64_t settled_ms;              /* ...before this time. */
     size_t from;                      /* The position in `list` at which the next round starts. */
     bool behind;                      /* Some topic is due and has not been polled yet. */
     raft_index polled_index;          /* The applied index at the last round. */
