@@ -18,8 +18,9 @@ struct backup {
     struct api *api;
     struct gateway_call *call;
     struct charge charge;
-    bool has_job;    /* A disk thread owns the members after `call_ended`. */
-    bool call_ended; /* The call has ended. */
+    uint64_t estimate; /* Bytes of memory, without the export's buffers. */
+    bool has_job;      /* A disk thread owns the members after `call_ended`. */
+    bool call_ended;   /* The call has ended. */
     struct snapshot_file *file;
     struct etcd_export *export; /* NULL until the first job has ended. */
     gnutls_hash_hd_t hash;
@@ -28,6 +29,11 @@ struct backup {
     size_t length; /* Size of the current chunk. */
     char chunk[CHUNK_BYTES];
 };
+
+/* Limits a charge, because one download must be possible however many keys the quota allows. */
+static uint64_t limit_charge(const struct api *api, uint64_t bytes) {
+    return bytes < api->account.size / 2 ? bytes : api->account.size / 2;
+}
 
 static void free_backup(struct backup *backup) {
     etcd_export_destroy(backup->export);
@@ -94,6 +100,7 @@ static void on_chunk_produced(void *context, bool ran) {
     } else if (!ran || backup->failed) {
         gateway_fail(backup->call, GRPC_INTERNAL, "etcdserver: the snapshot cannot be read");
     } else {
+        charge_set(&backup->charge, limit_charge(backup->api, backup->estimate + etcd_export_buffer_bytes(backup->export)));
         send_chunk(backup, backup->length);
         read_next_chunk(backup->call);
     }
@@ -112,9 +119,8 @@ static void on_snapshot_opened(void *context, const struct node_snapshot_answer 
         gateway_fail_problem(call, &result->problem);
         return;
     }
-    /* One download must be possible, however many keys the quota allows. */
     uint64_t memory = etcd_export_estimate_memory(node_machine_state(api->node), result->snapshot.length);
-    memory = memory < api->account.size / 2 ? memory : api->account.size / 2;
+    memory = limit_charge(api, memory);
     if (api->downloads >= SNAPSHOT_DOWNLOADS_MAX || !account_admits(call->pending.client, memory)) {
         api_record_limit(api, LIMIT_DOWNLOADS);
         node_snapshot_close(api->node, result->file);
@@ -127,6 +133,7 @@ static void on_snapshot_opened(void *context, const struct node_snapshot_answer 
     backup->call = call;
     backup->charge = charge_open(call->pending.client, CHARGE_RESPONSE);
     charge_set(&backup->charge, memory);
+    backup->estimate = memory + sizeof *backup;
     backup->file = result->file;
     if (gnutls_hash_init(&backup->hash, GNUTLS_DIG_SHA256) != 0) {
         abort(); /* Out of memory. */

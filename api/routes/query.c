@@ -212,12 +212,15 @@ bool query_read(struct request *request, struct buffer **out_body, struct json_s
 /* -- Long polling: GET with wait= and If-None-Match. Responds when the result differs from the client's, or with 304 when
  * the wait expires. -- */
 
+enum { WAIT_BYTES = 512 /* The memory of a wait and of its watch in the node, without the query. */ };
+
 struct query_wait {
     struct request *request;      /* Borrowed. Its state is this struct. */
     bool known;                   /* A result was read, and the client already has it. */
     struct query_version version; /* The version of the last result. Valid if `known` is set. */
     raft_index index;             /* The index up to which that result is the newest. */
     bool expired;                 /* The wait has expired; the next result ends the request. */
+    struct charge charge;
 };
 
 /* Frees the wait and its stream slot. A wait needs a slot because it can last as long as a watch. */
@@ -225,6 +228,7 @@ static void destroy_wait(struct query_wait *wait) {
     http_release_stream(wait->request->api->http);
     wait->request->state = NULL;
     wait->request->revoke = NULL;
+    charge_close(&wait->charge);
     free(wait);
 }
 
@@ -320,6 +324,8 @@ static void begin_wait(struct request *request, struct buffer *body, struct json
     }
     struct query_wait *wait = memory_zalloc(sizeof *wait);
     wait->request = request;
+    wait->charge = charge_open(request->client, CHARGE_WATCH);
+    charge_set(&wait->charge, WAIT_BYTES + body->size);
     request_wait(request, on_wait_cancel, wait);
     request_wait_due(request, on_wait_expired);
     request->revoke = revocation_abort;

@@ -302,6 +302,10 @@ uint64_t etcd_export_size(const struct etcd_export *export) {
     return bolt_writer_size(export->writer);
 }
 
+size_t etcd_export_buffer_bytes(const struct etcd_export *export) {
+    return (2 * export->record_capacity) + export->encoder.capacity; /* The writer's pages hold the record, too. */
+}
+
 bool etcd_export_read(struct etcd_export *export, char *out_bytes, size_t size) {
     return bolt_writer_read(export->writer, out_bytes, size);
 }

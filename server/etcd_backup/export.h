@@ -18,6 +18,8 @@ struct etcd_export *etcd_export_create(struct snapshot_file *file);
 void etcd_export_destroy(struct etcd_export *export); /* NULL is a no-op. */
 /* Returns the size of the database. In a snapshot, the SHA-256 of the database follows it. */
 uint64_t etcd_export_size(const struct etcd_export *export);
+/* Returns about how many bytes the buffers for the largest value so far take. The estimate does not include them. */
+size_t etcd_export_buffer_bytes(const struct etcd_export *export);
 /* Produces the next `size` bytes, which must not exceed the rest of the database. Returns false if a read fails. */
 bool etcd_export_read(struct etcd_export *export, char *out_bytes, size_t size);
 
