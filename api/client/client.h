@@ -35,7 +35,7 @@ static inline const struct verdict_problem *client_problem_of(const struct raftc
     return &((const struct raftclient *)((const char *)answer - offsetof(struct raftclient, answer)))->problem;
 }
 
-/* Closes the session, if there is one and a node answers within RAFTCLIENT_CLOSE_MS. */
+/* Closes the session, if there is one and a node responds within RAFTCLIENT_CLOSE_MS. */
 void propose_close(struct raftclient *client);
 
 /* Like raftclient_call, but returns after the first attempt. */

@@ -48,8 +48,8 @@ struct answer {
     bool preflight;     /* What a page of a listed origin may do at this path. */
 };
 
-/* Reserves space for the response in the account. False: there is none; what only reads is then answered 429 by
- * answer_send, but who has changed something must find a shorter answer. */
+/* Reserves space for the response in the account. Returns false if there is none. answer_send then rejects a read with
+ * 429; a caller that has changed the state must shorten its response. */
 bool answer_has_room(struct request *request, size_t size);
 
 /* Answers a request, whether it waits or not. */

@@ -16,7 +16,7 @@ enum submission_metrics {
 struct submission {
     struct api *api;
     const struct access_principal *principal; /* Borrowed. NULL: the node acts on its own behalf. */
-    struct account_client *client;            /* Borrowed. NULL: nobody pays for the memory. */
+    struct account_client *client;            /* Borrowed. NULL: the memory is not charged. */
     struct node_wait wait;                    /* Applies to each request to the node. */
     uint64_t begun_us;                        /* The start of the latency. */
 

@@ -46,12 +46,12 @@ bool ctl_line(const char *bytes, size_t size);
 
 /* A plain GET, judged; the body is in the client's answer. */
 int ctl_get(const struct ctl *ctl, const char *path, const struct raftclient_answer **out_answer);
-/* Prints a response: as it is with --output json, and otherwise by `print`. If that returns false, says that the answer
- * `complaint`. Returns an exit code. */
+/* Prints a response: as it is with --output json, and otherwise by `print`. If that returns false, reports an error
+ * that ends with `complaint`. Returns an exit code. */
 int ctl_show(const struct ctl *ctl, const struct raftclient_answer *answer,
              bool (*print)(const struct raftclient_answer *answer), const char *complaint);
 
-/* Like ctl_get, for any other request. What becomes of it is also told when it is interrupted. */
+/* Like ctl_get, for any other request. Reports its outcome even after an interrupt. */
 int ctl_change(struct ctl *ctl, const struct raftclient_request *request, const struct raftclient_answer **out_answer);
 
 /* The client's `on_retry` for writes. A full disk or quota, unlike an election, rarely passes before the timeout, so this

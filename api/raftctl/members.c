@@ -146,7 +146,7 @@ int transfer_run(struct ctl *ctl) {
         snprintf(body, sizeof body, "{\"to\":%" PRIu64 "}", id);
     }
     const struct raftclient_answer *answer;
-    /* To whoever is the furthest, twice, may hand it over twice. */
+    /* Without a target, a retry could transfer the leadership a second time. */
     int code = send_change(ctl, "POST", "/v1/leader/transfer", body, options->argument_count == 1, &answer);
     return code == CTL_DONE ? show_leader(ctl, answer) : code;
 }

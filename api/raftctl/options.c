@@ -247,7 +247,7 @@ static bool set_number(char *at, const struct row *row, const char *value, char 
     return true;
 }
 
-/* Stores the value. Returns false if it is invalid, and `out_why` then says what the option takes. */
+/* Stores the value. Returns false if it is invalid, and `out_why` then describes the valid values. */
 static bool set(struct options *options, const struct row *row, const char *value, char out_why[DESCRIPTION_MAX]) {
     static const char *const levels[] = {"linearizable", "lease", "stale", NULL};
     static const char *const nothing[] = {"0s", "0ms", "0m", NULL};

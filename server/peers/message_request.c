@@ -26,7 +26,7 @@ static const struct message_place top = {NULL, 0};
 
 /* -- Origins -- */
 
-/* Where forwarded proposals come from, in JSON: only those that are not plain are told, by their place among the commands.
+/* The origins of forwarded proposals, in JSON. Lists only those that are not plain, by their position among the commands.
  *
  *     "origins":[{"at":3,"session":17,"seq":4},{"at":5,"idempotency_key":"pay-7"},{"at":6,"type":"session","session":17}]
  *

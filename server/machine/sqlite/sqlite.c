@@ -18,7 +18,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* SQLite cannot tell what a statement will add, so its growth has no bound until its shape has proven to be small. */
+/* SQLite cannot predict what a statement will add, so its growth has no bound until its shape has proven to be small. */
 enum {
     SHAPES = 4096,
     PROVEN_RUNS = 32 /* More than a statement that doubles a table can run before it is large. */

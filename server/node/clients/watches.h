@@ -41,7 +41,7 @@ struct watches {
     raft_index applied; /* The applied index in the last turn. */
     raft_index first;   /* The first index of the log in the last turn. */
     size_t reads;       /* On their way from the disk. */
-    size_t turn;        /* Who comes first changes from turn to turn, so that the disk's few places go round. */
+    size_t turn;        /* Rotates the first watch, so that all get a share of the disk's reads. */
 };
 
 void watches_clear(struct watches *watches);

@@ -43,7 +43,7 @@ void database_close(struct database *database); /* NULL is a no-op. */
 char *database_write(struct database *database, leveldb_writebatch_t *batch);
 
 /* Same as database_write, for a batch that nothing depends on. Returns false if it fails. It is synced anyway: a power
- * failure could tear an unsynced record in the middle of a .log, which would look like damage (log_file.h). */
+ * failure could tear an unsynced record in the middle of a .log, which would resemble damage (log_file.h). */
 bool database_try_write(struct database *database, leveldb_writebatch_t *batch);
 
 /* Deletes two keys, so that the next table spans all keys between them. Returns false if the write fails, as it does after
@@ -62,7 +62,7 @@ void database_reserve(struct database *database);
  * write returns the error. */
 void database_flush(struct database *database);
 
-/* Flushes, and merges all tables that have keys from `first` to `last`. Writes wait meanwhile, because LevelDB 1.23 may
+/* Flushes, and merges all tables that have keys from `first` to `last`. It blocks writes, because LevelDB 1.23 may
  * crash if one of them fails during the merge. */
 void database_compact(struct database *database, struct record_key first, struct record_key last);
 
