@@ -29,9 +29,12 @@ static bool has_capacity(const struct throttle *throttle, const struct throttle_
            (complete || throttle->account->used <= throttle->account->size / 4 * 3);
 }
 
-/* Returns true if a new request may wait. The waiting ones must leave memory for those that are admitted. */
+/* Returns true if a new request may wait. The waiting ones must leave memory for those that are admitted. Watches
+ * and responses do not count: if they fill the account, it turns against the client that holds them. */
 static bool accepts_waiting(const struct throttle *throttle, const struct throttle_lane *lane, uint64_t now_ms) {
-    return !lane->stalled && now_ms >= lane->reject_until_ms && throttle->account->used <= throttle->account->size / 3 * 2;
+    const struct account *account = throttle->account;
+    return !lane->stalled && now_ms >= lane->reject_until_ms &&
+           account->requests + account->excess <= account->size / 3 * 2;
 }
 
 static uint64_t deadline_of(const struct throttle_entry *entry) {

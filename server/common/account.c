@@ -141,6 +141,7 @@ void charge_set(struct charge *charge, size_t bytes) {
     if (client != NULL) {
         client->held += growth;
         client->held_by_kind[charge->kind] += growth;
+        client->account->requests += charge->kind == CHARGE_REQUEST ? growth : 0;
         add_used(client->account, growth);
     }
 }

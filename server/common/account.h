@@ -29,6 +29,7 @@ struct account_client;
 struct account {
     size_t size;      /* Bytes. */
     size_t used;      /* Bytes of all charges, and `excess`. */
+    size_t requests;  /* The part of `used` that is of the kind CHARGE_REQUEST. */
     size_t allowance; /* Bytes that the buffers of connections may take outside the account. */
     size_t buffers;   /* Bytes that they take. */
     size_t excess;    /* The part of `buffers` beyond `allowance`. */

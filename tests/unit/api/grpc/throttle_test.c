@@ -385,10 +385,39 @@ START_TEST(an_import_that_finds_no_space_does_not_get_the_writes_behind_it_rejec
 }
 END_TEST
 
+static void fail_drop(void *context, enum limit limit) {
+    (void)context;
+    ck_abort_msg("a client was dropped for limit %d", (int)limit);
+}
+
+START_TEST(only_the_memory_of_requests_keeps_a_write_out_of_the_line) {
+    size_t size = fill_lane(_i / CHARGE_KIND_COUNT);
+    enum charge_kind kind = (enum charge_kind)(_i % CHARGE_KIND_COUNT);
+    struct account *account = &test.harness->api->account;
+    struct account_client *other = account_add_client(account, fail_drop, NULL);
+    struct charge charge = charge_open(other, kind);
+    charge_set(&charge, account->size / 8 * 7);
+    struct writer *writer = begin_write(size);
+    while (count_waiting() + test.harness->api->limit_hits[LIMIT_QUEUE].count == 0) {
+        run_turn();
+    }
+    ck_assert_uint_eq(count_waiting(), kind == CHARGE_REQUEST ? 0 : 1);
+    respond_to_all();
+    await_counts(kind == CHARGE_REQUEST ? AT_ONCE : AT_ONCE + 1, 0);
+    respond_to_all();
+    ck_assert(await_success(writer) == (kind != CHARGE_REQUEST));
+    charge_close(&charge);
+    account_remove_client(other);
+    stop_server();
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, writes_wait_in_line_and_all_succeed, 0, 2 * TRANSPORTS);
     tcase_add_loop_test(tcase, a_stalled_node_rejects_waiting_writes_and_then_new_ones_at_once, 0, 2 * TRANSPORTS);
     tcase_add_loop_test(tcase, a_client_that_leaves_gives_up_its_place, 0, 2 * TRANSPORTS);
+    tcase_add_loop_test(tcase, only_the_memory_of_requests_keeps_a_write_out_of_the_line, 0,
+                        2 * TRANSPORTS * CHARGE_KIND_COUNT);
     tcase_add_test(tcase, the_server_can_be_destroyed_while_a_body_waits);
     tcase_add_loop_test(tcase, a_waiting_write_is_rejected_if_its_token_is_removed, 0, TRANSPORTS);
     tcase_add_test(tcase, clients_that_stop_sending_lose_their_share);
