@@ -8,7 +8,7 @@ import re
 import sys
 
 from growth.subject import PEAK_HEAP, TURN_NS, TURN_WORK, WORK, Subject, encode, start
-from growth.table import FAULTS, IS_LONG, LARGE_BYTES, LIMITS, METHODS, SHORT, TENFOLD, USUAL, Burst, Held, Point, Scan, Wipe, list_routes
+from growth.table import IS_LONG, LARGE_BYTES, LIMITS, METHODS, SHORT, TENFOLD, USUAL, Burst, Held, Point, Scan, Wipe, list_routes
 from growth.wire import Client
 from permissions.calls import list_calls
 from permissions.machines import Etcd, Hashmap, Register
@@ -21,11 +21,13 @@ MIB = 1 << 20
 MEMORY_BYTES, SMALL_MEMORY_BYTES, QUOTA_BYTES = 1024 * MIB, (192 if IS_LONG else 64) * MIB, 2 * MIB
 TURN_WORK_MAX = 200_000_000 if IS_LONG else 50_000_000  # About 100 ms. The short form counts no basic blocks.
 COUNTED_WORK_MAX = 3_000_000  # In the units of server/base/work.h: one request and a few slices.
+ROUNDS = 7 if IS_LONG else 3  # With basic blocks, even an idle turn counts.
 COST_FACTOR_MAX = 2  # Leaves space for the depth of a tree.
 SPARE_FACTOR = 2  # A buffer grows by doubling, and the account counts only its contents.
 SLACK_BYTES = MIB  # Buffers of the node that belong to no client.
 CONNECTION_BYTES = 32 << 10  # --max-connections bounds these, not the account.
 ENTRY_BYTES = 32  # A call may append an entry to the log, which has an index in memory.
+HELD_RUNS = 100  # The node polls a new HTTP request in fewer turns than this, and then suspends it. That is not a cost of later calls.
 SERIALS = itertools.count()
 
 
@@ -94,11 +96,6 @@ class Checks:
                 yield
                 subject.settle()
                 self.assertLessEqual(subject.figures[TURN_WORK], TURN_WORK_MAX, "the work of one turn")
-            except AssertionError:
-                for pattern, reason in FAULTS.items():
-                    if re.search(pattern, name):
-                        self.skipTest(reason)
-                raise
             finally:
                 if os.environ.get("GROWTH_TRACE"):
                     work, ms = subject.figures[TURN_WORK], subject.figures[TURN_NS] // 10 ** 6
@@ -109,13 +106,13 @@ class Checks:
         return self.subject
 
     def count_work(self, *actions):
-        """Returns the work of each action, at the best of three rounds. A round may include a timer, or the doubling of a table."""
+        """Returns the work of each action, at the best of several rounds. A round may include a timer, or the doubling of a table."""
         def count(action):
             before = self.subject.figures[WORK]
             action()
             return self.subject.figures[WORK] - before
         self.subject.settle()
-        return [min(costs) for costs in zip(*([count(action) for action in actions] for _ in range(3)))]
+        return [min(costs) for costs in zip(*([count(action) for action in actions] for _ in range(ROUNDS)))]
 
     def send(self, call, row, sizes, must_succeed=True):
         """Sends one request and waits for its response. Only a request beyond the usual sizes may be rejected."""
@@ -172,7 +169,8 @@ class Checks:
             with self.checking(name, "many calls"):
                 with Client(subject.node.port) as client:
                     self.check_costs(Items(client, call, row, planted), before)
-                subject.wait_for_account(before)
+                if call.kind == "grpc":  # A closed HTTP request may wait for a second of the slow clock. The next test checks its release.
+                    subject.wait_for_account(before)
             subject.node.kill()
 
     def check_costs(self, items, before):
@@ -184,6 +182,8 @@ class Checks:
                 items.add(min(count - len(items.serials), 1000))
                 subject.settle(items.client)
             self.assertTrue(usual_costs or not items.find_failure(), items.find_failure())
+            for _ in range(HELD_RUNS if items.call.kind != "grpc" and IS_LONG else 0):
+                subject.request("GET", "/healthz")
             costs = self.count_work(*actions.values())
             usual_costs = usual_costs or costs
             for what, cost, usual in zip(actions, costs, usual_costs):

@@ -84,8 +84,13 @@ class Subject:
     def request(self, method, path, body=b"", headers=None, allowed=None):
         """Returns the body of the response, which must be a success or have the `allowed` status."""
         self.client.pump()
-        call = self.client.connect(Http1).start(method, path, headers or {}, body)
-        self.client.wait(lambda: call.ended)
+        for _ in range(2):  # A node that is short of memory may close an idle connection just as it is used again.
+            connection = self.client.connect(Http1)
+            is_reused = bool(connection.calls)
+            call = connection.start(method, path, headers or {}, body)
+            self.client.wait(lambda: call.ended)
+            if call.headers or not is_reused:
+                break
         assert not call.has_failed() or call.headers.get(":status", "") == allowed, f"{method} {path} {body[:100]!r} -> {call}"
         return call.body
 

@@ -236,13 +236,6 @@ def list_routes(machine):
 SHORT = "|".join(["Watch/Watch one range", "KV/Range large", "KV/Txn ignore_value", "hashmap: POST /v1/query list large",
                   "hashmap: GET /v1/kv/.* one range", "hashmap: PUT"])
 
-# Known faults: the checks whose names match are reported as skipped if they fail.
-FAULTS = {
-    "a future index, many calls": "each turn visits all reads that wait",
-    "GET /v1/query.*, many calls": "while a watched query is due, a turn visits the others",
-    "(?i)maintenance/snapshot, unread": "the account lacks the buffers in which an export converts its largest value",
-}
-
 # The calls without rows, by the reason.
 EXEMPT = {
     "only members send it": [
