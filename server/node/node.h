@@ -177,6 +177,7 @@ struct node_proposal {
     const struct origin *origins;
     /* For the forwarded requests of several clients: true for each command that begins a request. NULL: one request. */
     const bool *starts;
+    bool continues;                /* A later piece of a forwarded request. A full queue does not reject it. */
     struct node_observer observer; /* May be zero. */
 };
 

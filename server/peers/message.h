@@ -65,6 +65,7 @@ struct message_propose {
     struct json_span *commands; /* Owned array of spans into the body; of what opens or closes a session size 0. */
     struct origin *origins;     /* Owned array, as long; NULL: all are plain. Keys inside the body. */
     bool *starts;               /* Owned array, as long: true where a client's request begins. NULL: all are one request. */
+    bool continues;             /* The commands are a later piece of a request that a leader has admitted. */
 };
 
 struct message_transfer {

@@ -249,6 +249,7 @@ static void write_propose(const struct message_propose *propose, struct json_wri
     json_write_array_end(writer);
     write_origins(propose, writer);
     write_starts(propose, writer);
+    message_write_flag(writer, "continues", propose->continues);
 }
 
 /* Only a probe leaves out what it does not know: any other request is for somebody, if perhaps for nobody here. */
@@ -453,6 +454,7 @@ static bool read_propose(struct json_span value, struct head *head, struct messa
     struct json_span origins = {0};
     struct json_span requests = {0};
     propose->run = 0;
+    propose->continues = false;
     add_field(head, "term", MESSAGE_FIELD_NUMBER, false, &propose->term);
     add_field(head, "run", MESSAGE_FIELD_NUMBER, true, &propose->run);
     add_field(head, "sequence", MESSAGE_FIELD_NUMBER, false, &propose->sequence);
@@ -460,6 +462,7 @@ static bool read_propose(struct json_span value, struct head *head, struct messa
     add_field(head, "commands", MESSAGE_FIELD_ARRAY, false, &array);
     add_field(head, "origins", MESSAGE_FIELD_ARRAY, true, &origins);
     add_field(head, "requests", MESSAGE_FIELD_ARRAY, true, &requests);
+    add_field(head, "continues", MESSAGE_FIELD_BOOL, true, &propose->continues);
     if (!read_fields(value, head, out_problem)) {
         return false;
     }

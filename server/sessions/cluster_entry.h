@@ -21,6 +21,7 @@ enum {
     CLUSTER_LEVEL_RECORDS = 1,               /* Several entries may share a record on disk. */
     CLUSTER_LEVEL_FOUNDING = 2,              /* The lowest level in a founding log (server/node/membership/formation.c). */
     CLUSTER_LEVEL_SEQUENTIAL = 3,            /* The log on disk has the sequential layout (storage/README.md). */
+    CLUSTER_LEVEL_PIECES = 4,                /* A long request is forwarded in pieces (server/node/clients/forwards.h). */
     CLUSTER_LEVEL_NEWEST = MACHINE_LEVEL_LEASES
 };
 

@@ -30,10 +30,15 @@ void forwards_clear(struct forwards *forwards) {
 
 /* -- The follower's side -- */
 
+static bool goes_in_pieces(const struct node *node, const struct proposal *proposal) {
+    return proposal->count > 1 && node->applier.level >= CLUSTER_LEVEL_PIECES &&
+           (proposal->count > proposals_piece_commands(node) || proposal->bytes > proposals_piece_bytes(node));
+}
+
 /* A wish to raise the level: an earlier program refuses all that it comes with. And what is traced, so that it is plain
  * what the request is about. */
 static bool goes_alone(const struct node *node, const struct proposal *proposal) {
-    return proposal_raises(proposal) || traces_has(node, proposal->ticket);
+    return proposal_raises(proposal) || traces_has(node, proposal->ticket) || goes_in_pieces(node, proposal);
 }
 
 static bool goes_along(const struct node *node, const struct proposal *proposal, size_t count, size_t bytes) {
@@ -56,7 +61,9 @@ static struct forward *fill(struct node *node, size_t *out_count, uint64_t *out_
         bytes += proposal->bytes;
         proposal->is_forwarded = true;
         proposal->moved_ms = proposal->moved_ms != 0 ? proposal->moved_ms : node->now_ms;
-        *out_count += proposal->count - proposal->resolved;
+        uint64_t piece_bytes;
+        forward->piece = goes_in_pieces(node, proposal) ? proposal_piece(node, proposal, &piece_bytes) : 0;
+        *out_count += forward->piece > 0 ? forward->piece : proposal->count - proposal->resolved;
         if (proposal->deadline_ms > *out_deadline_ms) {
             *out_deadline_ms = proposal->deadline_ms;
         }
@@ -86,7 +93,7 @@ static void send_one(struct node *node, const struct members_member *leader, raf
     bool *starts = forward->proposals.head != forward->proposals.tail ? memory_zalloc(count * sizeof *starts) : NULL;
     size_t at = 0;
     for (const struct proposal *proposal = forward->proposals.head; proposal != NULL; proposal = proposal->next) {
-        size_t left = proposal->count - proposal->resolved;
+        size_t left = forward->piece > 0 ? forward->piece : proposal->count - proposal->resolved;
         memcpy(commands + at, proposal->commands + proposal->resolved, left * sizeof *commands);
         if (proposal->origins != NULL) {
             origins = origins != NULL ? origins : create_plain_origins(count);
@@ -111,6 +118,7 @@ static void send_one(struct node *node, const struct members_member *leader, raf
         .commands = commands,
         .origins = origins,
         .starts = starts,
+        .continues = forward->piece > 0 && forward->proposals.head->resolved > 0,
     };
     requests_in_flight_send(node, leader, &request, forward->number, (uint32_t)timeout_ms + WAITING_MARGIN_MS);
     free(starts);
@@ -204,6 +212,18 @@ static bool is_surely_not_taken(const struct problem *problem) {
             code == PROBLEM_SHUTTING_DOWN || code == PROBLEM_WRONG_CLUSTER);
 }
 
+/* Queues the rest of a proposal after a piece whose last command had `problem`. An invalid command fails alone; any other
+ * failure rejects the rest, which no leader has seen. */
+static void continue_after_piece(struct node *node, struct proposal *proposal, struct problem problem) {
+    if (problem.code == PROBLEM_NONE || problem.code == PROBLEM_INVALID_COMMAND) {
+        proposal->moved_ms = 0;
+        proposals_requeue(node, proposal);
+    } else {
+        problem.outcome_unknown = false;
+        proposals_fail(node, proposal, &problem);
+    }
+}
+
 /* A leader that is deposed has taken a part of a long request (proposals.h): the rest is for the next one. */
 static void hand_out(struct node *node, struct forward *forward, const struct message_outcome *outcomes, size_t count) {
     size_t at = 0;
@@ -217,6 +237,8 @@ static void hand_out(struct node *node, struct forward *forward, const struct me
             proposals_finish(node, proposal);
         } else if (at < count) {
             proposal_list_push(&left, proposal);
+        } else if (count > 0 && count == forward->piece) {
+            continue_after_piece(node, proposal, outcomes[count - 1].problem);
         } else {
             struct problem problem;
             problem_set(&problem, PROBLEM_LEADERSHIP_LOST, true,
@@ -366,6 +388,7 @@ void forwards_receive(struct node *node, const struct message_request *request, 
                                           .commands = propose->commands,
                                           .origins = propose->origins,
                                           .starts = propose->starts,
+                                          .continues = propose->continues,
                                           .count = propose->count};
     uint64_t own = node_propose(node, &content, waiting_peer_wait(propose->timeout_ms), answer_peer,
                                 waiting_peer_create(node, request, ticket));

@@ -1,5 +1,9 @@
 /* Commands passed on to the leader: the follower's side, which sends all that is queued in a turn as one
- * request, and the leader's, which takes each request once, only in the term it was meant for, and never passes it on. */
+ * request, and the leader's, which takes each request once, only in the term it was meant for, and never passes it on.
+ *
+ * The leader decodes a request in one turn. So a long proposal is forwarded in pieces (proposals.h), each after the
+ * response to the one before. That begins at CLUSTER_LEVEL_PIECES, because an older leader might reject a later piece as
+ * overload. */
 #ifndef RAFTD_FORWARDS_H
 #define RAFTD_FORWARDS_H
 
@@ -17,6 +21,7 @@ struct forward {
     uint64_t number; /* The call's context. */
     raft_node_id to;
     raft_term term;
+    size_t piece; /* The number of commands, if they are a piece of one long proposal; otherwise 0. */
     struct proposal_list proposals;
 };
 

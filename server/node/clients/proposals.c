@@ -54,7 +54,7 @@ uint64_t node_propose(struct node *node, const struct node_proposal *content, st
     proposal->forward = wait.forward;
     proposal->done = done;
     proposal->context = context;
-    bool full = !proposals_has_room(node, proposal->count, proposal->bytes);
+    bool full = !content->continues && !proposals_has_room(node, proposal->count, proposal->bytes);
     proposals_count_in(node, proposal);
     node->work = true;
     uint64_t ticket = proposal->ticket;

@@ -4,16 +4,21 @@
 
 enum { LINES = 8, PER_CHUNK = 2, VALUE = 100 * 1024 };
 
-/* Proposes eight commands, two of which fit in a chunk. */
-static struct client *propose_large(struct cluster *cluster, size_t at, uint32_t timeout_ms) {
-    char *text = memory_alloc((size_t)LINES * (VALUE + 64));
+/* Proposes eight commands, two of which fit in a chunk. `suffix` follows each: a short line, or nothing. */
+static struct client *propose_with_suffix(struct cluster *cluster, size_t at, uint32_t timeout_ms, const char *suffix) {
+    char *text = memory_alloc((size_t)LINES * (VALUE + 64 + strlen(suffix)));
     size_t size = 0;
     for (int i = 0; i < LINES; i++) {
-        size += (size_t)sprintf(text + size, "{\"op\":\"put\",\"key\":\"k%d\",\"value\":\"%0*d\"}\n", i, VALUE, 0);
+        size +=
+            (size_t)sprintf(text + size, "{\"op\":\"put\",\"key\":\"k%d\",\"value\":\"%0*d\"}\n%s", i, VALUE, 0, suffix);
     }
     struct client *client = cluster_propose_with(cluster, at, text, timeout_ms, true);
     free(text);
     return client;
+}
+
+static struct client *propose_large(struct cluster *cluster, size_t at, uint32_t timeout_ms) {
+    return propose_with_suffix(cluster, at, timeout_ms, "");
 }
 
 static void assert_all_done(const struct client *client) {
@@ -105,11 +110,94 @@ START_TEST(remaining_chunks_go_to_the_next_leader) {
 }
 END_TEST
 
+/* In the second run, the nodes know only the level before, as during an upgrade. */
+START_TEST(follower_forwards_one_chunk_at_a_time) {
+    struct cluster *cluster = cluster_create(3, 5);
+    for (size_t i = 0; i < cluster->count; i++) {
+        cluster_set_levels_unknown(cluster, i, _i == 0 ? 0 : CLUSTER_LEVEL_NEWEST - CLUSTER_LEVEL_PIECES + 1);
+    }
+    size_t leader = cluster_form(cluster);
+    size_t follower = cluster_other(cluster, leader);
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+    cluster->disk_ms = 3;
+    struct client *large = propose_large(cluster, follower, 60000);
+    uint64_t most = 0;
+    while (large->answers == 0) {
+        cluster_run(cluster, 1);
+        uint64_t waiting = cluster_node(cluster, leader)->proposals->commands_waiting;
+        most = waiting > most ? waiting : most;
+    }
+    assert_all_done(large);
+    ck_assert_uint_eq(most, _i == 0 ? PER_CHUNK : LINES);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(full_queue_rejects_a_forwarded_request_only_as_a_whole) {
+    struct cluster *cluster = cluster_create(3, 6);
+    size_t leader = cluster_form(cluster);
+    size_t follower = cluster_other(cluster, leader);
+    struct proposals *proposals = cluster_node(cluster, leader)->proposals;
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+    cluster->disk_ms = 3;
+    struct client *admitted = propose_large(cluster, follower, 60000);
+    while (proposals->commands_waiting == 0) {
+        cluster_run(cluster, 1);
+    }
+    proposals->commands_ahead += proposals->commands_window;
+    assert_all_done(client_await(admitted));
+    struct client *rejected = client_await(propose_large(cluster, follower, 60000));
+    for (size_t i = 0; i < LINES; i++) {
+        ck_assert_int_eq(rejected->lines[i].problem.code, PROBLEM_OVERLOADED);
+        ck_assert(!rejected->lines[i].problem.outcome_unknown);
+    }
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(invalid_command_at_the_end_of_a_forwarded_chunk_fails_alone) {
+    struct cluster *cluster = cluster_create(3, 7);
+    size_t follower = cluster_other(cluster, cluster_form(cluster));
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+    struct client *large = propose_with_suffix(cluster, follower, 60000, "{\"op\":\"add\",\"key\":\"k0\",\"by\":1}\n");
+    ck_assert_uint_eq(client_await(large)->count, 2 * (size_t)LINES);
+    for (size_t i = 0; i < large->count; i++) {
+        ck_assert_int_eq(large->lines[i].problem.code, i % 2 == 0 ? PROBLEM_NONE : PROBLEM_INVALID_COMMAND);
+    }
+    cluster_destroy(cluster);
+}
+END_TEST
+
+/* The first chunk times out on the leader, while the follower still waits. */
+START_TEST(failure_of_a_forwarded_chunk_rejects_the_rest) {
+    struct cluster *cluster = cluster_create(3, 8);
+    size_t leader = cluster_form(cluster);
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+    for (size_t i = 0; i < cluster->count; i++) {
+        cluster->members[i].hold_writes = true;
+    }
+    struct client *large = propose_large(cluster, cluster_other(cluster, leader), 60000);
+    cluster_settle(cluster);
+    struct proposals *proposals = cluster_node(cluster, leader)->proposals;
+    proposals->appended.head->deadline_ms = proposals->appended_due_ms = 0;
+    client_await(large);
+    for (size_t i = 0; i < LINES; i++) {
+        ck_assert_int_eq(large->lines[i].problem.code, PROBLEM_TIMEOUT);
+        ck_assert(large->lines[i].problem.outcome_unknown == (i < PER_CHUNK));
+    }
+    cluster_destroy(cluster);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, short_request_overtakes_the_later_chunks_of_a_long_one);
     tcase_add_test(tcase, timeout_leaves_only_the_appended_chunk_unknown);
     tcase_add_test(tcase, nothing_takes_effect_after_a_lost_chunk);
     tcase_add_loop_test(tcase, remaining_chunks_go_to_the_next_leader, 0, 2);
+    tcase_add_loop_test(tcase, follower_forwards_one_chunk_at_a_time, 0, 2);
+    tcase_add_test(tcase, full_queue_rejects_a_forwarded_request_only_as_a_whole);
+    tcase_add_test(tcase, invalid_command_at_the_end_of_a_forwarded_chunk_fails_alone);
+    tcase_add_test(tcase, failure_of_a_forwarded_chunk_rejects_the_rest);
 }
 
 CHECK_MAIN(add_tests)
