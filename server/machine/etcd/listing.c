@@ -9,9 +9,13 @@
 
 /* The price of sorting. It decides the results of commands. */
 enum {
-    SHORT_HEAP_PAIRS = 1000, /* Finding the first so many pairs costs about as much as the walk. */
-    SORT_UNITS = 8,          /* The work for each key of a longer list. */
-    VALUE_SORT_UNITS = 16    /* The same for a list of any length that is sorted by value. */
+    TINY_HEAP_PAIRS = 16,    /* Finding the first so many pairs costs about as much as the walk. */
+    LARGE_PAIR_BYTES = 1024, /* Larger pairs lie so far apart that each visit misses the caches. */
+    SLOW_UNITS = 3,          /* The work for a large pair, or for one that enters a larger heap. */
+    SLOW_PAIRS_MAX = 200000, /* Only the first so many pairs of a range cost that, so that one range fits any budget. */
+    SHORT_HEAP_PAIRS = 1000,
+    SORT_UNITS = 8,       /* The work for each key of a longer list. */
+    VALUE_SORT_UNITS = 16 /* The same for a list of any length that is sorted by value. */
 };
 
 enum {
@@ -170,7 +174,12 @@ static uint64_t price_pair(const struct etcd_listing *listing, const struct pair
     if (listing->sorts && listing->request.sort_target == ETCD_BY_VALUE) {
         return (is_selected && listing->count > 1 ? VALUE_SORT_UNITS : 1) * work_units(1, pair->value_size);
     }
-    return is_selected && listing->sorts && listing->count > SHORT_HEAP_PAIRS ? SORT_UNITS : 1;
+    size_t heap_size = is_selected ? listing->heap_size : 0;
+    if (heap_size > SHORT_HEAP_PAIRS) {
+        return SORT_UNITS;
+    }
+    bool is_slow = heap_size > TINY_HEAP_PAIRS || kv_size(pair) > LARGE_PAIR_BYTES;
+    return is_slow && listing->visited <= SLOW_PAIRS_MAX ? SLOW_UNITS : 1;
 }
 
 /* -- The listing -- */

@@ -7,8 +7,15 @@
 #include "server/machine/btree/key_walk.h"
 #include "server/machine/etcd/lease_id.h"
 #include "server/machine/etcd/listing.h"
+#include "server/machine/etcd/txn_check.h"
 
 #include <assert.h>
+
+/* These prices decide the results of commands. The outermost operations are free, because --max-txn-ops limits them. */
+enum {
+    NESTED_OPERATION_UNITS = 16,
+    COPIED_BYTE_COST = 16 /* A copy takes new memory, and the history keeps the original. A budget buys 24 MB. */
+};
 
 /* -- Comparisons -- */
 
@@ -215,7 +222,7 @@ static const struct etcd_error *run_txn(struct access store, const struct etcd_t
 /* Charges the budget for a value that a put has copied. Any other value is part of the request, whose size is limited. */
 static const struct etcd_error *spend_on_put(struct access store, const struct etcd_put *put) {
     size_t copied = put->ignore_value ? store_get(store.readable, put->key)->value_size : 0;
-    return work_spend(&store.budget->work, 0, copied) ? NULL : &etcd_error_too_much_work;
+    return work_spend(&store.budget->work, 0, COPIED_BYTE_COST * copied) ? NULL : &etcd_error_too_much_work;
 }
 
 static const struct etcd_error *run_operation(struct access store, const struct etcd_operation *operation,
@@ -292,7 +299,9 @@ const struct etcd_error *etcd_delete_run(struct store *store, const struct etcd_
 }
 
 static const struct etcd_error *execute_txn(struct access store, struct etcd_txn *txn, struct json_writer *writer) {
-    choose_branches(store.readable, txn, &store.budget->work);
+    if (work_spend(&store.budget->work, NESTED_OPERATION_UNITS * etcd_txn_count_nested(txn), 0)) {
+        choose_branches(store.readable, txn, &store.budget->work);
+    }
     if (work_is_exceeded(&store.budget->work)) {
         return &etcd_error_too_much_work;
     }

@@ -8,6 +8,8 @@
 #include <search.h>
 #include <stdlib.h>
 
+enum { NESTED_OPERATIONS_MAX = 10000 /* Unless a flat transaction may have more in its three lists. */ };
+
 static const char duplicate_key[] = "etcdserver: duplicate key given in txn request";
 static const char key_too_long[] = "etcdserver: a key may have at most 4080 bytes";
 static const char too_many_operations[] = "etcdserver: too many operations in txn request";
@@ -255,7 +257,27 @@ static bool has_no_duplicates(const struct etcd_list *list) {
     return good;
 }
 
+static size_t count_nested(const struct etcd_list *list) {
+    const struct etcd_operation *operations = list->items;
+    size_t count = 0;
+    for (size_t i = 0; i < list->count; i++) {
+        const struct etcd_txn *txn = operations[i].txn;
+        if (txn != NULL) {
+            count += txn->compare.count + txn->success.count + txn->failure.count + etcd_txn_count_nested(txn);
+        }
+    }
+    return count;
+}
+
+size_t etcd_txn_count_nested(const struct etcd_txn *txn) {
+    return count_nested(&txn->success) + count_nested(&txn->failure);
+}
+
 const char *etcd_txn_check_count(const struct etcd_txn *txn, uint32_t limit) {
+    size_t nested = etcd_txn_count_nested(txn);
+    if (nested > NESTED_OPERATIONS_MAX && nested > 3 * (size_t)limit) {
+        return too_many_operations;
+    }
     return check_txn(txn, limit > 0 ? limit : MACHINE_TXN_OPERATIONS_DEFAULT, true);
 }
 

@@ -1,5 +1,7 @@
 /* The budget of work: listings yield, and requests that run in one step are rejected by the same rule on every node. */
 #include "server/machine/etcd/listing.h"
+#include "server/machine/etcd/txn.h"
+#include "server/machine/etcd/txn_check.h"
 #include "tests/unit/server/machine/etcd/etcd.h"
 
 #include <stdio.h>
@@ -96,6 +98,82 @@ START_TEST(long_keys_of_a_lease_exceed_the_budget) {
         leases_attach(&((struct store *)etcd.state)->leases, 7, (struct json_span){key, sizeof key});
     }
     ck_assert_str_eq(driver_query(&etcd, "{\"timetolive\":{\"ID\":7,\"keys\":true}}"), TOO_MUCH);
+    driver_destroy(&etcd);
+}
+END_TEST
+
+static const struct etcd_error *run_txn(struct store *store, struct etcd_operation *operations, size_t count) {
+    struct json_writer writer = {0};
+    struct etcd_txn txn = {.success = {.items = operations, .count = count}};
+    const struct etcd_error *error = etcd_txn_run(store, &txn, &writer);
+    json_writer_discard(&writer);
+    return error;
+}
+
+/* In this test and the next, run 0 replays an old entry. */
+START_TEST(txn_copies_at_most_24_mb) {
+    static char value[1000000];
+    struct driver etcd = etcd_driver_at(_i == 0 ? MACHINE_LEVEL_EVENTS : MACHINE_LEVEL_LEASES);
+    struct etcd_put puts[25];
+    struct etcd_operation operations[25];
+    store_begin(etcd.state);
+    for (size_t i = 0; i < 25; i++) {
+        puts[i] = (struct etcd_put){.key = {value, i + 1}, .ignore_value = true};
+        operations[i] = (struct etcd_operation){.put = &puts[i]};
+        store_put(etcd.state, puts[i].key, (struct json_span){value, sizeof value}, 0);
+    }
+    store_end(etcd.state);
+    ck_assert_ptr_eq(run_txn(etcd.state, operations, 25), _i == 0 ? NULL : &etcd_error_too_much_work);
+    ck_assert_int_eq(((struct store *)etcd.state)->revision, _i == 0 ? 3 : 2);
+    ck_assert(_i == 0 || run_txn(etcd.state, operations, 23) == NULL);
+    driver_destroy(&etcd);
+}
+END_TEST
+
+START_TEST(nesting_does_not_multiply_the_operations) {
+    enum { WIDTH = 20, DEPTH = 4 };
+    struct etcd_operation operations[DEPTH][WIDTH];
+    struct etcd_txn txns[DEPTH + 1] = {0};
+    for (size_t depth = 0; depth < DEPTH; depth++) {
+        for (size_t i = 0; i < WIDTH; i++) {
+            operations[depth][i] = (struct etcd_operation){.txn = &txns[depth]};
+        }
+        txns[depth + 1].failure = (struct etcd_list){.items = operations[depth], .count = WIDTH};
+    }
+    ck_assert_ptr_null(etcd_txn_check_count(&txns[DEPTH - 1], 0));
+    ck_assert_int_eq(etcd_limit_of_invalid(etcd_txn_check_count(&txns[DEPTH], 0)), LIMIT_TXN_OPERATIONS);
+    ck_assert_ptr_null(etcd_txn_check_count(&txns[DEPTH], 100000));
+    ck_assert_ptr_null(etcd_txn_validate(&txns[DEPTH], 128, true));
+    struct driver etcd = etcd_driver_at(_i == 0 ? MACHINE_LEVEL_EVENTS : MACHINE_LEVEL_LEASES);
+    ck_assert_ptr_eq(run_txn(etcd.state, operations[DEPTH - 1], WIDTH), _i == 0 ? NULL : &etcd_error_too_much_work);
+    driver_destroy(&etcd);
+}
+END_TEST
+
+static uint64_t price_newest(const struct store *store, int64_t limit) {
+    const struct etcd_range request = {
+        .key = zero, .range_end = zero, .limit = limit, .sort_order = ETCD_DESCEND, .sort_target = ETCD_BY_MOD};
+    struct store_budget budget = store_budget(store, true);
+    struct json_writer writer = {0};
+    ck_assert_ptr_null(etcd_range_write(store, &request, &budget, &writer));
+    json_writer_discard(&writer);
+    return budget.work.spent;
+}
+
+/* Each key is newer than those before it, so it enters the heap. The surcharge has a cap, so one range always fits. */
+START_TEST(heaps_and_large_pairs_cost_more_than_a_walk) {
+    enum { MANY = 201000 };
+    static char value[2000];
+    struct driver etcd = etcd_driver_at(MACHINE_LEVEL_LEASES);
+    for (size_t i = 0; i < MANY; i++) {
+        char key[16];
+        (void)snprintf(key, sizeof key, "%06zu", i);
+        store_begin(etcd.state);
+        store_put(etcd.state, json_span_of(key), (struct json_span){value, i < 16 ? sizeof value : 0}, 0);
+        store_end(etcd.state);
+    }
+    ck_assert_uint_eq(price_newest(etcd.state, 1), MANY + (2 * 16));
+    ck_assert_uint_eq(price_newest(etcd.state, 1000), MANY + (2 * 200000));
     driver_destroy(&etcd);
 }
 END_TEST
@@ -258,6 +336,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, expiry_of_many_leases_frees_only_a_part_of_the_garbage);
     tcase_add_test(tcase, search_pauses_after_comparing_many_bytes);
     tcase_add_test(tcase, long_keys_of_a_lease_exceed_the_budget);
+    tcase_add_loop_test(tcase, txn_copies_at_most_24_mb, 0, 2);
+    tcase_add_loop_test(tcase, nesting_does_not_multiply_the_operations, 0, 2);
+    tcase_add_test(tcase, heaps_and_large_pairs_cost_more_than_a_walk);
     tcase_add_test(tcase, sort_at_an_old_revision_yields_and_is_stable);
     tcase_add_test(tcase, last_keys_cost_no_more_than_their_limit);
     tcase_add_loop_test(tcase, compaction_between_slices_fails_only_a_compacted_revision, 0, 2);
