@@ -81,15 +81,15 @@ static uint64_t larger_of(uint64_t a, uint64_t b) {
     return a > b ? a : b;
 }
 
-/* The account gets the fifth that the state leaves. Between 192 MiB and 3 GiB it gets more, so that a node with 2 GiB takes
- * 256 MiB of large bodies beside 256 MiB of responses. */
+/* The account gets the fifth that the state leaves, or a third of the memory up to `ample_bytes` if that is more. That amount
+ * holds 256 MiB of large bodies beside 256 MiB of responses, and keeps the sum in docs/limits.md below 2 GiB. */
 uint64_t memory_limit_account_bytes(uint64_t limit_bytes, uint64_t machine_bytes, uint64_t request_bytes) {
     const uint64_t base_bytes = UINT64_C(96) << 20;
-    const uint64_t ample_bytes = UINT64_C(2) << 30;
+    const uint64_t ample_bytes = UINT64_C(560) << 20;
     uint64_t memory = limit_bytes < machine_bytes ? limit_bytes : machine_bytes;
     uint64_t fifth = memory_limit_state_bytes(limit_bytes, machine_bytes) / 2;
-    uint64_t third = (larger_of(memory < ample_bytes ? memory : ample_bytes, base_bytes) - base_bytes) / 3;
-    return larger_of(larger_of(fifth, third), request_bytes + request_bytes / 4);
+    uint64_t third = (larger_of(memory, base_bytes) - base_bytes) / 3;
+    return larger_of(larger_of(fifth, third < ample_bytes ? third : ample_bytes), request_bytes + request_bytes / 4);
 }
 
 /* An idle gRPC connection takes only part of its share, also with TLS and a watch. */

@@ -74,9 +74,9 @@ START_TEST(account_follows_the_memory_and_has_space_for_the_largest_request) {
     const uint64_t mib = UINT64_C(1) << 20;
     ck_assert_uint_eq(memory_limit_account_bytes(192 * mib, 8192 * mib, 24 * mib), 32 * mib);
     ck_assert_uint_eq(memory_limit_account_bytes(192 * mib, 8192 * mib, 64 * mib), 80 * mib);
-    ck_assert_uint_eq(memory_limit_account_bytes(UINT64_MAX, 2048 * mib, 64 * mib) / mib, 650);
+    ck_assert_uint_eq(memory_limit_account_bytes(UINT64_MAX, 2048 * mib, 64 * mib) / mib, 560);
     ck_assert_uint_eq(memory_limit_account_bytes(UINT64_MAX, 5032 * mib, 64 * mib), 1000 * mib);
-    ck_assert_uint_eq(memory_limit_account_bytes(UINT64_MAX, UINT64_MAX, 64 * mib) / mib, 650);
+    ck_assert_uint_eq(memory_limit_account_bytes(UINT64_MAX, UINT64_MAX, 64 * mib) / mib, 560);
 }
 END_TEST
 
