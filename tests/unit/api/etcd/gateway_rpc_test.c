@@ -163,6 +163,7 @@ START_TEST(large_range_is_read_at_one_revision) {
         ck_assert_uint_eq(kvs[i].value.size, 30000);
     }
     etcd_arena_free(&arena);
+    work_slice = WORK_SLICE;
     free(text);
     free(value);
     caller_close(caller);

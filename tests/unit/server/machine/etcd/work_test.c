@@ -216,6 +216,7 @@ START_TEST(sort_at_an_old_revision_yields_and_is_stable) {
     ck_assert_uint_eq(ordered, KEYS - 1);
     etcd_listing_close(listing);
     driver_destroy(&etcd);
+    work_slice = WORK_SLICE;
 }
 END_TEST
 
@@ -265,6 +266,7 @@ START_TEST(compaction_between_slices_fails_only_a_compacted_revision) {
     }
     etcd_listing_close(listing);
     driver_destroy(&etcd);
+    work_slice = WORK_SLICE;
 }
 END_TEST
 

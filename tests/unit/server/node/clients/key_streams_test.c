@@ -282,6 +282,8 @@ START_TEST(streams_end_in_slices) {
     ck_assert(first.ended != second.ended && node_has_work(first.node));
     cluster_run(cluster, HEARTBEAT_MS);
     ck_assert(first.ended == PROBLEM_SHUTTING_DOWN && second.ended == PROBLEM_SHUTTING_DOWN);
+    expect_events(&first, "reset a/1=1 ");
+    expect_events(&second, "reset a/1=1 ");
     cluster_destroy(cluster);
 }
 END_TEST
