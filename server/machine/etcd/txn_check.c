@@ -8,7 +8,8 @@
 #include <search.h>
 #include <stdlib.h>
 
-enum { NESTED_OPERATIONS_MAX = 10000 /* Unless a flat transaction may have more in its three lists. */ };
+/* More than a request of 1.5 MiB holds of puts with 32 bytes. It rises if a flat transaction may have more in its lists. */
+enum { NESTED_OPERATIONS_MAX = 50000 };
 
 static const char duplicate_key[] = "etcdserver: duplicate key given in txn request";
 static const char key_too_long[] = "etcdserver: a key may have at most 4080 bytes";
