@@ -215,12 +215,15 @@ static bool is_surely_not_taken(const struct problem *problem) {
 /* Queues the rest of a proposal after a piece whose last command had `problem`. An invalid command fails alone; any other
  * failure rejects the rest, which no leader has seen. */
 static void continue_after_piece(struct node *node, struct proposal *proposal, struct problem problem) {
-    if (problem.code == PROBLEM_NONE || problem.code == PROBLEM_INVALID_COMMAND) {
-        proposal->moved_ms = 0;
-        proposals_requeue(node, proposal);
-    } else {
+    if (problem.code != PROBLEM_NONE && problem.code != PROBLEM_INVALID_COMMAND) {
         problem.outcome_unknown = false;
         proposals_fail(node, proposal, &problem);
+    } else if (proposals_is_overdue(node, proposal)) {
+        proposals_time_out_problem(node, proposal, false, &problem);
+        proposals_fail(node, proposal, &problem);
+    } else {
+        proposal->moved_ms = 0;
+        proposals_requeue(node, proposal);
     }
 }
 

@@ -147,9 +147,15 @@ static void drop_proposal(struct node *node, struct proposal *proposal) {
     proposals_fail(node, proposal, &problem);
 }
 
+/* Returns true if no command of the proposal has an outcome. One that has begun may finish during a shutdown. */
+static bool is_fresh(const struct node *node, const struct proposal *proposal) {
+    (void)node;
+    return proposal->resolved == 0;
+}
+
 void proposals_requeue(struct node *node, struct proposal *proposal) {
     proposal->is_forwarded = false;
-    if (node->shutting_down) {
+    if (node->shutting_down && is_fresh(node, proposal)) {
         reject_shutting_down(node, proposal);
         return;
     }
@@ -544,8 +550,9 @@ void proposals_end_overdue(struct node *node) {
 }
 
 void proposals_shut_down(struct node *node) {
+    struct proposal_list fresh = proposal_list_take_if(&node->proposals->queued, is_fresh, node);
     struct proposal *proposal;
-    while ((proposal = proposal_list_pop(&node->proposals->queued)) != NULL ||
+    while ((proposal = proposal_list_pop(&fresh)) != NULL ||
            (proposal = proposal_list_pop(&node->proposals->held)) != NULL) {
         reject_shutting_down(node, proposal);
     }

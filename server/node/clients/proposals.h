@@ -114,8 +114,7 @@ void proposals_applied(struct node *node, const struct raft_entry *entry, const 
 void proposals_passed_over(struct node *node, raft_index through);
 /* Calls back all that are finished. */
 void proposals_deliver(struct node *node);
-/* Refuses what is queued; what is under way elsewhere or in the log keeps what time it has, at most until the grace is
- * over. */
+/* Rejects the queued proposals that have not begun. The others keep their deadlines, at most until the grace is over. */
 void proposals_shut_down(struct node *node);
 
 /* -- One (proposal.c) -- */

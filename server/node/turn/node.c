@@ -416,6 +416,9 @@ bool node_may_end(const struct node *node) {
     if (node->core == NULL || node->now_ms >= node->shut_down_deadline_ms) {
         return true;
     }
+    if (node->proposals->queued.head != NULL) { /* A long request is between two pieces. */
+        return false;
+    }
     if (node_is_leader(node)) {
         return raft_transferring(node->core) == 0;
     }

@@ -189,6 +189,39 @@ START_TEST(failure_of_a_forwarded_chunk_rejects_the_rest) {
 }
 END_TEST
 
+/* The runs stop the leader of three nodes, a follower, and a single node. */
+START_TEST(request_that_has_begun_finishes_during_a_shutdown) {
+    struct cluster *cluster = cluster_create(_i == 2 ? 1 : 3, 9);
+    size_t leader = cluster_form(cluster);
+    size_t at = _i == 1 ? cluster_other(cluster, leader) : leader;
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+    cluster->disk_ms = 3;
+    struct client *large = propose_large(cluster, at, 60000);
+    cluster_run(cluster, 1);
+    node_shut_down(cluster_node(cluster, at));
+    ck_assert_uint_eq(large->answers, 0);
+    assert_all_done(client_await(large));
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(no_chunk_is_forwarded_after_the_timeout) {
+    struct cluster *cluster = cluster_create(3, 10);
+    size_t leader = cluster_form(cluster);
+    size_t follower = cluster_other(cluster, leader);
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+    cluster->disk_ms = 3;
+    raft_index before = raft_commit_index(cluster_node(cluster, leader)->core);
+    struct client *large = propose_large(cluster, follower, 60000);
+    cluster_run(cluster, 1);
+    cluster_node(cluster, follower)->forwards->list->proposals.head->deadline_ms = 0;
+    ck_assert_int_eq(client_await(large)->lines[0].problem.code, PROBLEM_TIMEOUT);
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+    ck_assert_uint_eq(raft_commit_index(cluster_node(cluster, leader)->core), before + PER_CHUNK);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, short_request_overtakes_the_later_chunks_of_a_long_one);
     tcase_add_test(tcase, timeout_leaves_only_the_appended_chunk_unknown);
@@ -198,6 +231,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, full_queue_rejects_a_forwarded_request_only_as_a_whole);
     tcase_add_test(tcase, invalid_command_at_the_end_of_a_forwarded_chunk_fails_alone);
     tcase_add_test(tcase, failure_of_a_forwarded_chunk_rejects_the_rest);
+    tcase_add_loop_test(tcase, request_that_has_begun_finishes_during_a_shutdown, 0, 3);
+    tcase_add_test(tcase, no_chunk_is_forwarded_after_the_timeout);
 }
 
 CHECK_MAIN(add_tests)
