@@ -174,6 +174,10 @@ static enum storage_error put_current(const struct database_files *files, const 
     if (error != STORAGE_OK) {
         return error;
     }
+    /* The opening that created the MANIFEST may have failed before its name, or those of its files, were on disk. */
+    if (fsync(files->descriptor) != 0) {
+        return database_files_failed(files, "sync", "");
+    }
     if (!file_replace(files->descriptor, "CURRENT", DATABASE_FILES_TEMPORARY, text, (size_t)size)) {
         return database_files_failed(files, "write", "CURRENT");
     }

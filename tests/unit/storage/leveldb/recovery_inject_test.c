@@ -1,4 +1,4 @@
-/* The entries that the store reads when it recovers from a full disk. */
+/* Recovery: the entries that the store reads after a full disk, and the order of its repairs after a failed opening. */
 #include "storage/log_window.h"
 
 #include "tests/crash/inject.h"
@@ -85,7 +85,37 @@ START_TEST(window_holds_a_whole_step_before_the_last_batch) {
 }
 END_TEST
 
+/* Otherwise a power failure could keep the new CURRENT, and lose the name of the MANIFEST in it. */
+START_TEST(directory_is_synced_before_current_is_corrected) {
+    struct fixture fixture = fixture_create();
+    storage_close(fixture_open(&fixture));
+    struct image older = image_take(&fixture);
+    storage_close(fixture_open(&fixture));
+    struct image newer = image_take(&fixture);
+    const struct image_file *stale = image_find(&older, "CURRENT");
+    memcpy(image_find(&newer, "CURRENT")->bytes, stale->bytes, stale->size);
+    bool is_synced = false;
+    for (uint64_t at = 1;; at++) {
+        struct storage *storage = NULL;
+        struct storage_message message;
+        image_put_back(&newer, &fixture);
+        inject_begin(&(struct inject){.below = fixture.base, .calls = INJECT_SYNC | INJECT_RENAME, .at = at, .error = EIO});
+        ck_assert_int_ne(fixture_try_open(&fixture, &storage, &message), STORAGE_OK);
+        struct inject_report report = inject_end();
+        if (strstr(report.what, "rename") != NULL) {
+            break;
+        }
+        is_synced = is_synced || strcmp(report.what, "fsync data/log.db") == 0;
+    }
+    ck_assert(is_synced);
+    image_destroy(&older);
+    image_destroy(&newer);
+    fixture_destroy(&fixture);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, directory_is_synced_before_current_is_corrected);
     tcase_add_loop_test(tcase, recovery_reads_only_the_recent_entries, 0, 2);
     tcase_add_test(tcase, window_holds_a_whole_step_before_the_last_batch);
 }
