@@ -136,7 +136,8 @@ static void handle_probe(struct node *node, const struct peer *peer) {
     };
     const enum rules_stay stay = rules_staying(&member, probe);
     if (stay == RULES_REJOINS || stay == RULES_RECLAIMS) {
-        if (check->request_number == 0) {
+        /* A peer without a leader would hold the request until it times out, and keep this node from using another. */
+        if (check->request_number == 0 && probe->leader != 0) {
             send_own_change(node, &met, stay == RULES_REJOINS ? CHANGE_ADD : CHANGE_CLAIM);
         }
         return;
