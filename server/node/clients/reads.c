@@ -114,7 +114,7 @@ static void try_to_park(struct node *node, const struct reads_query *query) {
     parked->deadline_ms = query->deadline_ms < parked->deadline_ms ? query->deadline_ms : parked->deadline_ms;
 }
 
-/* Unparks all queries if one may be asked for, be ready or be over, or if most are cancelled. Must cover is_over. */
+/* Unparks all queries if one may request its index, be ready or be over, or if most are cancelled. Must cover is_over. */
 static void unpark_if_due(struct node *node) {
     struct reads_parked *parked = &node->reads->parked;
     if (parked->count > 0 &&

@@ -16,7 +16,7 @@ enum {
 };
 
 enum reads_state {
-    READS_NEW,     /* Nobody has been asked. */
+    READS_NEW,     /* Its index has not been requested. */
     READS_ASKING,  /* Part of the question `question`. */
     READS_WAITING, /* `index` must be applied. */
     READS_ENDED    /* Only during reads_deliver. */
@@ -58,7 +58,7 @@ struct reads_peer {
 };
 
 /* The first queries of the list, which wait for an index or for a leader. A turn skips them until one of them may end or
- * be asked for. Skipping can only delay a query: it passes the same checks before its response. */
+ * request its index. Skipping can only delay a query: it passes the same checks before its response. */
 struct reads_parked {
     size_t count;
     size_t cancelled;     /* This many of them have lost their client. */
