@@ -160,9 +160,10 @@ class Checks:
                 is_wiped = isinstance(row, Wipe)
 
     def test_cost_of_open_calls(self):
-        """The node's clock nearly stands still, so that the timers of thousands of calls add no work."""
+        """The node's clock nearly stands still, so that the timers of thousands of calls add no work. Its account has space
+        for all connections: a full one visits each of them once in a turn, to find the largest."""
         for name, call, row in list_rows(self.machine, Held, short=SHORT):
-            subject = self.start(MEMORY_BYTES, "--max-connections", "10000", clock_percent=1)
+            subject = self.start(2 * MEMORY_BYTES, "--max-connections", "10000", clock_percent=1)
             planted = subject.plant(USUAL._replace(keys=10))
             subject.write_large_values(1)
             before = subject.measure()
