@@ -94,7 +94,9 @@ class ApiServer(Program):
         """Runs kubectl, and returns its standard output."""
         command = [os.path.join(self.programs, "kubectl"), "--server", f"https://127.0.0.1:{self.port}", "--token", TOKEN,
                    "--insecure-skip-tls-verify", *arguments]
-        return subprocess.run(command, check=True, capture_output=True, text=True, timeout=120).stdout
+        done = subprocess.run(command, check=False, capture_output=True, text=True, timeout=120)
+        assert done.returncode == 0, f"kubectl {' '.join(arguments)}: {done.stdout}{done.stderr}"
+        return done.stdout
 
 
 def wait_ready(servers):

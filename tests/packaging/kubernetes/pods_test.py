@@ -66,7 +66,7 @@ class Writer(threading.Thread):
 
     def run(self):
         while not self.stopping.is_set():
-            result = subprocess.run(["curl", "-sS", "--fail-with-body", "--max-time", "10", "-H", "Authorization: Bearer change-me-write", "-d",
+            result = subprocess.run(["curl", "-sS", "--fail-with-body", "--max-time", "10", "-H", "Authorization: Bearer a-token-of-the-write", "-d",
                                      json.dumps({"op": "put", "key": f"key-{self.done}", "value": self.done}), self.url],
                                     capture_output=True, text=True, check=False)
             self.done += 1
@@ -145,11 +145,12 @@ class PodsTest(ClusterTest):
         return self.server.kubectl("exec", "raftd-0", "--", *command)
 
     def members(self):
-        return [int(line.split()[0]) for line in self.exec_in_pod("env", "RAFTCTL_TOKEN=change-me-admin", "raftctl", "members").splitlines()[1:]]
+        return [int(line.split()[0]) for line in self.exec_in_pod("env", "RAFTCTL_TOKEN=a-token-of-the-admin", "raftctl", "members").splitlines()[1:]]
 
     def test_the_manifest_serves_while_it_is_updated_grows_and_loses_a_disk(self):
         with open(MANIFEST, encoding="utf-8") as file:
             manifest = file.read().replace("image: raftd:latest", "image: raftd:latest\n          imagePullPolicy: Never")
+        manifest = manifest.replace("change-me-", "a-token-of-the-")  # The doctor warns of the short placeholders.
         self.server.kubectl("apply", "-f", self.write("raftd.yml", manifest))
         self.wait_pods(3)
         host = self.server.request("GET", "/api/v1/namespaces/default/services/raftd-client")[1]["spec"]["clusterIP"]
@@ -171,12 +172,12 @@ class PodsTest(ClusterTest):
         writer.stop()
         self.assertEqual(writer.failed, [])
 
-        self.exec_in_pod("env", "RAFTCTL_TOKEN=change-me-admin", "raftctl", "members", "remove", "4")
+        self.exec_in_pod("env", "RAFTCTL_TOKEN=a-token-of-the-admin", "raftctl", "members", "remove", "4")
         self.server.kubectl("scale", "statefulset", "raftd", "--replicas", "3")
         self.wait_pods(3)
         self.assertIn("nothing wrong", self.exec_in_pod("raftd", "doctor", "--token-file", "/run/raftd/tokens"))
         query = '{"op":"get","key":"key-%d"}' % (writer.done - 1)
-        held = json.loads(self.exec_in_pod("env", "RAFTCTL_TOKEN=change-me-read", "raftctl", "query", query))
+        held = json.loads(self.exec_in_pod("env", "RAFTCTL_TOKEN=a-token-of-the-read", "raftctl", "query", query))
         self.assertEqual(held["value"], writer.done - 1)
         print(f"{writer.done} writes through the service, none failed")
 
