@@ -3,6 +3,7 @@
 #include "server/base/list.h"
 #include "server/base/memory.h"
 
+#include <stdint.h>
 #include <stdlib.h>
 
 /* Large charges leave this part of the account free, so that a small request rarely costs another client its connection. */
@@ -95,6 +96,10 @@ bool account_admits(const struct account_client *client, size_t bytes) {
     }
     /* The factor keeps clients of similar size from evicting each other, so that some of them finish. */
     return 2 * (client->held + bytes) < account->largest && account->used + bytes <= account->size + account->largest;
+}
+
+size_t account_size(const struct account_client *client) {
+    return client != NULL ? client->account->size : SIZE_MAX;
 }
 
 static enum limit name_largest_kind(const struct account_client *client) {

@@ -55,6 +55,8 @@ void account_remove_client(struct account_client *client);
 void account_set_buffers(struct account_client *client, size_t bytes);
 /* Returns true if the client may hold `bytes` more. `client` may be NULL. */
 bool account_admits(const struct account_client *client, size_t bytes);
+/* Returns the size of the client's account, or SIZE_MAX if `client` is NULL. */
+size_t account_size(const struct account_client *client);
 /* Drops clients while the account is overdrawn. Call it in every turn, outside the callbacks of any client. */
 void account_settle(struct account *account);
 

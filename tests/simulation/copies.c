@@ -1,7 +1,9 @@
 #include "copies.h"
 
+#include "server/common/account.h"
 #include "server/machine/btree/cow_cursor.h"
 #include "server/node/key_stream.h"
+#include "server/node/node_state.h"
 
 enum { COPIES_MAX = 4, COPY_KEYS_MAX = 128, KEY_SIZE = 64, QUIET_MS = 60000, HASHMAP_KEYS = 6 };
 enum { ACT_RATE = 1000 /* The least chance in 10,000 that a client acts in a step. */ };
@@ -43,7 +45,9 @@ struct copies {
     struct copy_event *events; /* Owned. */
     size_t event_count;
     size_t event_capacity;
-    size_t checked; /* The number of events that copies_check has seen. */
+    size_t checked;         /* The number of events that copies_check has seen. */
+    struct account account; /* Its size is 0, so a paused stream stalls at once. It drops no client. */
+    struct account_client *client;
 };
 
 static uint64_t pick(struct simulation *simulation, uint64_t bound) {
@@ -147,7 +151,8 @@ static void open_stream(struct copy *copy, struct member *member) {
     copy->floor = watch.consistency == NODE_STALE ? 0 : simulation->floor;
     copy->paused = copy->broken = false;
     TELL(simulation, "copy %zu of '%s' connects to node %zu", copy->number, copy->key, member->at + 1);
-    copy->ticket = node_watch_keys(member->node, &watch, &(struct key_watcher){copy, NULL, on_event, on_ended});
+    const struct key_watcher watcher = {copy, simulation->copies->client, on_event, on_ended};
+    copy->ticket = node_watch_keys(member->node, &watch, &watcher);
 }
 
 static bool has_stream(const struct copy *copy) {
@@ -171,6 +176,8 @@ static void act(struct copy *copy) {
     } else if (copy->paused && (fate < 8 || calm)) {
         copy->paused = false;
         node_watch_keys_resume(copy->member->node, copy->ticket);
+    } else if (fate == 8) { /* Stands for many writes, after which the node trims its views. */
+        copy->member->node->replaced_bytes += 1 << 20;
     } else if (fate > 8 && !copy->member->dying) {
         struct key_position position = node_watch_keys_position(copy->member->node, copy->ticket);
         store_position(copy, &position);
@@ -230,6 +237,7 @@ void copies_create(struct simulation *simulation) {
         return;
     }
     struct copies *copies = simulation->copies = memory_zalloc(sizeof *copies);
+    copies->client = account_add_client(&copies->account, NULL, NULL);
     copies->count = 1 + (size_t)pick(simulation, COPIES_MAX);
     for (size_t i = 0; i < copies->count; i++) {
         struct copy *copy = &copies->list[i];
@@ -244,6 +252,8 @@ void copies_create(struct simulation *simulation) {
 
 void copies_destroy(struct simulation *simulation) {
     if (simulation->copies != NULL) {
+        account_remove_client(simulation->copies->client);
+        ck_assert_uint_eq(simulation->copies->account.used, 0);
         free(simulation->copies->events);
         free(simulation->copies);
     }

@@ -5,6 +5,7 @@
 #include "server/base/memory.h"
 #include "server/base/table.h"
 #include "server/base/work.h"
+#include "server/common/account.h"
 #include "server/machine/btree/cow_cursor.h"
 #include "server/machine/btree/cow_garbage.h"
 #include "server/machine/btree/key_walk.h"
@@ -21,6 +22,7 @@ enum {
     KEY_STREAMS_TURN_US = 2000,   /* The time budget for sending in one turn. */
     KEY_STREAMS_SLICE = 512,      /* The steps of a round after which the next stream proceeds. */
     KEY_VIEWS_CHANGE_BYTES = 512, /* An estimate for the tree nodes that a change copies. */
+    STALLED_PART = 8,             /* A stream has stalled if this part of the account is replaced during its pause. */
     COLLECTED_NODES = 64          /* Tree nodes that one call frees, with at most 2,000 pairs. */
 };
 
@@ -64,6 +66,7 @@ struct key_stream {
     uint64_t read; /* The ticket of the initial read. */
     bool stale;    /* The stream allows stale reads, so it needs no leader. */
     uint64_t added_ms;
+    uint64_t paused_bytes;   /* The node's `replaced_bytes` when the stream last paused. */
     bool behind;             /* Another round is needed, after the current one if there is one. */
     raft_index behind_since; /* The position's `since` for that round. */
     struct key_view *view;   /* Owned; the view of the current round. NULL between rounds. */
@@ -204,7 +207,7 @@ static void acquire_view(struct key_stream *stream) {
     *stream->view = (struct key_view){.tree = cow_tree_share(node->key_streams->source->tree(node->applier.state)),
                                       .index = node->applier.applied.index,
                                       .hold = node_hold_state(node)};
-    node_charge_hold(stream->view->hold, stream->watcher.client, 0, node->options.machine->size(node->applier.state));
+    node_charge_hold(stream->view->hold, stream->watcher.client, 0, SIZE_MAX);
 }
 
 static void release_view(struct key_stream *stream) {
@@ -588,6 +591,7 @@ static void send_slice(struct key_stream *stream) {
         }
         if (!stream->watcher.event(stream->watcher.context, &event) && stream->state == KEY_STREAM_OPEN) {
             stream->state = KEY_STREAM_PAUSED;
+            stream->paused_bytes = stream->node->replaced_bytes;
         }
     }
 }
@@ -635,6 +639,26 @@ static void end_unservable_streams(struct node *node) {
     }
 }
 
+/* Releases the views of streams that have stalled, which later continue with newer values. Otherwise many clients that do
+ * not read would fill the account, and writes would be rejected. Spares the oldest, so that even a slow reader finishes. */
+static void trim_views(struct node *node) {
+    struct key_streams *streams = node->key_streams;
+    const struct key_stream *oldest = NULL;
+    for (size_t i = 0; i < streams->count; i++) {
+        const struct key_stream *stream = streams->list[i];
+        if (stream->view != NULL && (oldest == NULL || stream->view->index < oldest->view->index)) {
+            oldest = stream;
+        }
+    }
+    for (size_t i = 0; i < streams->count; i++) {
+        struct key_stream *stream = streams->list[i];
+        if (stream != oldest && stream->view != NULL && stream->state == KEY_STREAM_PAUSED &&
+            node->replaced_bytes - stream->paused_bytes > account_size(stream->watcher.client) / STALLED_PART) {
+            restart_round(stream);
+        }
+    }
+}
+
 void key_streams_turn(struct node *node) {
     struct key_streams *streams = node->key_streams;
     if (streams->first_ready != NULL) {
@@ -642,6 +666,10 @@ void key_streams_turn(struct node *node) {
     }
     if (node->shutting_down || node_outage(node) != NULL) {
         end_unservable_streams(node);
+    }
+    if (streams->trimmed_bytes != node->charged_bytes) {
+        streams->trimmed_bytes = node->charged_bytes;
+        trim_views(node);
     }
     node->work |= collect_remains(streams);
 }

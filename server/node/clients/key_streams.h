@@ -99,7 +99,8 @@ struct key_streams {
     size_t capacity;
     struct key_stream *first_ready; /* The queue of streams that can proceed. */
     struct key_stream *last_ready;
-    uint64_t resets; /* The number of resets of clients that had a copy. */
+    uint64_t resets;        /* The number of resets of clients that had a copy. */
+    uint64_t trimmed_bytes; /* The node's `charged_bytes` when the views were last trimmed. */
 };
 
 /* Begins to record changes. Call it after applier_init, and before the first entry is applied. */

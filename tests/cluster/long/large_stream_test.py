@@ -11,13 +11,15 @@ import time
 import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from harness import Client, ClusterTest  # noqa: E402
+from harness import LIBRARIES, Client, ClusterTest  # noqa: E402
 from kv_stream_test import Stream  # noqa: E402
 
 KEYS = int(os.environ.get("RAFTD_LONG_KEYS", "1000000"))
 LINES = 5000
 IDLE_STREAMS = 500
 MIB = 1024 * 1024
+ACCOUNT_BYTES = 310 * MIB  # Of a machine with 1 GiB.
+MACHINE = {"LD_PRELOAD": os.path.join(LIBRARIES, "small_memory.so"), "SMALL_MEMORY_BYTES": str(1024 * MIB)}
 
 
 def resident_bytes(node):
@@ -46,6 +48,7 @@ class Repeat(threading.Thread):
         self.function = function
         self.stopping = False
         self.longest = 0
+        self.has_finished = False
         self.start()
 
     def run(self):
@@ -53,10 +56,12 @@ class Repeat(threading.Thread):
             begun = time.monotonic()
             self.function()
             self.longest = max(self.longest, time.monotonic() - begun)
+        self.has_finished = True
 
     def stop(self):
         self.stopping = True
         self.join()
+        assert self.has_finished, "a call has failed"
 
 
 class LargeStreamTest(ClusterTest):
@@ -76,7 +81,7 @@ class LargeStreamTest(ClusterTest):
         return (loop_seconds(node) - begun) / (20 * LINES) * 1e6
 
     def test_million_keys(self):
-        cluster = self.cluster(2, heartbeat="100ms", election="1s")
+        cluster = self.cluster(2, heartbeat="100ms", election="1s", environment=MACHINE)
         cluster.start()
         node = cluster.leader()
         for first in range(0, KEYS, LINES):
@@ -112,7 +117,7 @@ class LargeStreamTest(ClusterTest):
         grown = resident_bytes(node) - before
         print(f"synced during {len(writes) * LINES} writes and {len(writes)} more unread streams: {grown / MIB:.0f} MiB more")
         self.assertEqual(len(stream.keys), KEYS)
-        self.assertLess(grown, 2 * KEYS * 200 + 192 * MIB)  # The oldest view, and a snapshot, may each keep a state alive.
+        self.assertLess(grown, ACCOUNT_BYTES + KEYS * 200)  # A snapshot keeps a state alive, too.
 
         stream.until(writes[-1])
         expected = {f"big/{number:012}": 0 for number in range(KEYS)}

@@ -213,6 +213,45 @@ START_TEST(paused_stream_pays_for_the_values_that_it_keeps_alive) {
 }
 END_TEST
 
+START_TEST(streams_pay_once_for_the_values_that_they_share) {
+    struct cluster *cluster = create_cluster();
+    struct account account = {.size = SIZE_MAX};
+    struct reader first = {.client = account_add_client(&account, ignore_drop, NULL)};
+    struct reader second = {.client = first.client};
+    connect_reader(&first, cluster, 0, "a/", 2);
+    connect_reader(&second, cluster, 0, "a/", 2);
+    first.node->replaced_bytes += 1 << 20;
+    commit(cluster, PUT("a/3", "5"));
+    ck_assert_uint_eq(account.used, first.node->options.machine->size(first.node->applier.state));
+    json_writer_discard(&first.log);
+    json_writer_discard(&second.log);
+    cluster_destroy(cluster);
+    account_remove_client(first.client);
+}
+END_TEST
+
+START_TEST(stalled_streams_but_the_oldest_continue_with_newer_values) {
+    const bool has_stalled = _i == 1;
+    struct cluster *cluster = create_cluster();
+    struct account account = {.size = has_stalled ? 4 << 20 : 16 << 20};
+    struct reader first = {.client = account_add_client(&account, ignore_drop, NULL)};
+    struct reader second = {.client = first.client};
+    connect_reader(&first, cluster, 0, "a/", 2);
+    commit(cluster, PUT("a/3", "4"));
+    connect_reader(&second, cluster, 0, "a/", 2);
+    first.node->replaced_bytes += 1 << 20;
+    commit(cluster, PUT("a/3", "5") "\n" PUT("a/1", "6"));
+    resume_reader(&first, cluster);
+    resume_reader(&second, cluster);
+    expect_events(&first, "reset a/1=1 a/2=2 a/3=3 synced a/3=5 a/1=6 synced ");
+    expect_events(&second, has_stalled ? "reset a/1=1 a/1=6 a/2=2 a/3=5 synced "
+                                       : "reset a/1=1 a/2=2 a/3=4 synced a/3=5 a/1=6 synced ");
+    ck_assert(account.used == 0 && first.node->state_hold == NULL);
+    account_remove_client(first.client);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(lagging_node_waits_for_the_position_and_resets_after_a_snapshot) {
     struct cluster *cluster = create_cluster();
     size_t leader = cluster_leader(cluster);
@@ -383,6 +422,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, stream_continues_while_the_journal_has_all_changes, 0, 2);
     tcase_add_test(tcase, writes_to_other_keys_do_not_touch_a_stream);
     tcase_add_test(tcase, paused_stream_pays_for_the_values_that_it_keeps_alive);
+    tcase_add_test(tcase, streams_pay_once_for_the_values_that_they_share);
+    tcase_add_loop_test(tcase, stalled_streams_but_the_oldest_continue_with_newer_values, 0, 2);
     tcase_add_test(tcase, lagging_node_waits_for_the_position_and_resets_after_a_snapshot);
     tcase_add_test(tcase, copy_from_a_diverged_state_is_reset);
     tcase_add_test(tcase, shutdown_ends_a_paused_stream_with_its_position);
