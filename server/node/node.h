@@ -212,9 +212,11 @@ struct node_state_hold *node_hold_state(struct node *node);
 void node_release_state(struct node_state_hold *hold);
 struct account_client;
 /* Charges a hold to `client`, which may be NULL, until it is released. `own_bytes` count at once. `shared_bytes` is the
- * size of the part of the state that the holder refers to, or SIZE_MAX for all of it. It counts only as commands replace
- * keys. A later call updates the sizes, and keeps the client. */
+ * size of the part of the state that the holder refers to, which counts only as commands replace keys. A later call updates
+ * the sizes, and keeps the client. */
 void node_charge_hold(struct node_state_hold *hold, struct account_client *client, size_t own_bytes, size_t shared_bytes);
+/* Like node_charge_hold, for a holder that refers to the current value of every key. */
+void node_charge_whole_state(struct node_state_hold *hold, struct account_client *client);
 
 enum { NODE_MESSAGE_WORK = 32 /* Units of work (server/base/work.h) to send a client a message, besides its bytes. */ };
 

@@ -15,7 +15,7 @@ def suffer(test, *arguments):
     print(done.stdout, flush=True)
     if done.returncode == SKIPPED:
         test.skipTest(done.stdout.strip())
-    test.assertEqual(done.returncode, 0, "see above")
+    test.assertEqual(done.returncode, 0, [line for line in done.stdout.splitlines() if line.startswith("FAILURE")] or done.stdout[-1000:])
 
 
 class FaultsTest(unittest.TestCase):

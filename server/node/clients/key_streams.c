@@ -69,6 +69,7 @@ struct key_stream {
     uint64_t paused_bytes;   /* The node's `replaced_bytes` when the stream last paused. */
     bool behind;             /* Another round is needed, after the current one if there is one. */
     raft_index behind_since; /* The position's `since` for that round. */
+    bool is_trimmed;         /* The last round was cut short, so another is needed even if the stream is not behind. */
     struct key_view *view;   /* Owned; the view of the current round. NULL between rounds. */
     struct key_round round;
     struct key_watcher watcher;
@@ -207,7 +208,7 @@ static void acquire_view(struct key_stream *stream) {
     *stream->view = (struct key_view){.tree = cow_tree_share(node->key_streams->source->tree(node->applier.state)),
                                       .index = node->applier.applied.index,
                                       .hold = node_hold_state(node)};
-    node_charge_hold(stream->view->hold, stream->watcher.client, 0, SIZE_MAX);
+    node_charge_whole_state(stream->view->hold, stream->watcher.client);
 }
 
 static void release_view(struct key_stream *stream) {
@@ -251,13 +252,22 @@ static void set_last_key(struct key_round *round, struct json_span key) {
     round->position.last_key = (struct json_span){key.size > 0 ? round->last_key.data : "", key.size};
 }
 
+/* Returns the newest index up to which the client has all changes to the keys of its copy. */
+static raft_index complete_index(const struct key_stream *stream) {
+    if (stream->view != NULL && stream->round.next < stream->round.end) {
+        return stream->round.position.since;
+    }
+    return stream->behind ? stream->behind_since : stream->node->applier.applied.index;
+}
+
 /* Begins a round with a view of the current state, which must not be older than the position. */
 static void begin_round(struct key_stream *stream) {
     struct key_streams *streams = stream->node->key_streams;
     struct key_round *round = &stream->round;
     struct key_position *position = &round->position;
-    position->since = stream->behind_since;
+    position->since = complete_index(stream);
     stream->behind = false;
+    stream->is_trimmed = false;
     stream->topic->has_current = true;
     acquire_view(stream);
     assert(stream->view->index >= position->seen);
@@ -359,7 +369,7 @@ static struct key_stream *pop_ready(struct key_streams *streams) {
 }
 
 static bool has_work(const struct key_stream *stream) {
-    return stream->state == KEY_STREAM_OPEN && (stream->behind || stream->view != NULL);
+    return stream->state == KEY_STREAM_OPEN && (stream->behind || stream->is_trimmed || stream->view != NULL);
 }
 
 static void wake_stream(struct key_stream *stream) {
@@ -369,14 +379,6 @@ static void wake_stream(struct key_stream *stream) {
 }
 
 /* -- Changes of the state -- */
-
-/* Returns the newest index up to which the client has all changes to the keys of its copy. */
-static raft_index complete_index(const struct key_stream *stream) {
-    if (stream->view != NULL && stream->round.next < stream->round.end) {
-        return stream->round.position.since;
-    }
-    return stream->behind ? stream->behind_since : stream->node->applier.applied.index;
-}
 
 /* Abandons the current round, if any. The next one continues from the stream's position. */
 static void restart_round(struct key_stream *stream) {
@@ -640,7 +642,8 @@ static void end_unservable_streams(struct node *node) {
 }
 
 /* Releases the views of streams that have stalled, which later continue with newer values. Otherwise many clients that do
- * not read would fill the account, and writes would be rejected. Spares the oldest, so that even a slow reader finishes. */
+ * not read would fill the account, and writes would be rejected. Spares the oldest view, so that a slow reader finishes
+ * once no stream is ahead of it. */
 static void trim_views(struct node *node) {
     struct key_streams *streams = node->key_streams;
     const struct key_stream *oldest = NULL;
@@ -654,7 +657,11 @@ static void trim_views(struct node *node) {
         struct key_stream *stream = streams->list[i];
         if (stream != oldest && stream->view != NULL && stream->state == KEY_STREAM_PAUSED &&
             node->replaced_bytes - stream->paused_bytes > account_size(stream->watcher.client) / STALLED_PART) {
-            restart_round(stream);
+            if (stream->round.next < stream->round.end) {
+                restart_round(stream);
+            }
+            release_view(stream);
+            stream->is_trimmed = true;
         }
     }
 }

@@ -21,8 +21,8 @@ struct node_state_hold {
     struct charge charge;
     uint64_t replaced_bytes; /* The node's `replaced_bytes` when the hold was taken. */
     size_t own_bytes;        /* As passed to node_charge_hold. */
-    size_t shared_bytes;     /* The size of the part of the state that the holder refers to. */
-    bool is_whole;           /* That part is the whole state. */
+    size_t shared_bytes;     /* As passed to node_charge_hold. */
+    bool is_whole;           /* Charged by node_charge_whole_state. */
     size_t kept_bytes;       /* The part of `shared_bytes` that the state may no longer have. */
 };
 
@@ -38,23 +38,30 @@ void node_charge_hold(struct node_state_hold *hold, struct account_client *clien
         hold->charge = charge_open(client, CHARGE_RESPONSE);
     }
     hold->own_bytes = own_bytes;
-    hold->is_whole = shared_bytes == SIZE_MAX;
-    hold->shared_bytes = hold->is_whole ? hold->node->options.machine->size(hold->state) : shared_bytes;
+    hold->shared_bytes = shared_bytes;
     charge_set(&hold->charge, own_bytes + hold->kept_bytes);
 }
 
-/* A replaced byte is charged once: to the newest hold that may keep it. What was replaced after a hold on the whole state
- * was taken is either kept by that hold, or by no older one. */
+void node_charge_whole_state(struct node_state_hold *hold, struct account_client *client) {
+    hold->is_whole = true;
+    node_charge_hold(hold, client, 0, hold->node->options.machine->size(hold->state));
+}
+
+/* A replaced byte is charged once: to the newest hold that may keep it. Of what was replaced after a hold on the whole
+ * state was taken, an older hold of that kind keeps nothing that the newer one does not keep, too. */
 void node_recharge_holds(struct node *node) {
     if (node->replaced_bytes - node->charged_bytes < RECHARGE_BYTES) {
         return;
     }
     node->charged_bytes = node->replaced_bytes;
     uint64_t charged = 0;
+    uint64_t covered = 0; /* What was replaced after the last hold on the whole state in this walk. */
     for (struct node_state_hold *hold = node->state_hold; hold != NULL; hold = hold->next) {
-        uint64_t left = node->replaced_bytes - hold->replaced_bytes - charged;
+        uint64_t replaced = node->replaced_bytes - hold->replaced_bytes;
+        uint64_t left = replaced - (hold->is_whole && covered > charged ? covered : charged);
         hold->kept_bytes = left < hold->shared_bytes ? (size_t)left : hold->shared_bytes;
-        charged += hold->is_whole ? left : hold->kept_bytes;
+        charged += hold->kept_bytes;
+        covered = hold->is_whole ? replaced : covered;
         charge_set(&hold->charge, hold->own_bytes + hold->kept_bytes);
     }
 }

@@ -252,6 +252,26 @@ START_TEST(stalled_streams_but_the_oldest_continue_with_newer_values) {
 }
 END_TEST
 
+START_TEST(writes_to_other_keys_do_not_reset_a_stalled_stream) {
+    struct cluster *cluster = create_cluster();
+    struct account account = {.size = 4 << 20};
+    struct reader first = {.client = account_add_client(&account, ignore_drop, NULL)};
+    struct reader second = {.client = first.client};
+    connect_reader(&first, cluster, 0, "a/", 2);
+    commit(cluster, PUT("b", "1"));
+    connect_reader(&second, cluster, 0, "a/", 2 + 2 * (size_t)_i); /* Pauses after the first key, or the last. */
+    first.node->replaced_bytes += 1 << 20;
+    commit_times(cluster, PUT("b", "2"), 40);
+    resume_reader(&first, cluster);
+    ck_assert_ptr_null(second.node->state_hold);
+    resume_reader(&second, cluster);
+    expect_events(&first, "reset a/1=1 a/2=2 a/3=3 synced ");
+    expect_events(&second, "reset a/1=1 a/2=2 a/3=3 synced ");
+    account_remove_client(first.client);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(lagging_node_waits_for_the_position_and_resets_after_a_snapshot) {
     struct cluster *cluster = create_cluster();
     size_t leader = cluster_leader(cluster);
@@ -424,6 +444,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, paused_stream_pays_for_the_values_that_it_keeps_alive);
     tcase_add_test(tcase, streams_pay_once_for_the_values_that_they_share);
     tcase_add_loop_test(tcase, stalled_streams_but_the_oldest_continue_with_newer_values, 0, 2);
+    tcase_add_loop_test(tcase, writes_to_other_keys_do_not_reset_a_stalled_stream, 0, 2);
     tcase_add_test(tcase, lagging_node_waits_for_the_position_and_resets_after_a_snapshot);
     tcase_add_test(tcase, copy_from_a_diverged_state_is_reset);
     tcase_add_test(tcase, shutdown_ends_a_paused_stream_with_its_position);

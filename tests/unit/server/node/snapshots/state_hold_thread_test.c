@@ -187,7 +187,28 @@ START_TEST(replaced_bytes_are_charged_once_and_up_to_what_a_hold_shares) {
 }
 END_TEST
 
+START_TEST(hold_on_the_whole_state_leaves_the_excess_to_an_older_hold_on_history) {
+    const size_t mib = (size_t)1024 * 1024;
+    struct scene scene;
+    open_scene(&scene);
+    struct account account = {.size = 100 * mib};
+    struct account_client *client = account_add_client(&account, NULL, NULL);
+    struct node_state_hold *history = node_hold_state(scene.node);
+    node_charge_hold(history, client, 0, SIZE_MAX);
+    struct node_state_hold *whole = node_hold_state(scene.node);
+    node_charge_whole_state(whole, client);
+    scene.node->replaced_bytes += 4 * mib;
+    node_recharge_holds(scene.node);
+    ck_assert_uint_eq(account.used, 4 * mib);
+    node_release_state(whole);
+    node_release_state(history);
+    account_remove_client(client);
+    node_destroy(scene.node);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, hold_on_the_whole_state_leaves_the_excess_to_an_older_hold_on_history);
     tcase_add_test(tcase, replaced_bytes_are_charged_once_and_up_to_what_a_hold_shares);
     tcase_add_test(tcase, listing_does_not_race_with_destruction);
     tcase_add_test(tcase, each_state_is_destroyed_after_its_last_listing);
