@@ -128,17 +128,21 @@ void space_make_way(struct space *space) {
     }
 }
 
-/* Only when there is room for commands beside it: else it would come and go. */
-static void hold_ballast(struct space *space, const struct limits *limits, uint64_t free_bytes) {
+/* Only when there is room for commands beside it: else it would come and go. Returns true if it lacked a descriptor. */
+static bool hold_ballast(struct space *space, const struct limits *limits, uint64_t free_bytes) {
     if (space->whole || space->loose || free_bytes < limits->ballast + limits->kept + 2 * limits->slack) {
-        return;
+        return false;
     }
     bool held = ballast_hold(space->directory, limits->ballast);
+    if (!held && (errno == EMFILE || errno == ENFILE)) {
+        return true;
+    }
     space->whole = held && ballast_is_whole(space->directory, limits->ballast);
     space->loose = held ? !space->whole : errno == EOPNOTSUPP || errno == ENOSYS || errno == EINVAL;
     if (space->loose) {
         ballast_release(space->directory);
     }
+    return false;
 }
 
 void space_look(struct space *space, struct storage_room *out_room) {
@@ -154,13 +158,15 @@ void space_look(struct space *space, struct storage_room *out_room) {
     }
     struct limits limits = limits_of(total_bytes);
     space->whole = ballast_is_whole(space->directory, limits.ballast); /* A snapshot may have taken it. */
+    bool is_postponed = false; /* The disk is not full, and the next look tries again. */
     if (!space->whole) {
-        hold_ballast(space, &limits, free_bytes);
+        is_postponed = hold_ballast(space, &limits, free_bytes);
         space->measure(space->directory, &free_bytes, &total_bytes);
     }
-    uint64_t wanted = limits.kept + limits.slack + (space->loose ? limits.ballast : 0);
+    bool is_loose = space->loose || is_postponed;
+    uint64_t wanted = limits.kept + limits.slack + (is_loose ? limits.ballast : 0);
     /* Once full, a little more, so that the answer does not change with every file that LevelDB makes and removes. */
-    bool room = (space->whole || space->loose) && free_bytes > wanted + (space->full ? limits.slack / 2 : 0);
+    bool room = (space->whole || is_loose) && free_bytes > wanted + (space->full ? limits.slack / 2 : 0);
     space->full = !room;
     *out_room = (struct storage_room){
         .free_bytes = free_bytes,

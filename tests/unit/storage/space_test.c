@@ -3,6 +3,8 @@
 #include "tests/support/check_main.h"
 #include "tests/unit/storage/fixture.h"
 
+#include <sys/resource.h>
+
 /* A file system as the test likes it; each test is a process of its own. The ballast is a real file, and takes its share
  * of what is free here. */
 enum { MIB = 1 << 20 };
@@ -63,6 +65,22 @@ START_TEST(with_room_the_ballast_is_made_and_commands_may_take_the_rest) {
     ck_assert_uint_eq(room.free_bytes, 52 * MIB);
     ck_assert_uint_eq(room.for_commands, 16 * MIB);
     ck_assert_uint_eq(room.for_entries, 20 * MIB);
+    close_scene(&scene);
+}
+END_TEST
+
+START_TEST(lack_of_descriptors_is_not_a_full_disk) {
+    struct scene scene;
+    open_scene(&scene, 60);
+    struct rlimit limit;
+    ck_assert_int_eq(getrlimit(RLIMIT_NOFILE, &limit), 0);
+    ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, limit.rlim_max}), 0);
+    struct storage_room room = look(&scene);
+    ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &limit), 0);
+    ck_assert(!is_held(&scene));
+    ck_assert_uint_eq(room.for_commands, 16 * MIB);
+    ck_assert_uint_eq(look(&scene).for_commands, 16 * MIB);
+    ck_assert(is_held(&scene));
     close_scene(&scene);
 }
 END_TEST
@@ -317,6 +335,7 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, with_room_the_ballast_is_made_and_commands_may_take_the_rest);
+    tcase_add_test(tcase, lack_of_descriptors_is_not_a_full_disk);
     tcase_add_test(tcase, where_no_space_can_be_set_aside_as_much_is_left_free);
     tcase_add_test(tcase, on_a_large_file_system_the_reserves_stop_growing);
     tcase_add_test(tcase, commands_stop_at_the_slack_entries_at_what_is_kept);
