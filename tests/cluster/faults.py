@@ -281,6 +281,15 @@ def final_reads(world):
                                  returned=world.history.now(), outcome=OK)
 
 
+def still_states(world):
+    """Returns the statuses and states of all nodes at one index, or None if they moved meanwhile. A forwarded write with an unknown
+    outcome can still arrive seconds after a partition, when TCP retransmits it."""
+    statuses = [node.status() for node in world.nodes]
+    states = [listing(node) for node in world.nodes]
+    indexes = {status["applied_index"] for status in statuses + [node.status() for node in world.nodes]}
+    return (statuses, states) if len(indexes) == 1 else None
+
+
 def check_end(world):
     """The same state everywhere, and in it what was acknowledged and not what was refused."""
     for node in world.nodes:
@@ -293,17 +302,20 @@ def check_end(world):
     wait_for(equal, "all nodes have applied all there is", 60)
     wait_for(lambda: all(world.voters_are_all(node) for node in world.nodes), "everybody knows everybody as a voter", 60)
     final_reads(world)
-    last = world.nodes[0].query(SHARED).json()["result"]
-    wait_for(lambda: all(follower.result == last or follower.failure for follower in world.followers), "who follows a query has the last result", 60)
+
+    def followed():
+        last = world.nodes[0].query(SHARED).json()["result"]
+        return all(follower.result == last or follower.failure for follower in world.followers)
+    wait_for(followed, "who follows a query has the last result", 60)
     world.look()
-    statuses = [node.status() for node in world.nodes]
+    statuses, states = wait_for(lambda: still_states(world), "all nodes stand at one index", 60)
     hashes = {(status["state_hash"]["index"], status["state_hash"]["hash"]) for status in statuses}
     if len(hashes) != 1:
         world.fail(f"the state hashes differ: {hashes}")
-    states = [listing(node) for node in world.nodes]
     for node, state in zip(world.nodes, states):
         if state != states[0]:
-            world.fail(f"nodes {node.number} and 1 have different states")
+            keys = sorted(key for key in {*state, *states[0]} if state.get(key) != states[0].get(key))
+            world.fail(f"nodes {node.number} and 1 have different states: {keys[:5]}, {len(keys)} keys in all")
         for user in world.users:
             lost = [key for key, (value, _) in user.kept.items() if state.get(key) != value]
             if lost:
