@@ -4,6 +4,7 @@
 
 #include "copies.h"
 #include "etcd/etcd.h"
+#include "server/node/membership/formation.h"
 
 enum { CALM_MS = 120000, CALM_ELECTIONS = 20, WRITE_MS = 30000 };
 
@@ -80,6 +81,14 @@ static bool is_misplaced(const struct cluster *cluster, size_t leader, size_t at
     return listed != NULL && (listed->unstarted || strcmp(listed->url, cluster->members[at].url) != 0);
 }
 
+static struct members current_urls(const struct cluster *cluster) {
+    struct members current = cluster_list(cluster->count);
+    for (size_t i = 0; i < cluster->count; i++) {
+        memcpy(current.list[i].url, cluster->members[i].url, MEMBERS_URL_SIZE);
+    }
+    return current;
+}
+
 /* Whoever lost its disk is told where the cluster is, and to take its place; whoever is not where it is looked for is
  * started again, and asks the others. */
 static void mend(struct simulation *simulation) {
@@ -94,6 +103,9 @@ static void mend(struct simulation *simulation) {
         } else if (member->node->core == NULL && i != leader) {
             member->options.join_url = cluster->members[leader].url;
             member->options.replace = true;
+            if (member->node->formation->state == MESSAGE_HOLDING) { /* It ignores --join, and all founders may have moved. */
+                member->options.cluster = current_urls(cluster);
+            }
             faults_restart(simulation, i);
         }
     }
@@ -121,14 +133,10 @@ static bool is_stranded(const struct simulation *simulation, size_t at) {
  * with a list of the current URLs. */
 static void restart_stranded(struct simulation *simulation) {
     struct cluster *cluster = simulation->cluster;
-    struct members current = cluster_list(cluster->count);
-    for (size_t i = 0; i < cluster->count; i++) {
-        memcpy(current.list[i].url, cluster->members[i].url, MEMBERS_URL_SIZE);
-    }
     for (size_t i = 0; i < cluster->count; i++) {
         if (is_stranded(simulation, i)) {
             TELL(simulation, "node %zu gets a list of the current URLs", i + 1);
-            cluster->members[i].options.cluster = current;
+            cluster->members[i].options.cluster = current_urls(cluster);
             faults_restart(simulation, i);
         }
     }
