@@ -80,7 +80,8 @@ class Run:
             self.check(not (was_ready and self.costs_nothing), "the reserve was not used")
             code = node.wait_exit()
             self.check(code == 1, f"it ended with {code}")
-            last = node.log().strip().splitlines()[-1]
+            lines = node.log().strip().splitlines()  # Queued log lines can follow the fatal message, which is written at once.
+            last = ([line for line in lines if line.startswith("raftd: ")] or lines)[-1]
             self.check(os.strerror(int(self.failing["CRASH_ERROR"])) in last, "its last words do not say why")
         else:
             code = node.stop()

@@ -282,12 +282,15 @@ def final_reads(world):
 
 
 def still_states(world):
-    """Returns the statuses and states of all nodes at one index, or None if they moved meanwhile. A forwarded write with an unknown
-    outcome can still arrive seconds after a partition, when TCP retransmits it."""
-    statuses = [node.status() for node in world.nodes]
-    states = [listing(node) for node in world.nodes]
-    indexes = {status["applied_index"] for status in statuses + [node.status() for node in world.nodes]}
-    return (statuses, states) if len(indexes) == 1 else None
+    """Returns the statuses and states of all nodes at one index. A forwarded write with an unknown outcome can still arrive seconds
+    after a partition, when TCP retransmits it. Unlike wait_for, does not retry a failed request."""
+    end = time.monotonic() + 60
+    while time.monotonic() < end:
+        statuses = [node.status() for node in world.nodes]
+        states = [listing(node) for node in world.nodes]
+        if len({status["applied_index"] for status in statuses + [node.status() for node in world.nodes]}) == 1:
+            return statuses, states
+    raise AssertionError("the nodes do not stand at one index")
 
 
 def check_end(world):
@@ -308,7 +311,7 @@ def check_end(world):
         return all(follower.result == last or follower.failure for follower in world.followers)
     wait_for(followed, "who follows a query has the last result", 60)
     world.look()
-    statuses, states = wait_for(lambda: still_states(world), "all nodes stand at one index", 60)
+    statuses, states = still_states(world)
     hashes = {(status["state_hash"]["index"], status["state_hash"]["hash"]) for status in statuses}
     if len(hashes) != 1:
         world.fail(f"the state hashes differ: {hashes}")
