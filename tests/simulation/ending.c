@@ -103,7 +103,8 @@ static void mend(struct simulation *simulation) {
         } else if (member->node->core == NULL && i != leader) {
             member->options.join_url = cluster->members[leader].url;
             member->options.replace = true;
-            if (member->node->formation->state == MESSAGE_HOLDING) { /* It ignores --join, and all founders may have moved. */
+            /* An interrupted founder ignores --join, and all other founders may have moved. */
+            if (member->node->formation->state == MESSAGE_HOLDING) {
                 member->options.cluster = current_urls(cluster);
             }
             faults_restart(simulation, i);
