@@ -128,7 +128,8 @@ void space_make_way(struct space *space) {
     }
 }
 
-/* Only when there is room for commands beside it: else it would come and go. Returns true if it lacked a descriptor. */
+/* Creates the reserve file only if commands fit beside it, or it would be deleted again at once. Returns true if that
+ * failed for lack of a file descriptor. */
 static bool hold_ballast(struct space *space, const struct limits *limits, uint64_t free_bytes) {
     if (space->whole || space->loose || free_bytes < limits->ballast + limits->kept + 2 * limits->slack) {
         return false;
@@ -158,7 +159,7 @@ void space_look(struct space *space, struct storage_room *out_room) {
     }
     struct limits limits = limits_of(total_bytes);
     space->whole = ballast_is_whole(space->directory, limits.ballast); /* A snapshot may have taken it. */
-    bool is_postponed = false; /* The disk is not full, and the next look tries again. */
+    bool is_postponed = false; /* The disk is not full, and the next call tries again. */
     if (!space->whole) {
         is_postponed = hold_ballast(space, &limits, free_bytes);
         space->measure(space->directory, &free_bytes, &total_bytes);
