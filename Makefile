@@ -74,6 +74,13 @@ include server/make/install.mk
 compile_commands.json: $(BUILD)/include/raftd/machine.h ## write the compilation database, for clangd and other tools
 	@$(UNLESS_DRY) $(MAKE) --no-print-directory -n -B V=1 objects preloads | server/make/compile-commands '$(CC)' >$@
 
+.PHONY: docs check-reference
+docs: all | $(SETUP)-test ## write the generated tables of the manual
+	@python3 -B docs/generate/main.py $(BUILD)
+
+check-reference: all | $(SETUP)-test ## check that the generated tables match their sources
+	@python3 -B docs/generate/main.py --check $(BUILD)
+
 .PHONY: clean format check-format help
 clean: ## remove everything that was built
 	rm -rf build
