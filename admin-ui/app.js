@@ -123,7 +123,7 @@ class Page {
         }
         if (name !== "cluster") return;
         if (performance.now() - this.last?.atMs < tornMs && isTorn(value, this.last.cluster.term)) return;
-        learnNames(value.nodes);
+        learnNames(value.nodes, value.names);
         this.charts.series.take(value.nodes);
         this.last = { cluster: atOneMoment(value, this.last?.cluster), selfId, atMs: performance.now(), verdict: null, told: value.leader };
         this.drawSoon();

@@ -1,4 +1,6 @@
-// Values as words and figures. Pure functions; nothing here knows the document.
+// Values as words and figures. Nothing here knows the document.
+
+import { nodeName } from "./names.js";
 
 const grouped = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
 
@@ -28,8 +30,9 @@ export function listWords(words) {
     return `${words.slice(0, -1).join(", ")} and ${words[words.length - 1]}`;
 }
 
-export function nameNodes(ids) {
-    return `${ids.length === 1 ? "Node" : "Nodes"} ${listWords(ids)}`;
+// Returns "Nodes alpha and beta". Inside a sentence, pass "node": toLowerCase would change the names.
+export function nameNodes(ids, word = "Node") {
+    return `${word}${ids.length === 1 ? "" : "s"} ${listWords(ids.map(nodeName))}`;
 }
 
 export function bytes(count) {

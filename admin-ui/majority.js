@@ -33,7 +33,7 @@ export function findLeader(nodes) {
 export function leaderWords(configuration, leader) {
     const heard = (leader?.status.peers ?? []).filter((peer) => peer.last_contact_ms <= heardWithinMs).map((peer) => peer.id);
     if (!leader || isMajority(configuration, [leader.id, ...heard])) return "";
-    return `Node ${leader.id} leads, but reached ${heard.length === 0 ? "no follower" : `only ${nameNodes(heard).toLowerCase()}`} in the last second.`;
+    return `Node ${leader.id} leads, but reached ${heard.length === 0 ? "no follower" : `only ${nameNodes(heard, "node")}`} in the last second.`;
 }
 
 export function majorityWords(configuration, nodes, leader) {
@@ -52,6 +52,6 @@ export function majorityWords(configuration, nodes, leader) {
     }
     const others = isMajority(configuration, away)
         ? `${nameNodes(away)} could form a majority if they are running.`
-        : `Nor can ${nameNodes(away).toLowerCase()} by themselves.`;
+        : `Nor can ${nameNodes(away, "node")} by themselves.`;
     return `${here.length > 0 ? `${nameNodes(here)} cannot` : "No reachable node can"} reach a majority (${count}). ${others}`;
 }

@@ -1,14 +1,18 @@
-// Display names of nodes. A short id is its own name. Identical nodes choose ids of nine digits, which are hard to read: the page
-// shows their last digits, and the host to identify the machine or container.
+// Display names of nodes. A member with a name is "node alpha", as in raftctl. Otherwise a short id is its own name. Identical nodes
+// choose ids of nine digits, which are hard to read: the page shows their last digits, and the host to identify the machine.
 
 const longestId = 4;
 const endDigits = 3;
 const longestHost = 20;
 
 const known = new Map(); // id -> {short, host}
+const given = new Map(); // id -> name, also of former members
 
-export function learnNames(nodes) {
+// Takes `nodes` and `names` of /v1/cluster. The node reports only unique names.
+export function learnNames(nodes, names = {}) {
     const ids = nodes.map((node) => String(node.id));
+    for (const id of ids) given.delete(id);
+    for (const [id, name] of Object.entries(names)) given.set(id, name);
     const places = nodes.map((node) => readUrl(node.url));
     let digits = endDigits;
     while (new Set(ids.map((id) => id.slice(-digits))).size < ids.length) digits += 1;
@@ -39,9 +43,26 @@ export function hostOf(id) {
     return known.get(String(id))?.host ?? "";
 }
 
-// Replaces long ids by names: "node 482193789" becomes "node …789 (172.18.0.3)".
+// Returns the word that follows "node": the member's name, or else its ID. A former member whose name is in use again gets both.
+export function nodeName(id) {
+    const name = given.get(String(id));
+    const isReused = !known.has(String(id)) && [...given.values()].filter((other) => other === name).length > 1;
+    return name && isReused ? `${name} (…${String(id).slice(-endDigits)})` : (name ?? String(id));
+}
+
+// Returns nodeName for a narrow place. A long name loses its middle, end or start, whichever keeps the nodes distinct.
+export function shortName(id, longest = 16) {
+    if (!given.has(String(id))) return shortId(id);
+    const cut = (name, head) => (name.length > longest ? `${name.slice(0, head)}…${name.slice(name.length + head + 1 - longest)}` : name);
+    const all = [...given.keys()].map(nodeName);
+    const head = [longest >> 1, longest - 1, 0].find((one) => new Set(all.map((name) => cut(name, one))).size === all.length);
+    return head === undefined ? shortId(id) : cut(nodeName(id), head);
+}
+
+// Replaces ids by names: "node 482193789" becomes "node alpha", or else "node …789 (172.18.0.3)". A short id must follow "node".
 export function withNames(text, hosts = true) {
-    for (const [id, { short, host }] of known)
-        if (short !== id && text.includes(id)) text = text.replace(new RegExp(`\\b${id}\\b`, "g"), hosts && host ? `${short} (${host})` : short);
-    return text;
+    return text.replace(/(?<![\w.-])(?:\d{5,}|(?<=\b[Nn]ode )\d+)(?![\w-]|\.\w)/g, (id) => {
+        if (given.has(id)) return nodeName(id);
+        return hosts && id.length > longestId && hostOf(id) ? `${shortId(id)} (${hostOf(id)})` : shortId(id);
+    });
 }

@@ -20,7 +20,7 @@ const words = {
     started: () => "started",
     pre_candidate: () => "becomes a pre-candidate",
     candidate: (event) => `starts an election in term ${number(event.term)}`,
-    leader: (event) => `leads in term ${number(event.term)}${event.followers?.length ? `, followed by ${nameNodes(event.followers).toLowerCase()}` : ""}`,
+    leader: (event) => `leads in term ${number(event.term)}${event.followers?.length ? `, followed by ${nameNodes(event.followers, "node")}` : ""}`,
     follows: (event) => `follows node ${event.subject} in term ${number(event.term)}`,
     no_leader: ({ by, subject }) => (by === subject ? "steps down" : `loses its leader, node ${subject}`),
     members: ({ change }) => (change ? `was ${change}` : "sees a change of members"),
@@ -259,13 +259,13 @@ export class TimeLine {
         const told = Object.entries(stateWords).map(([kind, [one, many]]) => {
             const found = [...spells].flatMap(([id, all]) => all.filter((spell) => spell.kind === kind && spell.from <= atMs && atMs < spell.to).map((spell) => ({ id, ...spell })));
             const outage = kind === "silent" && found.length === 1 ? ` (for ${length(found[0].to - found[0].from)})` : "";
-            return found.length > 0 && `${nameNodes(found.map(({ id }) => shortId(id))).toLowerCase()} ${found.length === 1 ? one : many}${outage}`;
+            return found.length > 0 && `${withNames(nameNodes(found.map(({ id }) => id), "node"), false)} ${found.length === 1 ? one : many}${outage}`;
         });
         return `${clockTime(atMs)}: ${told.filter(Boolean).join("; ") || "nothing was recorded"}.`;
     }
 
     describeOutage({ from, to, ids, voters }) {
-        const who = ids.length === 1 || ids.length < voters.length ? nameNodes(ids).toLowerCase() : ids.length > 2 ? `all ${ids.length} voters` : "both voters";
+        const who = ids.length === 1 || ids.length < voters.length ? nameNodes(ids, "node") : ids.length > 2 ? `all ${ids.length} voters` : "both voters";
         // The downtimes of a node that is gone, down or replaced are unknown.
         const isPartial = voters.some((id) => !(this.since.get(id) < to));
         return `${who} ${ids.length > 1 ? "were" : "was"} down, no majority for ${isPartial ? "at least " : ""}${to - from < shortestToldMs ? wholeMilliseconds(to - from) : length(to - from)}`;

@@ -846,7 +846,7 @@ class DesignedStates(PageCase):
         self.assertEqual("mine", self.browser.run("return document.querySelector('#console textarea').value"))
 
     def test_the_page_stays_below_its_budget(self):
-        self.assertLess(sum(file.stat().st_size for file in PAGE.rglob("*") if file.is_file()), 400_000)
+        self.assertLess(sum(file.stat().st_size for file in PAGE.rglob("*") if file.is_file()), 420_000)
 
     def test_each_id_stands_once(self):
         ids = re.findall(r' id="([^"]+)"', (PAGE / "index.html").read_text(encoding="utf-8"))
