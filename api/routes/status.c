@@ -240,7 +240,7 @@ static void write_token_warnings(const struct tokens *tokens, struct json_writer
         if (warning->count > 0) {
             char lines[TOKEN_WARNING_TEXT_SIZE];
             token_warning_format_lines(warning, lines);
-            json_write_member_text(writer, token_warning_code(kind), lines);
+            json_write_member_text(writer, token_warning_finding(kind)->code, lines);
         }
     }
     json_write_object_end(writer);

@@ -12,6 +12,7 @@ import re
 import sys
 
 SOURCES: list[str] = [
+    "findings",
 ]
 PLACE = re.compile(r"^(<!-- generated: (.+) -->\n)(?s:.*?)^(<!-- end of \2 -->)$", re.MULTILINE)
 

@@ -418,21 +418,21 @@ void token_lines_clear(struct token_lines *lines) {
 _Static_assert(TOKEN_WARNING_SHORT_BELOW == 16, "the text below names the limit");
 
 static const struct {
-    const char *code;
+    const struct finding_kind *finding;
     const char *problem;
     const char *remedy;
 } kinds[TOKEN_WARNING_KINDS] = {
-    {"short_token", "a token shorter than 16 characters, which can be guessed",
+    {&finding_short_token, "a token shorter than 16 characters, which can be guessed",
      "replace it with the output of: openssl rand -hex 16"},
-    {"token_name_restriction", "a name that looks like a restriction, but restricts nothing",
+    {&finding_token_name_restriction, "a name that looks like a restriction, but restricts nothing",
      "change the name; to limit a token to prefixes, write them in its role: write:app/,read:shared/"},
-    {"token_prefix_literal", "a prefix with a wildcard, quote, variable or separator, which is taken literally",
+    {&finding_token_prefix_literal, "a prefix with a wildcard, quote, variable or separator, which is taken literally",
      "write plain prefixes with commas between them: write:app/,read:shared/; if the keys do contain that character, "
      "percent-encode it"},
 };
 
-const char *token_warning_code(enum token_warning_kind kind) {
-    return kinds[kind].code;
+const struct finding_kind *token_warning_finding(enum token_warning_kind kind) {
+    return kinds[kind].finding;
 }
 
 const char *token_warning_problem(enum token_warning_kind kind) {

@@ -3,6 +3,8 @@
 #ifndef RAFTD_TOKEN_WARNINGS_H
 #define RAFTD_TOKEN_WARNINGS_H
 
+#include "server/common/findings.h"
+
 #include <stddef.h>
 
 struct token_lines;
@@ -23,8 +25,8 @@ struct token_warning {
 
 struct token_warning token_warning_find(const struct token_lines *lines, enum token_warning_kind kind);
 
-/* Returns the code that identifies the warning in the status and in the doctor's findings. */
-const char *token_warning_code(enum token_warning_kind kind);
+/* Returns the doctor's finding for the warning. Its code also identifies the warning in the status. */
+const struct finding_kind *token_warning_finding(enum token_warning_kind kind);
 /* Returns what is wrong: "a token shorter than ...". */
 const char *token_warning_problem(enum token_warning_kind kind);
 /* Returns what the operator should do. */

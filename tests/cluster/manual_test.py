@@ -1,7 +1,6 @@
 """Checks the manual against the program: the output of examples, options and their defaults, error codes and their statuses, and
 the findings of raftd doctor."""
 
-import glob
 import os
 import re
 import signal
@@ -55,15 +54,6 @@ class ManualTest(unittest.TestCase):
         parts = manual.memory_mib()
         self.assertEqual(len(parts), 6)
         self.assertIn(f"The sum is {sum(parts.values()) / 1024:.1f} GiB by default", manual.page("docs/limits.md", "Memory"))
-
-    def test_troubleshooting_has_every_finding_of_the_doctor(self):
-        found = set()
-        for path in glob.glob(os.path.join(ROOT, "api", "**", "checkup_*.c"), recursive=True):
-            for call in re.findall(r"checkup_add\((.*?)\);", read(path), re.DOTALL):
-                found |= set(re.findall(r'"(\w+)"', call))
-        found |= set(re.findall(r'^    \{"(\w+)",', read(os.path.join(ROOT, "server", "access", "token_lines.c")), re.MULTILINE))
-        self.assertGreater(len(found), 20)
-        self.assertEqual(set(rows(manual.page("docs/troubleshooting.md", "raftd doctor"))), found)
 
     def test_metrics_page_lists_every_alert_with_its_severity(self):
         alerts = dict(re.findall(r"alert: (\w+).*?severity: (\w+)", read("api", "prometheus", "alerts.yml"), re.DOTALL))

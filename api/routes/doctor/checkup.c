@@ -24,10 +24,9 @@ struct members_label checkup_label(const struct checkup *checkup, raft_node_id i
     return node != NULL ? node->label : members_label(NULL, id);
 }
 
-struct checkup_finding *checkup_add(struct checkup_findings *findings, enum checkup_severity severity, const char *code,
-                                    raft_node_id node) {
+struct checkup_finding *checkup_add(struct checkup_findings *findings, const struct finding_kind *kind, raft_node_id node) {
     size_t place = findings->count < CHECKUP_FINDINGS_MAX ? findings->count++ : CHECKUP_FINDINGS_MAX - 1;
-    findings->list[place] = (struct checkup_finding){.severity = severity, .code = code, .node = node};
+    findings->list[place] = (struct checkup_finding){.severity = kind->severity, .code = kind->code, .node = node};
     return &findings->list[place];
 }
 

@@ -12,6 +12,7 @@
 #include "server/peers/peers.h"
 #include "server/access/token_warnings.h"
 #include "server/base/command_line.h"
+#include "server/common/findings.h"
 #include "server/node/events.h"
 #include "server/members/members.h"
 
@@ -42,7 +43,6 @@ enum {
 
 struct cJSON;
 
-enum checkup_severity { CHECKUP_HINT, CHECKUP_WARNING, CHECKUP_PROBLEM };
 /* "hint", "warning", "problem". */
 const char *checkup_severity_name(enum checkup_severity severity);
 
@@ -204,8 +204,7 @@ bool checkup_is_bad(const struct checkup_findings *findings);
 /* -- The parts of checkup_judge (api/routes/doctor/doctor.h) -- */
 
 /* A new one, to be worded; the last one again when there are too many. */
-struct checkup_finding *checkup_add(struct checkup_findings *findings, enum checkup_severity severity, const char *code,
-                                    raft_node_id node);
+struct checkup_finding *checkup_add(struct checkup_findings *findings, const struct finding_kind *kind, raft_node_id node);
 /* Words for one of its texts; cut where they are too many. */
 void checkup_say(char out[CHECKUP_TEXT_SIZE], const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Whether that place is occupied by whom it should be: what a stranger says of itself is nobody's. */

@@ -26,7 +26,8 @@ static void look_at_drift(const struct checkup *checkup, const struct checkup_no
         return;
     }
     bool bad = drift >= CHECKUP_DRIFT_BAD_PER_MILLE;
-    struct checkup_finding *found = checkup_add(findings, bad ? CHECKUP_PROBLEM : CHECKUP_WARNING, "clock_drift", node->id);
+    struct checkup_finding *found = checkup_add(findings, &finding_clock_drift, node->id);
+    found->severity = bad ? CHECKUP_PROBLEM : found->severity;
     checkup_say(found->problem, "the clock of node %s runs too %s%s", node->label.text, fast ? "fast" : "slow",
                 bad ? ": lease reads may be wrong" : "");
     checkup_say(found->evidence,
@@ -50,7 +51,7 @@ static void look_at_wall(const struct checkup *checkup, const struct checkup_nod
     if (apart_ms < CHECKUP_WALL_APART_MS + way_ms) {
         return;
     }
-    struct checkup_finding *found = checkup_add(findings, CHECKUP_HINT, "wall_clock", node->id);
+    struct checkup_finding *found = checkup_add(findings, &finding_wall_clock, node->id);
     checkup_say(found->problem, "the wall clock of node %s is off", node->label.text);
     checkup_say(found->evidence,
                 "%" PRIu64 " s %s that of node %s; raftd does not depend on it, but certificates and logs do",

@@ -75,7 +75,7 @@ static void look_at_leader(const struct checkup *checkup, struct checkup_finding
     if (checkup->cluster_id[0] == '\0' || checkup->leader != 0 || voters.all == 0) {
         return;
     }
-    struct checkup_finding *found = checkup_add(findings, CHECKUP_PROBLEM, "no_leader", 0);
+    struct checkup_finding *found = checkup_add(findings, &finding_no_leader, 0);
     checkup_say(found->problem, "there is no leader, so nothing can be written");
     size_t size = (size_t)snprintf(found->evidence, sizeof found->evidence,
                                    "node %s knows no leader in term %" PRIu64 "; %zu of %zu voters answer it",
@@ -116,7 +116,7 @@ static void look_at_changes(const struct checkup *checkup, struct checkup_findin
     if (checkup->leader_changes - asked_for <= CHECKUP_LEADER_CHANGES) {
         return;
     }
-    struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "leader_changes", 0);
+    struct checkup_finding *found = checkup_add(findings, &finding_leader_changes, 0);
     checkup_say(found->problem, "the leader changed %zu times within %d minutes", checkup->leader_changes,
                 CHECKUP_LEADER_CHANGES_MS / 60000);
     checkup_say(found->evidence, "node %s saw it at %s UTC", checkup_label(checkup, checkup->self).text,
@@ -228,14 +228,14 @@ static void look_at_voters(const struct checkup *checkup, struct checkup_finding
     struct checkup_voters counted = checkup_voters(checkup);
     size_t voters = checkup->leader != 0 && !counted.more_to_come ? counted.all : 0;
     if (voters == 1) {
-        struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "one_voter", 0);
+        struct checkup_finding *found = checkup_add(findings, &finding_one_voter, 0);
         checkup_say(found->problem,
                     "there is only one voter: if it fails, everything stops, and if its disk fails, all data "
                     "is lost");
         checkup_say(found->evidence, "the configuration has 1 voter");
         advise_two_more_voters(checkup, found);
     } else if (voters > 0 && voters % 2 == 0) {
-        struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "even_voters", 0);
+        struct checkup_finding *found = checkup_add(findings, &finding_even_voters, 0);
         checkup_say(found->problem, "an even number of voters tolerates no more failures than one voter fewer");
         checkup_say(found->evidence, "%zu voters need a majority of %zu: %zu may fail, the same as with %zu", voters,
                     voters / 2 + 1, (voters - 1) / 2, voters - 1);
@@ -261,7 +261,7 @@ static void look_at_versions(const struct checkup *checkup, struct checkup_findi
         }
     }
     if (mixed) {
-        struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "mixed_versions", 0);
+        struct checkup_finding *found = checkup_add(findings, &finding_mixed_versions, 0);
         checkup_say(found->problem, "nodes run different versions: an upgrade is not finished");
         checkup_say(found->evidence, "%s", list);
         checkup_say(found->command,
@@ -286,7 +286,7 @@ static void look_at_levels(const struct checkup *checkup, struct checkup_finding
         if (!checkup_is_ours(checkup, node) || node->version[0] == '\0' || node->level == newest->level) {
             continue;
         }
-        struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "level_too_low", node->id);
+        struct checkup_finding *found = checkup_add(findings, &finding_level_too_low, node->id);
         checkup_say(found->problem, "node %s runs an older raftd than others: the upgrade cannot be finished",
                     node->label.text);
         checkup_say(found->evidence, "it supports feature levels up to %" PRIu64 ", node %s up to %" PRIu64, node->level,
@@ -295,7 +295,7 @@ static void look_at_levels(const struct checkup *checkup, struct checkup_finding
         all = false;
     }
     if (all && leader != NULL && leader->upgrade_adds[0] != '\0') {
-        struct checkup_finding *found = checkup_add(findings, CHECKUP_HINT, "upgrade_unfinished", 0);
+        struct checkup_finding *found = checkup_add(findings, &finding_upgrade_unfinished, 0);
         checkup_say(found->problem, "the upgrade can be finished; that adds %s", leader->upgrade_adds);
         checkup_say(found->evidence, "all members run the new version, and each can still go back to the one before");
         checkup_say(found->command, "raftctl upgrade   # no node can go back afterwards");

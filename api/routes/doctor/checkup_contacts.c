@@ -77,7 +77,7 @@ static bool do_both_serve(const struct checkup *checkup, const struct checkup_no
 
 static void tell_elsewhere(const struct checkup *checkup, const struct checkup_node *node,
                            struct checkup_findings *findings) {
-    struct checkup_finding *found = checkup_add(findings, CHECKUP_PROBLEM, "other_cluster", node->id);
+    struct checkup_finding *found = checkup_add(findings, &finding_other_cluster, node->id);
     if (checkup->leader != 0 && (node->id == checkup->leader || is_heard(checkup, node))) {
         checkup_say(found->problem, "node %s is in this cluster, but its URL leads to a node of another cluster",
                     node->label.text);
@@ -121,7 +121,7 @@ static void tell_elsewhere(const struct checkup *checkup, const struct checkup_n
 
 static void tell_stranger(const struct checkup *checkup, const struct checkup_node *node,
                           struct checkup_findings *findings) {
-    struct checkup_finding *found = checkup_add(findings, CHECKUP_PROBLEM, "other_cluster", node->id);
+    struct checkup_finding *found = checkup_add(findings, &finding_other_cluster, node->id);
     /* Identical nodes get an id with their disk (--discover): one that comes back without it is another member. */
     if (checkup_find(checkup, node->said_id) != NULL && strcmp(node->cluster_id, checkup->cluster_id) == 0) {
         checkup_say(found->problem, "node %s came back as node %s, or lost its address to it", node->label.text,
@@ -146,7 +146,7 @@ static void tell_refusal(const struct checkup *checkup, size_t place, const stru
     const struct checkup_node *node = &checkup->nodes[place];
     size_t self = (size_t)(checkup_find(checkup, checkup->self) - checkup->nodes);
     bool told = checkup->reach[self][place] == view->refusal; /* To the node that is asked. */
-    struct checkup_finding *found = checkup_add(findings, CHECKUP_PROBLEM, "refused", node->id);
+    struct checkup_finding *found = checkup_add(findings, &finding_refused, node->id);
     checkup_say(found->evidence, "%s: %s (asked by %s)", node->url, told ? node->why : checkup->reach_why[place],
                 view->refused);
     if (view->refusal == CHECKUP_TOKEN_REFUSED) {
@@ -187,7 +187,7 @@ static void tell_silent(const struct checkup *checkup, size_t place, const struc
         snprintf(heard, sizeof heard, "; the leader last had contact with it %" PRIu64 " s ago",
                  peer->last_contact_ms / 1000);
     }
-    struct checkup_finding *found = checkup_add(findings, CHECKUP_PROBLEM, "member_silent", node->id);
+    struct checkup_finding *found = checkup_add(findings, &finding_member_silent, node->id);
     checkup_say(found->problem, "node %s does not respond", node->label.text);
     checkup_say(found->evidence, "%s: %s (asked by %s)%s", node->url, why[0] != '\0' ? why : "no answer", view->missed_by,
                 heard);
@@ -231,7 +231,7 @@ static void tell_unreachable(const struct checkup *checkup, size_t place, const 
     const struct checkup_node *node = &checkup->nodes[place];
     bool by_all = view->reached == 0;
     struct checkup_finding *found =
-        checkup_add(findings, CHECKUP_PROBLEM, by_all ? "advertise_unreachable" : "partly_unreachable", node->id);
+        checkup_add(findings, by_all ? &finding_advertise_unreachable : &finding_partly_unreachable, node->id);
     checkup_say(found->problem, "node %s %s", node->label.text,
                 !by_all                     ? "cannot be reached by some of the others"
                 : checkup->has_etcd_options ? "serves, but the others do not reach it at its peer URL"
@@ -263,7 +263,7 @@ static void report_move(const struct checkup *checkup, const struct checkup_node
     const struct checkup_node *other = &checkup->nodes[node == checkup->nodes ? 1 : 0];
     const char *endpoint =
         node->id != checkup->self || checkup->leader != 0 ? checkup->client_url : checkup_client_url(other);
-    struct checkup_finding *found = checkup_add(findings, CHECKUP_PROBLEM, "member_moved", node->id);
+    struct checkup_finding *found = checkup_add(findings, &finding_member_moved, node->id);
     checkup_say(found->problem, "node %s runs at another address than the member list has", node->label.text);
     checkup_say(found->evidence, "it advertises %s, and is not found at %s", node->new_url, node->url);
     checkup_say(found->command,
@@ -279,7 +279,7 @@ static void look_at_contact(const struct checkup *checkup, const struct checkup_
     if (peer == NULL || peer->last_contact_ms < CHECKUP_SILENT_MS || !checkup_takes_part(checkup, node)) {
         return;
     }
-    struct checkup_finding *found = checkup_add(findings, CHECKUP_PROBLEM, "member_without_contact", node->id);
+    struct checkup_finding *found = checkup_add(findings, &finding_member_without_contact, node->id);
     checkup_say(found->problem, "node %s can be reached, but does not respond to the leader", node->label.text);
     checkup_say(found->evidence, "the leader, node %s, last had contact with it %" PRIu64 " s ago",
                 checkup_label(checkup, checkup->leader).text, peer->last_contact_ms / 1000);

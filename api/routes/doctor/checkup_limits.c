@@ -7,7 +7,8 @@ static void add_finding(const struct checkup_node *node, enum limit limit, struc
     const struct limit_row *row = limit_row_of(limit);
     const struct checkup_limit *hits = &node->limits[limit];
     bool is_acute = row->kind == LIMIT_OF_NODE && hits->last_hit_ms < CHECKUP_LIMIT_WARNING_MS;
-    struct checkup_finding *found = checkup_add(findings, is_acute ? CHECKUP_WARNING : CHECKUP_HINT, "limit_hit", node->id);
+    struct checkup_finding *found = checkup_add(findings, &finding_limit_hit, node->id);
+    found->severity = is_acute ? CHECKUP_WARNING : found->severity;
     checkup_say(found->problem, "node %s has hit the limit %s%s%s%s: %s", node->label.text, row->name,
                 row->option[0] != '\0' ? " (" : "", row->option, row->option[0] != '\0' ? ")" : "", row->effect);
     checkup_say(found->evidence, "%" PRIu64 " %s since the node started, the last one %" PRIu64 " s ago", hits->hits,

@@ -9,7 +9,7 @@
 void checkup_unstarted(const struct checkup *checkup, struct checkup_findings *findings) {
     for (size_t i = 0; i < checkup->unstarted_count; i++) {
         const struct checkup_unstarted *member = &checkup->unstarted[i];
-        struct checkup_finding *found = checkup_add(findings, CHECKUP_HINT, "member_unstarted", member->id);
+        struct checkup_finding *found = checkup_add(findings, &finding_member_unstarted, member->id);
         checkup_say(found->problem, "node %" PRIu64 " was added, and has not started; it is in no majority until then",
                     member->id);
         checkup_say(found->evidence, "no node at %s has joined yet", member->url);

@@ -10,7 +10,7 @@
 /* -- Not, or no more, of the cluster -- */
 
 void checkup_removed(const struct checkup *checkup, const struct checkup_node *node, struct checkup_findings *findings) {
-    struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "removed", node->id);
+    struct checkup_finding *found = checkup_add(findings, &finding_removed, node->id);
     checkup_say(found->problem, "node %s was removed from its cluster and still runs", node->label.text);
     bool alone = checkup_voters(checkup).here == 0;
     checkup_say(found->evidence, "its role is removed%s", alone ? ", and no member answers" : "");
@@ -36,7 +36,7 @@ static void look_at_place(const struct checkup *checkup, const struct checkup_no
     struct checkup_finding *found;
     if (checkup_has_lost_disk(checkup, node)) {
         struct checkup_voters voters = checkup_voters(checkup);
-        found = checkup_add(findings, CHECKUP_PROBLEM, "lost_disk", node->id);
+        found = checkup_add(findings, &finding_lost_disk, node->id);
         checkup_say(found->problem, "node %s has lost its data, or has another data directory", node->label.text);
         checkup_say(found->evidence,
                     "its data directory has instance ID %s, but the configuration has %s: it must not vote%s%s",
@@ -53,7 +53,7 @@ static void look_at_place(const struct checkup *checkup, const struct checkup_no
                         checkup_name_flag(checkup, "replace").text);
         }
     } else if (strcmp(node->role, "waiting") == 0) {
-        found = checkup_add(findings, CHECKUP_PROBLEM, "waiting", node->id);
+        found = checkup_add(findings, &finding_waiting, node->id);
         checkup_say(found->problem, "node %s is in no cluster yet", node->label.text);
         checkup_say(found->evidence, "it waits for %s", node->waits_for[0] != '\0' ? node->waits_for : "others");
         checkup_say(found->command, "start the nodes that do not respond; for the others, the evidence says what to do");
@@ -62,7 +62,7 @@ static void look_at_place(const struct checkup *checkup, const struct checkup_no
     } else if (node->waits_for[0] != '\0') {
         const struct checkup_flag cluster = checkup_name_flag(checkup, "cluster");
         const char *list = checkup->has_etcd_options ? cluster.text : "--cluster list";
-        found = checkup_add(findings, CHECKUP_PROBLEM, "waiting", node->id);
+        found = checkup_add(findings, &finding_waiting, node->id);
         checkup_say(found->problem, "node %s waits for nodes of its %s that are not in the cluster yet", node->label.text,
                     list);
         checkup_say(found->evidence, "%s", node->waits_for);
@@ -77,14 +77,14 @@ static void look_at_place(const struct checkup *checkup, const struct checkup_no
 
 static void look_at_speed(const struct checkup_node *node, struct checkup_findings *findings) {
     if (node->stalled) {
-        struct checkup_finding *found = checkup_add(findings, CHECKUP_PROBLEM, "disk_stalled", node->id);
+        struct checkup_finding *found = checkup_add(findings, &finding_disk_stalled, node->id);
         checkup_say(found->problem,
                     "the disk of node %s does not respond; until it does, that node leads only if no other can",
                     node->label.text);
         checkup_say(found->evidence, "a write has taken %" PRIu64 " ms so far, or one did recently", node->oldest_write_ms);
         checkup_say(found->command, "iostat -x 1; dmesg | tail   # on its machine");
     } else if (node->write_p99_ms > CHECKUP_SLOW_WRITE_MS && node->write_count >= CHECKUP_WRITES_MIN) {
-        struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "disk_slow", node->id);
+        struct checkup_finding *found = checkup_add(findings, &finding_disk_slow, node->id);
         checkup_say(found->problem, "the disk of node %s is slow", node->label.text);
         checkup_say(found->evidence,
                     "1 in 100 of its recent synced writes took %.0f ms or longer (limit: %d ms); %" PRIu64 " writes "
@@ -97,7 +97,7 @@ static void look_at_speed(const struct checkup_node *node, struct checkup_findin
 static void look_at_files(const struct checkup *checkup, const struct checkup_node *node,
                           struct checkup_findings *findings) {
     if (node->files_deleted) {
-        struct checkup_finding *found = checkup_add(findings, CHECKUP_PROBLEM, "files_deleted", node->id);
+        struct checkup_finding *found = checkup_add(findings, &finding_files_deleted, node->id);
         checkup_say(found->problem, "files were deleted in the data directory of node %s: do NOT restart it",
                     node->label.text);
         checkup_say(found->evidence, "files that it writes to were deleted: their content is lost when it stops");
@@ -112,7 +112,7 @@ static void look_at_room(const struct checkup_node *node, struct checkup_finding
     uint64_t wanted = node->storage_bytes > CHECKUP_FREE_BYTES ? node->storage_bytes : (uint64_t)CHECKUP_FREE_BYTES;
     const uint64_t mib = 1024 * 1024;
     if (node->full && !node->files_deleted) {
-        struct checkup_finding *found = checkup_add(findings, CHECKUP_PROBLEM, "disk_full", node->id);
+        struct checkup_finding *found = checkup_add(findings, &finding_disk_full, node->id);
         checkup_say(found->problem, "the disk of node %s has no space for commands", node->label.text);
         /* With so much it has room whatever the size of the disk, and whether the ballast is there or not. */
         const uint64_t enough = SPACE_BALLAST_BYTES + SPACE_KEPT_BYTES + 2 * SPACE_SLACK_BYTES;
@@ -123,7 +123,7 @@ static void look_at_room(const struct checkup_node *node, struct checkup_finding
                     "df -h DIR; du -xh / | sort -h | tail   # on its machine; delete nothing in DIR itself; "
                     "the node continues when there is room");
     } else if (node->free_bytes != UINT64_MAX && node->free_bytes < wanted) {
-        struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "disk_nearly_full", node->id);
+        struct checkup_finding *found = checkup_add(findings, &finding_disk_nearly_full, node->id);
         checkup_say(found->problem, "the disk of node %s is nearly full", node->label.text);
         checkup_say(found->evidence,
                     "%" PRIu64 " MiB are free; wanted: %" PRIu64 " MiB (as much as raftd uses there, at least %d MiB)",
@@ -154,8 +154,8 @@ static void check_quota(const struct checkup *checkup, struct checkup_findings *
         return;
     }
     bool is_full = quota_share(node) >= 1;
-    struct checkup_finding *found = is_full ? checkup_add(findings, CHECKUP_PROBLEM, "state_full", node->id)
-                                            : checkup_add(findings, CHECKUP_WARNING, "state_nearly_full", node->id);
+    struct checkup_finding *found =
+        checkup_add(findings, is_full ? &finding_state_full : &finding_state_nearly_full, node->id);
     if (is_rejecting) {
         checkup_say(found->problem, "the data has reached the quota: writes that add data are rejected");
     } else if (is_full) {
@@ -182,7 +182,7 @@ static void check_extended_quota(const struct checkup *checkup, struct checkup_f
     for (size_t i = 0; i < checkup->count; i++) {
         const struct checkup_node *node = &checkup->nodes[i];
         if (checkup_is_ours(checkup, node) && node->state_default_max_bytes != 0) {
-            struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "quota_extended", node->id);
+            struct checkup_finding *found = checkup_add(findings, &finding_quota_extended, node->id);
             checkup_say(found->problem, "the default quota was extended for data that was stored without it: "
                                         "a node may run out of memory during a snapshot");
             checkup_say(found->evidence,
@@ -199,7 +199,7 @@ static void check_extended_quota(const struct checkup *checkup, struct checkup_f
 static void look_at_state(const struct checkup *checkup, const struct checkup_node *node,
                           struct checkup_findings *findings) {
     if (node->diverged_since != 0) {
-        struct checkup_finding *found = checkup_add(findings, CHECKUP_PROBLEM, "diverged", node->id);
+        struct checkup_finding *found = checkup_add(findings, &finding_diverged, node->id);
         checkup_say(found->problem, "the state of node %s differs from the majority's; it answers no queries",
                     node->label.text);
         checkup_say(found->evidence, "it differs since index %" PRIu64 " or before", node->diverged_since);
@@ -207,7 +207,7 @@ static void look_at_state(const struct checkup *checkup, const struct checkup_no
                                     "(memtest86+)");
     }
     if (node->divergence_alarm) {
-        struct checkup_finding *found = checkup_add(findings, CHECKUP_PROBLEM, "divergence_alarm", 0);
+        struct checkup_finding *found = checkup_add(findings, &finding_divergence_alarm, 0);
         checkup_say(found->problem, "states differ, and no majority agrees on one");
         checkup_say(found->evidence, "the leader, node %s, reports this; state_hash in each status shows which nodes agree",
                     node->label.text);
@@ -225,8 +225,8 @@ static void look_at_certificate(const struct checkup *checkup, const struct chec
         return;
     }
     bool now = left_s < CHECKUP_EXPIRES_NOW_S;
-    struct checkup_finding *found =
-        checkup_add(findings, now ? CHECKUP_PROBLEM : CHECKUP_WARNING, "certificate_expires", node->id);
+    struct checkup_finding *found = checkup_add(findings, &finding_certificate_expires, node->id);
+    found->severity = now ? CHECKUP_PROBLEM : found->severity;
     checkup_say(found->problem, "the certificate of node %s, or its authority's, %s", node->label.text,
                 left_s == 0 ? "has expired" : "expires soon");
     checkup_say(found->evidence, "%" PRIu64 " hours are left", left_s / 3600);
@@ -241,7 +241,7 @@ static void look_at_certificate(const struct checkup *checkup, const struct chec
 static void look_at_tokens(const struct checkup *checkup, const struct checkup_node *node,
                            struct checkup_findings *findings) {
     if (node->tokens_optional) {
-        struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "tokens_optional", node->id);
+        struct checkup_finding *found = checkup_add(findings, &finding_tokens_optional, node->id);
         checkup_say(found->problem, "node %s accepts requests without a token", node->label.text);
         checkup_say(found->evidence, "--tokens-optional is on; %" PRIu64 " requests since its start had none",
                     node->without_token);
@@ -256,7 +256,7 @@ static void check_token_file(const struct checkup *checkup, const struct checkup
                              struct checkup_findings *findings) {
     for (enum token_warning_kind kind = 0; kind < TOKEN_WARNING_KINDS; kind++) {
         if (node->token_warnings[kind][0] != '\0') {
-            struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, token_warning_code(kind), node->id);
+            struct checkup_finding *found = checkup_add(findings, token_warning_finding(kind), node->id);
             checkup_say(found->problem, "the token file of node %s has %s", node->label.text, token_warning_problem(kind));
             checkup_say(found->evidence, "%s of its %s", node->token_warnings[kind],
                         checkup_name_flag(checkup, "token-file").text);
@@ -267,7 +267,7 @@ static void check_token_file(const struct checkup *checkup, const struct checkup
 
 static void look_at_tls(const struct checkup *checkup, const struct checkup_node *node, struct checkup_findings *findings) {
     if (node->tls_optional) {
-        struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "tls_optional", node->id);
+        struct checkup_finding *found = checkup_add(findings, &finding_tls_optional, node->id);
         checkup_say(found->problem, "node %s accepts connections without TLS", node->label.text);
         checkup_say(found->evidence, "--tls-optional is on; %" PRIu64 " connections since its start did not use TLS",
                     node->without_tls);
@@ -280,7 +280,7 @@ static void look_at_tls(const struct checkup *checkup, const struct checkup_node
 
 static void check_open_ports(const struct checkup_node *node, struct checkup_findings *findings) {
     if (node->open_urls[0] != '\0') {
-        struct checkup_finding *found = checkup_add(findings, CHECKUP_WARNING, "open_port", node->id);
+        struct checkup_finding *found = checkup_add(findings, &finding_open_port, node->id);
         checkup_say(found->problem, "anyone who reaches node %s can read and change all data", node->label.text);
         checkup_say(found->evidence, "open without a token or certificate: %s", node->open_urls);
         checkup_say(found->command, "listen on https with --trusted-ca-file and --peer-trusted-ca-file, or set "
@@ -304,7 +304,7 @@ static bool has_forgotten(const struct checkup *checkup, const struct checkup_no
 static void tell_forgotten(const struct checkup *checkup, const struct checkup_node *node,
                            struct checkup_findings *findings) {
     struct checkup_voters voters = checkup_voters(checkup);
-    struct checkup_finding *found = checkup_add(findings, CHECKUP_PROBLEM, "forgot_entries", node->id);
+    struct checkup_finding *found = checkup_add(findings, &finding_forgot_entries, node->id);
     checkup_say(found->problem,
                 "node %s has forgotten entries that it acknowledged: its data directory is an older copy, or two "
                 "processes run on copies of one",
@@ -342,7 +342,7 @@ static void look_at_progress(const struct checkup *checkup, const struct checkup
     }
     const char *kind = node->voter ? "voter" : "learner";
     struct checkup_finding *found =
-        checkup_add(findings, CHECKUP_WARNING, node->voter ? "voter_stuck" : "learner_stuck", node->id);
+        checkup_add(findings, node->voter ? &finding_voter_stuck : &finding_learner_stuck, node->id);
     checkup_say(found->problem, "node %s, a %s, does not catch up%s", node->label.text, kind,
                 node->promote ? ", so it is not promoted to voter" : "");
     checkup_say(found->evidence, "it has the log up to %" PRIu64 " of %" PRIu64 ", and made no progress in %d ms",

@@ -88,8 +88,8 @@ static void read_waiting(const struct checkup *checkup, const cJSON *status, str
 static void read_token_warnings(const cJSON *status, struct checkup_node *node) {
     for (enum token_warning_kind kind = 0; kind < TOKEN_WARNING_KINDS; kind++) {
         node->token_warnings[kind][0] = '\0';
-        read_text(response_json_object(status, "token_warnings"), token_warning_code(kind), node->token_warnings[kind],
-                  sizeof node->token_warnings[kind]);
+        read_text(response_json_object(status, "token_warnings"), token_warning_finding(kind)->code,
+                  node->token_warnings[kind], sizeof node->token_warnings[kind]);
     }
 }
 

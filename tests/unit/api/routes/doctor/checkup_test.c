@@ -869,7 +869,7 @@ START_TEST(too_many_findings_are_cut_off) {
     given_a_healthy_cluster();
     findings->count = 0;
     for (size_t i = 0; i < CHECKUP_FINDINGS_MAX + 5; i++) {
-        checkup_add(findings, CHECKUP_HINT, "some", 1);
+        checkup_add(findings, &finding_wall_clock, 1);
     }
     ck_assert_uint_eq(findings->count, CHECKUP_FINDINGS_MAX);
     end();
