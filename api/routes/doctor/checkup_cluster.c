@@ -269,7 +269,7 @@ static void look_at_versions(const struct checkup *checkup, struct checkup_findi
     }
 }
 
-/* Members that keep the others from what those know; without them, the upgrade can be finished (docs/running.md). */
+/* Members that keep the others from what those know; without them, the upgrade can be finished (docs/upgrade.md). */
 static void look_at_levels(const struct checkup *checkup, struct checkup_findings *findings) {
     const struct checkup_node *newest = NULL;
     const struct checkup_node *leader = NULL; /* Others may not have all of the log yet. */
