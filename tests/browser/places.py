@@ -46,12 +46,13 @@ class Places(PageCase):
         wait_for(lambda: self.browser.run(PANEL_TITLES) == VIEWS["#/history"], PATIENCE, "the place before")
         self.assert_quiet_console()
 
-    def test_the_first_screen_shows_state_leader_last_event_and_advice(self):
+    def test_the_first_screen_shows_state_leader_and_nodes(self):
         self.stand_in.state = "unreachable"
         self.open_page(place="")
         wait_for(lambda: self.browser.text("#findings h3"), PATIENCE, "what to do")
-        for element_id, text in (("headline", "Node 3 is missing"), ("figure-leader", "node 1"), ("last-event", "Node "),
-                                 ("findings", "systemctl restart raftd")):
+        self.assertIn("systemctl restart raftd", self.browser.text("#findings"))
+        self.assertIn("Node ", self.browser.text("#last-event"))
+        for element_id, text in (("headline", "Node 3 is missing"), ("figure-leader", "node 1"), ("nodes", "no response")):
             with self.subTest(element_id):
                 self.assertTrue(self.browser.run(IS_IN_VIEWPORT, element_id))
                 self.assertIn(text, self.browser.text(f"#{element_id}"))
