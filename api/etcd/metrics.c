@@ -14,6 +14,7 @@ static void write_server(struct exposition *text, const struct api *api, const s
     const uint64_t *outcomes = api->http_metrics.commands;
     struct node_brief brief;
     node_brief(api->node, &brief);
+    /* Labels: server_version. */
     exposition_begin(text, "etcd_server_version", "gauge", "Always 1; the label has the version that clients are shown.");
     exposition_number(text, "server_version=\"" GATEWAY_VERSION "\"", 1);
     exposition_gauge(text, "etcd_server_has_leader",
@@ -41,6 +42,7 @@ static void write_storage(struct exposition *text, const struct api *api, const 
     exposition_gauge(text, "etcd_mvcc_db_total_size_in_use_in_bytes", "The same size: the state has no free pages.",
                      quota->bytes);
     if (quota->max_bytes != 0) { /* With 0, the alerts on the quota would always fire. */
+        /* It is missing if there is none. */
         exposition_gauge(text, "etcd_server_quota_backend_bytes", "The quota of this node.", quota->max_bytes);
     }
 }
@@ -56,6 +58,7 @@ static const char *format_member(const char *name, raft_node_id id, char out_lab
 static void write_peer_requests(struct exposition *text, const struct node_metrics *metrics,
                                 const struct members *members) {
     char label[EXPOSITION_LABELS_SIZE];
+    /* Labels: To. */
     exposition_begin(text, "etcd_network_peer_round_trip_time_seconds", "histogram",
                      "Round-trip time of the heartbeats that this node has sent as the leader.");
     for (size_t i = 0; i < metrics->peer_count; i++) {
@@ -65,6 +68,7 @@ static void write_peer_requests(struct exposition *text, const struct node_metri
                                  FIRST_BUCKET);
         }
     }
+    /* Labels: To. */
     exposition_begin(text, "etcd_network_peer_sent_failures_total", "counter", "Requests that got no response.");
     for (size_t i = 0; i < metrics->peer_count; i++) {
         const struct node_metrics_peer *peer = metrics->peers[i];
@@ -120,10 +124,13 @@ static void write_calls(struct exposition *text, struct grpc_counters *counters)
         (void)grpc_counters_find(counters, gateway_find_method(always[i], strlen(always[i])));
     }
     char labels[EXPOSITION_LABELS_SIZE];
+    /* Labels: grpc_type, grpc_service, grpc_method. Calls over gRPC and JSON count, except watches and keep-alives over
+     * JSON. */
     exposition_begin(text, "grpc_server_started_total", "counter", "Calls that have begun.");
     for (size_t i = 0; i < counters->count; i++) {
         exposition_number(text, format_call(counters->methods[i].method, NULL, labels), counters->methods[i].started);
     }
+    /* Labels: grpc_type, grpc_service, grpc_method, grpc_code. A series appears with the first call of its method. */
     exposition_begin(text, "grpc_server_handled_total", "counter", "Calls that have ended, by their status.");
     for (size_t i = 0; i < counters->count; i++) {
         const struct grpc_method_counts *counts = &counters->methods[i];
@@ -144,8 +151,10 @@ void gateway_write_metrics(const struct api *api, const struct node_status *stat
     write_server(text, api, status);
     write_storage(text, api, &status->quota);
     write_peer_requests(text, node_measures(api->node), &status->members);
+    /* Labels: To. The bodies of requests and responses count. */
     exposition_begin(text, "etcd_network_peer_sent_bytes_total", "counter", "Bytes of the messages sent to a member.");
     write_peer_bytes(text, peers_traffic(api->peers), status, true);
+    /* Labels: From. */
     exposition_begin(text, "etcd_network_peer_received_bytes_total", "counter",
                      "Bytes of the messages received from a member.");
     write_peer_bytes(text, peers_traffic(api->peers), status, false);

@@ -1,5 +1,5 @@
-/* One function for each part of the house; docs/metrics.md has the table of all families, which a test compares with this.
- */
+/* Writes /metrics. `make docs` writes the tables of docs/metrics.md from the calls that begin a family, here and in other
+ * files. A comment above such a call lists the family's labels, and adds to its help text. */
 #include "api/routes/handlers.h"
 
 #include "api/http/answer.h"
@@ -18,9 +18,11 @@ enum { FIRST_OF_WRITES = 6, FIRST_OF_APPLYING = 0 };
 static void write_identity(struct exposition *text, const struct api *api, const struct node_status *status) {
     char labels[EXPOSITION_LABELS_SIZE];
     char value[EXPOSITION_VALUE_SIZE];
+    /* Labels: version. */
     exposition_begin(text, "raftd_build_info", "gauge", "Always 1; the version of the program is in the label.");
     snprintf(labels, sizeof labels, "version=\"%s\"", exposition_value(RAFTD_VERSION, value));
     exposition_number(text, labels, 1);
+    /* Labels: node, cluster, machine. */
     exposition_begin(text, "raftd_node_info", "gauge",
                      "Always 1; the labels identify the node, its cluster and its state machine. cluster is empty while "
                      "the node belongs to none.");
@@ -30,6 +32,7 @@ static void write_identity(struct exposition *text, const struct api *api, const
 }
 
 static void write_role(struct exposition *text, const struct api *api, const struct node_status *status) {
+    /* Labels: role. */
     exposition_begin(text, "raftd_role", "gauge", "1 for the role that this node has now, 0 for the others.");
     for (int i = NODE_LEADER; i <= NODE_REMOVED; i++) {
         char labels[EXPOSITION_LABELS_SIZE];
@@ -52,6 +55,7 @@ static void write_role(struct exposition *text, const struct api *api, const str
 
 static void write_members(struct exposition *text, const struct node_status *status) {
     uint64_t voters = members_count_voters(&status->members);
+    /* It changes when an [upgrade](upgrade.md) is finished. */
     exposition_gauge(text, "raftd_level",
                      "Feature level of the cluster, which determines what its nodes store and compute.", status->level);
     exposition_gauge(text, "raftd_level_known", "Highest feature level that this node's raftd supports.",
@@ -90,6 +94,7 @@ static void write_snapshots(struct exposition *text, const struct node_status *s
 static void write_disk(struct exposition *text, const struct api *api, const struct node_disk_status *disk) {
     struct histogram durations;
     api->host.disk_writes(api->host.context, &durations);
+    /* Its count is the number of syncs. */
     exposition_begin(text, "raftd_disk_write_duration_seconds", "histogram",
                      "How long one batch took to be written to the log and synced, regardless of its number of entries.");
     exposition_histogram(text, NULL, &durations, FIRST_OF_WRITES);
@@ -107,6 +112,7 @@ static void write_disk(struct exposition *text, const struct api *api, const str
                      disk->full ? 1 : 0);
     uint64_t snapshots = api->host.snapshots_bytes(api->host.context);
     uint64_t all = api->host.storage_bytes(api->host.context);
+    /* Labels: part. The value is about a second old. */
     exposition_begin(text, "raftd_storage_bytes", "gauge",
                      "Bytes of this node's data directory without its reserve: leveldb (the log, mostly), and snapshots.");
     exposition_number(text, "part=\"leveldb\"", all > snapshots ? all - snapshots : 0);
@@ -122,13 +128,18 @@ static void write_quota(struct exposition *text, const struct node_quota_status 
     if (!quota->known) {
         return;
     }
+    /* Only if the state machine reports its size. */
     exposition_gauge(text, "raftd_state_bytes", "Size of the state machine's state, without its history.", quota->bytes);
+    /* Only if the state machine reports its size. */
     exposition_gauge(text, "raftd_state_history_bytes",
                      "Size of the history, which the leader drops to stay within the quota.", quota->history_bytes);
+    /* Only if the state machine reports its size. */
     exposition_gauge(text, "raftd_state_max_bytes", "The quota of this node, --max-state-bytes; 0 if there is none.",
                      quota->max_bytes);
+    /* Only if the state machine reports its size. */
     exposition_gauge(text, "raftd_state_full", "1 while the state has reached the quota of this node or of its leader.",
                      quota->full || quota->leader_full ? 1 : 0);
+    /* Only if the state machine reports its size. */
     exposition_begin(text, "raftd_state_quota_rejections_total", "counter",
                      "Commands that this node rejected as the leader because of the quota.");
     exposition_number(text, NULL, quota->rejected);
@@ -137,6 +148,7 @@ static void write_quota(struct exposition *text, const struct node_quota_status 
 static void write_machine(struct exposition *text, const struct api *api, const struct node_status *status) {
     exposition_begin(text, "raftd_apply_duration_seconds", "histogram", "How long it took to apply one log entry.");
     exposition_histogram(text, NULL, &node_measures(api->node)->apply, FIRST_OF_APPLYING);
+    /* See [work](limits.md#work). */
     exposition_begin(text, "raftd_work_total", "counter", "Work of the event loop: keys visited, and units of 256 bytes.");
     exposition_number(text, NULL, node_measures(api->node)->work);
     exposition_gauge(text, "raftd_work_turn_max", "The most work that one turn of the event loop has done.",
@@ -180,11 +192,15 @@ static void write_process(struct exposition *text, const struct api *api) {
 static void write_backups(struct exposition *text, const struct backups *backups) {
     struct backups_status status;
     backups_status(backups, &status);
+    /* Only with that option. */
     exposition_counter(text, "raftd_backups_total", "Backups that this node has put into --backup-dir.", status.taken);
+    /* Only with `--backup-dir`. */
     exposition_counter(text, "raftd_backups_failed_total",
                        "Backups that this node could not write; its log says why, and it tries again.", status.failed);
+    /* Only with `--backup-dir`. Only the leader keeps it up to date. */
     exposition_gauge(text, "raftd_backup_index",
                      "Index of the newest backup that this node has written or found, 0 for none.", status.index);
+    /* Only with `--backup-dir`. */
     exposition_gauge(text, "raftd_backup_timestamp_seconds",
                      "When the newest backup was written, or found to be still current, in seconds since 1970.",
                      (uint64_t)status.time);
@@ -195,11 +211,13 @@ static void write_options(struct exposition *text, const struct api *api) {
         write_backups(text, api->options.backups);
     }
     if (api->options.audit != NULL) {
+        /* Only with `--audit-log`. */
         exposition_counter(text, "raftd_audit_failures_total", "Lines of the audit log that could not be written.",
                            audit_failures(api->options.audit));
     }
     int64_t expiry_s = api_certificate_expiry_s(api);
     if (expiry_s != 0) {
+        /* Only with TLS. */
         exposition_gauge(text, "raftd_tls_certificate_expires_seconds",
                          "When this node's certificate or its authority's expires, in seconds since 1970.",
                          (uint64_t)expiry_s);

@@ -24,14 +24,17 @@ static void write_outcomes(struct exposition *text, const char *family, const ch
 }
 
 static void write_proposals(struct exposition *text, const struct http_metrics *figures) {
+    /* Labels: outcome. */
     write_outcomes(text, "raftd_proposals_total",
                    "Commands that clients proposed to this node, by outcome: done (applied), duplicate (a retry of an "
                    "applied command), invalid (a client error), rejected (no leader, overloaded, disk full, ...), "
                    "unknown (it may still be applied), gone (the client disconnected first).",
                    figures->commands, true);
+    /* Labels: outcome. */
     write_outcomes(text, "raftd_queries_total",
                    "Queries that this node received, by outcome; the outcomes are those of raftd_proposals_total.",
                    figures->queries, false);
+    /* Only successful commands count. */
     exposition_begin(text, "raftd_propose_duration_seconds", "histogram",
                      "How long a client waited for a single command to be committed and applied, forwarding included.");
     exposition_histogram(text, NULL, &figures->propose, FIRST_OF_REQUESTS);
@@ -40,6 +43,7 @@ static void write_proposals(struct exposition *text, const struct http_metrics *
         [NODE_LEASE] = "consistency=\"lease\"",
         [NODE_STALE] = "consistency=\"stale\"",
     };
+    /* Labels: consistency. Only successful queries count. */
     exposition_begin(text, "raftd_query_duration_seconds", "histogram",
                      "How long a client waited for a query to be answered, by consistency.");
     for (int i = 0; i < HTTP_METRICS_CONSISTENCY_COUNT; i++) {
@@ -54,6 +58,9 @@ static void request_labels(char labels[EXPOSITION_LABELS_SIZE], int class, int s
 
 static void write_requests(struct exposition *text, const struct http_metrics *figures) {
     char labels[EXPOSITION_LABELS_SIZE];
+    /* Labels: route, status. `status` is a class such as `2xx`. The other routes are `propose`, `query`, `session`,
+     * `watch`, `status`, `admin`, `peer`, `monitor` and `page`. A gRPC call counts with the status that the JSON gateway
+     * has for its code. */
     exposition_begin(text, "raftd_http_requests_total", "counter",
                      "Requests answered, by kind of route and class of status. route=none: there is no such path.");
     for (int class = 0; class < ROUTE_CLASS_COUNT; class ++) {
@@ -62,6 +69,7 @@ static void write_requests(struct exposition *text, const struct http_metrics *f
             exposition_number(text, labels, histogram_count(&figures->http[class][status]));
         }
     }
+    /* Labels: route, status. */
     exposition_begin(text, "raftd_http_request_duration_seconds", "histogram",
                      "Time from receiving the complete request to the start of the response. For a watch, until its "
                      "stream starts.");
@@ -103,6 +111,7 @@ static void write_queues(struct exposition *text, const struct api *api, const s
     exposition_gauge(text, "raftd_queries_waiting", "Queries accepted and not yet answered.", status->queries_waiting);
     exposition_gauge(text, "raftd_peer_requests_waiting", "Requests to other nodes that have no answer yet.",
                      status->calls);
+    /* See [memory](limits.md#memory). */
     exposition_gauge(text, "raftd_client_memory_bytes", "Memory that this node holds for its clients.",
                      api->account.used + api->anonymous.used);
     exposition_gauge(text, "raftd_client_memory_peak_bytes", "Highest value of raftd_client_memory_bytes since the start.",
@@ -125,18 +134,21 @@ static uint64_t lag_of(const struct node_status *status, const struct raft_peer_
 
 static void write_lag(struct exposition *text, const struct api *api, const struct node_status *status) {
     char labels[EXPOSITION_LABELS_SIZE];
+    /* Labels: peer. */
     exposition_begin(text, "raftd_peer_match_index", "gauge",
                      "On the leader: the highest index known to be replicated to each peer.");
     for (size_t i = 0; i < status->raft.peer_count; i++) {
         peer_labels(labels, status->raft.peers[i].id);
         exposition_number(text, labels, status->raft.peers[i].match_index);
     }
+    /* Labels: peer. */
     exposition_begin(text, "raftd_peer_lag_entries", "gauge",
                      "On the leader: how many log entries each peer has not acknowledged.");
     for (size_t i = 0; i < status->raft.peer_count; i++) {
         peer_labels(labels, status->raft.peers[i].id);
         exposition_number(text, labels, lag_of(status, &status->raft.peers[i]));
     }
+    /* Labels: peer. */
     exposition_begin(text, "raftd_peer_last_contact_seconds", "gauge",
                      "On the leader: time since each peer last responded.");
     for (size_t i = 0; i < status->raft.peer_count; i++) {
@@ -152,6 +164,7 @@ static void write_states(struct exposition *text, const struct node_status *stat
         const char *name;
     } states[] = {{RAFT_PROBE, "probe"}, {RAFT_REPLICATE, "replicate"}, {RAFT_SNAPSHOT, "snapshot"}};
     char labels[EXPOSITION_LABELS_SIZE];
+    /* Labels: peer, state. */
     exposition_begin(text, "raftd_peer_state", "gauge",
                      "On the leader: 1 for each peer's current replication state. replicate: entries are streamed. "
                      "probe: the leader is searching for the last matching entry, or the peer does not respond. "
@@ -163,6 +176,7 @@ static void write_states(struct exposition *text, const struct node_status *stat
             exposition_number(text, labels, peer->state == states[j].state ? 1 : 0);
         }
     }
+    /* Labels: peer. */
     exposition_begin(text, "raftd_peer_snapshot_ratio", "gauge",
                      "On the leader: progress of each snapshot transfer to a peer, from 0 to 1.");
     for (size_t i = 0; i < status->raft.peer_count; i++) {
@@ -186,6 +200,7 @@ static void rpc_labels(char labels[EXPOSITION_LABELS_SIZE], uint64_t id, size_t 
 static void write_round_trips(struct exposition *text, const struct node_metrics *measures,
                               const struct node_status *status) {
     char labels[EXPOSITION_LABELS_SIZE];
+    /* Labels: peer, rpc. */
     exposition_begin(text, "raftd_peer_round_trip_seconds", "histogram",
                      "Round-trip time of this node's requests to peers. heartbeat covers the network and the peer's "
                      "event loop; append_entries also includes the peer's disk write.");
@@ -197,6 +212,7 @@ static void write_round_trips(struct exposition *text, const struct node_metrics
             }
         }
     }
+    /* Labels: peer, rpc. */
     exposition_begin(text, "raftd_peer_requests_failed_total", "counter",
                      "Requests of this node that other nodes did not answer.");
     for (size_t i = 0; i < measures->peer_count; i++) {

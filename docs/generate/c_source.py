@@ -6,14 +6,25 @@ import sys
 from typing import Iterator
 
 COMMENT = r"^ */\* ((?:(?!\*/)(?s:.))*)\*/\n"
+STRING = r'(?:"(?:[^"\\]|\\.)*"\s*)+'  # One literal, or several adjacent ones.
 
 
-def read_rows(path: str, pattern: str) -> Iterator[tuple[re.Match[str], str]]:
-    """Yields each match of `pattern` with the comment that ends on the line above it. Exits if a row has none."""
+def list_sources() -> list[pathlib.Path]:
+    """Returns the C files and headers of the product."""
+    return sorted(path for top in ("api", "server", "storage") for path in pathlib.Path(top).rglob("*.[ch]"))
+
+
+def decode_string(literals: str) -> str:
+    """Returns the text of a match of STRING."""
+    return re.sub(r"\\(.)", r"\1", "".join(re.findall(r'"((?:[^"\\]|\\.)*)"', literals)))
+
+
+def read_rows(path: str | pathlib.Path, pattern: str, needs_comment: bool = True) -> Iterator[tuple[re.Match[str], str]]:
+    """Yields each match of `pattern` with the comment that ends on the line above it."""
     text = pathlib.Path(path).read_text(encoding="utf-8")
     comments = {comment.end(): comment[1] for comment in re.finditer(COMMENT, text, re.MULTILINE)}
     for row in re.finditer(pattern, text, re.MULTILINE):
-        if row.start() not in comments:
+        if needs_comment and row.start() not in comments:
             line = text.count("\n", 0, row.start()) + 1
             sys.exit(f"{path}:{line}: error: this row needs a comment above it, with its text for the manual")
-        yield row, " ".join(re.sub(r"\n *\*", " ", comments[row.start()]).split())
+        yield row, " ".join(re.sub(r"\n *\*", " ", comments.get(row.start(), "")).split())

@@ -12,7 +12,9 @@ import re
 import sys
 
 SOURCES: list[str] = [
+    "errors",
     "findings",
+    "metrics",
 ]
 PLACE = re.compile(r"^(<!-- generated: (.+) -->\n)(?s:.*?)^(<!-- end of \2 -->)$", re.MULTILINE)
 

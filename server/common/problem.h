@@ -1,4 +1,4 @@
-/* What can go wrong, as clients see it: one table of codes with their HTTP status and title (docs/http-api.md, RFC 9457).
+/* What can go wrong, as clients see it: one table of codes with their HTTP status and title (docs/errors.md, RFC 9457).
  * The node names problems by code, peers carry the code's name, the API prints them. */
 #ifndef RAFTD_PROBLEM_H
 #define RAFTD_PROBLEM_H

@@ -37,13 +37,6 @@ class ManualTest(unittest.TestCase):
             if default:
                 self.assertEqual(table[option], default[1], option)
 
-    def test_the_http_page_has_every_error_code_with_its_status(self):
-        text = read("server", "common", "problem.c")
-        codes = {name: status for name, status in re.findall(r'= \{"(\w+)", "[^"]+", (\d+)\}', text) if name != "none"}
-        self.assertGreater(len(codes), 20)
-        table = rows(manual.page("docs/http-api.md", "Error codes"))
-        self.assertEqual({name: cell.split()[-1] for name, cell in table.items()}, codes)
-
     def test_readme_figures_match_the_performance_page(self):
         cells = re.findall(r"^\| [^|]+ \| ([\d,.]+[^|]*) \| ([\d,.]+[^|]*) \|$", manual.page("README.md", "Figures"), re.MULTILINE)
         self.assertEqual(len(cells), 6)
@@ -54,11 +47,6 @@ class ManualTest(unittest.TestCase):
         parts = manual.memory_mib()
         self.assertEqual(len(parts), 6)
         self.assertIn(f"The sum is {sum(parts.values()) / 1024:.1f} GiB by default", manual.page("docs/limits.md", "Memory"))
-
-    def test_metrics_page_lists_every_alert_with_its_severity(self):
-        alerts = dict(re.findall(r"alert: (\w+).*?severity: (\w+)", read("api", "prometheus", "alerts.yml"), re.DOTALL))
-        self.assertGreater(len(alerts), 20)
-        self.assertEqual(rows(manual.page("docs/metrics.md", "Alerts")), alerts)
 
     def test_c_client_example_matches_its_header(self):
         shown = re.search(r"^```c\n(.*?)^```$", manual.page("docs/clients.md"), re.MULTILINE | re.DOTALL)[1]
@@ -76,7 +64,7 @@ class ExamplesTest(ClusterTest):
         self.check(manual.page("docs/keys.md").split("\n## ")[0], 4)
 
     def test_http(self):
-        self.check(manual.page("docs/http-api.md"), 4)
+        self.check(manual.page("docs/http-api.md") + manual.page("docs/errors.md"), 4)
 
     def test_retries(self):
         self.check(manual.page("docs/retries.md"), 4)

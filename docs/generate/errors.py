@@ -1,0 +1,19 @@
+"""Generates the table of docs/errors.md."""
+
+import pathlib
+import sys
+
+from c_source import STRING, read_rows
+from markup import format_table
+
+SOURCE = "server/common/problem.c"
+
+
+def tables(build: pathlib.Path) -> dict[str, str]:
+    rows = []
+    for row, comment in read_rows(SOURCE, rf'^ +\[PROBLEM_(?!NONE)\w+\] =\s+\{{"(\w+)",\s+{STRING},\s+(\d+)\}}'):
+        meaning, _, retry = comment.partition(" Retry: ")
+        if not retry:
+            sys.exit(f"{SOURCE}: error: the comment of {row[1]} must end with 'Retry: WHEN.'")
+        rows.append([f"`{row[1]}`", row[2], meaning, retry.removesuffix(".")])
+    return {"error codes": format_table(["code", "status", "meaning", "retry?"], sorted(rows, key=lambda cells: cells[1]))}
