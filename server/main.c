@@ -11,6 +11,7 @@
 #include "server/subcommands/inspect.h"
 #include "server/options/options_table.h"
 #include "server/options/etcd/etcd_options.h"
+#include "server/options/help.h"
 #include "server/options/memory_limit.h"
 #include "server/options/options.h"
 #include "server/raftd_run.h"
@@ -29,12 +30,12 @@
 #include <unistd.h>
 
 /* How a subcommand's arguments were read. True: it is to be run; else `out_code` is how the process ends. */
-static bool is_to_run(enum options_end end, const struct options_message *message, int *out_code) {
+static bool is_to_run(enum options_end end, const char *help, const struct options_message *message, int *out_code) {
     switch (end) {
     case OPTIONS_RUN:
         return true;
     case OPTIONS_HELP:
-        options_print_help(stdout);
+        command_line_print(stdout, "%s", help);
         *out_code = EXIT_SUCCESS;
         return false;
     default:
@@ -58,7 +59,7 @@ static int run_health(const char *const *arguments, const char *const *environme
     signal(SIGALRM, on_health_timeout);
     do { /* A node records its URL at the end of its start, so each round reads it again. */
         alarm(2 * HEALTH_TIMEOUT_MS / 1000); /* The data directory may hang, and a container's timeout is long. */
-        if (!is_to_run(health_read(arguments, environment, &request, &message), &message, &code)) {
+        if (!is_to_run(health_read(arguments, environment, &request, &message), help_health, &message, &code)) {
             return code;
         }
         is_starting = request.own && local_node_is_starting(getenv("RAFTD_DATA_DIR"));
@@ -81,7 +82,7 @@ static int run_doctor(const char *const *arguments, const char *const *environme
     struct doctor_request request;
     struct options_message message;
     int code;
-    if (!is_to_run(doctor_read(arguments, environment, &request, &message), &message, &code)) {
+    if (!is_to_run(doctor_read(arguments, environment, &request, &message), help_doctor, &message, &code)) {
         return code;
     }
     prctl(PR_SET_DUMPABLE, 0); /* No core dump has the token in it. */
@@ -92,7 +93,7 @@ static int run_inspect(const char *const *arguments, const char *const *environm
     struct inspect_request request;
     struct options_message message;
     int code;
-    if (!is_to_run(inspect_read(arguments, environment, &request, &message), &message, &code)) {
+    if (!is_to_run(inspect_read(arguments, environment, &request, &message), help_inspect, &message, &code)) {
         return code;
     }
     return report_end(inspect_run(&request) ? EXIT_SUCCESS : EXIT_FAILURE);
@@ -102,7 +103,7 @@ static int run_recover(const char *const *arguments, const char *const *environm
     struct recover_request request;
     struct options_message message;
     int code;
-    if (!is_to_run(recover_read(arguments, environment, &request, &message), &message, &code)) {
+    if (!is_to_run(recover_read(arguments, environment, &request, &message), help_recover, &message, &code)) {
         return code;
     }
     umask(0077);
@@ -221,7 +222,10 @@ int main(int argc, char **argv) {
     case OPTIONS_RUN:
         break;
     case OPTIONS_HELP:
-        options_print_help(stdout);
+        help_print_all(stdout);
+        return report_end(EXIT_SUCCESS);
+    case OPTIONS_SUMMARY:
+        help_print_summary(stdout);
         return report_end(EXIT_SUCCESS);
     case OPTIONS_VERSION:
         printf("raftd %s\n", RAFTD_VERSION);

@@ -59,7 +59,7 @@ int main(int argc, char **argv) {
     signal(SIGCHLD, SIG_DFL); /* Who was started to ignore it would never hear that a command has ended. */
     switch (options_read((const char *const *)argv + 1, (const char *const *)environ, &options, message, sizeof message)) {
     case OPTIONS_HELP:
-        options_print_help(stdout, options.command);
+        options_print_help(stdout, options.command, options.is_brief_help);
         return finish(CTL_DONE, false);
     case OPTIONS_VERSION:
         printf("raftctl %s\n", RAFTD_VERSION);

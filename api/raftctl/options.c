@@ -19,7 +19,8 @@
 
 enum {
     DESCRIPTION_MAX = 128,
-    HELP_OPTION_WIDTH = 22, /* Columns for the name of an option and that of its value. */
+    HELP_OPTION_WIDTH = 18, /* Columns for the name of an option and that of its value. */
+    MAIN_ROWS = 3,          /* The first rows of the table of options, which -h shows. */
     MESSAGE_TEXT_MAX = 200,
     SECONDS_MAX = 3600,
     CONNECTIONS_MAX = 1024,
@@ -30,88 +31,84 @@ enum {
 
 static const struct command {
     const char *name;
-    const char *usage;   /* One line for each form of the command. */
-    const char *details; /* Shown only by the command's own --help. */
+    const char *usage;   /* One line for each form of the command. -h shows the first, in one row. */
+    const char *details; /* Shown only by the command's own help, and in docs/raftctl.md. */
 } commands[OPTIONS_COMMANDS] = {
     {"propose",
-     "  raftctl propose COMMAND            propose a command (JSON) and print its result\n"
-     "  raftctl propose -                  propose the commands on standard input, one a line, in order\n"
-     "  raftctl propose --file FILE        propose those in a file\n",
-     "A single command is sent with an idempotency key, a random one unless --key names it. If the outcome is unknown, the\n"
-     "message says with which --key to retry. Many commands go through a session, in order. At the first that fails, raftctl\n"
-     "stops and names the line. With --key KEY, line 7 has the key KEY-7 instead: you can repeat the whole file, and what was\n"
-     "applied is not applied again. Each line waits for the disk: to load many keys, use raftctl import.\n"},
+     "  raftctl propose COMMAND         propose a command (JSON) and print its result\n"
+     "  raftctl propose -               propose the commands on standard input, one a line, in order\n"
+     "  raftctl propose --file FILE     propose those in a file",
+     "A single command is sent with an idempotency key, a random one unless --key names it. If the outcome is unknown, the "
+     "message says with which --key to retry. Many commands go through a session, in order. At the first that fails, raftctl "
+     "stops and names the line. With --key KEY, line 7 has the key KEY-7 instead: you can repeat the whole file, and what was "
+     "applied is not applied again. Each line waits for the disk: to load many keys, use raftctl import."},
     {"query",
-     "  raftctl query QUERY                query the state machine (JSON) and print the answer\n"
-     "  raftctl query -                    send the queries on standard input, one a line\n"
-     "  raftctl query --watch QUERY        print the answer, and each new one as it changes\n",
-     "With --watch, intermediate results may be skipped, but never the last one. It ends if no node answers within\n"
-     "--timeout.\n"},
+     "  raftctl query QUERY             send a query (JSON) and print its result\n"
+     "  raftctl query -                 send the queries on standard input, one a line\n"
+     "  raftctl query --watch QUERY     print the result, and each new one",
+     "With --watch, intermediate results may be skipped, but never the last one. It ends if no node responds within --timeout."},
     {"put",
-     "  raftctl put KEY VALUE              store a value\n"
-     "  raftctl put KEY [-]                store the bytes of standard input\n"
-     "  raftctl put KEY --file FILE        store the bytes of a file\n",
-     "Prints OK. If a condition fails, the exit code is 1. Before a value that may begin with a dash or @, write --.\n"},
+     "  raftctl put KEY VALUE           store a value\n"
+     "  raftctl put KEY [-]             store the bytes of standard input\n"
+     "  raftctl put KEY --file FILE     store the bytes of a file",
+     "Prints OK. If a condition fails, the exit code is 1. Before a value that may begin with a dash or @, write --."},
     {"get",
-     "  raftctl get KEY                    print a value\n"
-     "  raftctl get --prefix PREFIX        print the keys that begin with PREFIX, each followed by its value\n"
-     "  raftctl get --watch KEY            print the value, and each new one; also with --prefix\n",
-     "If the key does not exist, the exit code is 1. --watch prints an empty line when the key is deleted or expires. With\n"
-     "--prefix it prints the lines PUT, key and value, or DELETE and key. It may skip values, but never the last one.\n"},
+     "  raftctl get KEY                 print a value\n"
+     "  raftctl get --prefix PREFIX     print the keys that begin with PREFIX, each followed by its value\n"
+     "  raftctl get --watch KEY         print the value, and each new one; also with --prefix",
+     "If the key does not exist, the exit code is 1. --watch prints an empty line when the key is deleted or expires. With "
+     "--prefix it prints the lines PUT, key and value, or DELETE and key. It may skip values, but never the last one."},
     {"del",
-     "  raftctl del KEY                    delete a key\n"
-     "  raftctl del --prefix PREFIX        delete all keys that begin with PREFIX, atomically\n",
-     "Prints the number of deleted keys. If KEY does not exist, or the condition fails, the exit code is 1.\n"},
-    {"ls", "  raftctl ls [PREFIX]                list the keys that begin with PREFIX, one a line\n",
-     "Control characters and bytes that are not UTF-8 are printed as \\xNN. --output json has the exact keys.\n"},
-    {"import", "  raftctl import FILE                store the keys of a file; - is standard input\n",
-     "FILE is the output of raftctl export, of the web page's export, of consul kv export or of etcdctl get -w json; or one\n"
-     "JSON object; or .env. The whole file is checked before the first write. Existing keys are overwritten, and others stay,\n"
-     "so an import is safe to repeat. --timeout applies to each batch of keys.\n"},
-    {"export", "  raftctl export [PREFIX]            print one consistent state of the keys, for import\n",
-     "Each line is a JSON object with a key, its value, and the time that it has left if it expires.\n"},
+     "  raftctl del KEY                 delete a key\n"
+     "  raftctl del --prefix PREFIX     delete all keys that begin with PREFIX, atomically",
+     "Prints the number of deleted keys. If KEY does not exist, or the condition fails, the exit code is 1."},
+    {"ls", "  raftctl ls [PREFIX]             list the keys that begin with PREFIX",
+     "Prints one key a line, with control characters and bytes that are not UTF-8 as \\xNN. --output json has the exact keys."},
+    {"import", "  raftctl import FILE             store the keys of a file; - is standard input",
+     "FILE is the output of raftctl export, of the web page's export, of consul kv export or of etcdctl get -w json; or one "
+     "JSON object; or .env. The whole file is checked before the first write. Existing keys are overwritten, and others stay, "
+     "so an import is safe to repeat. --timeout applies to each batch of keys."},
+    {"export", "  raftctl export [PREFIX]         print one consistent state of the keys",
+     "Each line is a JSON object with a key, its value, and the time that it has left if it expires. raftctl import reads them."},
     {"sql",
-     "  raftctl sql STATEMENT              run one statement of --machine sqlite, and print its rows\n"
-     "  raftctl sql --file FILE            run a script, atomically; - is standard input\n",
-     "A statement that only reads needs only the role read. Any other, and a script, is applied exactly once. In a table,\n"
-     "control characters are printed as \\xNN. --output json has the exact values.\n"},
-    {"status", "  raftctl status                     show all nodes: roles, terms, indexes\n", ""},
-    {"watch", "  raftctl watch                      print every command as it is committed, also while nodes fail\n",
-     "It ends if no node answers within --timeout, or with exit code 1 if no node's log goes back that far.\n"},
+     "  raftctl sql STATEMENT           run a statement of --machine sqlite\n"
+     "  raftctl sql --file FILE         run a script, atomically; - is standard input",
+     "A statement that only reads needs only the role read. Any other, and a script, is applied exactly once. Rows are "
+     "printed as a table, with control characters as \\xNN. --output json has the exact values."},
+    {"status", "  raftctl status                  show all nodes: roles, terms, indexes", ""},
+    {"watch", "  raftctl watch                   print every command as it is committed",
+     "It continues while nodes fail. It ends if no node responds within --timeout, or if no node's log goes back to --from."},
     {"members",
-     "  raftctl members [list]             show the members\n"
-     "  raftctl members add ID URL         add a node that runs with --join, as a voter\n"
-     "  raftctl members promote MEMBER     make a learner a voter\n"
-     "  raftctl members remove MEMBER      remove a node, also the leader\n",
-     "MEMBER is an ID, a name, or the hexadecimal ID that etcdctl shows.\n"
-     "Each returns when the change is committed. --timeout is 60s by default.\n"},
-    {"transfer",
-     "  raftctl transfer [MEMBER]          transfer leadership to this name or ID, or to the most up-to-date voter\n", ""},
-    {"upgrade", "  raftctl upgrade                    finish an upgrade: enable the features of this version\n",
-     "First install this version on every node, learners too. Afterwards no node can go back to an older one.\n"},
+     "  raftctl members [list]          show the members\n"
+     "  raftctl members add ID URL      add a node that runs with --join, as a voter\n"
+     "  raftctl members promote MEMBER  make a learner a voter\n"
+     "  raftctl members remove MEMBER   remove a node, also the leader",
+     "MEMBER is an ID, a name, or the hexadecimal ID that etcdctl shows. A change returns when it is committed."},
+    {"transfer", "  raftctl transfer [MEMBER]       make another node the leader",
+     "MEMBER is an ID or a name. Without it, the most up-to-date voter becomes the leader."},
+    {"upgrade", "  raftctl upgrade                 enable the features of this version",
+     "First install this version on every node, learners too. Afterwards no node can go back to an older one."},
     {"snapshot",
-     "  raftctl snapshot save FILE         download a consistent backup; - is standard output\n"
-     "  raftctl snapshot export FILE       download the database of --machine sqlite, as a file that sqlite3 opens\n"
-     "  raftctl snapshot verify FILE       check a backup, and print the commands that restore it\n"
-     "  raftctl snapshot restore FILE      another name for snapshot verify\n",
-     "FILE is created, or replaced, only once the whole backup is on disk. It holds the whole state,\n"
-     "so only its owner may read it.\n"},
-    {"doctor", "  raftctl doctor                     what is wrong with the cluster, and what to do\n",
-     "One node of --endpoints answers. It may see the cluster differently from the others: ask each in turn. Exit code 0:\n"
-     "nothing found, but perhaps hints. 1: a problem or a warning.\n"
-     "As for raftd doctor, --token-file may be the token file of a node, and RAFTD_TOKEN may have the token.\n"},
-    {"bench", "  raftctl bench                      measure requests a second, and how long each takes\n",
-     "Without --command each client writes a key of its own, \"raftctl-bench-...\", and deletes it at the end.\n"},
-    {"lock", "  raftctl lock NAME -- COMMAND       run a command while holding an exclusive, cluster-wide lock\n",
-     "The lock is the key NAME of the state machine hashmap. raftctl renews it while the command runs, and releases it\n"
-     "afterwards. If the cluster cannot be reached for four fifths of --ttl, the lock is lost: the command gets SIGTERM, and\n"
-     "SIGKILL when --ttl expires. RAFTCTL_LOCK_TOKEN holds a fencing token, higher for each later holder. Whatever the\n"
-     "command writes to should reject a token that is lower than one it has seen.\n"
-     "--timeout limits how long to wait for the lock; 0s tries once. The exit code is the command's; 3 if the lock was lost;\n"
-     "4 if it was not acquired and the command was not run; 127 or 126 if there is no such command or it cannot be run. If a\n"
-     "signal ended the command, the same signal ends raftctl.\n"},
-    {"failover", "  raftctl failover                   show the last failover, step by step\n",
-     "Each node uses its own clock, so times of two nodes can differ by some milliseconds.\n"},
+     "  raftctl snapshot save FILE      download a backup; - is standard output\n"
+     "  raftctl snapshot export FILE    download the database of --machine sqlite, as a file that sqlite3 opens\n"
+     "  raftctl snapshot verify FILE    check a backup or a snapshot of etcd, and print the commands that restore it\n"
+     "  raftctl snapshot restore FILE   another name for snapshot verify",
+     "FILE is created, or replaced, only once the whole backup is on disk. It holds the whole state, so only its owner may read it. "
+     "save warns if no node is up to date. verify loads the state of a built-in state machine, and needs that much memory."},
+    {"doctor", "  raftctl doctor                  find problems, and print what to do",
+     "One node of --endpoints responds. It may see the cluster differently from the others, so try each in turn. "
+     "As for raftd doctor, --token-file may be the token file of a node, and RAFTD_TOKEN may have the token."},
+    {"bench", "  raftctl bench                   measure requests a second, and their latency",
+     "Without --command each client writes a key of its own, \"raftctl-bench-...\", and deletes it at the end."},
+    {"lock", "  raftctl lock NAME -- COMMAND    run a command while holding an exclusive lock",
+     "The lock is the key NAME of the state machine hashmap. raftctl renews it while the command runs, and releases it "
+     "afterwards. If the cluster cannot be reached for four fifths of --ttl, the lock is lost: the command gets SIGTERM, and "
+     "SIGKILL when --ttl expires. RAFTCTL_LOCK_TOKEN holds a fencing token, higher for each later holder. Whatever the "
+     "command writes to should reject a token that is lower than one it has seen.\n\n"
+     "The option --timeout limits how long to wait for the lock; 0s tries once. raftctl ends as the command did: with its exit code, "
+     "or by the same signal."},
+    {"failover", "  raftctl failover                show the last failover, step by step",
+     "Each node uses its own clock, so times of two nodes can differ by some milliseconds."},
 };
 
 const char *options_command_name(enum options_command command) {
@@ -170,11 +167,10 @@ struct row {
     enum kind kind;
     size_t offset;
     uint64_t minimum, maximum;
-    const char *help; /* NULL: not shown. It follows "for COMMAND: ", unless it begins with "for " or is of all commands. */
+    const char *help; /* NULL: not shown. */
 };
 
 #define AT(member) offsetof(struct options, member)
-#define LEVELS     "linearizable (the default), lease or stale"
 
 /* In the order of the help. */
 static const struct row table[] = {
@@ -182,12 +178,12 @@ static const struct row table[] = {
      "one node or more; raftctl learns the others from them (http://127.0.0.1:8001)"},
     {"token-file", "FILE", ALL, TEXT, AT(token_file), 0, 0,
      "a file that holds only the token; or set the variable RAFTCTL_TOKEN"},
+    {"output", "FORMAT", ALL, OUTPUT, AT(json), 0, 0, "table (the default) or json"},
     {"tls-ca", "FILE", ALL, TEXT, AT(tls_ca), 0, 0, "the certificate authority to trust, instead of the system's"},
     {"tls-cert", "FILE", ALL, TEXT, AT(tls_cert), 0, 0, "the client certificate; requires --tls-key"},
     {"tls-key", "FILE", ALL, TEXT, AT(tls_key), 0, 0, "the private key of the client certificate"},
     {"timeout", "DURATION", ALL, TIMEOUT, AT(timeout_ms), 0, OPTIONS_TIMEOUT_MAX_MS,
      "how long to try, retries included (30s; 60s for changes of members, transfer and snapshot)"},
-    {"output", "FORMAT", ALL, OUTPUT, AT(json), 0, 0, "table (the default) or json"},
     {"file", "FILE", OF(PROPOSE), TEXT, AT(file), 0, 0, "a file of commands, one a line (NDJSON)"},
     {"key", "KEY", OF(PROPOSE), TEXT, AT(key), 0, 0,
      "an idempotency key; a retry with it within an hour applies nothing twice"},
@@ -195,11 +191,11 @@ static const struct row table[] = {
     {"prefix", "", OF(LS) | OF(EXPORT), STRICT_SWITCH, AT(prefix), 0, 0, NULL},
     {"watch", "", OF(GET), SWITCH, AT(watch), 0, 0, "print each change, also while nodes fail"},
     {"raw", "", OF(GET), STRICT_SWITCH, AT(raw), 0, 0, "print exactly the bytes of the value, and add no line end"},
-    {"consistency", "LEVEL", OF(QUERY) | OF(BENCH), CONSISTENCY, AT(consistency), 0, 0, "for query and bench: " LEVELS},
-    {"consistency", "LEVEL", OF(GET) | OF(LS), CONSISTENCY, AT(consistency), 0, 0, LEVELS},
+    {"consistency", "LEVEL", OF(QUERY) | OF(GET) | OF(LS) | OF(BENCH), CONSISTENCY, AT(consistency), 0, 0,
+     "linearizable (the default), lease or stale"},
     {"min-index", "N", OF(QUERY) | OF(GET) | OF(LS), NUMBER64, AT(min_index), 0, ID_MAX,
      "wait until the node has applied this log index"},
-    {"watch", "", OF(QUERY), SWITCH, AT(watch), 0, 0, "print each new answer, also while nodes fail"},
+    {"watch", "", OF(QUERY), SWITCH, AT(watch), 0, 0, "print each new result, also while nodes fail"},
     {"file", "FILE", OF(PUT), TEXT, AT(file), 0, 0, "the file with the value"},
     {"json", "", OF(PUT), STRICT_SWITCH, AT(is_json_value), 0, 0, "the value is JSON, not text"},
     {"ttl", "DURATION", OF(LOCK), DURATION, AT(ttl_ms), 0, OPTIONS_TIMEOUT_MAX_MS,
@@ -210,7 +206,7 @@ static const struct row table[] = {
     {"if-exists", "", OF(PUT), STRICT_SWITCH, AT(if_exists), 0, 0, "only if the key exists"},
     {"if-match", "N", OF(PUT), NUMBER64, AT(if_match), 1, INT64_MAX,
      "only if N is the key's last change, \"modified\" in get --output json"},
-    {"all", "", OF(DEL), STRICT_SWITCH, AT(all), 0, 0, "for del --prefix: allow the empty prefix, which deletes every key"},
+    {"all", "", OF(DEL), STRICT_SWITCH, AT(all), 0, 0, "with --prefix: allow the empty prefix, which deletes every key"},
     {"if-match", "N", OF(DEL), NUMBER64, AT(if_match), 1, INT64_MAX, "only if N is the key's last change"},
     {"file", "FILE", OF(SQL), TEXT, AT(file), 0, 0, "the file with the script"},
     {"key", "KEY", OF(PUT) | OF(DEL) | OF(SQL), TEXT, AT(key), 0, 0, "an idempotency key, as for propose"},
@@ -220,7 +216,7 @@ static const struct row table[] = {
      "accept a file of etcdctl in which no key has a value"},
     {"from", "INDEX", OF(WATCH), FROM, AT(from), 1, ID_MAX, "begin with this log index, or \"now\" (the default)"},
     {"count", "N", OF(WATCH), NUMBER64, AT(count), 1, ID_MAX, "end after this many commands"},
-    {"learner", "", OF(MEMBERS), SWITCH, AT(learner), 0, 0, "for members add: it receives the log, but does not vote"},
+    {"learner", "", OF(MEMBERS), SWITCH, AT(learner), 0, 0, "with add: the node receives the log, but does not vote"},
     {"connections", "N", OF(BENCH), NUMBER32, AT(connections), 1, CONNECTIONS_MAX,
      "how many clients at the same time (16)"},
     {"seconds", "N", OF(BENCH), NUMBER32, AT(seconds), 1, SECONDS_MAX, "how long to measure (5)"},
@@ -307,63 +303,80 @@ static bool knows(enum options_command command, int of) {
     return (of & (1 << command)) != 0;
 }
 
-static void print_row(FILE *file, const struct row *row, const char *command) {
-    fprintf(file, "  --%s %-*s", row->name, HELP_OPTION_WIDTH - (int)strlen(row->name), row->value_name);
-    if (command != NULL) {
-        fprintf(file, "for %s: ", command);
-    }
-    fprintf(file, "%s\n", row->help);
+static void print_row(FILE *file, const struct row *row) {
+    command_line_print(file, "  --%s %-*s%s", row->name, HELP_OPTION_WIDTH - (int)strlen(row->name), row->value_name,
+                       row->help);
 }
 
-static void print_common_options(FILE *file) {
-    for (const struct row *row = table; row->of == ALL; row++) {
-        print_row(file, row, NULL);
-    }
-    fputs("  --help                   show this help, or that of a command\n"
-          "  --version                show the version\n",
-          file);
-}
-
-/* Prints the command's own options. In the overview, a row that names its commands appears only under the first one. */
-static void print_own_options(FILE *file, enum options_command command, bool is_overview) {
-    const char *separator = is_overview ? "" : "\n";
+static void print_own_options(FILE *file, enum options_command command) {
+    bool is_first = true;
     for (const struct row *row = table; row < table + ROWS; row++) {
-        const bool names_commands = row->help != NULL && strncmp(row->help, "for ", 4) == 0;
-        const bool is_repeated = is_overview && names_commands && (row->of & ((1 << command) - 1)) != 0;
-        if (row->help != NULL && row->of != ALL && knows(command, row->of) && !is_repeated) {
-            fputs(separator, file);
-            separator = "";
-            print_row(file, row, names_commands ? NULL : commands[command].name);
+        if (row->help != NULL && row->of != ALL && knows(command, row->of)) {
+            if (is_first) {
+                fprintf(file, "\nOptions of %s:\n", commands[command].name);
+            }
+            is_first = false;
+            print_row(file, row);
         }
     }
 }
 
-void options_print_help(FILE *file, enum options_command command) {
-    if (command != OPTIONS_COMMANDS) {
-        const char *details = commands[command].details;
-        fputs(commands[command].usage, file);
-        print_own_options(file, command, false);
-        fprintf(file, "%s%s\nOptions of all commands:\n", details[0] != '\0' ? "\n" : "", details);
-        print_common_options(file);
-    } else {
-        fputs("raftctl [OPTION...] COMMAND: a client for a cluster of raftd nodes.\n\n", file);
-        for (command = 0; command < OPTIONS_COMMANDS; command++) {
-            fputs(commands[command].usage, file);
-        }
-        fputs("\nOptions:\n", file);
-        print_common_options(file);
-        for (command = 0; command < OPTIONS_COMMANDS; command++) {
-            print_own_options(file, command, true);
-        }
-        fputs(
-            "\nThe options of all commands are also variables: RAFTCTL_ENDPOINTS, RAFTCTL_TLS_CA and so on. There is no option for the\n"
-            "token itself, because other users of the machine can read command lines.",
-            file);
+static void print_common_help(FILE *file) {
+    fputs("\nOptions of all commands:\n", file);
+    for (const struct row *row = table; row->of == ALL; row++) {
+        print_row(file, row);
     }
-    fputs(
-        "\nExit codes: 0 done; 1 rejected or failed (also a missing key or a failed condition; doctor: something is wrong); 2 usage\n"
-        "error; 3 the outcome is unknown: it may have taken effect; 4 no node could do it in time: it will never take effect.\n",
-        file);
+    command_line_print(
+        file,
+        "  --help               show this help, or that of a command; -h shows less\n"
+        "  --version            show the version\n"
+        "\nThese options are also variables: RAFTCTL_ENDPOINTS, RAFTCTL_TLS_CA and so on. There is no option for the "
+        "token itself, because other users of the machine can read command lines.\n"
+        "\nExit codes:\n"
+        "  0    done; doctor: nothing was found but hints\n"
+        "  1    rejected or failed, also a missing key or a failed condition; doctor: a problem or a warning was found\n"
+        "  2    a wrong option or argument\n"
+        "  3    the outcome is unknown: it may have taken effect, or still may; lock: the lock was lost\n"
+        "  4    no node could do it in time: it will never take effect; lock: the lock was not acquired, and the command did not run\n"
+        "  126  lock: the command cannot be executed\n"
+        "  127  lock: there is no such command\n");
+}
+
+static void print_overview(FILE *file, bool is_brief) {
+    fputs("raftctl [OPTION...] COMMAND: a client for a cluster of raftd nodes.\n\n", file);
+    for (const struct command *command = commands; command < commands + OPTIONS_COMMANDS; command++) {
+        command_line_print(file, "%.*s", (int)strcspn(command->usage, is_brief ? "\n" : ""), command->usage);
+    }
+    for (enum options_command command = 0; !is_brief && command < OPTIONS_COMMANDS; command++) {
+        print_own_options(file, command);
+    }
+    if (is_brief) {
+        fputs("\nExamples:\n"
+              "  raftctl put app/color blue --ttl 1h\n"
+              "  raftctl get --prefix app/ --output json\n"
+              "  raftctl --endpoints http://node1:8001,http://node2:8001 status\n"
+              "\nMain options:\n",
+              file);
+        for (size_t i = 0; i < MAIN_ROWS; i++) {
+            print_row(file, &table[i]);
+        }
+    }
+}
+
+void options_print_help(FILE *file, enum options_command command, bool is_brief) {
+    if (command == OPTIONS_COMMANDS) {
+        print_overview(file, is_brief);
+    } else {
+        const char *details = commands[command].details;
+        command_line_print(file, "%s%s%s", commands[command].usage, details[0] != '\0' ? "\n\n" : "", details);
+        print_own_options(file, command);
+    }
+    if (is_brief) {
+        fputs("\nraftctl --help lists all forms and options; raftctl COMMAND --help explains one.\n", file);
+    } else {
+        print_common_help(file);
+    }
+    fputs(COMMAND_LINE_MANUAL "\n", file);
 }
 
 /* -- Suggestions: what a user probably meant, by its name in etcdctl or Consul, or by a near spelling -- */
@@ -653,8 +666,9 @@ enum options_end options_read(const char *const *arguments, const char *const *e
             break;
         } else if (strcmp(*at, "--") == 0) {
             only_words = true;
-        } else if (strcmp(*at, "--help") == 0 || strcmp(*at, "-h") == 0) {
+        } else if (command_line_is_help(*at)) {
             help = true;
+            reading.options.is_brief_help = strcmp(*at, "-h") == 0;
         } else if (strcmp(*at, "--version") == 0) {
             return OPTIONS_VERSION;
         } else {

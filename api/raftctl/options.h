@@ -50,6 +50,7 @@ struct options {
     uint32_t timeout_ms; /* 0: the command's own. */
     bool once;           /* lock: a --timeout of 0 was given. */
     bool json;
+    bool is_brief_help; /* -h was given instead of --help. */
 
     const char *file; /* propose */
     const char *key;
@@ -86,8 +87,8 @@ enum options_end options_read(const char *const *arguments, const char *const *e
                               char *message, size_t message_size);
 
 /* Prints the help of a command, or with OPTIONS_COMMANDS the overview, from which the man page and the completion are made.
- */
-void options_print_help(FILE *file, enum options_command command);
+ * The brief help has at most 40 rows. */
+void options_print_help(FILE *file, enum options_command command, bool is_brief);
 
 /* "propose". */
 const char *options_command_name(enum options_command command);

@@ -14,6 +14,7 @@ import sys
 SOURCES: list[str] = [
     "errors",
     "findings",
+    "help_texts",
     "metrics",
 ]
 PLACE = re.compile(r"^(<!-- generated: (.+) -->\n)(?s:.*?)^(<!-- end of \2 -->)$", re.MULTILINE)

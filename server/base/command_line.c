@@ -2,7 +2,8 @@
 
 #include <assert.h>
 #include <ctype.h>
-#include <stdio.h>
+#include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 
 size_t command_line_find(const char *argument, const void *table, size_t row_size, size_t count, const char **out_value) {
@@ -63,4 +64,36 @@ const char *command_line_environment(const char *const *environment, const char 
         }
     }
     return NULL;
+}
+
+static void print_wrapped_line(FILE *file, const char *line) {
+    int indent = 0;
+    for (const char *gap = strstr(line, "  "); gap != NULL; gap = strstr(gap + 1, "  ")) {
+        indent = (int)(gap - line) + 2;
+    }
+    fprintf(file, "%.*s", indent, line);
+    const char *row = line + indent, *cut = NULL;
+    for (const char *at = row; *at != '\0'; at++) {
+        cut = at[0] == ' ' && at[1] != '-' ? at : cut;
+        if (indent + (at - row) >= COMMAND_LINE_COLUMNS && cut != NULL) {
+            fprintf(file, "%.*s\n%*s", (int)(cut - row), row, indent, "");
+            row = cut + 1;
+            cut = NULL;
+        }
+    }
+    fprintf(file, "%s\n", row);
+}
+
+void command_line_print(FILE *file, const char *format, ...) {
+    char *text;
+    va_list arguments;
+    va_start(arguments, format);
+    if (vasprintf(&text, format, arguments) < 0) {
+        abort();
+    }
+    va_end(arguments);
+    for (char *rest = text; rest != NULL;) {
+        print_wrapped_line(file, strsep(&rest, "\n"));
+    }
+    free(text);
 }

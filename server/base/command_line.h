@@ -5,8 +5,11 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdio.h>
 
-enum { COMMAND_LINE_VARIABLE_SIZE = 64 };
+#define COMMAND_LINE_MANUAL "The manual is in /usr/share/doc/raftd, and in docs/ of the source."
+
+enum { COMMAND_LINE_VARIABLE_SIZE = 64, COMMAND_LINE_COLUMNS = 80 };
 
 /* Returns the row of `table` that matches `--name` or `--name=value`, or `count` if none does. Each row must begin with a
  * `const char *`, the name without dashes. Sets `out_value` to NULL if there is no equals sign. */
@@ -29,5 +32,10 @@ bool command_line_is_help(const char *argument);
 void command_line_variable(const char *prefix, const char *option, char out_name[COMMAND_LINE_VARIABLE_SIZE]);
 /* Returns the value of a variable, or NULL if it is unset or empty. */
 const char *command_line_environment(const char *const *environment, const char *name);
+
+/* Prints ASCII text and a line end, wrapped at COMMAND_LINE_COLUMNS. A wrapped line continues below the text that follows
+ * its last two adjacent spaces, so indentation and columns are kept. No continuation begins with a dash, because scripts
+ * take such a line for an option. */
+__attribute__((format(printf, 2, 3))) void command_line_print(FILE *file, const char *format, ...);
 
 #endif

@@ -424,7 +424,7 @@ static enum options_end gather_arguments(const char *const *arguments, struct gi
                                          struct options_message *out_message) {
     for (const char *const *at = arguments; *at != NULL; at++) {
         if (command_line_is_help(*at)) {
-            return OPTIONS_HELP;
+            return strcmp(*at, "-h") == 0 ? OPTIONS_SUMMARY : OPTIONS_HELP;
         }
         if (strcmp(*at, "--version") == 0) {
             return OPTIONS_VERSION;

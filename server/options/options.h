@@ -1,4 +1,4 @@
-/* The command line and the environment: what a node is told when it starts (docs/running.md). One table
+/* The command line and the environment: the settings of a node at its start (docs/options.md). One table
  * (server/options/options_table.c) names every option, its default and its bounds; parsing, the environment and --help all
  * read it.
  *
@@ -116,6 +116,7 @@ struct command_line_option;
 enum options_end {
     OPTIONS_RUN,     /* *out_options is filled in; clear it with options_clear. */
     OPTIONS_HELP,    /* --help was given. */
+    OPTIONS_SUMMARY, /* -h was given to raftd itself. */
     OPTIONS_VERSION, /* --version was given. */
     OPTIONS_WRONG    /* *out_message says in one line what is wrong, naming the option or variable. */
 };
@@ -133,8 +134,6 @@ enum options_end options_read(const char *const *arguments, const char *const *e
 enum options_end options_read_onto(struct options *preset, const char *const *arguments, const char *const *environment,
                                    struct options *out_options, struct options_message *out_message);
 void options_clear(struct options *options);
-
-void options_print_help(FILE *file);
 
 /* The command line of a subcommand (server/base/command_line.h). `usage` is its name and what it takes, as in "health
  * [URL]". */

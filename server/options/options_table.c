@@ -7,45 +7,41 @@
 #define FIELD(name) offsetof(struct options, name)
 #define GIB         (UINT64_C(1) << 30)
 
+/* In the order of --help; help.c names the first option of each group. */
 const struct option options_table[] = {
     {"id", "N", "1", "--name", true, OPTION_NUMBER, FIELD(id), 1, RAFT_NUMBER_MAX,
-     "the id of this node: a number that is unique in the cluster"},
+     "this node's number, unique in the cluster"},
     {"listen", "HOST:PORT", "127.0.0.1:8001", "--listen-client-urls", true, OPTION_ADDRESS, FIELD(listen), 0, 0,
      "the one port, for clients, other nodes and the web page"},
     {"advertise", "URL", NULL, "--initial-advertise-peer-urls", true, OPTION_URL, FIELD(advertise_url), 0, 0,
-     "where other nodes reach this node; default: its URL in --cluster, else the address of "
-     "--listen"},
+     "where other nodes reach this node (its URL in --cluster, else the address of --listen)"},
     {"client-url", "URL", NULL, "--advertise-client-urls", true, OPTION_URL, FIELD(client_url), 0, 0,
-     "where clients and browsers reach this node; default: --advertise"},
+     "where clients and browsers reach this node (that of --advertise)"},
     {"data-dir", "FOLDER", "./raftd-data", "--data-dir", true, OPTION_PATH, FIELD(data_dir), 0, 0,
      "where this node keeps its data; created if it does not exist"},
+    {"machine", "NAME", "hashmap", "", true, OPTION_MACHINE, FIELD(machine), 0, 0,
+     "the state machine: hashmap, register, etcd, sqlite, a library such as ./mine.so, or 'exec:PROGRAM ARGUMENT...'"},
     {"cluster", "ID=URL,...", NULL, "--initial-cluster", true, OPTION_CLUSTER, FIELD(cluster), 0, 0,
-     "all nodes that create the cluster, the same list on each; default: this node alone"},
+     "all nodes that create the cluster, the same list on each (this node alone)"},
     {"join", "URL", NULL, "--initial-cluster-state=existing", true, OPTION_URL, FIELD(join_url), 0, 0,
      "with an empty data directory: join the cluster of the node at this URL"},
     {"discover", "HOST:PORT", NULL, "", true, OPTION_PATH, FIELD(discover), 0, 0,
-     "for identical nodes: create or join a cluster with the nodes behind this name; --id and "
-     "--advertise are optional then"},
+     "for identical nodes: create or join a cluster with the nodes behind this DNS name; needs no --id or --advertise"},
     {"expect", "N", NULL, "", true, OPTION_NUMBER, FIELD(expect), 1, RAFT_MEMBERS_MAX,
      "with --discover: how many nodes create the cluster, the same number on each"},
     {"learner", NULL, NULL, "", true, OPTION_SWITCH, FIELD(learner), 0, 0, "with --join: receive the log, but do not vote"},
     {"replace", NULL, NULL, NULL, false, OPTION_SWITCH, FIELD(replace), 0, 0,
-     "with an empty data directory: take the place of the member with this id, whose data is "
-     "lost"},
+     "with an empty data directory: take the place of the member with this ID, whose data is lost"},
     {"restore", "FILE", NULL, "--restore", false, OPTION_PATH, FIELD(restore_file), 0, 0,
-     "with an empty data directory: create a new cluster from this backup, unless other nodes "
-     "of --cluster are in one already"},
-    {"machine", "NAME", "hashmap", "", true, OPTION_MACHINE, FIELD(machine), 0, 0,
-     "the state machine: hashmap, register, etcd, sqlite, a library such as ./mine.so, or 'exec:PROGRAM ARGUMENT...'"},
+     "with an empty data directory: create a cluster from this backup, unless other nodes of --cluster are in one"},
     {"heartbeat", "TIME", "100ms", "--heartbeat-interval", false, OPTION_DURATION, FIELD(heartbeat_ms), 10, 60000,
-     "how often the leader sends heartbeats; at least 10ms"},
+     "time between two heartbeats of the leader"},
     {"election-timeout", "TIME", "1s", "--election-timeout", false, OPTION_DURATION, FIELD(election_timeout_ms), 50, 600000,
-     "an election starts after 1 to 2 times this without a leader; at least 50ms and two "
-     "heartbeats"},
+     "without a leader, an election starts after one to two times this; at least two heartbeats"},
     {"snapshot-entries", "N", "100000", NULL, false, OPTION_NUMBER, FIELD(snapshot_entries), 1, 1000000000,
      "take a snapshot, and compact the log, after this many entries"},
     {"backup-dir", "FOLDER", NULL, NULL, false, OPTION_PATH, FIELD(backup_dir), 0, 0,
-     "while this node leads, write backups into this folder; set it on every node"},
+     "while this node leads, write backups into this directory; set it on every node"},
     {"backup-every", "TIME", "1h", NULL, false, OPTION_DURATION, FIELD(backup_every_ms), 1000, 2592000000,
      "how often to write a backup, if anything has changed"},
     {"backup-keep", "N", "24", NULL, false, OPTION_NUMBER, FIELD(backup_keep), 1, 1000000,
@@ -54,49 +50,48 @@ const struct option options_table[] = {
      "debug, info, warning or error"},
     {"log-format", "FORMAT", "text", "--log-format", false, OPTION_LOG_FORMAT, FIELD(log_json), 0, 0, "text or json"},
     {"token-file", "FILE", NULL, NULL, false, OPTION_PATH, FIELD(token_file), 0, 0,
-     "access control: lines `role token [name]` with role read, write, admin or peer; reloaded when it changes"},
+     "require tokens; each line is `role token [name]`, with the role read, write, admin or peer; reloaded when it changes"},
     {"tokens-optional", NULL, NULL, NULL, false, OPTION_SWITCH, FIELD(tokens_optional), 0, 0,
      "while enabling tokens on a running cluster: accept requests without one"},
     {"audit-log", "FILE", NULL, NULL, false, OPTION_PATH, FIELD(audit_log), 0, 0,
-     "append a JSON line for each request that needs the role admin, and for each denied one; -: standard output"},
+     "append a JSON line for each request that needs the role admin, and for each denied one; - is standard output"},
     {"audit-writes", NULL, NULL, NULL, false, OPTION_SWITCH, FIELD(audit_writes), 0, 0,
      "also add a line to --audit-log for each write: the client, the keys and the index, never the value"},
-    {"tls-cert", "FILE", NULL, "--cert-file", false, OPTION_PATH, FIELD(tls_cert), 0, 0,
-     "serve https with this certificate and its chain (PEM); reloaded when it changes"},
-    {"tls-key", "FILE", NULL, "--key-file", false, OPTION_PATH, FIELD(tls_key), 0, 0,
-     "the key of the certificate (PEM); reloaded when it changes"},
-    {"tls-ca", "FILE", NULL, "--trusted-ca-file", false, OPTION_PATH, FIELD(tls_ca), 0, 0,
-     "the authority (PEM) that signs the nodes' certificates; each must have the SAN "
-     "URI:raftd://node/ID"},
-    {"tls-optional", NULL, NULL, "", false, OPTION_SWITCH, FIELD(tls_optional), 0, 0,
-     "while enabling TLS on a running cluster: also accept requests without it, and reach nodes by http or https"},
-    {"prefer-http2", NULL, NULL, NULL, false, OPTION_SWITCH, FIELD(prefer_http2), 0, 0,
-     "with TLS: select HTTP/2, which gRPC needs, if a client or proxy offers both h2 and http/1.1"},
     {"insecure", NULL, NULL, "", false, OPTION_SWITCH, FIELD(insecure), 0, 0,
      "listen beyond this machine without --token-file: anyone who can reach the port has full access"},
     {"allow-host", "NAME,...", NULL, "--host-whitelist", false, OPTION_LIST, FIELD(allow_hosts), 0, 0,
      "more host names that clients may use for this node"},
     {"allow-origin", "ORIGIN,...", NULL, "--cors", false, OPTION_LIST, FIELD(allow_origins), 0, 0,
      "web sites whose pages may use this node, such as http://app:3000"},
+    {"tls-cert", "FILE", NULL, "--cert-file", false, OPTION_PATH, FIELD(tls_cert), 0, 0,
+     "serve https with this PEM certificate and its chain; reloaded when it changes"},
+    {"tls-key", "FILE", NULL, "--key-file", false, OPTION_PATH, FIELD(tls_key), 0, 0,
+     "the PEM key of the certificate; reloaded when it changes"},
+    {"tls-ca", "FILE", NULL, "--trusted-ca-file", false, OPTION_PATH, FIELD(tls_ca), 0, 0,
+     "the authority that signs the nodes' certificates, in PEM; each must have the SAN URI:raftd://node/ID"},
+    {"tls-optional", NULL, NULL, "", false, OPTION_SWITCH, FIELD(tls_optional), 0, 0,
+     "while enabling TLS on a running cluster: also accept requests without it, and reach nodes by http or https"},
+    {"prefer-http2", NULL, NULL, NULL, false, OPTION_SWITCH, FIELD(prefer_http2), 0, 0,
+     "with TLS: select HTTP/2, which gRPC needs, if a client or proxy offers both h2 and http/1.1"},
     {"max-command-bytes", "SIZE", "1MiB", "--max-request-bytes", false, OPTION_SIZE, FIELD(limits.command_bytes_max), 1024,
-     GIB / 16, "maximum size of a command; with --machine etcd also of a write over gRPC"},
+     GIB / 16, "maximum size of a command; with --machine etcd also of a write over gRPC, and 2112KiB by default"},
     {"max-txn-ops", "N", "128", "--max-txn-ops", false, OPTION_NUMBER, FIELD(limits.txn_operations_max), 1,
      MACHINE_TXN_OPERATIONS_MAX, "with --machine etcd: maximum number of operations in a txn"},
     {"max-state-bytes", "SIZE", NULL, "--quota-backend-bytes", false, OPTION_SIZE, FIELD(limits.state_bytes_max), 0,
      65536 * GIB,
-     "the quota: at this size of the state, commands that would grow it are rejected with 507; 0: none; default: about 40% of the memory"},
+     "the quota: at this size of the state, commands that would grow it get 507; 0: none (about 40% of the memory)"},
     {"max-query-bytes", "SIZE", "64KiB", NULL, false, OPTION_SIZE, FIELD(limits.query_bytes_max), 1024, GIB / 16,
      "maximum size of a query"},
     {"max-ndjson-bytes", "SIZE", "64MiB", NULL, false, OPTION_SIZE, FIELD(limits.ndjson_bytes_max), 1024, GIB,
-     "maximum size of an NDJSON batch of commands"},
+     "maximum size of an NDJSON batch of commands; the default is lower with little memory"},
     {"max-connections", "N", "1024", NULL, false, OPTION_NUMBER, FIELD(limits.connections_max), 1, 1000000,
      "maximum number of concurrent client connections; with --machine etcd the default is up to 10000"},
     {"idle-timeout", "TIME", "75s", NULL, false, OPTION_DURATION, FIELD(limits.idle_timeout_ms), 1000, 86400000,
      "close idle client connections after this; must exceed the idle timeout of any load balancer in front"},
     {"max-queued-bytes", "SIZE", "128MiB", NULL, false, OPTION_SIZE, FIELD(limits.queued_bytes_max), 1024, 64 * GIB,
-     "maximum total size of the commands awaiting a response; more are rejected with 429"},
+     "maximum total size of the commands awaiting a response; more get 429; the default is lower with little memory"},
     {"max-queued-commands", "N", "100000", NULL, false, OPTION_NUMBER, FIELD(limits.queued_commands_max), 1, 10000000,
-     "maximum number of commands awaiting a response; more are rejected with 429"},
+     "maximum number of commands awaiting a response; more get 429"},
     {"cache-bytes", "SIZE", "1MiB", NULL, false, OPTION_SIZE, FIELD(cache_bytes), 0, 64 * GIB,
      "recent log entries kept in memory; up to 32 times this while a follower is behind"},
 };
@@ -128,33 +123,4 @@ void options_substitute_counterparts(char *message, size_t capacity) {
             memcpy(at, counterpart, new_size);
         }
     }
-}
-
-void options_print_help(FILE *file) {
-    fputs(
-        "raftd: a node of a Raft cluster, with replicated state machines that you can curl.\n\n"
-        "  raftd [OPTION...]                run a node; without options, a cluster of one on 127.0.0.1:8001\n"
-        "  raftd etcd [FLAG...]             run a node with the options of etcd: raftd etcd --help; so does a link named etcd\n"
-        "  raftd health [--ready] [URL]     is the node serving, and with --ready, is it ready for clients? exit 0: yes, 1: no\n"
-        "  raftd doctor [--json] [--token-file FILE] [URL]   what is wrong with the cluster, and what to do; exit 0: nothing, 1: something, 2: no answer\n"
-        "      both take --tls-ca FILE, and a client's certificate with --tls-cert FILE --tls-key FILE\n"
-        "  raftd inspect [--data-dir FOLDER] [--json]   check the data of a stopped node and summarize it; changes nothing\n"
-        "  raftd recover [--data-dir FOLDER] [--yes]    after a majority was lost: make a stopped node a new cluster; says first what may be lost\n\n",
-        file);
-    for (size_t i = 0; i < options_count; i++) {
-        char left[64];
-        const char *value_name = options_table[i].value_name == NULL ? "" : options_table[i].value_name;
-        snprintf(left, sizeof left, "--%s %s", options_table[i].name, value_name);
-        fprintf(file, "  %-29s %s", left, options_table[i].help);
-        if (options_table[i].initial != NULL) {
-            fprintf(file, " (%s)", options_table[i].initial);
-        }
-        fputc('\n', file);
-    }
-    fputs(
-        "  --help, --version\n\n"
-        "Every option is also an environment variable: --data-dir is RAFTD_DATA_DIR. The command line wins.\n"
-        "Exit codes: 0 stopped by SIGTERM or SIGINT, 1 the data directory or the address cannot be used, 2 wrong option,\n"
-        "3 the program that is the state machine (--machine exec:) failed.\n",
-        file);
 }

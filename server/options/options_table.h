@@ -33,7 +33,7 @@ struct option {
     size_t offset; /* Of the field in struct options. */
     uint64_t minimum;
     uint64_t maximum;
-    const char *help;
+    const char *help; /* For --help and the manual. If `initial` is NULL, it may end with the default in parentheses. */
 };
 
 enum { OPTIONS_MAX = 128 }; /* Upper bound of options_count, checked at compile time. */

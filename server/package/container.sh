@@ -27,7 +27,7 @@ case ${1:-} in
 *) exec "$@" ;;
 esac
 case ${1:-} in
-health | doctor | inspect | recover | --help | --version) exec raftd "$@" ;;
+health | doctor | inspect | recover | -h | --help | --version) exec raftd "$@" ;;
 esac
 
 # A compose file for etcd may have only variables. A container that raftd's own options or data define stays a raftd node.

@@ -6,8 +6,7 @@ _raftd() {
     # The line of the option before the cursor names its value, and lists the choices.
     read -r value text < <(awk -v name="$before" '/^  --/ && $1 == name { $1 = ""; print }' <<<"$help")
     if ((COMP_CWORD > 1)) && grep -qxF -- "${COMP_WORDS[1]}" <<<"$commands"; then
-        help=$(grep "^  raftd ${COMP_WORDS[1]} " <<<"$help") # It has options of its own.
-        [[ ${COMP_WORDS[1]} != etcd ]] || help=$("$program" etcd --help)
+        help=$("$program" "${COMP_WORDS[1]}" --help) # It has options of its own.
     fi
     case "$before $value" in
     *' FILE' | *' FOLDER') mapfile -t COMPREPLY < <(compgen -f -- "$word") && return ;;
@@ -15,7 +14,7 @@ _raftd() {
     '--machine NAME') mapfile -t COMPREPLY < <(compgen -W 'hashmap register etcd sqlite' -f -- "$word") && return ;;
     esac
     if [[ $word == -* ]]; then
-        mapfile -t COMPREPLY < <(compgen -W "$(grep -oE -- '--[a-z][a-z0-9-]*' <<<"$help" | sort -u)" -- "$word")
+        mapfile -t COMPREPLY < <(compgen -W "$(sed -n 's/^  \(--[a-z][a-z0-9-]*\).*/\1/p' <<<"$help")" -- "$word")
     elif ((COMP_CWORD == 1)); then
         mapfile -t COMPREPLY < <(compgen -W "$commands" -- "$word")
     fi

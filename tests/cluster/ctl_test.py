@@ -233,8 +233,11 @@ class CtlTest(ClusterTest):
         for node in cluster.nodes:
             node.kill()
         self.assertEqual(self.completed("raftctl", *reach, "members", "remove", ""), [])
-        self.assertEqual(sorted(self.completed("raftd", "doctor", "--")), ["--json", "--token-file"])
-        self.assertEqual(self.completed("raftd", "health", "--"), ["--ready"])
+        self.assertEqual(sorted(self.completed("raftd", "doctor", "--")), ["--json", "--tls-ca", "--tls-cert", "--tls-key", "--token-file"])
+        self.assertEqual(self.completed("raftd", "health", "--r"), ["--ready"])
+        self.assertEqual(self.completed("raftd", "--log-level", ""), ["debug", "info", "warning", "error"])
+        self.assertEqual(self.completed("raftctl", "get", "--consistency", ""), ["linearizable", "lease", "stale"])
+        self.assertEqual(self.completed("raftctl", "watch", "--from", ""), ["now"])
         self.assertIn("--cluster", self.completed("raftd", "--insecure", "--c"))
 
     def test_a_backup_is_saved_and_a_cluster_begins_with_it(self):

@@ -26,17 +26,6 @@ def rows(text):
 
 
 class ManualTest(unittest.TestCase):
-    def test_running_page_lists_every_option_with_its_default(self):
-        usage = subprocess.run([os.environ["RAFTD"], "--help"], capture_output=True, text=True, check=True).stdout
-        options = dict(re.findall(r"^  (--[a-z].*?)  +(.*)$", usage, re.MULTILINE))
-        self.assertGreater(len(options), 30)
-        table = rows(manual.page("docs/running.md", "All options"))
-        self.assertEqual(set(table), set(options))
-        for option, text in options.items():
-            default = re.search(r" \(([^()]+)\)$", text)
-            if default:
-                self.assertEqual(table[option], default[1], option)
-
     def test_readme_figures_match_the_performance_page(self):
         cells = re.findall(r"^\| [^|]+ \| ([\d,.]+[^|]*) \| ([\d,.]+[^|]*) \|$", manual.page("README.md", "Figures"), re.MULTILINE)
         self.assertEqual(len(cells), 6)

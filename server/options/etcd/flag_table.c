@@ -1,5 +1,6 @@
 #include "server/options/etcd/flag_table.h"
 
+#include "server/base/command_line.h"
 #include "server/options/options.h"
 
 #include <string.h>
@@ -51,15 +52,15 @@ const struct etcd_flag etcd_flags[] = {
     RULE("initial-cluster-token", TEXT, "etcd-cluster", "Distinguishes clusters that have the same URLs."),
     RULE("max-learners", NUMBER, "1", "The maximum number of learners that `etcdctl member add` allows."),
     RULE("experimental-max-learners", NUMBER, "1", "The old name of --max-learners."),
-    RULE("heartbeat-interval", NUMBER, "100", "Milliseconds between heartbeats."),
-    RULE("election-timeout", NUMBER, "1000", "Milliseconds without a leader until an election."),
+    RULE("heartbeat-interval", NUMBER, "100", "Milliseconds between heartbeats; at least 10."),
+    RULE("election-timeout", NUMBER, "1000", "Milliseconds without a leader until an election; at least 50."),
     RULE("config-file", TEXT, NULL, "A YAML file with the options. Other flags and ETCD_* variables are ignored then."),
     RULE("restore", TEXT, NULL, "Not in etcd: fills an empty data directory from this snapshot file."),
     RULE("version", SWITCH, "false", "Prints the version."),
 
     /* Limits. */
     RULE("quota-backend-bytes", NUMBER, "0", "The maximum size of the state; 0: 2 GiB. At most about 40% of the memory."),
-    RULE("max-request-bytes", NUMBER, "1572864", "The maximum size of a write."),
+    RULE("max-request-bytes", NUMBER, "1572864", "The maximum size of a write; at most 47 MiB."),
     RULE("max-txn-ops", NUMBER, "128", "The maximum number of operations in a transaction."),
 
     /* Access. */
@@ -92,12 +93,12 @@ const struct etcd_flag etcd_flags[] = {
     RULE("tls-min-version", TEXT, "TLS1.2", "TLS1.2 or TLS1.3."),
     RULE("tls-max-version", TEXT, NULL, "TLS1.2 or TLS1.3."),
     RULE("cors", TEXT, NULL, "The web sites whose pages may use this member. '*' allows none."),
-    RULE("host-whitelist", TEXT, "*", "The host names that clients may use, besides addresses and this member's URLs."),
+    RULE("host-whitelist", TEXT, "*", "The host names that clients may use, besides addresses, localhost and its own."),
 
     /* The log. */
     RULE("log-level", TEXT, "info", "debug, info, warn, error, panic or fatal."),
     RULE("debug", SWITCH, "false", "Sets the log level to debug."),
-    RULE("log-format", TEXT, "console", "console or json."),
+    RULE("log-format", TEXT, "console", "console, which is raftd's text, or json."),
     RULE("log-outputs", TEXT, "default", "stderr, stdout or a file. Of several, stderr or else the first is used."),
     RULE("log-output", TEXT, NULL, "The old name of --log-outputs."),
 
@@ -229,14 +230,17 @@ const struct etcd_flag *etcd_flag_find(const char *name, size_t size) {
 }
 
 void etcd_flags_print_help(FILE *file) {
-    fputs("Usage:\n\n"
-          "  etcd [flags]\n"
-          "  raftd etcd [flags]\n"
-          "    Runs a raftd node with the options of etcd 3.4 to 3.6.\n\n"
-          "Every flag of etcd is also a variable: --data-dir is ETCD_DATA_DIR.\n"
-          "The settings that etcd lacks are variables of raftd, such as RAFTD_TOKEN_FILE: see raftd --help.\n\n"
-          "Flags:\n",
-          file);
+    command_line_print(
+        file, "Usage:\n\n"
+              "  etcd [flags]\n"
+              "  raftd etcd [flags]\n"
+              "    Runs a raftd node with the options of etcd 3.4 to 3.6.\n\n"
+              "Every flag of etcd is also a variable: --data-dir is ETCD_DATA_DIR.\n"
+              "The settings that etcd lacks are variables of raftd, such as RAFTD_TOKEN_FILE: see raftd --help.\n\n"
+              "Exit codes:\n  0  stopped by SIGTERM or SIGINT\n"
+              "  1  wrong settings, or an unusable address, certificate or data directory\n"
+              "  2  an unknown flag, or a flag with a malformed value\n\n"
+              "Flags:");
     for (size_t i = 0; i < etcd_flag_count; i++) {
         const struct etcd_flag *flag = &etcd_flags[i];
         const char *verdict = "";
@@ -245,7 +249,7 @@ void etcd_flags_print_help(FILE *file) {
         } else if (flag->use == ETCD_USE_REJECT) {
             verdict = "Stops the start: ";
         }
-        fprintf(file, "  --%s '%s'\n    %s%s%s\n", flag->name, flag->initial != NULL ? flag->initial : "", verdict,
-                flag->text, verdict[0] != '\0' ? "." : "");
+        command_line_print(file, "  --%s '%s'\n    %s%s%s", flag->name, flag->initial != NULL ? flag->initial : "", verdict,
+                           flag->text, verdict[0] != '\0' ? "." : "");
     }
 }

@@ -77,7 +77,8 @@ completed() { # WORD...: what the last one can become
 [ "$(completed raftd --data)" = --data-dir ] || fail "--data is not completed: $(completed raftd --data)"
 [ "$(completed raftd hea)" = health ] || fail "hea is not completed"
 [ "$(completed raftd --log-format j)" = json ] || fail "the value of --log-format is not completed"
-[ "$(completed raftd -- | sort -u)" = "$(cat "$work/options")" ] || fail "completion has other options than the program"
+[ "$(completed raftd -- | sort -u)" = "$("$raftd" --help | grep -oE '^  --[a-z0-9-]+' | tr -d ' ' | sort -u)" ] ||
+    fail "completion has other options than the program"
 check "completion knows the options, their values and what raftd can be asked"
 [ "$(completed raftctl st)" = status ] || fail "st is not completed"
 [ "$(completed raftctl -- | sort -u)" = "$(cat "$work/ctl_options")" ] || fail "completion of raftctl has other options than the program"

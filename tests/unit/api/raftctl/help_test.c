@@ -9,7 +9,7 @@ static char *printed(enum options_command command) {
     char *text;
     size_t size;
     FILE *file = open_memstream(&text, &size);
-    options_print_help(file, command);
+    options_print_help(file, command, false);
     fclose(file);
     return text;
 }

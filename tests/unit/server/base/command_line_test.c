@@ -55,7 +55,28 @@ START_TEST(variable_is_named_after_option_and_ignored_if_empty) {
 }
 END_TEST
 
+static void check_printed(const char *text, const char *expected) {
+    char printed[512] = "";
+    FILE *file = fmemopen(printed, sizeof printed, "w");
+    command_line_print(file, "%s", text);
+    fclose(file);
+    ck_assert_str_eq(printed, expected);
+}
+
+#define TEN     "0123456789"
+#define SEVENTY TEN TEN TEN TEN TEN TEN TEN
+
+START_TEST(text_wraps_below_its_column_and_not_before_a_dash) {
+    check_printed("", "\n");
+    check_printed("  --a  " SEVENTY " 80\n\nend", "  --a  " SEVENTY " 80\n\nend\n");
+    check_printed("  --a  " SEVENTY " 081", "  --a  " SEVENTY "\n       081\n");
+    check_printed("    " SEVENTY " with --b", "    " SEVENTY "\n    with --b\n");
+    check_printed(SEVENTY SEVENTY " end", SEVENTY SEVENTY "\nend\n");
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, text_wraps_below_its_column_and_not_before_a_dash);
     tcase_add_test(tcase, value_follows_option_or_equals_sign);
     tcase_add_test(tcase, invalid_argument_is_returned);
     tcase_add_test(tcase, variable_is_named_after_option_and_ignored_if_empty);

@@ -1,4 +1,5 @@
 #include "server/options/options.h"
+#include "server/options/help.h"
 
 #include "tests/support/check_main.h"
 
@@ -420,7 +421,7 @@ START_TEST(help_names_every_option) {
     char *text = NULL;
     size_t size = 0;
     FILE *file = open_memstream(&text, &size);
-    options_print_help(file);
+    help_print_all(file);
     fclose(file);
     const char *const names[] = {"--id",
                                  "--listen",
@@ -451,7 +452,7 @@ START_TEST(help_names_every_option) {
                                  "--audit-log",
                                  "RAFTD_DATA_DIR",
                                  "health",
-                                 "3 the program"};
+                                 "3  the program"};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         ck_assert_msg(strstr(text, names[i]) != NULL, "%s", names[i]);
     }

@@ -1,0 +1,146 @@
+"""Makes the tables of options.md, raftctl.md and etcd-options.md from the help that the programs print."""
+
+import dataclasses
+import pathlib
+import re
+import subprocess
+import sys
+import textwrap
+
+from markup import format_table
+
+SIZE_UNITS = [("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10), ("", 1)]
+TIME_UNITS = [("h", 3600000), ("m", 60000), ("s", 1000), ("ms", 1)]
+CODE = re.compile(r"`[^`]*`|'exec:[^']*'|'\*'|--(?:machine|output) [\w:]+|(?<![\w-])(?:--[\w=-]*|-h\b)|"
+                  r"\b[A-Z]+_[A-Z_*]+|(?:https?://|URI:|\./)[^\s,;)]*|\\xNN")
+
+
+@dataclasses.dataclass
+class Section:
+    """A block of a help text between empty lines."""
+    heading: str
+    entries: list[tuple[str, str]]
+    prose: str
+
+
+def run(*command: object) -> str:
+    """Returns standard output and standard error of a command that ends at once."""
+    done = subprocess.run(list(map(str, command)), capture_output=True, text=True, env={"LC_ALL": "C"}, timeout=60)
+    return done.stdout + done.stderr
+
+
+def read_help(*command: object) -> list[Section]:
+    sections = []
+    for block in run(*command, "--help").strip("\n").split("\n\n"):
+        lines = re.sub(r"\n {4,}", " ", re.sub(r"(?m)^(  --\S+ '.*')\n    ", r"\1  ", block)).splitlines()
+        entries = [match.groups("") for line in lines if (match := re.fullmatch(r"  (\S.*?)(?:  +(.*))?", line))]
+        text = " ".join(line for line in lines if not line.startswith(" "))
+        sections.append(Section(text.rstrip(":") if entries else "", [(term, meaning) for term, meaning in entries], "" if entries else text))
+    return sections
+
+
+def find_entries(sections: list[Section], heading: str) -> list[tuple[str, str]]:
+    return [entry for section in sections if section.heading == heading for entry in section.entries]
+
+
+def mark_code(text: str) -> str:
+    """Returns the text with its options, variables and addresses in backticks."""
+    return CODE.sub(lambda match: "`" + match[0].strip("`'") + "`", text)
+
+
+def format_entries(title: str, entries: list[tuple[str, str]]) -> str:
+    return format_table([title, "meaning"], [(f"`{term}`", mark_code(text)) for term, text in entries])
+
+
+def format_amount(amount: int, units: list[tuple[str, int]]) -> str:
+    return next(f"{amount // factor}{unit}" for unit, factor in units if amount % factor == 0) if amount else "0"
+
+
+def read_range(raftd: pathlib.Path, name: str, value: str) -> str:
+    """Returns the bounds of an option, which raftd prints when it rejects a value."""
+    if value not in ("N", "TIME", "SIZE"):
+        return ""
+    bounds = re.search(r"from (\d+)([a-z]*) to (\d+)([a-z]*)", run(raftd, name, "invalid"))
+    if not bounds:
+        sys.exit(f"raftd does not print the bounds of {name}")
+    units = {"N": [("", 1)], "TIME": TIME_UNITS, "SIZE": SIZE_UNITS}[value]
+    return " to ".join(format_amount(int(bounds[i]) * dict(units)[bounds[i + 1]], units) for i in (1, 3))
+
+
+def format_node_options(raftd: pathlib.Path, entries: list[tuple[str, str]]) -> str:
+    rows = [["option and variable", "default", "range", "meaning"]]
+    for term, text in entries:
+        name, _, value = term.partition(" ")
+        meaning, default = re.findall(r"^(.*?)(?: \(([^()]+)\))?$", text)[0]
+        variable = "RAFTD_" + name[2:].upper().replace("-", "_")
+        rows.append([f"`{term}`<br>`{variable}`", mark_code(default), read_range(raftd, name, value), mark_code(meaning)])
+    header, *rows = zip(*(column for column in zip(*rows) if any(column[1:])))
+    return format_table(header, rows)
+
+
+def format_command(sections: list[Section]) -> str:
+    """Returns the forms, the description and the own options of a command."""
+    parts = []
+    for section in sections:
+        if section.heading in ("Options of all commands", "Exit codes"):
+            break
+        if section.entries:
+            parts.append(format_entries("option" if section.heading else "command", section.entries))
+        else:
+            parts.append(textwrap.fill(mark_code(section.prose), 120, break_on_hyphens=False))
+    return "\n\n".join(parts)
+
+
+def format_exit_codes(sections: list[Section]) -> str:
+    return format_table(["code", "meaning"], [(code, mark_code(text)) for code, text in find_entries(sections, "Exit codes")])
+
+
+def list_commands(sections: list[Section]) -> list[str]:
+    return sorted({term.split()[1] for term, _ in find_entries(sections, "") if term.split()[1].isalpha()})
+
+
+def make_raftd_tables(raftd: pathlib.Path) -> dict[str, str]:
+    overview = read_help(raftd)
+    groups = [section for section in overview if section.heading not in ("", "Help", "Exit codes")]
+    made = {f"options: {group.heading}": format_node_options(raftd, group.entries) for group in groups}
+    made["exit codes: raftd"] = format_exit_codes(overview)
+    for command in list_commands(overview):
+        sections = read_help(raftd, command)
+        made[f"exit codes: raftd {command}"] = format_exit_codes(sections)
+        if command != "etcd":
+            made[f"raftd {command}"] = format_command(sections)
+    return made
+
+
+def make_raftctl_tables(raftctl: pathlib.Path) -> dict[str, str]:
+    overview = read_help(raftctl)
+    made = {f"raftctl {command}": format_command(read_help(raftctl, command)) for command in list_commands(overview)}
+    made["options: raftctl"] = format_entries("option", find_entries(overview, "Options of all commands"))
+    made["exit codes: raftctl"] = format_exit_codes(overview)
+    return made
+
+
+def format_flags_by_reason(flags: list[tuple[str, str]], verdict: str) -> str:
+    names: dict[str, list[str]] = {}
+    for term, text in flags:
+        if text.startswith(verdict):
+            names.setdefault(text.removeprefix(verdict).rstrip("."), []).append(f"`{term.split()[0]}`")
+    return format_table(["flags", "reason"], [(", ".join(listed), mark_code(reason)) for reason, listed in names.items()])
+
+
+def make_etcd_tables(raftd: pathlib.Path) -> dict[str, str]:
+    flags = find_entries(read_help(raftd, "etcd"), "Flags")
+    verdicts = {"etcd: rejected flags": "Stops the start: ", "etcd: ignored flags": "Ignored: "}
+    made = {name: format_flags_by_reason(flags, verdict) for name, verdict in verdicts.items()}
+    made["etcd: flags"] = format_table(["flag", "default", "meaning"], [
+        (f"`{term.split()[0]}`", term.split()[1].replace("''", "").replace("'", "`"), mark_code(text))
+        for term, text in flags if not text.startswith(tuple(verdicts.values()))])
+    # The first -h may count as the flag's value. The second then keeps a node from starting.
+    names = re.findall(r"(?m)^  (--[a-z0-9-]+)", run(raftd, "--help"))
+    made["etcd: counterparts"] = format_table(["raftd's flag", "with etcd's options"], [
+        (f"`{name}`", f"`{flag}`") for name in names for flag in re.findall(r"etcd's options, use (--\S+)", run(raftd, "etcd", name, "-h", "-h"))])
+    return made
+
+
+def tables(build: pathlib.Path) -> dict[str, str]:
+    return make_raftd_tables(build / "raftd") | make_raftctl_tables(build / "raftctl") | make_etcd_tables(build / "raftd")

@@ -1,0 +1,100 @@
+#include "server/options/help.h"
+
+#include "server/options/options_table.h"
+
+#include <string.h>
+
+#define HEALTH  "  raftd health [--ready] [URL]  check that a node is serving\n"
+#define DOCTOR  "  raftd doctor [--json] [URL]   find a cluster's problems, and print what to do\n"
+#define INSPECT "  raftd inspect [--json]        verify and summarize a stopped node's data\n"
+#define RECOVER "  raftd recover [--yes]         make a stopped node a new cluster of one\n"
+
+#define DATA_DIR "\nOptions:\n  --data-dir FOLDER  the data directory (RAFTD_DATA_DIR, else ./raftd-data)\n"
+#define CONNECTION                                                                                                         \
+    "\nWithout URL, the node is the one that runs in RAFTD_DATA_DIR, or else at RAFTD_LISTEN or 127.0.0.1:8001.\n"         \
+    "\nOptions:\n"                                                                                                         \
+    "  --tls-ca FILE      the certificate authority to trust (RAFTD_TLS_CA)\n"                                             \
+    "  --tls-cert FILE    the client certificate; requires --tls-key\n"                                                    \
+    "  --tls-key FILE     the private key of the client certificate\n"
+
+const char help_health[] = HEALTH CONNECTION
+    "  --ready            also check that the node is ready for clients\n"
+    "\nExit codes:\n  0  the node is serving, or ready\n  1  it is not, or does not respond\n  2  a wrong option";
+
+const char help_doctor[] = DOCTOR CONNECTION
+    "  --token-file FILE  a file with one token, or a node's token file; RAFTD_TOKEN may hold the token instead\n"
+    "  --json             print the findings as JSON\n"
+    "\nExit codes:\n  0  nothing was found but hints\n  1  a problem or a warning was found\n"
+    "  2  no diagnosis: no response, a missing or rejected token, or a wrong option";
+
+const char help_inspect[] = INSPECT
+    "\nPrints the node's identity, term, vote, log range, snapshot and members, verifies all checksums, and changes nothing.\n" DATA_DIR
+    "  --json             print the summary as JSON\n"
+    "\nExit codes:\n  0  the data is sound\n  1  it is damaged, missing, or in use by a running node\n  2  a wrong option";
+
+const char help_recover[] = RECOVER
+    "\nUse it only if a majority of the nodes is lost for good: acknowledged writes may be lost. It prints what the node has, and waits "
+    "for confirmation. Read docs/troubleshooting.md, \"When a majority is lost\", first.\n" DATA_DIR
+    "  --yes              do not wait for confirmation; required without a terminal\n"
+    "\nExit codes:\n  0  the node is a new cluster\n  1  it failed, or was not confirmed\n  2  a wrong option";
+
+static const char commands[] =
+    "raftd: a node of a Raft cluster, with state machines that you can curl.\n\n"
+    "  raftd [OPTION...]             run a node; without options, a cluster of one\n"
+    "  raftd etcd [FLAG...]          run a node with the options of etcd\n" HEALTH DOCTOR INSPECT RECOVER;
+
+static const struct {
+    const char *first_option;
+    const char *heading;
+} groups[] = {{"id", "This node"},       {"cluster", "The cluster"},     {"heartbeat", "Timing and snapshots"},
+              {"backup-dir", "Backups"}, {"log-level", "Logging"},       {"token-file", "Access"},
+              {"tls-cert", "TLS"},       {"max-command-bytes", "Limits"}};
+
+static void print_option(FILE *file, const struct option *option) {
+    char form[COMMAND_LINE_COLUMNS];
+    snprintf(form, sizeof form, "--%s %s", option->name, option->value_name != NULL ? option->value_name : "");
+    command_line_print(file, option->initial != NULL ? "  %-25s  %s (%s)" : "  %-25s  %s", form, option->help,
+                       option->initial);
+}
+
+void help_print_summary(FILE *file) {
+    static const char *const names[] = {"--id",      "--listen", "--data-dir",  "--machine",
+                                        "--cluster", "--join",   "--token-file"};
+    command_line_print(file,
+                       "%s\nExamples:\n"
+                       "  raftd --data-dir one                     # a cluster of one on port 8001\n"
+                       "  curl -X PUT -d blue http://127.0.0.1:8001/v1/kv/color\n"
+                       "  raftd --data-dir two --id 2 --listen 127.0.0.1:8002 \\\n"
+                       "        --join http://127.0.0.1:8001       # a second node joins it\n"
+                       "\nMain options:",
+                       commands);
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        const char *value;
+        print_option(
+            file, &options_table[command_line_find(names[i], options_table, sizeof *options_table, options_count, &value)]);
+    }
+    command_line_print(
+        file, "\nraftd --help lists all options, and raftd COMMAND --help those of a command.\n" COMMAND_LINE_MANUAL);
+}
+
+void help_print_all(FILE *file) {
+    command_line_print(
+        file,
+        "%s\nEach command has its own --help. Every option below is also a variable: --data-dir is RAFTD_DATA_DIR. "
+        "The command line wins. Defaults are in parentheses.",
+        commands);
+    for (size_t i = 0, group = 0; i < options_count; i++) {
+        if (group < sizeof groups / sizeof *groups && strcmp(groups[group].first_option, options_table[i].name) == 0) {
+            fprintf(file, "\n%s:\n", groups[group++].heading);
+        }
+        print_option(file, &options_table[i]);
+    }
+    command_line_print(file, "\nHelp:\n"
+                             "  --help                     show this help; -h shows a summary with examples\n"
+                             "  --version                  show the version\n"
+                             "\nExit codes:\n"
+                             "  0  stopped by SIGTERM or SIGINT\n"
+                             "  1  the data directory or the address cannot be used\n"
+                             "  2  a wrong option\n"
+                             "  3  the program that is the state machine (--machine exec:) failed\n\n" COMMAND_LINE_MANUAL);
+}
