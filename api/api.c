@@ -205,20 +205,33 @@ uint64_t api_timeout_ms(const struct api *api, uint64_t now_ms) {
     return api->has_work ? 0 : least;
 }
 
+/* Returns true if the state has all that the cluster had committed at the previous sample. It has not while the node
+ * replays its log, catches up or knows no leader. A member that has missed samples was suspended, and cannot know yet. */
+static bool check_state_is_current(struct api *api, const struct node_status *status) {
+    const bool was_suspended = status->members.count > 1 && samples_are_due(&api->samples, api->now_ms - SAMPLES_MS);
+    const raft_index previous = api->sampled_commit_index;
+    api->sampled_commit_index = was_suspended ? 0 : status->cluster_commit_index;
+    return api->sampled_commit_index != 0 &&
+           status->applied_index >= (previous != 0 ? previous : api->sampled_commit_index);
+}
+
 static void take_sample(struct api *api) {
     if (!samples_are_due(&api->samples, api->now_ms)) {
         return;
     }
     struct node_status *status = api_read_status(api);
+    const bool is_current = check_state_is_current(api, status);
     struct sample sample = {
         .at_ms = api->now_ms,
         .commit_index = status->raft.commit_index,
         .waiting = status->commands_waiting,
         .storage_bytes = api->host.storage_bytes(api->host.context),
         .snapshot_bytes = status->snapshot.length,
+        .served = api->clients.served,
+        .failed = api->clients.failed,
         .reads = http_metrics_sum_reads(&api->http_metrics),
-        .state_bytes = status->quota.known ? status->quota.bytes : SAMPLES_UNKNOWN,
-        .keys = status->quota.has_keys ? status->quota.keys : SAMPLES_UNKNOWN,
+        .state_bytes = is_current && status->quota.known ? status->quota.bytes : SAMPLES_UNKNOWN,
+        .keys = is_current && status->quota.has_keys ? status->quota.keys : SAMPLES_UNKNOWN,
     };
     free(status);
     latency_window_take(&api->http_metrics.recent_writes, sample.latency_ms);

@@ -23,6 +23,7 @@
 /* These roles also admit a token that is limited to prefixes. The handler checks the keys, or shows none. */
 #define TOKENS_LIMITED_READ  TOKENS_READ, .allows_limited = true
 #define TOKENS_LIMITED_WRITE TOKENS_WRITE, .allows_limited = true
+#define TOKENS_MONITORING    TOKENS_LIMITED_READ, .is_monitoring = true
 
 #define ROW(verb, route_path, handler, metrics_class, needed_role, parameter_bits, body_kind, changes)                     \
     {                                                                                                                      \
@@ -75,7 +76,7 @@ const struct route route_table[] = {
     GET("/v1/status", status_handle, STATUS, LIMITED_READ, 0),
     GET("/v1/whoami", whoami_handle, STATUS, LIMITED_READ, 0),
     GET("/v1/cluster", cluster_handle, STATUS, LIMITED_READ, 0),
-    GET("/v1/cluster/watch", cluster_watch_handle, WATCH, LIMITED_READ, 0),
+    GET("/v1/cluster/watch", cluster_watch_handle, WATCH, MONITORING, 0),
     GET("/v1/doctor", doctor_handle, STATUS, READ, 0),
     GET("/v1/events", events_handle, STATUS, LIMITED_READ, 0),
     GET("/v1/trace/{id}", trace_handle, STATUS, LIMITED_READ, 0),

@@ -61,6 +61,7 @@ void gateway_authenticate(struct gateway_call *call, const void *message) {
     if (tokens == NULL) {
         gateway_fail(call, GRPC_FAILED_PRECONDITION, "etcdserver: authentication is not enabled");
     } else if (!check_password(tokens, message, token)) {
+        api_count_request(call->api, ROUTE_CLASS_SESSION, PROBLEM_UNAUTHORIZED); /* Its client gets no further. */
         call->transport->fail(
             call, &(struct gateway_error){.code = GRPC_INVALID_ARGUMENT,
                                           .text = "etcdserver: authentication failed, invalid user ID or password",

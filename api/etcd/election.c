@@ -348,13 +348,19 @@ void gateway_lock(struct gateway_call *call, const void *message) {
 
 /* -- Unlock, Proclaim and Resign -- */
 
+/* Responds with an error that reports the state of the election, and so counts as served. */
+static void fail_condition(struct gateway_call *call, const char *text) {
+    gateway_fail_error(
+        call, &(struct gateway_error){.code = GRPC_UNKNOWN, .text = text, .name = problem_name(PROBLEM_CONDITION_FAILED)});
+}
+
 static void on_key_changed(struct gateway_call *call, const struct message_outcome *outcome) {
     struct json_span succeeded;
     bool must_succeed = call->method->handle == gateway_proclaim;
     if (outcome->omitted) {
         gateway_fail_error(call, &gateway_response_dropped);
     } else if (must_succeed && !json_member(outcome->result, "succeeded", &succeeded)) {
-        gateway_fail(call, GRPC_UNKNOWN, "election: not leader");
+        fail_condition(call, "election: not leader");
     } else {
         gateway_respond(call, gateway_result_revision(outcome->result), &(struct etcd_response){.header = NULL});
     }
@@ -452,7 +458,7 @@ static void on_leader_readable(struct gateway_call *call) {
     if (call->method->streams) {
         observe_leader(candidate);
     } else if (holder == NULL) {
-        gateway_fail(call, GRPC_UNKNOWN, "election: no leader");
+        fail_condition(call, "election: no leader");
     } else {
         send_leader(candidate, holder, true);
     }

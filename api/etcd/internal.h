@@ -26,7 +26,7 @@ struct gateway_json_stream;
 struct gateway_error {
     unsigned code;
     const char *text;   /* Borrowed. */
-    const char *name;   /* The error's name in the audit log; may be NULL. */
+    const char *name;   /* The name of a problem, to audit and to count; may be NULL. */
     const char *denial; /* For the audit log: see access_find_denial. Borrowed. */
     enum limit limit;   /* The limit that gateway_fail_error records. */
 };

@@ -214,8 +214,10 @@ static bool check_health(struct gateway_call *call, const struct etcd_range *ran
     struct problem problem;
     if (!range->serializable && gateway_awaits_members(call->api) &&
         !node_ready(call->api->node, problem.detail, sizeof problem.detail)) {
-        gateway_fail(call, GRPC_FAILED_PRECONDITION,
-                     problem.detail); /* etcdctl would retry GRPC_UNAVAILABLE, and drop the text. */
+        /* etcdctl would retry GRPC_UNAVAILABLE, and drop the text. */
+        gateway_fail_error(call, &(struct gateway_error){.code = GRPC_FAILED_PRECONDITION,
+                                                         .text = problem.detail,
+                                                         .name = problem_name(PROBLEM_NOT_READY)});
         return false;
     }
     if (!gateway_allows_range(call, range->key, range->range_end, false, &problem)) {

@@ -157,6 +157,7 @@ void gateway_rpc_message(struct grpc_call *rpc, const char *bytes, size_t size) 
     const struct gateway_method *method = gateway_method_of_rpc(rpc->method);
     if (method->route.changing && size > grpc_write_limit(rpc->api)) {
         api_record_limit(rpc->api, LIMIT_COMMAND_BYTES);
+        rpc->problem = problem_name(PROBLEM_TOO_LARGE);
         grpc_end(rpc, GRPC_INVALID_ARGUMENT, "etcdserver: request is too large");
         return;
     }

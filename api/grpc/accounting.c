@@ -93,24 +93,36 @@ void grpc_stream_count_end(struct grpc_stream *stream, enum grpc_code code) {
     }
 }
 
-static void count_response(struct grpc_stream *stream, enum grpc_code code) {
+/* Counts the call for its client. A call that waits on purpose, as for a lock, does not fail if its client stops waiting.
+ */
+static void count_request(const struct grpc_stream *stream, unsigned outcome, bool has_given_up) {
+    const struct grpc_method *method = stream->counted;
+    if (method != NULL && !(has_given_up && (stream->call.long_lived || method->streams))) {
+        api_count_request(stream->call.api, method->class, outcome);
+    }
+}
+
+static void count_response(struct grpc_stream *stream, enum grpc_code code, const char *problem) {
     struct grpc_call *call = &stream->call;
     stream->recorded = true;
     uint64_t taken_us = call->begun_us != 0 ? propose_latency_now_us() - call->begun_us : 0;
     enum route_class class = call->method != NULL ? call->method->class : ROUTE_CLASS_NONE;
     http_metrics_count_response(&call->api->http_metrics, class, grpc_http_status(code), taken_us);
+    const bool is_late = code != GRPC_OK && stream->deadline_ms <= call->api->now_ms;
+    count_request(stream, is_late ? PROBLEM_TIMEOUT : clients_classify(problem, grpc_http_status(code), call->has_token),
+                  is_late);
 }
 
 void grpc_stream_record(struct grpc_stream *stream, enum grpc_code code, const char *problem) {
     if (!stream->recorded) {
-        count_response(stream, code);
+        count_response(stream, code, problem);
         audit_call(stream, grpc_http_status(code), problem, NULL);
     }
 }
 
 void grpc_stream_record_rejected(struct grpc_stream *stream, enum grpc_code code, const char *problem, const char *detail) {
     if (!stream->recorded) {
-        count_response(stream, code);
+        count_response(stream, code, problem);
     }
     audit_call(stream, grpc_http_status(code), problem, detail);
 }
@@ -119,6 +131,7 @@ void grpc_stream_record_abandoned(struct grpc_stream *stream) {
     if (!stream->recorded) {
         stream->recorded = true;
         stream->call.api->http_metrics.abandoned++;
+        count_request(stream, CLIENTS_ABANDONED, true);
         audit_call(stream, 0, "client_gone", NULL);
     }
 }

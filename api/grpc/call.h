@@ -77,7 +77,7 @@ struct grpc_call {
     bool may_take_effect;
     uint64_t begun_us;   /* Start of the call, on the monotonic clock. */
     uint64_t timeout_ms; /* "grpc-timeout" plus GRPC_DEADLINE_MARGIN_MS; 0: none. */
-    const char *problem; /* Error code for the audit log; NULL: none. */
+    const char *problem; /* The name of a problem, to audit and to count; NULL: none. */
     const char *denial;  /* For the audit log: see access_find_denial. Borrowed until grpc_end returns. */
     void *state;         /* Reserved for the method. */
     uint64_t ticket;     /* Reserved for the method. */

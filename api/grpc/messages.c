@@ -154,6 +154,7 @@ static void reject_message(struct grpc_stream *stream, enum grpc_incoming_result
         api_record_limit(stream->call.api, stream->anonymous ? LIMIT_ANONYMOUS_BYTES : LIMIT_COMMAND_BYTES);
         snprintf(text, sizeof text, "grpc: received message larger than max (%zu vs. %zu)",
                  declared_length(&stream->incoming), message_limit(stream));
+        stream->call.problem = problem_name(PROBLEM_TOO_LARGE);
         grpc_stream_fail(stream, GRPC_RESOURCE_EXHAUSTED, text);
         break;
     case GRPC_INCOMING_NO_SPACE:

@@ -235,10 +235,14 @@ static void refuse_for_room(struct request *request, const struct answer *answer
     answer_reject(request, PROBLEM_OVERLOADED, "too many large responses are waiting to be read; try again soon");
 }
 
-void answer_count(const struct request *request, unsigned status) {
+void answer_count(const struct request *request, unsigned status, const char *code) {
     uint64_t taken_us = request->begun_us == 0 ? 0 : propose_latency_now_us() - request->begun_us;
     enum route_class class = request->route == NULL ? ROUTE_CLASS_NONE : request->route->class;
     http_metrics_count_response(&request->api->http_metrics, class, status, taken_us);
+    if (request->route != NULL && !request->route->is_monitoring &&
+        status != 307) { /* The leader counts a redirected one. */
+        api_count_request(request->api, class, clients_classify(code, status, request->head.authorization.count > 0));
+    }
 }
 
 void answer_send(struct request *request, const struct answer *answer) {
@@ -252,7 +256,7 @@ void answer_send(struct request *request, const struct answer *answer) {
     }
     throttle_leave(&request->api->throttle, &request->throttled);
     struct fields fields;
-    answer_count(request, answer->grpc_message != NULL ? 400 : answer->status);
+    answer_count(request, answer->grpc_message != NULL ? 400 : answer->status, answer->code);
     auditing_record_response(request, answer);
     collect(&fields, request, answer);
     bool waiting = request->stage == REQUEST_WAITING;

@@ -35,7 +35,7 @@ struct answer {
     const struct answer_source *source; /* Instead of `body`: `size` bytes from here. Copied. */
     const char *disposition;            /* Content-Disposition. */
     const char *fixed_body;             /* Instead of `body`: bytes that outlive the process's answers. */
-    const char *code;                   /* Of a problem, for the audit log; NULL: none. */
+    const char *code;                   /* The name of a problem, to audit and to count; NULL: none. */
     const char *denial;                 /* For the audit log: see access_find_denial. */
     raft_index index;                   /* Raft-Index; 0: what this node has applied. */
     const char *consistency;            /* Raft-Consistency. */
@@ -69,8 +69,8 @@ void answer_problem(struct request *request, const struct problem *problem);
 void answer_reject(struct request *request, enum problem_code code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* For /metrics; every answer is counted as it leaves. */
-void answer_count(const struct request *request, unsigned status);
+/* Counts a response as it leaves. `code` names its problem, or is NULL. */
+void answer_count(const struct request *request, unsigned status, const char *code);
 
 /* The same with one more member, a number. */
 void answer_problem_with(struct request *request, const struct problem *problem, const char *member, uint64_t number);

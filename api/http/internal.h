@@ -4,6 +4,7 @@
 
 #include "api/http/api_options.h"
 #include "api/http/client_urls.h"
+#include "api/metrics/clients.h"
 #include "api/metrics/http_metrics.h"
 #include "api/http/guard.h"
 #include "api/metrics/limit_hits.h"
@@ -54,7 +55,9 @@ struct api {
     struct throttle throttle; /* Large writes that are in progress, or wait. */
     struct propose_latency propose_latency; /* Latency of the proposals that this node received. */
     struct http_metrics http_metrics;
+    struct clients clients;
     struct samples samples;
+    raft_index sampled_commit_index;                        /* The cluster's commit index at the last sample; 0: unknown. */
     struct members_live *members_live;                      /* Owned; NULL while no client watches the cluster. */
     struct members_status *statuses[API_STATUS_ROUNDS_MAX]; /* Owned; the rounds in progress; NULL: free. */
     struct members_status *next_status;                     /* Owned; waits for a free slot in `statuses`; NULL: none. */
@@ -123,6 +126,15 @@ static inline struct node_status *api_read_status(const struct api *api) {
     struct node_status *status = memory_alloc(sizeof *status);
     node_status(api->node, status);
     return status;
+}
+
+/* Counts a request with its outcome (api/metrics/clients.h), if its class reads or writes data. Requests of operators,
+ * probes and peers, and those for unknown paths, count as neither served nor failed. */
+static inline void api_count_request(struct api *api, enum route_class class, unsigned outcome) {
+    if (class == ROUTE_CLASS_PROPOSE || class == ROUTE_CLASS_QUERY || class == ROUTE_CLASS_SESSION ||
+        class == ROUTE_CLASS_WATCH) {
+        clients_count(&api->clients, outcome, api->now_ms, api->options.diagnostics);
+    }
 }
 
 /* Records that a limit has turned a client away. Does nothing for LIMIT_NONE. */

@@ -398,9 +398,12 @@ static void cancel(struct request *request) {
     request->cancel = NULL;
     if (undo != NULL && request->stage == REQUEST_WAITING) {
         auditing_record_disconnect(request);
+        request->api->http_metrics.abandoned++;
+        if (request->revoke == NULL && request->route->class != ROUTE_CLASS_WATCH) { /* The others wait on purpose. */
+            api_count_request(request->api, request->route->class, CLIENTS_ABANDONED);
+        }
     }
     if (undo != NULL) {
-        request->api->http_metrics.abandoned += request->stage == REQUEST_WAITING ? 1 : 0;
         undo(request);
     }
 }
@@ -479,7 +482,7 @@ void request_stream(struct request *request, void (*undo)(struct request *reques
 }
 
 void request_close(struct request *request) {
-    answer_count(request, 503);
+    answer_count(request, 503, NULL);
     request_wait(request, NULL, NULL);
     request->gone = true;
     http_resume(request);

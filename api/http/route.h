@@ -35,6 +35,7 @@ struct route {
     bool allows_limited;    /* A token that is limited to prefixes may use it; the handler checks the keys. */
     bool plain_token;       /* The Authorization field may hold the token alone. */
     bool ends_with_client;  /* Who closes its side has gone, and does not read on. */
+    bool is_monitoring;     /* Its requests are not counted as those of clients, whatever its class. */
     enum message_kind kind; /* Below /raft/v1/. */
 };
 

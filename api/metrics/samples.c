@@ -10,6 +10,10 @@ static uint64_t max_uint64(uint64_t a, uint64_t b) {
     return a > b ? a : b;
 }
 
+static uint64_t max_known(uint64_t a, uint64_t b) {
+    return a == SAMPLES_UNKNOWN ? b : b == SAMPLES_UNKNOWN ? a : max_uint64(a, b);
+}
+
 static double max_double(double a, double b) {
     return a > b ? a : b;
 }
@@ -21,8 +25,10 @@ static void merge_sample(struct sample *into, const struct sample *sample) {
     into->storage_bytes = max_uint64(into->storage_bytes, sample->storage_bytes);
     into->snapshot_bytes = max_uint64(into->snapshot_bytes, sample->snapshot_bytes);
     into->reads = sample->reads;
-    into->state_bytes = max_uint64(into->state_bytes, sample->state_bytes);
-    into->keys = max_uint64(into->keys, sample->keys);
+    into->served = sample->served;
+    into->failed = sample->failed;
+    into->state_bytes = max_known(into->state_bytes, sample->state_bytes);
+    into->keys = max_known(into->keys, sample->keys);
     for (size_t i = 0; i < 2; i++) {
         into->read_ms[i] = max_double(into->read_ms[i], sample->read_ms[i]);
         into->latency_ms[i] = max_double(into->latency_ms[i], sample->latency_ms[i]);
@@ -52,6 +58,8 @@ enum column {
     WAITING,
     STORAGE,
     SNAPSHOT,
+    SERVED,
+    FAILED,
     READS,
     STATE,
     KEYS,
@@ -69,6 +77,8 @@ static const char *const column_names[COLUMNS] = {
     [WAITING] = "waiting",
     [STORAGE] = "storage_bytes",
     [SNAPSHOT] = "snapshot_bytes",
+    [SERVED] = "served",
+    [FAILED] = "failed",
     [READS] = "reads",
     [STATE] = "state_bytes",
     [KEYS] = "keys",
@@ -81,8 +91,9 @@ static const char *const column_names[COLUMNS] = {
 };
 
 static void write_value(const struct sample *sample, enum column column, uint64_t now_ms, struct json_writer *writer) {
-    const uint64_t integers[] = {now_ms - sample->at_ms, sample->commit_index, sample->waiting,     sample->storage_bytes,
-                                 sample->snapshot_bytes, sample->reads,        sample->state_bytes, sample->keys};
+    const uint64_t integers[] = {now_ms - sample->at_ms, sample->commit_index, sample->waiting, sample->storage_bytes,
+                                 sample->snapshot_bytes, sample->served,       sample->failed,  sample->reads,
+                                 sample->state_bytes,    sample->keys};
     const double reals[] = {sample->latency_ms[0], sample->latency_ms[1], sample->read_ms[0],
                             sample->read_ms[1],    sample->disk_ms[0],    sample->disk_ms[1]};
     if (column < LATENCY_P50 ? integers[column] == SAMPLES_UNKNOWN : reals[column - LATENCY_P50] < 0) {

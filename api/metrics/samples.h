@@ -19,15 +19,18 @@ struct sample {
     uint64_t waiting; /* Commands proposed on this node that have no response yet. */
     uint64_t storage_bytes;
     uint64_t snapshot_bytes;
+    uint64_t served;      /* Requests of clients since the node started (clients.h). */
+    uint64_t failed;      /* Requests of clients since the node started. */
     uint64_t reads;       /* Successful queries of this node's clients since it started. */
-    uint64_t state_bytes; /* Without the history; SAMPLES_UNKNOWN if the state machine does not report it. */
-    uint64_t keys;        /* SAMPLES_UNKNOWN if the state machine has no keys. */
+    uint64_t state_bytes; /* Without the history; SAMPLES_UNKNOWN if the state machine does not report it, or the state is
+                             old. */
+    uint64_t keys;        /* SAMPLES_UNKNOWN if the state machine has no keys, or the state is old. */
     double latency_ms[2]; /* Latency of the writes since the previous sample, p50 and p99; negative if there were none. */
     double read_ms[2];    /* Latency of the reads since the previous sample, p50 and p99; negative if there were none. */
     double disk_ms[2];    /* Disk write latency, p50 and p99. */
 };
 
-/* A ring of samples. One that covers several seconds has their newest time, commit index and number of reads, and the
+/* A ring of samples. One that covers several seconds has their newest time, commit index and numbers of requests, and the
  * maximum of every other figure. */
 struct samples_span {
     struct sample kept[SAMPLES_KEPT];

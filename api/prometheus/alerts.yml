@@ -131,6 +131,15 @@ groups:
           summary: "{{ $labels.instance }}: the state has reached its quota"
           description: "Commands that would grow the state are rejected (507). Delete data, or raise --max-state-bytes."
 
+      # Fires if requests of clients have kept failing for 2 minutes.
+      - alert: RaftdClientsFailing
+        expr: max by (job) (raftd_clients_failing{job="raftd"}) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: requests of clients keep failing"
+          description: "raftd doctor names the cause and gives advice. raftd_client_requests_failed_total has the failures by code."
+
       # Fires if for 5 minutes, more than 5 % of the commands had the outcome `rejected` or `unknown`.
       - alert: RaftdCommandsRejected
         expr: |

@@ -171,6 +171,18 @@ tests:
         eval_time: 12m
         exp_samples: [{labels: 'ALERTS{alertname="RaftdStateFull", alertstate="firing", instance="a", job="raftd", severity="critical"}', value: 1}]
 
+  - name: "RaftdClientsFailing: requests fail for a minute, and on another node from 5 minutes on"
+    interval: 15s
+    input_series:
+      - {series: 'raftd_clients_failing{job="raftd", instance="a"}', values: '0x3 1x3 0x40'}
+      - {series: 'raftd_clients_failing{job="raftd", instance="b"}', values: '0x20 1x20'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="RaftdClientsFailing", alertstate="firing"}', eval_time: 1m45s, exp_samples: []}
+      - {expr: 'ALERTS{alertname="RaftdClientsFailing", alertstate="firing"}', eval_time: 7m, exp_samples: []}
+      - expr: 'ALERTS{alertname="RaftdClientsFailing", alertstate="firing"}'
+        eval_time: 8m
+        exp_samples: [{labels: 'ALERTS{alertname="RaftdClientsFailing", alertstate="firing", job="raftd", severity="warning"}', value: 1}]
+
   - name: "RaftdCommandsRejected: every second command is refused from 10 minutes on"
     interval: 15s
     input_series:

@@ -228,6 +228,7 @@ static void write_round_trips(struct exposition *text, const struct node_metrics
 void metrics_traffic_write(struct exposition *text, const struct api *api, const struct node_status *status) {
     write_proposals(text, &api->http_metrics);
     write_requests(text, &api->http_metrics);
+    clients_write_metrics(&api->clients, api->now_ms, text);
     write_queues(text, api, status);
     limit_hits_write_metrics(api->limit_hits, text);
     write_lag(text, api, status);

@@ -173,8 +173,11 @@ static void answer_lines(struct request *request, const struct batch *batch, con
     struct json_writer writer = {0};
     json_writer_reserve(&writer, room ? size : size_of_lines(request, batch));
     raft_index highest = 0;
+    size_t failed = 0;
+    enum problem_code failure = PROBLEM_NONE;
     for (size_t i = 0; i < batch->count; i++) {
-        if (batch->verdicts[i].code != PROBLEM_NONE) {
+        enum problem_code code = batch->verdicts[i].code;
+        if (code != PROBLEM_NONE) {
             write_verdict(request, &batch->verdicts[i], &writer);
         } else {
             assert(outcomes != NULL);
@@ -190,11 +193,17 @@ static void answer_lines(struct request *request, const struct batch *batch, con
                 outcome.result = (struct json_span){0};
             }
             message_outcome_write(&outcome, &writer, true);
+            code = outcome.problem.code;
         }
+        failed += code != PROBLEM_NONE ? 1 : 0;
+        failure = failure != PROBLEM_NONE ? failure : code;
         writer.need_comma = false;
         json_write_bytes(&writer, "\n", 1);
     }
-    answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_NDJSON, .index = highest}, &writer);
+    /* The batch counts as failed, with its first problem, if at least half of its lines have failed. */
+    const char *name = failed > 0 && 2 * failed >= batch->count ? problem_name(failure) : NULL;
+    answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_NDJSON, .code = name, .index = highest},
+                   &writer);
 }
 
 static void undo(struct request *request) {

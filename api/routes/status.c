@@ -308,6 +308,7 @@ static void write_members(const struct api *api, const struct node_status *statu
     write_times(api, writer);
     write_open_urls(api, writer);
     write_token_warnings(api->options.tokens, writer);
+    clients_write_status(&api->clients, api->now_ms, writer);
     limit_hits_write_status(api->limit_hits, api->now_ms, writer);
     write_waiting(status, writer);
 }

@@ -85,9 +85,10 @@ struct node {
     struct own_membership own_membership;
     struct served served;
 
-    bool ready_known;       /* `ready_index` is known. */
-    raft_index ready_index; /* The first commit index confirmed by a leader in this run. Readiness waits for it. */
-    bool unready;           /* The node cannot serve, since `unready_since_ms`. If that lasts, it has an outage. */
+    bool ready_known;         /* `ready_index` is known. */
+    raft_index ready_index;   /* The first commit index confirmed by a leader in this run. Readiness waits for it. */
+    raft_index leader_commit; /* The highest commit index that a leader has sent; the log may not reach it yet. */
+    bool unready;             /* The node cannot serve, since `unready_since_ms`. If that lasts, it has an outage. */
     uint64_t unready_since_ms;
     struct node_outage outage;
 

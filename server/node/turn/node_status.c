@@ -149,6 +149,10 @@ void node_status(const struct node *node, struct node_status *out_status) {
     memcpy(out_status->cluster_id, node->identity.cluster_id, sizeof out_status->cluster_id);
     raft_status(node->core, &out_status->raft);
     omit_unstarted_peers(node, &out_status->raft);
+    if (node->ready_known && out_status->raft.leader != 0) {
+        const raft_index own = out_status->raft.commit_index;
+        out_status->cluster_commit_index = own > node->leader_commit ? own : node->leader_commit;
+    }
     fill_log_terms(node->core, out_status);
     for (size_t i = 0; i < out_status->raft.peer_count; i++) {
         out_status->snapshot_percent[i] = snapshot_sends_percent(node, out_status->raft.peers[i].id);

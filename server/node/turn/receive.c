@@ -73,6 +73,7 @@ static void refuse_for_now(struct node *node, const struct message_request *requ
 }
 
 static void learn_ready_index(struct node *node, const struct raft_append_entries *append) {
+    node->leader_commit = append->leader_commit > node->leader_commit ? append->leader_commit : node->leader_commit;
     /* The leader has committed in its term, so its commit index covers all that was committed before. */
     if (!node->ready_known && raft_term_at(node->core, append->leader_commit) == raft_current_term(node->core)) {
         node->ready_known = true;

@@ -24,6 +24,7 @@ struct node *fake_node_create(void) {
     status->raft.last = (struct raft_entry_id){41, 7};
     status->raft.commit_index = 40;
     status->applied_index = 40;
+    status->cluster_commit_index = 40;
     status->applied_term = 7;
     status->sessions = 17;
     status->keys = 18;

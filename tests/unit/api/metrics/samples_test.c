@@ -48,13 +48,42 @@ START_TEST(one_is_taken_each_second) {
     run(harness, 30);
     check_has(harness, "\"age_ms\":[1030,30],");
     check_has(harness, ",50],\"waiting\":[0,7],\"storage_bytes\":[102400,102400],\"snapshot_bytes\":[");
-    check_has(harness, ",812],\"reads\":[0,2],\"state_bytes\":[null,900],\"keys\":[null,4],"
-                       "\"latency_p50_ms\":[null,1.504],\"latency_p99_ms\":[null,1.504],"
-                       "\"read_latency_p50_ms\":[null,0.020],\"read_latency_p99_ms\":[null,0.204],"
-                       "\"disk_write_p50_ms\":[0.250,0.250],\"disk_write_p99_ms\":[2.125,2.125]}");
+    check_has(harness,
+              ",812],\"served\":[0,0],\"failed\":[0,0],\"reads\":[0,2],\"state_bytes\":[null,900],\"keys\":[null,4],"
+              "\"latency_p50_ms\":[null,1.504],\"latency_p99_ms\":[null,1.504],"
+              "\"read_latency_p50_ms\":[null,0.020],\"read_latency_p99_ms\":[null,0.204],"
+              "\"disk_write_p50_ms\":[0.250,0.250],\"disk_write_p99_ms\":[2.125,2.125]}");
     run(harness, SAMPLES_MS);
     check_has(harness, "\"reads\":[0,2,2],");
     check_has(harness, "\"latency_p99_ms\":[null,1.504,null],\"read_latency_p50_ms\":[null,0.020,null],");
+    harness_end(harness);
+}
+END_TEST
+
+START_TEST(an_old_state_is_unknown) {
+    static const struct {
+        uint64_t passed_ms;
+        raft_index cluster_commit_index;
+        raft_index applied_index;
+    } steps[] = {
+        {0, 0, 10},                                     /* The node replays its log. */
+        {1000, 50, 20},                                 /* It catches up. */
+        {1000, 60, 40}, {1000, 70, 65},                 /* A follower is always a little behind. */
+        {1000, 0, 70},                                  /* It is cut off. */
+        {1000, 90, 70}, {1000, 90, 90}, {9000, 90, 90}, /* It was suspended. */
+        {1000, 95, 90}, {1000, 95, 95},
+    };
+    struct harness *harness = harness_begin();
+    struct node_status *status = &harness->node->status;
+    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+        status->cluster_commit_index = steps[i].cluster_commit_index;
+        status->applied_index = steps[i].applied_index;
+        status->quota = (struct node_quota_status){.known = true, .bytes = i, .has_keys = true, .keys = i};
+        run(harness, steps[i].passed_ms);
+    }
+    check_has(harness, "\"state_bytes\":[null,null,null,3,null,null,6,null,null,9],"
+                       "\"keys\":[null,null,null,3,null,null,6,null,null,9]");
+    check_span(harness, 2, "\"state_bytes\":[9],\"keys\":[9]");
     harness_end(harness);
 }
 END_TEST
@@ -144,6 +173,7 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, one_is_taken_each_second);
+    tcase_add_test(tcase, an_old_state_is_unknown);
     tcase_add_test(tcase, a_late_one_does_not_shift_the_next_and_none_are_made_up);
     tcase_add_test(tcase, percentiles_are_close_at_every_magnitude);
     tcase_add_test(tcase, a_stall_shows_although_many_fast_requests_follow);
