@@ -49,7 +49,7 @@ def pattern(line):
 
 def check(test, text, nodes, min_count):
     """Runs the examples in order, with these nodes replacing ports 8001, 8002, ... Asserts that there are at least `min_count`.
-    If a command uses a "modified" value or an ETag from an earlier example's output, substitutes the value from this run."""
+    If a command uses a "modified" value, an ETag, an index or a session from an earlier output, substitutes the value from this run."""
     cases = examples(text)
     modified = {}
     test.assertGreaterEqual(len(cases), min_count)
@@ -58,11 +58,12 @@ def check(test, text, nodes, min_count):
             command = command.replace(f":800{number}/", f":{node.port}/")
         command = re.sub(r'"modified":(\d+)', lambda shown: f'"modified":{modified[shown[1]]}', command)
         command = re.sub(r'If-Match: "(\d+)"', lambda shown: f'If-Match: "{modified[shown[1]]}"', command)
+        command = re.sub(r"(session|min_index)=(\d+)", lambda shown: f"{shown[1]}={modified.get(shown[2], shown[2])}", command)
         result = subprocess.run(["sh", "-c", command.replace("curl", "curl -sS")], capture_output=True, text=True, timeout=30, check=False)
         test.assertEqual((result.returncode, result.stderr), (0, ""), command)
         printed = result.stdout.splitlines()
         test.assertEqual(len(printed), len(lines), command)
         for line, actual in zip(lines, printed):
             test.assertRegex(actual, "^" + pattern(line), command)
-            number = r'"index":(\d+)' if "-X PUT" in command else r'"modified":(\d+)'
+            number = r'"index":(\d+)' if "-X PUT" in command else r'"(?:modified|session)":(\d+)'
             modified.update(zip(re.findall(number, line), re.findall(number, actual)))

@@ -50,19 +50,19 @@ class ExamplesTest(ClusterTest):
         self.check(manual.page("README.md"), 3)
 
     def test_keys(self):
-        self.check(manual.page("docs/keys.md").split("\n## ")[0], 4)
+        self.check(manual.page("docs/keys.md"), 10)
 
     def test_http(self):
         self.check(manual.page("docs/http-api.md") + manual.page("docs/errors.md"), 4)
 
-    def test_retries(self):
-        self.check(manual.page("docs/retries.md"), 4)
+    def test_clients(self):
+        self.check(manual.page("docs/clients.md"), 6)
 
     def test_hashmap(self):
-        self.check(manual.page("docs/state-machines.md", "hashmap"), 3)
+        self.check(manual.page("docs/state-machines.md", "hashmap"), 4)
 
     def test_recipes(self):
-        self.check(manual.page("docs/recipes.md"), 10)
+        self.check(manual.page("docs/recipes.md"), 11)
 
     def run_in_background(self, command, nodes):
         folder = tempfile.TemporaryDirectory()
