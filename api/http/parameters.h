@@ -50,7 +50,7 @@ bool parameters_parse(const struct target *target, unsigned known, struct parame
 /* Returns true if the parameter is one of the PARAMETER_ bits in `known`. */
 bool parameters_include(unsigned known, const struct target_pair *pair);
 
-/* What makes a retry of a propose known (docs/retries.md): the parameters session and seq, or the header field
+/* What makes a retry of a propose known (docs/clients.md): the parameters session and seq, or the header field
  * Idempotency-Key. */
 
 /* False: what is there makes no sense, and `out_problem` is a bad_request that says why. */
