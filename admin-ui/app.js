@@ -4,7 +4,7 @@ import { ChartPanel } from "./charts/panel.js";
 import { Console } from "./console/console.js";
 import { DataPanel } from "./data/panel.js";
 import { DoctorPanel } from "./doctor.js";
-import { element, isWebAddress, make, say, setAttribute, setList, setNumber } from "./dom.js";
+import { element, isWebAddress, make, say, setAttribute, setList, setNumber, setPlain } from "./dom.js";
 import { EntryBox } from "./entry.js";
 import { FailoverPanel } from "./failover.js";
 import { duration } from "./format.js";
@@ -40,6 +40,7 @@ class Page {
         this.last = null; // The newest update, with the leader that its node follows.
         this.pastMs = -Infinity; // When History was last drawn.
         this.led = { id: 0, atMs: 0 }; // The newest leader that had a majority.
+        this.judged = null; // The newest verdict.
         this.aheadMs = Date.now() - performance.now();
         this.data = new DataPanel();
         this.console = new Console();
@@ -147,7 +148,8 @@ class Page {
     }
 
     judge({ cluster, selfId, atMs }) {
-        const verdict = judge(cluster, selfId, atMs - this.led.atMs < movingMs ? this.led.id : 0);
+        const verdict = judge(cluster, selfId, atMs - this.led.atMs < movingMs ? this.led.id : 0, this.judged, atMs);
+        this.judged = verdict;
         if (cluster.leader > 0 && verdict.state !== "deaf") this.led = { id: cluster.leader, atMs };
         return verdict;
     }
@@ -207,8 +209,7 @@ class Page {
         this.last.verdict ??= this.judge(this.last);
         const { cluster, selfId } = this.last;
         const own = cluster.nodes.find((node) => node.id === selfId)?.status;
-        const { state, tone } = this.last.verdict;
-        const removed = state === "removed";
+        const removed = this.last.verdict.state === "removed";
         if (removed) this.drawOthers();
         else {
             element("others").hidden = true;
@@ -219,9 +220,8 @@ class Page {
         setAttribute(document.body, "data-level", String(own?.level?.reached));
         this.setPast(false);
         this.setPulse("live", "live");
-        const away = cluster.nodes.filter((node) => !node.reachable).map((node) => node.id);
-        this.doctor.see([state, cluster.leader, own?.state?.nearly_full, own?.configuration?.index, ...away].join(), this.last.told, tone);
-        this.setBanner(conclude(this.last.verdict, this.doctor.findings, this.doctor.isBarred));
+        this.doctor.see(this.last, own);
+        this.setBanner(conclude(this.last.verdict, this.doctor.causes, this.doctor.isBarred));
         this.drawFigures(cluster);
         this.invitation.update(cluster.leader > 0 ? own : null);
         say("machine", own?.machine?.replace(/^(sqlite|etcd)-.*/, "$1") ?? "–");
@@ -256,12 +256,13 @@ class Page {
         setNumber(element("figure-commit"), findCommit(nodes));
     }
 
-    setBanner({ tone, state, headline, sentence, mark = marks[tone], notes = [] }) {
+    setBanner({ tone, state, headline, sentence, figures = "", mark = marks[tone], notes = [] }) {
         const banner = element("banner");
         for (const one of [banner, element("pulse")]) setAttribute(one, "data-tone", tone);
         setAttribute(banner, "data-state", state);
         say("mark", mark);
         say("headline", headline);
+        setPlain(element("clients"), figures);
         say("sentence", sentence);
         element("to-data").hidden = state !== "full";
         setList(element("notes"), notes);
@@ -270,7 +271,7 @@ class Page {
     }
 
     setPast(past) {
-        for (const part of ["picture", "figures", "glance-charts", "data", "history", "events", "last-minutes"])
+        for (const part of ["picture", "figures", "glance-figures", "glance-charts", "data", "history", "events", "last-minutes"])
             element(part).classList.toggle("past", past || (part === "data" && this.last?.told === 0));
     }
 

@@ -1,7 +1,8 @@
-// What is wrong with the cluster, the evidence, and what to do: GET /v1/doctor. Its answer costs two questions to every
-// member, so it is asked for seldom: at once when something has changed, then now and then. What it found before the change
-// is gone with it: nobody is advised to remove a member of a cluster that has just lost its majority.
+// The advice: one line for each cause that GET /v1/doctor finds. It costs two requests to every member, so the page sends it at
+// once after a change, and otherwise seldom. A change of the nodes discards the earlier findings, so that the page never advises
+// removing a member of a cluster that has just lost its majority.
 
+import { groupFindings, nameFinding } from "./causes.js";
 import { element, make, say, setAttribute, setText } from "./dom.js";
 import { duration, plural, prose } from "./format.js";
 import { withNames } from "./names.js";
@@ -10,6 +11,7 @@ import { may, principal } from "./principal.js";
 import { authorization, hasToken } from "./token.js";
 
 const soonestMs = 1000;
+const changedMs = 3000;
 const wrongMs = 10000;
 const fineMs = 60000;
 const linksShown = 5;
@@ -22,25 +24,33 @@ export class DoctorPanel {
     constructor() {
         this.askedMs = -Infinity;
         this.answeredMs = -Infinity;
-        this.seen = ""; // What the newest picture tells.
-        this.findings = null; // Of what is seen; null: not known yet.
-        this.told = "";
+        this.seen = ""; // The state of the nodes in the newest update.
+        this.load = ""; // The state of the clients and the limits. It can change in every second, so the findings outlast it.
+        this.findings = null; // Null until the doctor responds.
+        this.causes = null; // The findings, grouped.
+        this.opened = new Set(); // The causes that the user has opened.
         this.wanted = ""; // The finding that the address names, until it has been shown.
         this.hints = element("hints");
         this.hints.addEventListener("click", () => setAttribute(this.hints, "aria-expanded", String(this.hints.getAttribute("aria-expanded") !== "true")));
     }
 
-    // Called with each drawing, so never while the tab is hidden. seen: changes with all that advice may depend on.
-    see(seen, leader, tone) {
+    // Called with each drawing, so never while the tab is hidden. own: the status of the page's node.
+    see({ cluster, verdict, told: leader }, own) {
         const now = performance.now();
-        this.leader = leader;
+        const { state, clients } = verdict;
+        const away = cluster.nodes.filter((node) => !node.reachable).map((node) => node.id);
+        const seen = [state === "full" ? "fine" : state, cluster.leader, own?.configuration?.index, ...away].join();
+        const limits = cluster.nodes.flatMap((node) => node.status?.limits ?? []).filter((limit) => limit.last_hit_ms < fineMs);
+        const isRejecting = state === "full" || Boolean(clients?.amount);
+        this.load = [state, clients?.amount, clients?.cause?.id, own?.state?.nearly_full, ...limits.map((limit) => limit.name)].join();
         this.isBarred = principal() !== null && !may("all"); // The doctor rejects a token that is limited to prefixes.
-        if (seen !== this.seen || this.isBarred) {
-            this.seen = seen;
-            this.forget();
-        }
-        this.show(this.findings ?? [], tone); // With the headline that they lead to.
-        const pauseMs = this.findings === null && !this.failed ? soonestMs : tone === "fine" && this.findings?.length === 0 ? fineMs : wrongMs;
+        if (seen !== this.seen || this.isBarred || (this.isRejecting && !isRejecting)) this.forget();
+        Object.assign(this, { seen, leader, isRejecting, causes: this.findings && groupFindings(this.findings, clients) });
+        const isAlarm = isRejecting || ["warn", "bad"].includes(verdict.tone);
+        this.show(this.causes ?? [], isAlarm);
+        // The doctor and the stream may disagree for a moment about the clients.
+        const isBehind = this.load !== this.askedLoad || Boolean(clients?.amount) !== this.findings?.some(({ code }) => code === "clients_failing");
+        const pauseMs = this.failed ? wrongMs : this.findings === null ? soonestMs : isBehind ? changedMs : isAlarm || this.findings.length > 0 ? wrongMs : fineMs;
         if (!this.asking && !this.isBarred && now - this.askedMs >= pauseMs) this.ask(now);
         const ago = (now - this.answeredMs) / 1000;
         say("doctor-age", this.findings === null ? "" : `checked ${ago < 2 ? "just now" : `${duration(ago)} ago`}`);
@@ -57,6 +67,7 @@ export class DoctorPanel {
     async ask(now) {
         this.asking = true;
         this.askedMs = now;
+        this.askedLoad = this.load;
         this.stop = new AbortController();
         const { seen, stop } = this;
         const timer = setTimeout(() => stop.abort(), wrongMs);
@@ -75,53 +86,74 @@ export class DoctorPanel {
         }
     }
 
-    // Whoever reads or copies a finding keeps it while only its evidence changes.
-    show(findings, tone) {
-        const list = element("findings");
+    // Hints stay out of sight until the user opens them.
+    show(causes, isAlarm) {
+        const serious = causes.filter(({ severity }) => severity !== "hint");
+        const shown = this.hints.getAttribute("aria-expanded") === "true" ? causes : serious;
         const nothing = this.isBarred ? "Advice needs a token that is not limited to prefixes." : this.findings ? "No cause found yet. Still checking." : "Checking all nodes …";
-        const told = findings.map((one) => one.severity + nameFinding(one) + one.command).join() || nothing;
-        const serious = findings.filter(({ severity }) => severity !== "hint");
-        if (told !== this.told) {
-            list.replaceChildren(...(findings.length > 0 ? findings.map(makeFinding) : [make("p", {}, nothing)]));
-            element("finding-links").replaceChildren(...serious.slice(0, linksShown + 1).map(makeLink));
-        }
-        this.told = told;
-        for (const [at, { problem, evidence }] of findings.entries()) {
-            setText(list.children[at].firstChild.lastChild, formatSentence(problem));
-            setText(list.children[at].children[1], prose(withNames(evidence)).replace(/(?<=\d) (?=(m?s|.iB)\b)/g, "\u00a0"));
-        }
-        for (const [at, item] of [...element("finding-links").children].entries())
-            setText(item.firstChild, at === linksShown && serious.length > at + 1 ? `${serious.length - at} more` : formatSentence(serious[at].problem));
+        if (shown.length > 0) updateChildren(element("findings"), shown, ({ name }) => this.makeCause(name), fillCause);
+        else updateChildren(element("findings"), [{ name: "" }], () => make("p"), (line) => setText(line, nothing));
+        updateChildren(element("finding-links"), serious.slice(0, linksShown + 1), () => make("li", {}, make("a")), (item, cause, at) => {
+            setAttribute(item, "data-tone", tones[cause.severity]);
+            setAttribute(item.firstChild, "href", `#/advice/${nameFinding(cause.findings[0])}`);
+            setText(item.firstChild, at === linksShown && serious.length > at + 1 ? `${serious.length - at} more` : formatSentence(cause.title));
+        });
         element("finding-links").hidden = serious.length === 0;
-        // Hints alone leave the verdict one line, until the user opens them.
-        const isAlarm = serious.length > 0 || tone === "warn" || tone === "bad";
-        this.hints.hidden = isAlarm || findings.length === 0;
-        setText(this.hints, plural(findings.length, "hint"));
-        element("doctor").hidden = !isAlarm && (this.hints.hidden || this.hints.getAttribute("aria-expanded") !== "true");
+        this.hints.hidden = causes.length === serious.length;
+        setText(this.hints, plural(causes.length - serious.length, "hint"));
+        element("doctor").hidden = !isAlarm && shown.length === 0;
         if (this.findings) this.reveal(this.wanted);
     }
 
-    // Moves the focus to the finding with this name, as soon as the findings are known.
+    makeCause(name) {
+        const cause = make("details", { class: "cause" }, make("summary", {}, makeTag(""), make("span")), make("div"));
+        cause.open = this.opened.has(name);
+        cause.addEventListener("toggle", () => (cause.open ? this.opened.add(name) : this.opened.delete(name)));
+        return cause;
+    }
+
+    // Opens the finding with this name and moves the focus to it, as soon as the findings are known.
     reveal(name) {
         this.wanted = this.findings ? "" : name;
-        if (name) [...element("findings").children].find((one) => one.dataset.name === name)?.focus();
+        const found = name && [...element("findings").querySelectorAll(".finding")].find((one) => one.dataset.name === name);
+        if (!found) return;
+        found.closest("details").open = true;
+        found.focus();
     }
 }
 
-const nameFinding = ({ code, node }) => (node ? `${code}/${node}` : code);
+// Gives the parent one child for each item, by its name. A child that stays is not moved, so it keeps focus and selection.
+function updateChildren(parent, items, makeChild, fill) {
+    const old = new Map([...parent.children].map((child) => [child.key, child]));
+    for (const [key, child] of old) if (!items.some(({ name }) => name === key)) child.remove();
+    for (const [at, item] of items.entries()) {
+        const child = old.get(item.name) ?? parent.insertBefore(Object.assign(makeChild(item), { key: item.name }), parent.children[at] ?? null);
+        fill(child, item, at);
+    }
+}
+
+// Leaves a text as it is while the user has selected a part of it.
+function setUnselected(target, text) {
+    if (!target.textContent || getSelection().isCollapsed || !getSelection().containsNode(target, true)) setText(target, text);
+}
 
 function formatSentence(text) {
     return prose(withNames(text)).replace(/^(?!raft|etcd)./, (letter) => letter.toUpperCase());
 }
 
-function makeLink(finding) {
-    return make("li", { "data-tone": tones[finding.severity] }, make("a", { href: `#/advice/${nameFinding(finding)}` }));
-}
-
-function makeFinding(finding) {
-    const title = make("h3", {}, makeTag(finding.severity, tones[finding.severity]), make("span"));
-    const steps = make("div", { class: "advice" }, ...readSteps(finding.command).map(makeStep));
-    return make("div", { class: "finding", tabindex: "-1", "data-name": nameFinding(finding) }, title, make("p", { class: "hint" }), steps);
+function fillCause({ firstChild: summary, lastChild: body }, { severity, title, findings }) {
+    setAttribute(summary.firstChild, "data-tone", tones[severity]);
+    setText(summary.firstChild, severity);
+    setUnselected(summary.lastChild, formatSentence(title));
+    const makeFinding = (finding) => make("div", { class: "finding", tabindex: "-1", "data-name": nameFinding(finding) }, make("h3"), make("p", { class: "hint" }), make("div", { class: "advice" }));
+    updateChildren(body, findings, makeFinding, ({ children: [heading, evidence, advice] }, finding, at) => {
+        heading.hidden = finding.problem === title;
+        setUnselected(heading, formatSentence(finding.problem));
+        setUnselected(evidence, prose(withNames(finding.evidence)).replace(/(?<=\d) (?=(m?s|.iB)\b)/g, "\u00a0"));
+        // Several nodes often need the same steps.
+        const steps = findings.slice(0, at).some(({ command }) => command === finding.command) ? [] : readSteps(finding.command);
+        updateChildren(advice, steps.map((step, place) => ({ ...step, name: place + JSON.stringify(step) })), makeStep, () => {});
+    });
 }
 
 // A short "on its machine" goes before its command, like a condition. Other comments describe what follows it.

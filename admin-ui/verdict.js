@@ -1,32 +1,50 @@
 // Turns a response of GET /v1/cluster into a verdict. Pure. Figures stay out of the headline, which screen readers announce.
 
+import { describeClients, holdMs, judgeClients } from "./clients.js";
 import { bytes, listWords, nameNodes, number, plural, wholeMilliseconds } from "./format.js";
 import { canVote, findLeader, leaderWords, listsOf, needed } from "./majority.js";
 
-// led: the node that led until a moment ago, or 0.
-export function judge(cluster, selfId, led = 0) {
+// In these states the rate of served requests is of the past, and requests that still wait have not failed yet.
+const stopped = ["majority-lost", "no-leader", "moving", "deaf", "waiting", "kept-out", "removed"];
+
+// led: the node that led until a moment ago, or 0. before: the previous verdict.
+export function judge(cluster, selfId, led = 0, before = null, now = 0) {
     const own = cluster.nodes.find((node) => node.id === selfId)?.status;
     const configuration = newestConfiguration(cluster.nodes);
-    if (own?.role === "waiting" || configuration === null) return waiting(own, selfId);
+    const clients = judgeClients(cluster.nodes, before?.clients, now);
+    if (own?.role === "waiting" || configuration === null) return { ...waiting(own, selfId), clients };
     const notes = own?.role === "removed" ? [] : [...memberNotes(configuration), ...diskNotes(cluster.nodes)];
-    const [tone, state, headline, sentence] = findState(cluster, configuration, own, led);
-    return { tone, state, headline, sentence, notes };
+    // Keys that expire take the data below the quota again and again.
+    const fullMs = findLeader(cluster.nodes)?.status.state?.full ? now : before?.fullMs;
+    const isFull = now - fullMs < holdMs || (before?.state === "full" && clients?.cause?.status === 507);
+    const [tone, state, headline, sentence] = findState(cluster, configuration, own, led, isFull);
+    return { tone, state, headline, sentence, notes, clients, fullMs };
 }
 
-// findings is null until the doctor responds. isBarred: the token may not run the doctor.
-export function conclude(verdict, findings, isBarred = false) {
+// Adds the clients and the doctor to the verdict on the nodes. causes is null until the doctor responds.
+// isBarred: the token may not run the doctor.
+export function conclude(verdict, causes, isBarred = false) {
+    const { clients, state, headline, tone } = verdict;
+    const figures = clients && (clients.amount || !stopped.includes(state)) ? describeClients(clients) : "";
+    if (!clients?.amount) return { ...addCauses(verdict, causes, isBarred), figures };
+    const words = `${state === "fine" ? "Nodes are up, but" : `${headline}, and`} ${clients.amount} requests fail`;
+    const failing = { ...verdict, figures, headline: words, tone: tone === "bad" || clients.amount !== "some" ? "bad" : "warn" };
+    return state === "fine" ? { ...failing, state: "failing", sentence: "" } : failing;
+}
+
+function addCauses(verdict, causes, isBarred) {
     if (verdict.tone !== "fine") return verdict;
-    if (isBarred) return { ...verdict, tone: "idle", mark: "i", headline: "The cluster works", sentence: `${verdict.sentence} This token cannot see warnings.` };
-    if (findings === null) return { ...verdict, tone: "idle", state: "checking", headline: "The cluster works" };
-    const count = (severity) => findings.filter((one) => one.severity === severity).length;
+    if (isBarred) return { ...verdict, tone: "idle", mark: "i", sentence: `${verdict.sentence} This token cannot see warnings.` };
+    if (causes === null) return { ...verdict, tone: "idle", state: "checking" };
+    const count = (severity) => causes.filter((one) => one.severity === severity).length;
     const [problems, warnings] = [count("problem"), count("warning")];
     if (problems + warnings === 0) return verdict;
     const words = [problems && plural(problems, "problem"), warnings && plural(warnings, "warning")].filter(Boolean);
-    return { ...verdict, tone: problems > 0 ? "bad" : "warn", state: "findings", headline: `Working, with ${listWords(words)}` };
+    return { ...verdict, tone: problems > 0 ? "bad" : "warn", state: "findings", headline: `${verdict.headline}, with ${listWords(words)}` };
 }
 
 // Returns the worst state that applies.
-function findState({ nodes, leader, term }, configuration, own, led) {
+function findState({ nodes, leader, term }, configuration, own, led, isFull) {
     if (own?.role === "removed")
         return ["warn", "removed", `Node ${own.id} was removed`, "It is no longer a member of the cluster: it rejects commands, and its own log ends with its removal."];
     const quorum = countQuorum(configuration, nodes);
@@ -36,7 +54,7 @@ function findState({ nodes, leader, term }, configuration, own, led) {
     const away = nodes.filter((node) => !node.status || (voters.includes(node.id) && !canVote(node))).map((node) => node.id);
     const missing = `${nameNodes(away)} ${away.length === 1 ? "is" : "are"} missing`;
     if (quorum.spare < 0)
-        return ["bad", "majority-lost", "Majority lost", `${counted}: nothing is committed without ${plural(-quorum.spare, "more voter")}. Stale queries still work. ${missing}.`];
+        return ["bad", "majority-lost", "Majority lost", `${counted}: writes need ${number(-quorum.spare)} more. Stale queries still work.`];
     const differing = findDivergence(nodes);
     if (differing !== "") return ["bad", "diverged", "Replicas differ", `${differing} ${safety}`];
     if (leader === 0 && nodes.some((node) => node.id === led && node.reachable))
@@ -46,13 +64,14 @@ function findState({ nodes, leader, term }, configuration, own, led) {
     if (deaf !== "")
         return ["warn", "deaf", "The leader cannot reach a majority", `${deaf} It cannot commit, and will step down if this lasts. From this node, ${counted}.`];
     const quota = findLeader(nodes)?.status.state;
-    if (quota?.full) {
-        const sizes = `The data takes ${bytes(quota.bytes)} of the ${bytes(quota.max_bytes)} quota.`;
-        return ["bad", "full", "Storage full", `Writes that add data are rejected. ${sizes}${away.length > 0 ? ` ${missing}.` : ""}`];
+    if (isFull && quota) {
+        const sizes = `${bytes(quota.bytes)} of the ${bytes(quota.max_bytes)} quota`;
+        return ["bad", "full", "Storage full", `${sizes}: no data can be added.${away.length > 0 ? ` ${missing}.` : ""}`];
     }
     if (away.length > 0) return ["warn", "unreachable", missing, `${safety}${away.includes(leader) ? ` Node ${leader} is the last known leader.` : ""}`];
     if (diskNotes(nodes).length > 0) return ["warn", "disk", "A disk is full or stalled", safety];
-    return ["fine", "fine", "All fine", safety];
+    const margin = quorum.spare > 0 ? `Survives the loss of ${plural(quorum.spare, "voter")}.` : "No fault tolerance.";
+    return ["fine", "fine", `${nodes.length} of ${plural(nodes.length, "node")} up`, margin];
 }
 
 // Prefers the leader's configuration.
@@ -95,9 +114,8 @@ function countWords({ voters, outgoing }) {
 
 function quorumSentence(quorum) {
     const counted = countWords(quorum);
-    if (quorum.spare > 0) return `${counted}: the cluster survives the loss of ${plural(quorum.spare, "more node")}.`;
-    if (quorum.voters.all === 1 && !quorum.outgoing) return `${counted}: single node, no fault tolerance.`;
-    return `${counted}: the cluster works, but does not survive the loss of another.`;
+    if (quorum.spare > 0) return `${counted}: survives the loss of ${number(quorum.spare)} more.`;
+    return `${counted}: one more failure stops writes.`;
 }
 
 function waiting(status, selfId) {

@@ -4,12 +4,10 @@ import { make, setAttribute, setText } from "../dom.js";
 import { bytes, milliseconds, number, percent, rate } from "../format.js";
 import { Axis, clockTime, followPointer } from "../span.js";
 import { draw, makeSvg, path, setSize } from "../svg.js";
-import { average, coarsen, most } from "./series.js";
+import { coarsen, most } from "./series.js";
 
 const top = 8;
 const letterWidth = 7.5;
-// The current values cover this period, since requests do not arrive in every second.
-const currentMs = 10000;
 const smallStepsMax = 100;
 
 // Returns a round number just above the value. Its half is round too.
@@ -28,17 +26,18 @@ function roundUpBytes(value) {
 // Returns the three ticks of a linear axis from 0.
 const halve = (high) => [0, high / 2, high];
 
-// Returns the powers of ten around the values, at most five. On a linear axis, one slow second would flatten all others.
-function findDecades(peak, least) {
+// Returns the powers of ten around the values, at most `parts` + 1.
+// On a linear axis, one slow second would flatten all others.
+function findDecades(peak, least, parts) {
 	const high = Math.max(0, Math.ceil(Math.log10(peak || 10)));
 	const low = Math.min(high - 2, Math.floor(Math.log10(least || 1)));
-	const step = Math.ceil((high - low) / 4);
+	const step = Math.ceil((high - low) / parts);
 	return Array.from({ length: Math.ceil((high - low) / step) + 1 }, (_, at) => 10 ** (high - at * step)).reverse();
 }
 
 const counted = { ticks: (peak) => halve(roundUp(Math.max(2, peak))), label: (value) => compact.format(value).replace("K", "k") };
 
-// ticks(peak, least) returns the labelled values of the axis, in ascending order and at equal distances.
+// ticks(peak, least, parts) returns the labelled values of the axis, in ascending order and at equal distances.
 export const units = {
 	rate: { format: (value) => (value === null ? "–" : `${rate(value)}/s`), ...counted },
 	count: { format: number, ...counted },
@@ -47,33 +46,36 @@ export const units = {
 };
 
 export class Chart {
-	// lines: [{name, field, median}], where `median` is the field of a second value.
-	// isSmall: the chart is a card of the overview, which shows the median as a number but not as a line.
+	// lines: [{name, field, median, isAlarm, onClick}], where `median` is the field of a second value.
+	// isSmall: the chart is in the overview's strip, which has no median.
 	constructor(id, { title, unit, lines, nothing = "No data for this period" }, isSmall) {
 		Object.assign(this, { title, unit, lines, nothing, isSmall });
 		this.svg = makeSvg("svg", { role: "img", class: "time", "aria-label": title });
 		this.aside = make("span", { class: "hint" });
-		this.values = lines.map(({ name }, at) =>
-			make("span", { class: `value series-${at}` }, make("span", { class: "name" }, name), make("b"), make("span", { class: "hint" })));
+		this.values = lines.map(({ name, onClick }, at) => {
+			const value = make(onClick ? "button" : "span", { class: `value series-${at}` }, make("span", { class: "name" }, name), make("b"), make("span", { class: "hint" }));
+			if (onClick) Object.assign(value, { type: "button", ariaHasPopup: "dialog", onclick: onClick });
+			return value;
+		});
 		this.meter = make("span", { class: "meter" }, make("span"));
-		this.quota = make("span", { class: "value quota", hidden: "" }, make("span", { class: "name" }), make("b"), this.meter);
+		this.quota = make("span", { class: "value quota", hidden: "" }, make("b"), make("span", { class: "name" }), this.meter);
 		const caption = make("figcaption", {}, make("span", { class: "title" }, title), this.aside, make("span", { class: "values" }, ...this.values, this.quota));
-		this.figure = make("figure", { id, class: isSmall ? "chart panel" : "chart" }, caption, this.svg);
+		this.figure = make("figure", { id, class: "chart" }, caption, this.svg);
 		followPointer(this.svg);
 	}
 
-	// quota: the limit of the first line, or 0.
-	update(all, span, quota, outages) {
+	// now: the current values. quota: the limit of the first line, or 0.
+	update(all, now, span, quota, outages) {
 		const steps = this.isSmall && all.length > smallStepsMax ? coarsen(all, span) : all;
 		const peak = most(steps.flatMap((step) => this.lines.map(({ field }) => step[field])));
 		const least = steps.flatMap((step) => this.lines.map(({ field, median }) => step[(!this.isSmall && median) || field])).filter((value) => value > 0).reduce((a, b) => Math.min(a, b), peak);
 		// A distant quota would flatten the line. The meter shows it then.
-		const values = this.unit.ticks(peak >= quota / 4 ? Math.max(peak, quota) : peak, Math.max(0.01, least ?? 1));
+		const values = this.unit.ticks(peak >= quota / 4 ? Math.max(peak, quota) : peak, Math.max(0.01, least ?? 1), this.isSmall ? 2 : 4);
 		const [low, high] = [values[0], values.at(-1)];
 		const ticks = values.map((value) => [value, value === 0 ? "0" : (this.unit.label ?? this.unit.format)(value).replace(/\.0+\b|(?<=\.\d)0\b/, "")]);
 		if (this.isSmall) setAttribute(this.svg, "data-left", String(Math.ceil(letterWidth * most(ticks.map(([, words]) => words.length)) + 8)));
 		const axis = new Axis(this.svg, span);
-		const [height, right] = [this.isSmall ? 132 : 120, axis.x(axis.now)];
+		const [height, right] = [this.isSmall ? 64 : 120, axis.x(axis.now)];
 		const y = (value) => height - (height - top) * (low > 0 ? Math.log(Math.max(value, low) / low) / Math.log(high / low) : value / high);
 		const text = (x, at, anchor, words, kind = "when") => ["text", { class: kind, x, y: at, "text-anchor": anchor }, words];
 		setSize(this.svg, axis.width, height + 22);
@@ -83,20 +85,20 @@ export class Chart {
 			...axis.ages(height + 4),
 			...this.lines.flatMap((line, at) => drawLine(steps, line, at, axis, y, this.isSmall)),
 			...(quota > 0 && quota <= high ? [path("limit", `M${axis.left} ${y(quota)}H${right}`), text(axis.left + 4, y(quota) + 14, "start", "quota")] : []),
-			...(peak === null ? [text((axis.left + right) / 2, top + 25, "middle", this.nothing)] : []),
+			...(peak === null ? [text((axis.left + right) / 2, top + 18, "middle", this.nothing)] : []),
 			...axis.cursor(height),
 		]);
-		this.showValues(axis.pointed() === null ? all : steps, axis.pointed(), peak, quota);
+		const atMs = axis.pointed();
+		this.showValues(atMs === null ? now : (steps.find((step) => step.atMs >= atMs) ?? steps.at(-1)), atMs, peak, quota);
 	}
 
-	showValues(steps, atMs, peak, quota) {
+	showValues(step, atMs, peak, quota) {
 		const { format } = this.unit;
-		const near = atMs === null ? steps.filter((step) => step.atMs > steps.at(-1).atMs - currentMs) : [steps.find((step) => step.atMs >= atMs) ?? steps.at(-1)];
-		const read = (field) => (this.unit === units.rate ? average(near, field) : (near.findLast((step) => step[field] !== null)?.[field] ?? null));
+		const read = (field) => step[field];
 		setText(this.aside, atMs === null ? "" : clockTime(atMs));
 		for (const [at, { field, median }] of this.lines.entries()) {
 			setText(this.values[at].children[1], format(read(field)));
-			setText(this.values[at].children[2], median && read(median) !== null ? `p50 ${format(read(median))}` : "");
+			setText(this.values[at].children[2], median && !this.isSmall && read(median) !== null ? `p50 ${format(read(median))}` : "");
 		}
 		this.quota.hidden = quota === 0;
 		if (quota > 0) this.showQuota(read(this.lines[0].field), quota);
@@ -106,8 +108,8 @@ export class Chart {
 
 	showQuota(used, quota) {
 		const share = used / quota;
-		setText(this.quota.children[0], `Of ${bytes(quota)} quota`);
-		setText(this.quota.children[1], used === null ? "–" : percent(share));
+		setText(this.quota.children[1], `of ${bytes(quota)} quota`);
+		setText(this.quota.children[0], used === null ? "–" : percent(share));
 		setAttribute(this.meter, "data-tone", share >= 1 ? "bad" : share >= 0.8 ? "warn" : "accent");
 		this.meter.firstChild.style.width = `${Math.min(100, 100 * share)}%`;
 	}
@@ -124,10 +126,12 @@ function findRuns(steps, field, axis, y) {
 	return runs;
 }
 
-function drawLine(steps, { field, median }, at, axis, y, isSmall) {
+function drawLine(steps, { field, median, isAlarm }, at, axis, y, isSmall) {
 	// "h0" makes a single point visible.
 	const trace = (run) => `M${run.map((point) => point.join(" ")).join("L")}h0`;
-	const runs = findRuns(steps, field, axis, y);
+	// An alarm that stays at 0 would draw a red base line.
+	const isQuiet = (place) => isAlarm && ![-1, 0, 1].some((near) => steps[place + near]?.[field] > 0);
+	const runs = findRuns(steps.map((step, place) => (isQuiet(place) ? { [field]: null } : step)), field, axis, y);
 	const below = median
 		? path(`line median series-${at}`, isSmall ? "" : findRuns(steps, median, axis, y).map(trace).join(""))
 		: path(`area series-${at}`, runs.map((run) => `${trace(run)}V${y(0)}H${run[0][0]}z`).join(""));

@@ -1,23 +1,35 @@
 // The charts of the overview and of the tab History. Only those that are visible are computed.
 
-import { element, say, setAttribute } from "../dom.js";
-import { roundDuration } from "../format.js";
+import { listFailures } from "../clients.js";
+import { element, make, makeHead, say, setAttribute, setPlain, updateRows } from "../dom.js";
+import { bytes, number, percent, roundDuration } from "../format.js";
 import { findLeader } from "../majority.js";
-import { makeButton } from "../parts.js";
+import { makeButton, showDialog } from "../parts.js";
 import { Chart, units } from "./chart.js";
-import { Series, stepLengthMs } from "./series.js";
+import { most, Series, stepLengthMs } from "./series.js";
 
 const minuteMs = 60000;
 const glanceSpans = new Map([[minuteMs, "1 min"], [5 * minuteMs, "5 min"], [60 * minuteMs, "1 h"], [1440 * minuteMs, "24 h"]]);
 
+const failureTable = make("table", { class: "plain", id: "failures" }, make("thead", {}, make("tr")), make("tbody"));
+const failureColumns = [
+	["Response", ({ id }) => id], ["Code", ({ code }) => code], ["Now", (one) => units.rate.format(one.per_second)], ["Total", ({ total }) => number(total)],
+].map(([label, read]) => ({ name: label.toLowerCase(), label, fill: (cell, failure) => setPlain(cell, read(failure)) }));
+
+function showFailures() {
+	const words = "The most frequent failures of the nodes that respond, since each started. A missing key or a failed condition counts as served.";
+	showDialog({ title: "Failed requests", body: [failureTable, make("p", { class: "hint" }, words)] });
+}
+
 const charts = {
-	rate: { title: "Operations per second", unit: units.rate, lines: [{ name: "Log writes", field: "rate" }, { name: "Reads", field: "readRate" }] },
+	rate: { title: "Requests", unit: units.rate, lines: [{ name: "Served", field: "servedRate" }, { name: "Failed", field: "failedRate", isAlarm: true, onClick: showFailures }] },
 	latency: {
-		title: "Request latency", unit: units.time, nothing: "No requests in this period",
-		lines: [{ name: "Writes p99", field: "latency_p99_ms", median: "latency_p50_ms" }, { name: "Reads p99", field: "read_latency_p99_ms", median: "read_latency_p50_ms" }],
+		title: "Latency, p99", unit: units.time, nothing: "No write or read was served",
+		lines: [{ name: "Writes", field: "latency_p99_ms", median: "latency_p50_ms" }, { name: "Reads", field: "read_latency_p99_ms", median: "read_latency_p50_ms" }],
 	},
+	log: { title: "Log entries and reads", unit: units.rate, lines: [{ name: "Committed", field: "rate" }, { name: "Reads", field: "readRate" }] },
 	keys: { title: "Keys", unit: units.count, lines: [{ name: "Stored", field: "keys" }] },
-	state: { title: "Size of the data", unit: units.bytes, lines: [{ name: "Used", field: "state_bytes" }] },
+	state: { title: "Data", unit: units.bytes, lines: [{ name: "Used", field: "state_bytes" }] },
 	waiting: { title: "Pending commands", unit: units.count, lines: [{ name: "Busiest node", field: "waiting" }] },
 	disk: { title: "Disk writes", unit: units.time, lines: [{ name: "Slowest node, p99", field: "disk_write_p99_ms", median: "disk_write_p50_ms" }] },
 	size: { title: "Size on disk", unit: units.bytes, lines: [{ name: "Largest store", field: "storage_bytes" }, { name: "Snapshot", field: "snapshot_bytes" }] },
@@ -26,12 +38,13 @@ const charts = {
 export class ChartPanel {
 	constructor() {
 		this.series = new Series();
-		this.glance = this.addGroup("glance-charts", "glance", ["rate", "latency", "keys", "state", "size"]);
+		this.glance = this.addGroup("glance-charts", "glance", ["rate", "latency", "state", "size"]);
 		this.history = this.addGroup("charts", "chart", Object.keys(charts));
 		// The overview's range is in the address. It is 0 until the user chooses one.
 		this.chosenSpan = [...glanceSpans.keys()].find((span) => location.search === `?minutes=${span / minuteMs}`) ?? 0;
 		this.buttons = new Map([...glanceSpans].map(([span, words]) => [span, makeButton(words, () => this.choose(span))]));
 		element("glance-span").append(...this.buttons.values());
+		makeHead(failureTable, failureColumns);
 		document.addEventListener("moment", () => this.draw());
 	}
 
@@ -58,18 +71,32 @@ export class ChartPanel {
 		for (const [span, button] of this.buttons) setAttribute(button, "aria-pressed", String(span === this.glance.span));
 		// The leader enforces its own quota.
 		this.quota = (findLeader(cluster.nodes)?.status ?? statuses[0])?.state?.max_bytes ?? 0;
-		// Not every state machine reports its keys and its size. The size on disk takes their place on the overview.
+		// Not every state machine reports its keys and its size. The size on disk takes the place of the data on the overview.
 		const has = { keys: statuses.some((status) => typeof status.sample?.keys === "number"), state: statuses.some((status) => status.state) };
-		for (const group of [this.glance, this.history]) for (const name of Object.keys(has)) group.charts.get(name).figure.hidden = !has[name];
-		this.glance.charts.get("size").figure.hidden = has.keys && has.state;
+		for (const group of [this.glance, this.history]) for (const [name, chart] of group.charts) chart.figure.hidden = has[name] === false;
+		this.glance.charts.get("size").figure.hidden = has.state;
+		this.now = this.series.readNow();
+		this.showFigures(has.state);
+		updateRows(failureTable, failureColumns, listFailures(cluster.nodes), "No request has failed.");
 		say("charts-step", `Steps of ${roundDuration(stepLengthMs(historySpan) / 1000)}: rates are averages, other values maxima`);
 		this.draw();
+	}
+
+	// On a phone, three figures stand in for the charts, which are below the first screen.
+	showFigures(hasState) {
+		const { servedRate, failedRate, latency_p99_ms: write, read_latency_p99_ms: read, state_bytes: used, storage_bytes: stored } = this.now;
+		const figures = [
+			[units.rate.format(servedRate), failedRate > 0 ? `${units.rate.format(failedRate)} failed` : ""],
+			[units.time.format(most([write, read])), ""],
+			hasState ? [bytes(used), this.quota > 0 && used !== null ? `${percent(used / this.quota)} of quota` : ""] : [bytes(stored), "on disk"],
+		];
+		for (const [at, cell] of element("glance-figures").querySelectorAll("dd").entries()) setPlain(cell, figures.flat()[at]);
 	}
 
 	draw() {
 		for (const group of [this.glance, this.history].filter(({ span, box }) => span > 0 && box.checkVisibility())) {
 			group.steps ??= this.series.steps(group.span);
-			for (const [name, chart] of group.charts) if (!chart.figure.hidden) chart.update(group.steps, group.span, name === "state" ? this.quota : 0, this.outages);
+			for (const [name, chart] of group.charts) if (!chart.figure.hidden) chart.update(group.steps, this.now, group.span, name === "state" ? this.quota : 0, this.outages);
 		}
 	}
 }

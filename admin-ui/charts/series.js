@@ -11,8 +11,12 @@ const sameSampleMs = 100;
 const clockJumpMs = 5000;
 // The spans of GET /v1/events. Versions before 0.2.0 have only the first.
 const levels = [["samples", sampleMs], ["hour", 12 * sampleMs], ["day", 288 * sampleMs]];
+// Each rate is computed from a total since the node started.
+const counters = { readRate: "reads", servedRate: "served", failedRate: "failed" };
+// These describe the replicated state, of which a node may have an old copy.
+const replicated = ["keys", "state_bytes"];
 const fields = [
-	"commit_index", "reads", "waiting", "keys", "state_bytes", "storage_bytes", "snapshot_bytes", "latency_p50_ms", "latency_p99_ms",
+	"commit_index", ...Object.values(counters), "waiting", "keys", "state_bytes", "storage_bytes", "snapshot_bytes", "latency_p50_ms", "latency_p99_ms",
 	"read_latency_p50_ms", "read_latency_p99_ms", "disk_write_p50_ms", "disk_write_p99_ms",
 ];
 
@@ -54,44 +58,53 @@ function commitRate(rows, before, size) {
 	return (1000 * Math.max(0, to.commit_index - from.commit_index)) / Math.max(sampleMs / 2, to.atMs - from.atMs);
 }
 
-// Returns the reads per second of one node up to `row`, or null if that is unknown. The counter restarts with the node.
-function updateReadRate(list, row) {
-	if (row?.atMs !== list.row?.atMs) {
-		const count = typeof row?.reads === "number" && typeof list.row?.reads === "number" ? row.reads - list.row.reads : -1;
-		list.readRate = count < 0 ? null : (1000 * count) / (row.atMs - list.row.atMs);
-	}
-	list.row = row;
-	return list.readRate ?? null;
+// Returns the increase per second of one node's counter over these rows, or null. A counter that falls has restarted with its node.
+function findRate(rows, counter, stepMs) {
+	const pairs = rows.slice(1).map((row, at) => [rows[at], row]).filter(([from, to]) => to[counter] >= from[counter] && to.atMs - from.atMs < 3 * stepMs);
+	const total = (field) => sum(pairs.map(([from, to]) => to[field] - from[field]));
+	return pairs.length > 0 ? (1000 * total(counter)) / total("atMs") : null;
 }
 
-// Returns the steps of `span` until now: {atMs, rate, readRate, ...fields}, with null for unknown values.
-// Only reads are summed over the nodes: a forwarded command is pending on two of them, and each has the whole state.
-export function makeSteps(recorded, received, size, now, span) {
+// Moves a node's list on to the step that ends at `end`. Returns its row of that step with its rates, or null.
+function readStep(list, end, stepMs) {
+	const from = list.at;
+	while (list.rows[list.at]?.atMs <= end) list.at += 1;
+	if (list.at > from) {
+		const rows = list.rows.slice(Math.max(0, from - 1), list.at);
+		const rates = Object.entries(counters).map(([name, counter]) => [name, findRate(rows, counter, stepMs)]);
+		return (list.row = { ...fold(list.rows.slice(from, list.at)), ...Object.fromEntries(rates) });
+	}
+	// A sample that is merely late leaves no gap, but the last one of a node that has stopped is not repeated.
+	const next = list.rows[list.at];
+	return (next ? next.atMs - list.row?.atMs < 2 * stepMs : !list.isAway && end - list.row?.atMs < 2 * sampleMs) ? list.row : null;
+}
+
+// Returns the steps of `span` until now: {atMs, rate, ...counters, ...fields}, with null for unknown values. away: the nodes that do
+// not respond. Only counters are summed over the nodes: a forwarded command is pending on two of them, and each has the whole state.
+export function makeSteps(recorded, received, size, now, span, away = []) {
 	const [name, stepMs] = findLevel(span);
 	const begin = Math.ceil((now - span) / stepMs) * stepMs;
 	const lists = [...new Set([...recorded.keys(), ...received.keys()])].map((id) => {
 		const past = recorded.get(id)?.[name] ?? recorded.get(id)?.samples ?? [];
 		const rows = [...past, ...(received.get(id) ?? []).filter(({ atMs }) => !(atMs <= past.at(-1)?.atMs + sameSampleMs))];
-		return { id, rows, at: rows.filter(({ atMs }) => atMs <= begin - stepMs).length };
+		return { id, rows, isAway: away.includes(id), at: rows.filter(({ atMs }) => atMs <= begin - stepMs).length };
 	});
 	const steps = [];
 	let before = { rows: new Map(), rate: null };
+	let [committed, current] = [1, null]; // The highest commit index so far, and the nodes that had reached it in the last step.
 	for (let end = begin; end < now + stepMs; end += stepMs) {
-		const found = new Map();
-		for (const list of lists) {
-			const from = list.at;
-			while (list.rows[list.at]?.atMs <= end) list.at += 1;
-			const last = list.rows[list.at - 1];
-			if (list.at > from) found.set(list.id, fold(list.rows.slice(from, list.at)));
-			else if (end - last?.atMs < 2 * stepMs) found.set(list.id, last);
-		}
+		const found = new Map(lists.map((list) => [list.id, readStep(list, Math.min(end, now), stepMs)]).filter(([, row]) => row));
 		const all = [...found.values()];
 		const rows = new Map([...found].filter(([, row]) => typeof row.commit_index === "number"));
 		before = { rows, rate: commitRate(rows, before, size) };
-		const readRates = lists.map((list) => updateReadRate(list, found.get(list.id))).filter((value) => value !== null);
-		const readRate = readRates.length > 0 ? sum(readRates) : null;
-		const values = fields.map((field) => [field, most(all.map((row) => row[field]))]);
-		steps.push({ atMs: Math.min(end, now), rate: before.rate, readRate, ...Object.fromEntries(values) });
+		// A node that returns has an old state until it has caught up, and needs a moment more to apply the log.
+		const reached = [...rows.keys()].filter((id) => rows.get(id).commit_index >= committed);
+		const settled = reached.filter((id) => current?.includes(id) ?? stepMs > sampleMs).map((id) => rows.get(id));
+		if (current || reached.length > 0) current = reached;
+		committed = most([committed, ...all.map((row) => row.commit_index)]);
+		const rates = Object.keys(counters).map((name) => [name, all.some((row) => row[name] !== null) ? sum(all.map((row) => row[name])) : null]);
+		const values = fields.map((field) => [field, most((replicated.includes(field) ? settled : all).map((row) => row[field]))]);
+		steps.push({ atMs: Math.min(end, now), rate: before.rate, ...Object.fromEntries([...rates, ...values]) });
 	}
 	return steps;
 }
@@ -108,7 +121,7 @@ export function coarsen(steps, span) {
 		const key = Math.ceil(step.atMs / (3 * stepLengthMs(span)) - 0.01);
 		groups.set(key, [...(groups.get(key) ?? []), step]);
 	}
-	return [...groups.values()].map((group) => ({ ...fold(group), rate: average(group, "rate"), readRate: average(group, "readRate") }));
+	return [...groups.values()].map((group) => ({ ...fold(group), ...Object.fromEntries(Object.keys(counters).map((name) => [name, average(group, name)])) }));
 }
 
 export class Series {
@@ -121,6 +134,7 @@ export class Series {
 		this.received = new Map(); // id -> rows from its statuses, oldest first
 		this.offsets = new Map(); // id -> the page's clock minus the node's
 		this.size = 0;
+		this.away = [];
 	}
 
 	takePast({ id, late_ms: lateMs, told }) {
@@ -130,13 +144,14 @@ export class Series {
 
 	take(nodes, now = performance.now()) {
 		this.size = nodes.length;
+		this.away = nodes.filter((node) => !node.status).map((node) => node.id);
 		for (const map of [this.recorded, this.received, this.offsets]) for (const id of map.keys()) if (!nodes.some((node) => node.id === id)) map.delete(id);
 		for (const { id, status } of nodes.filter((node) => node.status)) {
 			const sample = readSample(status);
-			const rows = this.received.get(id) ?? [];
+			const rows = this.received.get(id)?.at(-1).clusterId === status.cluster_id ? (this.received.get(id) ?? []) : [];
 			const atMs = this.placeStatus(id, status.clock, now) - sample.age_ms;
 			if (atMs - rows.at(-1)?.atMs < (status.sample && status.clock ? sameSampleMs : sampleMs)) continue;
-			this.received.set(id, [...rows.slice(1 - stepsKept), { ...sample, atMs, commit_index: canVote({ status }) ? sample.commit_index : null }]);
+			this.received.set(id, [...rows.slice(1 - stepsKept), { ...sample, atMs, clusterId: status.cluster_id, commit_index: canVote({ status }) ? sample.commit_index : null }]);
 		}
 	}
 
@@ -149,6 +164,16 @@ export class Series {
 	}
 
 	steps(span) {
-		return makeSteps(this.recorded, this.received, this.size, performance.now(), span);
+		return makeSteps(this.recorded, this.received, this.size, performance.now(), span, this.away);
+	}
+
+	// Returns the current values, whatever range the charts have: the average of a rate over the last two seconds, and the newest of
+	// any other value. A latency is current only while requests are served.
+	readNow() {
+		const steps = this.steps(8 * sampleMs).slice(-4);
+		const now = Object.fromEntries(fields.map((name) => [name, steps.findLast((step) => step[name] !== null)?.[name] ?? null]));
+		for (const name of ["rate", ...Object.keys(counters)]) now[name] = average(steps.slice(-2), name);
+		if (now.servedRate === 0) for (const name of fields.filter((one) => one.includes("latency"))) now[name] = null;
+		return now;
 	}
 }

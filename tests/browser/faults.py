@@ -95,11 +95,14 @@ class FaultyCluster(ClusterPage):
         wait_for(lambda: min(looks(own)[-2:]) >= told, PATIENCE, "two looks at all of it")
         self.open_page(self.cluster.url(own), place="")
         # The axis of latencies is logarithmic, so a value can lie on its base line.
-        for line, least in (("rate .line-0", 1), ("latency .line-0", 0), ("latency .line-1", 0), ("keys .line-0", 1), ("state .line-0", 1)):
+        for line, least in (("rate .line-0", 1), ("latency .line-0", 0), ("latency .line-1", 0), ("state .line-0", 1)):
             wait_for(lambda: self.browser.run(LINE_HEIGHT, f"#glance-{line}") >= least, PATIENCE, f"the line {line}")  # noqa: B023
-        self.wait_until_equal("50", lambda: self.browser.text("#glance-keys b"))
         self.wait_for_words("#glance-state .quota", "quota")
         self.wait_until_equal(False, lambda: self.browser.run("return document.getElementById('invitation').checkVisibility()"))
+        self.browser.click("#places [href='#/history']")
+        self.wait_until_equal("50", lambda: self.browser.text("#chart-keys b"))
+        for chart in ("keys", "log"):
+            self.assertGreaterEqual(self.browser.run(LINE_HEIGHT, f"#chart-{chart} .line-0"), 1, chart)
 
     def test_a_follower_that_pauses_lags_and_is_repaired_when_it_goes_on(self):
         paused = self.followers[1]
@@ -224,7 +227,7 @@ class FaultyCluster(ClusterPage):
         self.browser.click("#sure-yes")
         self.assertTrue(self.take_outcome(70).startswith("200 OK"), self.browser.text(self.outcome_box))
         wait_for(lambda: self.role(node_id) == "follower", PATIENCE, "the new voter")
-        self.wait_for_words("#sentence", "4 of 4 voters reachable")
+        self.wait_for_words("#headline", "4 of 4 nodes up")
         wait_for(lambda: self.lane(node_id)["state"] == "fine", PATIENCE, "its log")
 
     def test_an_entry_is_chosen_by_keyboard_and_its_content_is_read_back_to_the_last_digit(self):

@@ -4,13 +4,13 @@ from accessible import find_axe, violations
 from page_case import PageCase
 from webdriver import PATIENCE, wait_for
 
-# Draws the rates of the last seconds. Returns the chart's figure and its number of dots.
+# Draws the rates of the last seconds. Returns the chart's number of dots.
 DRAW_RATES = """
 const [rates, done] = arguments;
 import(`${location.origin}/charts/chart.js`).then(({ Chart, units }) => {
     const chart = new Chart("rates", { title: "Rates", unit: units.rate, lines: [{ name: "Reads", field: "rate" }] }, true);
-    chart.update(rates.map((rate, at) => ({ rate, atMs: performance.now() - 1000 * (rates.length - at) })), 60000, 0, []);
-    done([chart.figure.querySelector("b").textContent, chart.svg.querySelector(".dots").getAttribute("d").split("M").length - 1]);
+    chart.update(rates.map((rate, at) => ({ rate, atMs: performance.now() - 1000 * (rates.length - at) })), { rate: 0 }, 60000, 0, []);
+    done(chart.svg.querySelector(".dots").getAttribute("d").split("M").length - 1);
 }).catch((error) => done(String(error)));
 """
 
@@ -29,16 +29,16 @@ class HistoryOfNodes(PageCase):
         self.stand_in.samples = 120  # Like a raftd version that reports no hourly or daily samples.
         self.open_page()
         self.select_span("5")
-        wait_for(lambda: len(self.chart_points("rate")) > 100, PATIENCE, "two minutes of points")
-        before = [height for x, height in self.chart_points("rate")[:100]]
+        wait_for(lambda: len(self.chart_points("log")) > 100, PATIENCE, "two minutes of points")
+        before = [height for x, height in self.chart_points("log")[:100]]
         self.assertGreater(max(map(before.count, before)), 90, "forty a second, all the time")
         self.assertGreater(min(before), max(before, key=before.count) - 10, "no peak where node 3 came back")
-        for chart in ("latency", "disk", "waiting", "size"):
+        for chart in ("rate", "latency", "disk", "waiting", "size"):
             self.assertGreater(len(self.chart_points(chart)), 100, chart)
         self.assertIn(self.browser.text("#chart-waiting b"), ("2", "3"), "as on each node, not their sum")
         self.select_span("1440")
         wait_for(lambda: 0 < len(self.chart_points("disk")) < 5, PATIENCE, "the same two minutes of a day")
-        self.assertEqual(["1.0/s", 1], self.browser.run_async(DRAW_RATES, [3, None, 0, 0]), "an average; only a single sample is a dot")
+        self.assertEqual(1, self.browser.run_async(DRAW_RATES, [3, None, 0, 0]), "only a single sample is a dot")
         self.assert_quiet_console()
 
     def test_a_day_is_shown_with_its_outage_and_the_values_under_the_pointer(self):

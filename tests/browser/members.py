@@ -39,6 +39,8 @@ class Nodes(PageCase):
         self.assertEqual("action-outcome", self.browser.run("return document.activeElement.id"))
         self.assertEqual([("DELETE", "/v1/members/3", None)], self.stand_in.operations)
         self.stand_in.state = "disk-full"
+        self.wait_for_words("#findings", "has no room")
+        self.browser.click(".cause summary")
         self.wait_for_words("#findings code", "df -h DIR")
         self.assertIsNone(self.browser.run("return document.querySelector('#findings .copy')"), "a placeholder is not offered to copy")
 

@@ -66,10 +66,12 @@ class Places(PageCase):
     def test_a_healthy_verdict_is_one_line_and_opens_its_hints_on_demand(self):
         self.open_page(place="")
         self.wait_for_words("#hints", "1 hint")
-        for width in (1280, 820):
+        for width in (1280, 900):
             self.change_view(width, 900, False)
             self.assertLess(self.browser.run("return document.getElementById('banner').offsetHeight"), 56, width)
         self.browser.click("#hints")
+        self.wait_for_words("#findings", "The disk of node 1 is slow")
+        self.browser.click(".cause summary")
         self.wait_for_words("#findings", "node1:8001 <b>wrote</b> 109,888 bytes, 42%")
         self.assertEqual("mv DIR DIR.old\nraftd --id 4 --replace", self.browser.text("#findings code"))
 
@@ -77,9 +79,11 @@ class Places(PageCase):
         findings = [make_finding("warning", node_id) for node_id in (1, 2, 3)]
         with mock.patch("stand_in.make_findings", lambda picture: {**picture, "findings": findings}):
             self.open_page(place="#/data", width=390, height=500)
-            self.wait_for_words("#banner", "Working, with 3 warnings")
-            self.wait_for_words("#finding-links", "The disk of node 2 is slow")
+            self.wait_for_words("#banner", "3 of 3 nodes up, with 1 warning")
+            self.wait_for_words("#finding-links", "The disk of node 1 is slow (also nodes 2 and 3)")
             self.browser.click("#finding-links li:last-child a")
+            self.wait_until_equal("disk_slow/1", lambda: self.browser.run("return document.activeElement.dataset.name"))
+            self.browser.run("location.hash = '#/advice/disk_slow/3'")
             self.wait_until_equal("disk_slow/3", lambda: self.browser.run("return document.activeElement.dataset.name"))
         self.assertEqual("#/", self.browser.run("return document.querySelector('#places [aria-current]').hash"))
         self.assertFalse(self.browser.run("return document.getElementById('finding-links').checkVisibility()"))

@@ -37,6 +37,13 @@ def node_address(node_id):
     return f"http://node{node_id}:8001"
 
 
+def make_clients(served, failed=0, failing_ms=None, failure=(401, "unauthorized", "unknown token")):
+    """Returns the member `clients` of a status, for these rates."""
+    failures = [{**dict(zip(("status", "code", "reason"), failure)), "per_second": failed, "total": int(40 * failed)}]
+    return {"served": 1200, "failed": int(40 * failed), "served_per_second": served, "failed_per_second": failed,
+            "failing_ms": failing_ms, "failures": failures if failed else []}
+
+
 def make_status(node_id, role, term, last, *, commit=None, applied=None, leader=1, size=3, **more):
     """One answer of GET /v1/status, as the contract describes it."""
     commit = last if commit is None else commit
@@ -55,6 +62,7 @@ def make_status(node_id, role, term, last, *, commit=None, applied=None, leader=
         "log_terms": [{"from": begin, "term": run} for begin, run in ((1, term - 2), (1_284_015, term - 1), (1_284_030, term))
                       if begin <= last and run > 0],
         "proposals": {"waiting": 3, "latency_ms": {"p50": 0.9, "p99": 3.1}}, "events": 3,
+        "clients": make_clients(100),
         "level": {"reached": 0, "known": 1 if node_id < 3 else 0},
     }
     status.update(more)
@@ -77,10 +85,11 @@ def make_events(node):
     return events
 
 
-def make_samples(count, last, step=1, away=range(0)):
+def make_samples(count, newest, step=1, away=range(0)):
     """A look a step until now, but for those `away`, counted from now: forty commits a second."""
     ago = [at for at in reversed(range(count)) if at not in away]
-    return {"age_ms": [1000 * step * at for at in ago], "commit_index": [last - 40 * step * at for at in ago],
+    return {"age_ms": [1000 * step * at for at in ago], "commit_index": [newest["commit_index"] - 40 * step * at for at in ago],
+            "served": [newest["served"] - 100 * step * at for at in ago], "failed": [newest["failed"]] * len(ago),
             "waiting": [2] * len(ago), "storage_bytes": [1_300_000] * len(ago), "snapshot_bytes": [812] * len(ago),
             "latency_p50_ms": [None] + [0.8] * (len(ago) - 1), "latency_p99_ms": [None] + [2.9] * (len(ago) - 1),
             "disk_write_p50_ms": [0.2] * len(ago), "disk_write_p99_ms": [2.4 if at % 90 else 48 for at in ago]}
@@ -122,6 +131,12 @@ def make_findings(picture):
                           "evidence": "3 MiB are free, 96 MiB are enough; raftd has 1 MiB there",
                           "command": "df -h DIR; du -xh / | sort -h | tail   # on its machine; delete nothing in DIR itself; "
                                      "the node continues when there is room"})
+    if sum(node["reachable"] for node in picture["nodes"]) <= len(picture["nodes"]) // 2:
+        found.insert(0, {"severity": "problem", "code": "no_leader", "node": None, "problem": "there is no leader, so nothing can be written",
+                         "evidence": "node 1 knows no leader in term 5", "command": "start the stopped nodes with their data directories"})
+    if any(node["reachable"] and node["status"]["clients"]["failing_ms"] for node in picture["nodes"]):
+        found.append({"severity": "problem", "code": "clients_failing", "node": None, "problem": "requests fail: 401, unknown token",
+                      "evidence": "300 of 300 requests a second, for 40 s", "command": "give the clients a token of the token file"})
     if len(picture["nodes"]) == 1 and picture["leader"]:
         found.append({"severity": "warning", "code": "one_voter", "node": None, "evidence": "the configuration has 1 voter",
                       "problem": "there is only one voter: if it fails, everything stops, and if its disk fails, all data is lost",
@@ -156,6 +171,13 @@ def picture_fine(last):
         make_status(2, "follower", 3, last, commit=last - 1),
         make_status(3, "follower", 3, last - 2, commit=last - 2),
     ], 1, 3)
+
+
+def picture_failing(last):
+    picture = picture_fine(last)
+    for node in picture["nodes"]:
+        node["status"]["clients"] = make_clients(0, 100, 40_000)
+    return picture
 
 
 def picture_busy(last):
@@ -404,6 +426,7 @@ class StandIn:
         self.streams = 0  # Open now.
         self.samples = 0  # So many seconds each node tells of its past; 0: as a node that knows nothing of them.
         self.night = False  # Whether each tells of the last day.
+        self.totals = {}  # By node: the time and the counters of its newest sample.
         self.keys = []  # The Idempotency-Key of each proposal.
         self.operations = []  # (method, path, body) of each request that changes the cluster.
         self.operate_gate = threading.Event()  # While it is clear, they wait for it.
@@ -438,7 +461,21 @@ class StandIn:
     def picture(self, state):
         with self.lock:
             self.last_index += 7
-            return PICTURES.get(state, picture_fine)(self.last_index)
+            picture = PICTURES.get(state, picture_fine)(self.last_index)
+        for status in filter(None, (node["status"] for node in picture["nodes"])):
+            status["sample"] = self.make_sample(status)
+        return picture
+
+    def make_sample(self, status):
+        """Returns the node's newest sample, whose totals grow at the rates of its clients."""
+        now = time.monotonic()
+        then, totals = self.totals.get(status["id"], (now, {"served": 10**7, "failed": 0}))
+        totals = {name: total + (now - then) * status["clients"][f"{name}_per_second"] for name, total in totals.items()}
+        self.totals[status["id"]] = now, totals
+        latency = status["proposals"]["latency_ms"] if status["clients"]["served_per_second"] else {}
+        return {"age_ms": 0, "waiting": 3, "commit_index": status["commit_index"], "storage_bytes": status["storage_bytes"],
+                "snapshot_bytes": 812, "latency_p50_ms": latency.get("p50"), "latency_p99_ms": latency.get("p99"),
+                "disk_write_p50_ms": status["disk_write_ms"]["p50"], "disk_write_p99_ms": status["disk_write_ms"]["p99"], **totals}
 
     def propose(self, body):
         command = json.loads(body)
@@ -622,12 +659,12 @@ class _Handler(http.server.BaseHTTPRequestHandler):
     def make_past(self, node):
         told = {"id": node["id"], "events": make_events(node)}
         if self.house.samples:
-            samples = told["samples"] = make_samples(self.house.samples, node["status"]["commit_index"])
+            samples = told["samples"] = make_samples(self.house.samples, node["status"]["sample"])
             if node["id"] == 3:  # It came back half a minute ago, and got at once what it had missed.
                 samples["commit_index"] = [0 if age > 30_000 else index for age, index in zip(samples["age_ms"], samples["commit_index"])]
         if self.house.night:
             steps = {"samples": (1, range(0)), "hour": (12, range(0)), "day": (288, range(75, 88 if node["id"] < 3 else 300))}
-            told.update({name: make_samples(300, node["status"]["commit_index"], step, away) for name, (step, away) in steps.items()})
+            told.update({name: make_samples(300, node["status"]["sample"], step, away) for name, (step, away) in steps.items()})
             told["events"] = make_night(node)
         return {"id": node["id"], "late_ms": 5, "told": told}
 

@@ -12,36 +12,35 @@ from stand_in import PAGE, PICTURES
 from webdriver import PATIENCE, wait_for
 
 STATES = {
-    "fine": ("fine", "All fine", "3 of 3 voters reachable: the cluster survives the loss of 1 more node."),
+    "fine": ("fine", "3 of 3 nodes up", "Survives the loss of 1 voter."),
     "unreachable": (
         "unreachable", "Node 3 is missing",
-        "2 of 3 voters reachable: the cluster works, but does not survive the loss of another.",
+        "2 of 3 voters reachable: one more failure stops writes.",
     ),
     "lost-disk": (
         "unreachable", "Node 3 is missing",
-        "2 of 3 voters reachable: the cluster works, but does not survive the loss of another.",
+        "2 of 3 voters reachable: one more failure stops writes.",
     ),
     "no-leader": ("no-leader", "No leader", "3 of 3 voters reachable: term 5 has no leader, and an election may be in progress."),
     "majority-lost": (
         "majority-lost", "Majority lost",
-        "1 of 3 voters reachable: nothing is committed without 1 more voter. Stale queries still work. "
-        "Nodes 2 and 3 are missing.",
+        "1 of 3 voters reachable: writes need 1 more. Stale queries still work.",
     ),
+    "failing": ("failing", "Nodes are up, but all requests fail", ""),
     "waiting": ("waiting", "Waiting to form a cluster", "Node 1 waits for 2 other nodes and keeps trying:"),
-    "conflict": ("fine", "All fine", "3 of 3 voters reachable: the cluster survives the loss of 1 more node."),
-    "alone": ("findings", "Working, with 1 warning", "1 of 1 voter reachable: single node, no fault tolerance."),
-    "catching-up": ("fine", "All fine", "5 of 5 voters reachable: the cluster survives the loss of 2 more nodes."),
+    "conflict": ("fine", "3 of 3 nodes up", "Survives the loss of 1 voter."),
+    "alone": ("findings", "1 of 1 node up, with 1 warning", "No fault tolerance."),
+    "catching-up": ("fine", "6 of 6 nodes up", "Survives the loss of 2 voters."),
     "extremes": (
         "deaf", "The leader cannot reach a majority",
         "Node 1 leads, but reached no follower in the last second. It cannot commit, and will step down if this lasts. "
         "From this node, 3 of 3 voters reachable.",
     ),
-    "disk-full": ("disk", "A disk is full or stalled", "3 of 3 voters reachable: the cluster survives the loss of 1 more node."),
-    "seven": ("fine", "All fine", "7 of 7 voters reachable: the cluster survives the loss of 3 more nodes."),
+    "disk-full": ("disk", "A disk is full or stalled", "3 of 3 voters reachable: survives the loss of 1 more."),
+    "seven": ("fine", "7 of 7 nodes up", "Survives the loss of 3 voters."),
     "partition": (
         "majority-lost", "Majority lost",
-        "2 of 5 voters reachable: nothing is committed without 1 more voter. Stale queries still work. "
-        "Nodes 3, 4 and 5 are missing.",
+        "2 of 5 voters reachable: writes need 1 more. Stale queries still work.",
     ),
     "transfer": ("no-leader", "No leader", "3 of 3 voters reachable: term 4 has no leader, and an election may be in progress."),
     "deaf-leader": (
@@ -51,22 +50,22 @@ STATES = {
     ),
     "joint": (
         "unreachable", "Node 3 is missing",
-        "3 of 3 voters and 2 of 3 outgoing reachable: the cluster works, but does not survive the loss of another.",
+        "3 of 3 voters and 2 of 3 outgoing reachable: one more failure stops writes.",
     ),
     "removed": (
         "removed", "Node 1 was removed",
         "It is no longer a member of the cluster: it rejects commands, and its own log ends with its removal.",
     ),
-    "empty": ("fine", "All fine", "3 of 3 voters reachable: the cluster survives the loss of 1 more node."),
+    "empty": ("fine", "3 of 3 nodes up", "Survives the loss of 1 voter."),
     "diverged": (
         "diverged", "Replicas differ",
         "Nodes 1, 2 and 3 report different state hashes at index 1,284,000. "
-        "3 of 3 voters reachable: the cluster survives the loss of 1 more node.",
+        "3 of 3 voters reachable: survives the loss of 1 more.",
     ),
     "out-of-service": (
         "diverged", "Replicas differ",
         "Node 3: out of service until repaired by a snapshot. "
-        "3 of 3 voters reachable: the cluster survives the loss of 1 more node.",
+        "3 of 3 voters reachable: survives the loss of 1 more.",
     ),
 }
 
@@ -110,7 +109,7 @@ class DesignedStates(PageCase):
         self.assert_readable()
         self.pass_time(1000)
         self.wait_for_state("no-leader")
-        self.assertEqual(["All fine", "Leader is changing", "No leader"], self.browser.run("return window.headlines"))
+        self.assertEqual(["3 of 3 nodes up", "Leader is changing", "No leader"], self.browser.run("return window.headlines"))
 
     def findings(self):
         return self.browser.run("return [...document.querySelectorAll('.finding')].map((one) => ({ text: one.textContent,"
@@ -132,12 +131,14 @@ class DesignedStates(PageCase):
         self.assertEqual([], self.findings())
         self.stand_in.state = "unreachable"
         found = wait_for(self.findings, PATIENCE, "what is wrong")
-        for words in ("problem", "Node 3 does not answer", "connection refused", "On its machinesystemctl status raftd",
+        self.assertEqual("problemNode 3 does not answer", self.browser.text(".cause summary"))
+        for words in ("connection refused", "On its machinesystemctl status raftd",
                       "If it does not run, or hangssystemctl restart raftd", "42\xa0s ago", "Actions › Replace"):
             self.assertIn(words, found[0]["text"])
         self.assertEqual(["systemctl status raftd", "systemctl restart raftd", "curl -X DELETE http://localhost:8001/v1/members/3"],
                          found[0]["commands"])
         self.browser.run("navigator.clipboard.writeText = (text) => { window.copied = text; }")
+        self.browser.click(".cause summary")
         self.browser.click("#findings .step:nth-of-type(2) .copy")
         wait_for(lambda: self.browser.run("return window.copied") == "systemctl restart raftd", PATIENCE, "the second command")
         self.change_view(390, 900, False)
@@ -150,8 +151,9 @@ class DesignedStates(PageCase):
     def test_all_advice_is_visible_and_is_gone_with_the_state_it_speaks_of(self):
         self.stand_in.state = "partition"
         self.open_page(place="#/")
-        wait_for(lambda: len(self.findings()) == 3, PATIENCE, "what is wrong")
-        clipped = ("return [...document.querySelectorAll('#banner, #doctor, #doctor *')]"
+        wait_for(lambda: len(self.findings()) == 4, PATIENCE, "what is wrong")
+        self.browser.click(".cause summary")
+        clipped = ("return [...document.querySelectorAll('#banner, #doctor, #findings *:not([hidden])')]"
                    ".filter((one) => !one.checkVisibility() || one.scrollHeight > one.clientHeight + 1 && one.clientHeight > 0)"
                    ".map((one) => one.outerHTML)")
         for width in (1280, 768, 390):
@@ -162,7 +164,7 @@ class DesignedStates(PageCase):
         self.wait_for_words("#sentence", "1 of 3 voters")
         self.assertEqual([], self.findings())
         self.stand_in.doctor_gate.set()
-        wait_for(lambda: len(self.findings()) == 2, PATIENCE, "what is wrong with both")
+        wait_for(lambda: len(self.findings()) == 3, PATIENCE, "what is wrong with both")
 
     def test_on_a_view_of_1024_px_tables_are_tables(self):
         self.stand_in.state = "extremes"
@@ -178,13 +180,13 @@ class DesignedStates(PageCase):
         wait_for(self.doctor_requests, PATIENCE, "the question")
         self.stand_in.state = "fine"  # The question under way is answered with what was.
         self.wait_for_state("checking")
-        self.assertEqual("The cluster works", self.browser.text("#headline"))
-        self.browser.run("const tell = () => window.told.push(document.getElementById('headline').textContent); window.told = [];"
-                         "new MutationObserver(tell).observe(document.getElementById('findings'), { childList: true })")
+        self.assertEqual("idle", self.browser.run("return document.getElementById('banner').dataset.tone"))
+        self.browser.run("const tell = () => window.told.push(document.getElementById('banner').dataset.tone); window.told = [];"
+                         "new MutationObserver(tell).observe(document.getElementById('findings'), { childList: true, subtree: true })")
         self.stand_in.doctor_gate.set()
         self.wait_for_state("fine")
         self.assertEqual([], self.findings())
-        self.assertEqual(["All fine"], self.browser.run("return window.told"), "both change at once")
+        self.assertEqual(["fine"], self.browser.run("return window.told"), "both change at once")
 
     def test_how_long_ago_was_checked_counts_from_the_answer(self):
         self.stand_in.doctor_gate.clear()
@@ -213,7 +215,8 @@ class DesignedStates(PageCase):
                          self.browser.run("return [...document.querySelectorAll('.lane-name > :first-child')].map((one) => one.textContent)"))
         self.assertIn("node 935518206", [row["Node"].split("http")[0] for row in self.rows()])
         self.change_view(1024, 768, False)
-        lines = "return new Set([...document.querySelectorAll('.figures div')].map((one) => one.getBoundingClientRect().top)).size"
+        lines = ("return new Set([...document.querySelectorAll('.figures div')].filter((one) => one.checkVisibility())"
+                 ".map((one) => one.getBoundingClientRect().top)).size")
         self.assertEqual(1, self.browser.run(lines), "the figures are in one line")
 
     def test_what_users_have_stored_is_no_name_of_a_node(self):
@@ -292,7 +295,9 @@ class DesignedStates(PageCase):
         self.stand_in.principal = limited
         self.open_page(place="#/")
         self.wait_for_state("fine")
-        self.assertEqual("The cluster works", self.browser.text("#headline"))
+        self.wait_for_words('#banner[data-tone="idle"]', "This token cannot see warnings.")
+        self.stand_in.state = "failing"
+        self.wait_for_words('#banner[data-tone="bad"]', "Nodes are up, but all requests fail: 401, unknown token")
         self.stand_in.state = "unreachable"
         for principal, words in ((unlimited, "Node 3 does not answer"), (limited, "Advice needs a token that is not limited to prefixes.")):
             self.stand_in.principal = principal
@@ -306,7 +311,7 @@ class DesignedStates(PageCase):
         self.record_headlines()
         self.browser.run("const end = performance.now() + 2500; while (performance.now() < end);")
         self.wait_for_pictures(20)
-        self.assertEqual(["All fine"], self.browser.run("return window.headlines"))
+        self.assertEqual(["3 of 3 nodes up"], self.browser.run("return window.headlines"))
         self.assertEqual(1, self.stand_in.count("/v1/cluster/watch"))
 
     def test_who_can_still_reach_a_majority_is_told_in_words(self):
@@ -938,9 +943,9 @@ class PureParts(PageCase):
                     told = self.judge(range(1, voters + 1), [], range(1, up + 1))
                     spare = up - (voters // 2 + 1)
                     self.assertEqual(spare < 0, told["state"] == "majority-lost")
-                    self.assertEqual(spare > 0, "survives the loss of" in told["sentence"])
+                    self.assertEqual(spare > 0, "survives the loss of" in told["sentence"].lower())
                     if spare > 0:
-                        self.assertIn(f"the loss of {spare} more", told["sentence"])
+                        self.assertIn(f"the loss of {spare} ", told["sentence"])
 
     def test_who_is_blank_or_was_removed_does_not_vote(self):
         for role, votes in (("leader", True), ("follower", True), ("candidate", True), ("waiting", False), ("removed", False)):
@@ -958,4 +963,4 @@ class PureParts(PageCase):
 
     def test_in_joint_consensus_the_scarcer_side_decides(self):
         self.assertEqual("majority-lost", self.judge([1, 4, 5], [1, 2, 3], [1, 4, 5])["state"])
-        self.assertIn("survives the loss of 1 more node", self.judge([1, 4, 5], [1, 2, 3], [1, 2, 3, 4, 5])["sentence"])
+        self.assertIn("Survives the loss of 1 voter", self.judge([1, 4, 5], [1, 2, 3], [1, 2, 3, 4, 5])["sentence"])

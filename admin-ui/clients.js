@@ -1,0 +1,56 @@
+// The clients' half of the verdict. Each node decides whether its clients are failing; this only adds up. Pure.
+
+import { duration, percent, plural, rate } from "./format.js";
+
+// How long a bad state outlasts its last sign.
+export const holdMs = 5000;
+// Once some requests succeed again, the verdict does not return to "all" for this long.
+const mixedMs = 30000;
+
+const sum = (list, field) => list.reduce((all, one) => all + one[field], 0);
+const nameFailure = ({ status, reason }) => `${status}, ${reason}`;
+
+// Returns the failures of all nodes by status and reason, the most frequent first.
+export function listFailures(nodes) {
+    const all = nodes.flatMap((node) => node.status?.clients?.failures ?? []);
+    return [...new Set(all.map(nameFailure))].map((id) => {
+        const same = all.filter((one) => nameFailure(one) === id);
+        return { ...same[0], id, per_second: sum(same, "per_second"), total: sum(same, "total") };
+    }).sort((a, b) => b.per_second - a.per_second || b.total - a.total);
+}
+
+// Returns the names of the limits that account for most of a failure.
+function findLimits(statuses, cause) {
+    return statuses.flatMap(({ clients, limits = [] }) => {
+        const total = clients.failures.find((one) => nameFailure(one) === cause.id)?.total;
+        return limits.filter((limit) => limit.last_hit_ms < clients.failing_ms + holdMs && 2 * limit.hits > total).map((limit) => limit.name);
+    });
+}
+
+// Returns null if no node counts requests, as before 0.4.0. `before` is the previous result, which keeps the words steady.
+// `amount` is "" unless clients are failing; then it is "some", "most" or "all".
+export function judgeClients(nodes, before, now) {
+    const statuses = nodes.map((node) => node.status).filter((status) => status?.clients);
+    if (statuses.length === 0) return null;
+    const counts = statuses.map((status) => status.clients);
+    const failed = sum(counts, "failed_per_second");
+    const all = failed + sum(counts, "served_per_second");
+    const rates = { all, failed, where: statuses.length === nodes.length ? "" : ` on ${plural(statuses.length, "node")}`, amount: "" };
+    const times = counts.flatMap((count) => count.failing_ms ?? []);
+    if (times.length === 0) return rates;
+    const failures = listFailures(nodes);
+    const cause = failures.find((one) => one.id === before?.cause?.id && 1.5 * one.per_second > failures[0].per_second) ?? failures[0];
+    const isAll = failed / all >= 0.995;
+    const mostMs = 2 * failed >= all ? now : before?.mostMs;
+    const leftAllMs = before?.amount === "all" && !isAll ? now : before?.leftAllMs;
+    const amount = isAll && !(now - leftAllMs < mixedMs) ? "all" : now - mostMs < holdMs ? "most" : "some";
+    return { ...rates, amount, cause, mostMs, leftAllMs, limits: findLimits(statuses, cause), failingMs: Math.max(...times) };
+}
+
+// Returns the figures that follow the headline.
+export function describeClients({ all, failed, where, amount, cause, failingMs }) {
+    const share = amount === "all" ? "" : ` (${percent(failed / all)} of ${rate(all)}/s)`;
+    if (amount) return `: ${cause.id}, for ${duration(failingMs / 1000)}${share}`;
+    if (all === 0) return `, no requests${where}`;
+    return `, ${rate(all)} requests/s${where}, ${failed > 0 ? `${rate(failed)}/s` : "none"} failing`;
+}

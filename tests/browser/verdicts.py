@@ -1,0 +1,225 @@
+"""Tests of the verdict's two halves, of the advice by cause, and of the charts' current values, against the mock server."""
+
+from unittest import mock
+
+import stand_in
+from accessible import find_axe, violations
+from page_case import PageCase
+from stand_in import PICTURES, make_clients
+from webdriver import PATIENCE, wait_for
+
+FULL = (507, "storage_full", "storage full")
+OVERLOADED = (429, "overloaded", "overloaded")
+# Judges one update a second. Returns the tone, the headline and the figures of each.
+JUDGE = """
+const [pictures, done] = arguments;
+import(`${location.origin}/verdict.js`).then(({ judge, conclude }) => {
+    let before = null;
+    done(pictures.map((picture, at) => conclude((before = judge(picture, 1, 0, before, 1000 * at)), []))
+        .map(({ tone, headline, figures }) => [tone, headline, figures]));
+}).catch((error) => done(String(error)));
+"""
+# Takes one update a second, in which each node has a sample or null. Returns a field's steps, and the current values.
+TAKE_SAMPLES = """
+const [updates, field, span, done] = arguments;
+import(`${location.origin}/charts/series.js`).then(({ Series }) => {
+    const series = new Series();
+    for (const [at, samples] of updates.entries()) {
+        performance.now = () => 1e9 + 1000 * at;
+        series.take(samples.map((sample, id) => ({ id, status: sample && { sample: { age_ms: 0, commit_index: 9, ...sample } } })));
+    }
+    done([series.steps(span).map((step) => step[field]).slice(-updates.length), series.readNow()]);
+}).catch((error) => done(String(error)));
+"""
+
+
+def make_picture(clients, name="fine", **more):
+    """Returns a picture in which each node that responds reports these clients."""
+    picture = PICTURES[name](1_284_017)
+    for node in picture["nodes"]:
+        if node["status"]:
+            node["status"].update(clients=clients, **more)
+    return picture
+
+
+def make_finding(code, node, problem, severity="warning"):
+    return {"severity": severity, "code": code, "node": node, "problem": problem, "evidence": "12 hits", "command": "df -h /"}
+
+
+def list_changes(values):
+    return [value for at, value in enumerate(values) if at == 0 or value != values[at - 1]]
+
+
+class Verdicts(PageCase):
+    def judge(self, *pictures):
+        self.browser.go(f"{self.url}/format.js")
+        return self.browser.run_async(JUDGE, pictures)
+
+    def test_the_verdict_has_both_halves(self):
+        mixed = make_picture(make_clients(100))
+        del mixed["nodes"][2]["status"]["clients"]
+        one_fails = make_picture(make_clients(100))
+        one_fails["nodes"][1]["status"]["clients"] = make_clients(70, 30, 0, OVERLOADED)
+        no_leader = make_clients(0, 9, 25_000, (503, "no_leader", "no leader"))
+        for picture, tone, words in (
+            (make_picture(make_clients(100)), "fine", "3 of 3 nodes up, 300 requests/s, none failing"),
+            (make_picture(make_clients(0)), "fine", "3 of 3 nodes up, no requests"),
+            (make_picture(make_clients(100, 0.1)), "fine", "3 of 3 nodes up, 300 requests/s, 0.3/s failing"),
+            (make_picture(None), "fine", "3 of 3 nodes up"),
+            (mixed, "fine", "3 of 3 nodes up, 200 requests/s on 2 nodes, none failing"),
+            (PICTURES["failing"](9), "bad", "Nodes are up, but all requests fail: 401, unknown token, for 40 s"),
+            (make_picture(make_clients(50, 50, 3000)), "bad", "Nodes are up, but most requests fail: 401, unknown token, for 3 s (50% of 300/s)"),
+            (one_fails, "warn", "Nodes are up, but some requests fail: 429, overloaded, for 0 s (10% of 300/s)"),
+            (PICTURES["unreachable"](9), "warn", "Node 3 is missing, 200 requests/s on 2 nodes, none failing"),
+            (make_picture(make_clients(0, 9, 3000), "unreachable"), "bad", "Node 3 is missing, and all requests fail: 401, unknown token, for 3 s"),
+            (make_picture(make_clients(38), "majority-lost"), "bad", "Majority lost"),
+            (make_picture(no_leader, "majority-lost"), "bad", "Majority lost, and all requests fail: 503, no leader, for 25 s"),
+        ):
+            with self.subTest(words):
+                (found, headline, figures), = self.judge(picture)
+                self.assertEqual((tone, words), (found, headline + figures))
+
+    def test_a_share_or_a_quota_that_wavers_changes_the_headline_once(self):
+        def share(*percents):
+            return [make_picture(make_clients(100 - percent, percent, 9000)) for percent in percents]
+
+        def quota(is_full, clients):
+            return make_picture(clients, state={"bytes": 1 << 20, "max_bytes": 1 << 20, "full": is_full})
+
+        rejected, served = make_clients(18, 82, 9000, FULL), make_clients(100)
+        for pictures, headlines in (
+            (share(49, 51, 49, 52, 48, 51, 49), ["Nodes are up, but some requests fail", "Nodes are up, but most requests fail"]),
+            (share(100, 97, 100, 96, 100, 100), ["Nodes are up, but all requests fail", "Nodes are up, but most requests fail"]),
+            (share(80, *[10] * 5), ["Nodes are up, but most requests fail", "Nodes are up, but some requests fail"]),
+            ([quota(at % 3 == 0, served) for at in range(9)], ["Storage full"]),
+            ([quota(at % 8 == 0, rejected) for at in range(12)], ["Storage full, and most requests fail"]),
+            ([quota(at == 0, served) for at in range(6)], ["Storage full", "3 of 3 nodes up"]),
+        ):
+            with self.subTest(headlines):
+                self.assertEqual(headlines, list_changes([headline for _, headline, _ in self.judge(*pictures)]))
+
+    def test_figures_change_outside_the_live_region_and_the_verdict_stays_one_line(self):
+        clients = make_clients(18, 82, 9000, FULL)
+        state = {"bytes": 1 << 20, "max_bytes": 1 << 20, "full": True}
+        with mock.patch.dict(PICTURES, full=lambda _: make_picture(clients, state=state)):
+            self.stand_in.state = "full"
+            self.open_page(place="#/", height=720)
+            self.record_headlines()
+            clients.update(make_clients(9, 91, 10_000, FULL))
+            self.wait_for_words("h1", "Storage full, and most requests fail: 507, storage full, for 10 s (91% of 300/s)")
+            self.assertEqual(1, len(self.browser.run("return window.headlines")))
+            self.assertIsNone(self.browser.run("return document.getElementById('clients').closest('[aria-live]')"))
+            for name, state_name in (("full", "full"), ("failing", "failing"), ("unreachable", "unreachable"), ("partition", "majority-lost")):
+                self.stand_in.state = name
+                self.wait_for_state(state_name)
+                self.assertLessEqual(self.browser.run("return document.getElementById('banner').offsetHeight"), 56, name)
+
+    def test_failures_are_listed_by_code_on_a_click(self):
+        self.stand_in.state = "failing"
+        self.open_page(place="#/", width=390)
+        self.wait_for_words("#glance-figures", "/s failed")
+        self.browser.click("#glance-rate button")
+        self.assertEqual([["401, unknown token", "unauthorized", "300/s", "12,000"]],
+                         [[row[label] for label in ("Response", "Code", "Now", "Total")] for row in self.rows("failures")])
+        self.assert_no_sideways_scroll()
+        axe = find_axe()
+        self.assertEqual([], violations(self.browser, axe) if axe else [])
+        self.stand_in.state = "fine"
+        self.wait_for_words("#failures", "No request has failed.")
+
+
+class Advice(PageCase):
+    def setUp(self):
+        super().setUp()
+        self.findings = []
+        make_findings = stand_in.make_findings
+        self.enterContext(mock.patch("stand_in.make_findings",
+                                     lambda picture: {**picture, "findings": make_findings(picture)["findings"] + self.findings}))
+
+    def wait_for_causes(self, *titles):
+        script = "return [...document.querySelectorAll('.cause summary > :last-child')].map((one) => one.textContent)"
+        self.wait_until_equal(list(titles), lambda: self.browser.run(script))
+
+    def test_each_cause_is_one_closed_line(self):
+        self.stand_in.state = "majority-lost"
+        self.open_page(place="#/")
+        self.wait_for_causes("There is no leader, so nothing can be written (missing: nodes 2 and 3)")
+        self.findings += [make_finding("limit_hit", node, f"node {node} has hit the limit {limit}: it was full")
+                          for limit in ("queue", "watches") for node in (1, 2, 3)]
+        limits = [{"name": "queue", "hits": 4000, "last_hit_ms": 3}, {"name": "watches", "hits": 2, "last_hit_ms": 3}]
+        with mock.patch.dict(PICTURES, overload=lambda _: make_picture(make_clients(5, 95, 9000, OVERLOADED), limits=limits)):
+            self.stand_in.state = "overload"
+            self.wait_for_causes("Requests fail: 401, unknown token", "Node 1 has hit the limit watches: it was full (also nodes 2 and 3)")
+            for width in (1280, 390):
+                self.change_view(width, 800, False)
+                heights = self.browser.run("return [...document.querySelectorAll('.cause')].map((one) => one.offsetHeight)")
+                self.assertLessEqual(max(heights), 36, width)
+            self.assertEqual(3, self.browser.text(".cause").count("has hit the limit queue"))
+            self.assertEqual(1, self.browser.text(".cause").count("df -h /"), "equal steps are shown once")
+
+    def test_an_open_cause_keeps_focus_and_selection_while_the_findings_change(self):
+        self.findings.append(make_finding("disk_slow", 2, "the disk of node 2 is slow"))
+        self.open_page(place="#/", still=True)
+        self.wait_for_causes("The disk of node 2 is slow")
+        self.browser.click(".cause summary")
+        self.browser.run("window.button = document.querySelector('.cause .copy'); button.focus();"
+                         "getSelection().selectAllChildren(document.querySelector('.finding .hint'))")
+        self.findings[:] = [make_finding("disk_slow", 1, "the disk of node 1 is slow"), {**self.findings[0], "evidence": "13 hits"}]
+        self.findings[0]["command"] = "iostat"
+        self.stand_in.state = "failing"
+        self.wait_for_state("failing")
+        self.pass_time(3000)
+        self.wait_for_causes("Requests fail: 401, unknown token", "The disk of node 1 is slow (also node 2)")
+        self.assertEqual([True, "12 hits"], self.browser.run("return [document.activeElement === button, String(getSelection())]"))
+        self.browser.run("getSelection().removeAllRanges()")
+        self.wait_for_words("#findings", "13 hits")
+        self.stand_in.state = "unreachable"  # This discards the findings.
+        self.wait_for_state("unreachable")
+        self.pass_time(1000)
+        self.wait_for_causes("Node 3 does not answer", "The disk of node 1 is slow (also node 2)")
+        self.assertEqual([False, True], self.browser.run("return [...document.querySelectorAll('.cause')].map((one) => one.open)"))
+
+    def test_a_limit_that_is_hit_below_the_alarm_does_not_wait_for_the_next_minute(self):
+        self.open_page(place="#/", still=True)
+        self.wait_for_state("fine")
+        self.findings.append(make_finding("limit_hit", 1, "node 1 has hit the limit queue"))
+        limits = [{"name": "queue", "hits": 1, "last_hit_ms": 3}]
+        with mock.patch.dict(PICTURES, hit=lambda _: make_picture(make_clients(100), limits=limits)):
+            self.stand_in.state = "hit"
+            self.pass_time(3000)
+            wait_for(lambda: self.browser.text("#headline") == "3 of 3 nodes up, with 1 warning", PATIENCE, "the warning")
+
+
+class CurrentValues(PageCase):
+    def take(self, updates, field, span=60_000):
+        self.browser.go(f"{self.url}/format.js")
+        return self.browser.run_async(TAKE_SAMPLES, updates, field, span)
+
+    def test_a_node_that_returns_with_deleted_keys_does_not_raise_the_chart(self):
+        current = {"commit_index": 900, "keys": 0, "state_bytes": 10}
+        old = {"keys": 5000, "state_bytes": 10**6}
+        returning = [None, None, {**old, "commit_index": 0}, {**old, "commit_index": 400}, {**old, "commit_index": 900}, current]
+        for field in ("keys", "state_bytes"):
+            for name, others in (("beside the others", [current] * 6), ("alone", [current] * 2 + [None] * 4)):
+                with self.subTest(name, field=field):
+                    values, now = self.take(list(zip(others, returning)), field)
+                    self.assertEqual({current[field]}, {*values, now[field]} - {None})
+
+    def test_figures_are_current_in_every_range(self):
+        def serve(total, latency=None):
+            return [{"served": total, "failed": 0, "latency_p99_ms": latency, "waiting": 7}]
+
+        load = [serve(200 * at, 0.9) for at in range(30)]
+        for name, updates, wanted in (
+            ("under load", load, (200, 0.9, 7)),
+            ("nothing succeeds any more", load + [serve(5800)] * 2, (0, None, 7)),
+            ("the node has died", load + [[None]] * 4, (None, None, None)),
+            ("its counters have restarted", [*load, serve(3, 0.9), serve(8, 0.9)], (5, 0.9, 7)),
+        ):
+            with self.subTest(name):
+                _, now = self.take(updates, "servedRate", 86_400_000)
+                self.assertEqual(wanted, (now["servedRate"], now["latency_p99_ms"], now["waiting"]))
+
+    def test_the_last_sample_of_a_dead_node_is_not_repeated(self):
+        updates = [[{"served": 100 * at}, {"served": 100 * at} if at < 3 else None] for at in range(5)]
+        self.assertEqual([None, 200, 200, 100, 100], self.take(updates, "servedRate")[0])
