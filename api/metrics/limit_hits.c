@@ -139,7 +139,7 @@ void limit_hits_write_status(const struct limit_hits all[LIMIT_COUNT], uint64_t 
 void limit_hits_write_metrics(const struct limit_hits all[LIMIT_COUNT], struct exposition *text) {
     static const char *const kinds[] = {[LIMIT_OF_CLIENT] = "client", [LIMIT_OF_NODE] = "node", [LIMIT_OF_SPACE] = "space"};
     /* Labels: limit, kind, option. The kind is `space` for the quota and the disk, and otherwise `client`. See
-     * [limits](limits.md). */
+     * [names of limits](limits.md#names-of-limits). */
     exposition_begin(
         text, "raftd_limit_hits_total", "counter",
         "Requests and connections that a limit has turned away. With kind node, the node was at its capacity.");

@@ -15,7 +15,9 @@ SOURCES: list[str] = [
     "errors",
     "findings",
     "help_texts",
+    "limits",
     "metrics",
+    "paths",
 ]
 PLACE = re.compile(r"^(<!-- generated: (.+) -->\n)(?s:.*?)^(<!-- end of \2 -->)$", re.MULTILINE)
 

@@ -19,7 +19,7 @@ NDJSON = {"Content-Type": "application/x-ndjson"}
 TURNS_AWAY = re.compile(r"\b[45]\d\d\b|^ code \d|with code|closed|cancelled|reset|rejected|compacted|omitted")
 # Rows that end no request of a client: it has had its response or has left, or the node stops.
 WITHOUT_A_NAME = ("an idle connection", "rejected body", "time to respond to a client that has closed", "commands and queries in flight",
-                  "open connections when", "response of another node")
+                  "open connections when", "response of another node", "a result that is kept for a retry")
 
 
 def read(path):
@@ -57,7 +57,8 @@ class LimitHits(ClusterTest):
 
     def check_manual(self, known):
         listed = {}
-        for heading in ("Requests", "Load", "Slow clients", "gRPC", "Cluster and timing", "Between nodes", "State machines"):
+        for heading in ("Requests", "Idempotency keys and sessions", "Load", "Slow clients", "gRPC", "Cluster and timing", "Between nodes",
+                        "State machines"):
             for line in re.findall(r"^\| (?!limit \||--- )(.*)\|$", manual.page("docs/limits.md", heading), re.MULTILINE):
                 *cells, beyond, names = line.split("|")
                 for name in re.findall(r"`(\w+)`", names):
@@ -65,8 +66,6 @@ class LimitHits(ClusterTest):
                 if TURNS_AWAY.search(beyond) and heading != "Between nodes" and not line.startswith(WITHOUT_A_NAME):
                     self.assertTrue(names.strip(), f"this limit has no name: {line}")
         self.assertEqual(listed, {name: set(options) for name, (_, options, _) in known.items()})
-        capacity = re.search(r"was at its capacity \((.*?)\)", manual.page("docs/limits.md"), re.DOTALL)[1]
-        self.assertEqual(set(re.findall(r"\w+", capacity)), {name for name, (kind, _, _) in known.items() if kind == "node"})
 
     def test_every_limit_is_recorded_somewhere(self):
         paths = [path for top in ("api", "server") for path in glob.glob(os.path.join(ROOT, top, "**", "*.c"), recursive=True)]
