@@ -11,7 +11,6 @@ enum {
     SLOW_PART_S = 15,       /* The slow rule needs failures in each such part of the history. */
     SLOW_STRAYS = 3,
     RATE_S = 3, /* Whole seconds that a rate covers, besides the current one. */
-    LISTED_MAX = 5,
     LOG_MS = 60000
 };
 
@@ -232,7 +231,7 @@ void clients_write_status(const struct clients *clients, uint64_t now_ms, struct
     }
     json_write_member_array_begin(writer, "failures");
     bool listed[CLIENTS_OUTCOME_COUNT] = {0};
-    for (unsigned i = 0; i < LISTED_MAX; i++) {
+    for (unsigned i = 0; i < CLIENTS_LISTED_MAX; i++) {
         const unsigned outcome = find_most_frequent(clients, now_ms, listed);
         if (outcome == PROBLEM_NONE) {
             break;

@@ -16,7 +16,7 @@ enum {
     CLIENTS_OUTCOME_COUNT
 };
 
-enum { CLIENTS_SECONDS = 60 /* The length of the history. */ };
+enum { CLIENTS_SECONDS = 60 /* The length of the history. */, CLIENTS_LISTED_MAX = 5 /* Failures in the status. */ };
 
 struct clients_second {
     uint64_t number; /* The second that the counts belong to. */

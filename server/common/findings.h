@@ -12,7 +12,7 @@ struct finding_kind {
 
 /* -- Leader and voters -- */
 
-/* The node that runs the checks has no leader. */
+/* The node that runs the checks has no leader. After 5 minutes, the advice for stopped voters includes `raftd recover`. */
 static const struct finding_kind finding_no_leader = {"no_leader", CHECKUP_PROBLEM};
 /* The leader has changed more than three times within 15 minutes. Requested transfers do not count. */
 static const struct finding_kind finding_leader_changes = {"leader_changes", CHECKUP_WARNING};
@@ -24,7 +24,7 @@ static const struct finding_kind finding_even_voters = {"even_voters", CHECKUP_W
 /* -- Members and network -- */
 
 /* A member responds to no other. If its host name does not resolve, it is probably a stopped container: start it. If it is
- * running, check DNS. */
+ * running, check DNS. After 5 minutes of silence, the advice includes its removal. */
 static const struct finding_kind finding_member_silent = {"member_silent", CHECKUP_PROBLEM};
 /* A node runs, but rejects another node's token or certificate, or another node rejects its own. */
 static const struct finding_kind finding_refused = {"refused", CHECKUP_PROBLEM};
@@ -105,6 +105,8 @@ static const struct finding_kind finding_upgrade_unfinished = {"upgrade_unfinish
 
 /* -- Clients and clocks -- */
 
+/* Requests of clients [keep failing](metrics.md#failing-clients). It is a problem if at least half of all requests fail. */
+static const struct finding_kind finding_clients_failing = {"clients_failing", CHECKUP_WARNING};
 /* A [limit](limits.md) has turned a client away within 15 minutes. It is a warning during the first minute if the node was
  * at its capacity. */
 static const struct finding_kind finding_limit_hit = {"limit_hit", CHECKUP_HINT};

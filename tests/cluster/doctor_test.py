@@ -84,7 +84,7 @@ class Doctor(ClusterTest):
         patient.kill()
         dead = self.expect(leader, ("member_silent", patient.number))["member_silent", patient.number]
         self.assertIn("connection refused", dead["evidence"])
-        self.assertIn(f"/v1/members/{patient.number}", dead["command"])
+        self.assertNotIn("/v1/members", dead["command"], "removal is offered only after minutes")
         code, text = self.doctor(leader)
         self.assertEqual(code, 1)
         self.assertIn(f"PROBLEM  node {patient.number} does not respond\n", text)

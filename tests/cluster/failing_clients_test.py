@@ -1,6 +1,7 @@
 """Each request of a client counts once, as served or as failed with its code. The rule itself has a unit test."""
 
 import collections
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -114,6 +115,12 @@ class FailingClients(ClusterTest):
             clients = node.status()["clients"]
             return clients["failing_ms"] is not None and clients["failures"][0]["reason"] == "unknown token"
         wait_for(fail, "clients are failing")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            doctor = pool.submit(leader.ask, "GET", "/v1/doctor")
+            wait_for(lambda: fail() and doctor.done(), "the doctor responds")
+        finding = doctor.result().json()["findings"][0]
+        self.assertEqual(finding["code"], "clients_failing")
+        self.assertRegex(finding["problem"], r"requests fail: 401, unknown token, for \d+ s")
         self.assertIsNone(leader.status()["clients"]["failing_ms"])
         self.assertTrue(node.ready())
         wait_for(lambda: "requests of clients are failing: 4" in node.log(), "the log has a line")

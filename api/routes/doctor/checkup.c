@@ -67,6 +67,11 @@ bool checkup_is_heard(const struct checkup *checkup, raft_node_id id) {
     return id == checkup->leader || (peer != NULL && peer->last_contact_ms < CHECKUP_APART_MS);
 }
 
+bool checkup_may_be_lost(const struct checkup *checkup, raft_node_id id) {
+    const struct checkup_peer *peer = checkup_find_peer(checkup, 1, id);
+    return peer != NULL && peer->last_contact_ms >= CHECKUP_LOST_MS;
+}
+
 /* Of one that is not blank it is certain only while there is a leader that does not hear it: else it may be this node's
  * configuration that is old. */
 bool checkup_has_lost_disk(const struct checkup *checkup, const struct checkup_node *node) {

@@ -7,6 +7,7 @@
 #ifndef RAFTD_API_CHECKUP_H
 #define RAFTD_API_CHECKUP_H
 
+#include "api/metrics/clients.h"
 #include "api/metrics/limit_hits.h"
 #include "api/routes/doctor/service.h"
 #include "server/peers/peers.h"
@@ -26,6 +27,7 @@ enum {
     CHECKUP_TEXT_SIZE = 512,
     /* What counts as too much or too little. */
     CHECKUP_SILENT_MS = 10000,              /* Since the leader heard a member. */
+    CHECKUP_LOST_MS = 5 * 60 * 1000,        /* Silence after which the advice includes giving a member up. */
     CHECKUP_SLOW_WRITE_MS = 100,            /* The 99th percentile of synced writes, */
     CHECKUP_WRITES_MIN = 100,               /* when there were so many: of fewer it is the slowest one. */
     CHECKUP_FREE_BYTES = 256 * 1024 * 1024, /* On the disk; or as much as raftd has on it already, if that is more. */
@@ -59,6 +61,21 @@ struct checkup_clock {
 struct checkup_limit {
     uint64_t hits;
     uint64_t last_hit_ms; /* The time since the last hit. */
+};
+
+struct checkup_failure {
+    uint64_t status;
+    char reason[48];
+    double per_second;
+};
+
+/* The member `clients` of a status. All zero if the node does not report it. */
+struct checkup_clients {
+    double served_per_second;
+    double failed_per_second;
+    bool are_failing;
+    uint64_t failing_ms;
+    struct checkup_failure failures[CLIENTS_LISTED_MAX];
 };
 
 struct checkup_node {
@@ -109,6 +126,7 @@ struct checkup_node {
     uint64_t without_tls;                  /* without TLS. */
     char open_urls[CHECKUP_TEXT_SIZE / 2]; /* Its listeners that need no credentials, separated by commas. */
     struct checkup_clock clocks[2];
+    struct checkup_clients clients;
     struct checkup_limit limits[LIMIT_COUNT];
     /* The lines of its token file with each kind of warning; empty: none. */
     char token_warnings[TOKEN_WARNING_KINDS][TOKEN_WARNING_TEXT_SIZE];
@@ -151,6 +169,7 @@ struct checkup {
     size_t handed_over;                            /* how many of them the leader before had asked for, */
     char leader_changed_at[CHECKUP_TEXT_SIZE / 2]; /* and when: "15:04:05, 15:06:10". */
     bool disk_stalled;                             /* Somebody's, lately: its node then hands over unasked. */
+    uint64_t leaderless_ms; /* Time since this node lost its leader, or started. Only valid without a leader. */
     size_t unstarted_count;
     struct checkup_unstarted unstarted[RAFT_MEMBERS_MAX]; /* These are not in `nodes`. */
     size_t count;
@@ -213,6 +232,8 @@ bool checkup_is_ours(const struct checkup *checkup, const struct checkup_node *n
 bool checkup_is_elsewhere(const struct checkup *checkup, const struct checkup_node *node);
 /* The leader has heard it between the two looks, or it leads itself. */
 bool checkup_is_heard(const struct checkup *checkup, raft_node_id id);
+/* Returns true if the leader has had no contact with the member for CHECKUP_LOST_MS. */
+bool checkup_may_be_lost(const struct checkup *checkup, raft_node_id id);
 /* It answers, but its data directory is not the one that the configuration counts. */
 bool checkup_has_lost_disk(const struct checkup *checkup, const struct checkup_node *node);
 /* It answers as the member that it is: not as one that waits, was removed or has lost its disk. */
@@ -249,6 +270,7 @@ struct checkup_flag checkup_name_flag(const struct checkup *checkup, const char 
 struct service_command checkup_command(const struct checkup *checkup, const struct checkup_finding *found,
                                        enum service_action action);
 void checkup_clocks(const struct checkup *checkup, struct checkup_findings *findings);
+void checkup_clients(const struct checkup *checkup, struct checkup_findings *findings);
 void checkup_limits(const struct checkup *checkup, struct checkup_findings *findings);
 
 #endif

@@ -62,11 +62,13 @@ static bool advise_start_of_stopped_voters(const struct checkup *checkup, const 
     }
     checkup_say(found->problem, "too few voters are running, so nothing can be written");
     checkup_say(
-        found->command,
-        "start %zu of the stopped voters (%s): %s; only if their data is lost for good, stop all "
-        "nodes, copy the data directory with the newest log, and recover it: raftd recover --data-dir DIR   # then start that "
-        "node, and the others with empty directories (docs/troubleshooting.md, \"When a majority is lost\")",
-        voters->majority - voters->here, ids, checkup_command(checkup, found, SERVICE_START).text);
+        found->command, "start %zu of the stopped voters (%s): %s%s", voters->majority - voters->here, ids,
+        checkup_command(checkup, found, SERVICE_START).text,
+        checkup->leaderless_ms < CHECKUP_LOST_MS
+            ? ""
+            : "; only if their data is lost for good, stop all nodes, copy the data directory with the newest log, and "
+              "recover it: raftd recover --data-dir DIR   # then start that node, and the others with empty directories "
+              "(docs/troubleshooting.md, \"When a majority is lost\")");
     return true;
 }
 
@@ -208,6 +210,11 @@ static void advise_two_more_voters(const struct checkup *checkup, struct checkup
 
 static void advise_odd_voters(const struct checkup *checkup, struct checkup_finding *found) {
     const raft_node_id spare = find_spare_voter(checkup);
+    const struct checkup_node *node = checkup_find(checkup, spare);
+    if (node != NULL && !node->answered && !checkup_may_be_lost(checkup, spare)) {
+        checkup_say(found->command, "bring node %s back first; then add a voter, or remove one", node->label.text);
+        return;
+    }
     if (checkup->has_etcd_options) {
         checkup_say(found->command,
                     "add a voter: etcdctl member add NAME --peer-urls URL; or remove one: etcdctl member remove %" PRIx64,

@@ -47,12 +47,11 @@ static bool is_heard(const struct checkup *checkup, const struct checkup_node *n
            checkup_is_heard(checkup, node->id);
 }
 
-/* Nobody can be removed while nobody leads, or by a leader that has just lost its majority; and nobody is gone whom the
- * leader hears. */
+/* Offers removal only while a leader has a majority, and after a long silence: a short one is most often a restart. */
 static void offer_removal(const struct checkup *checkup, const struct checkup_node *node, struct checkup_finding *found) {
     size_t size = strlen(found->command);
     struct checkup_voters voters = checkup_voters(checkup);
-    if (checkup->leader != 0 && voters.here >= voters.majority && !is_heard(checkup, node)) {
+    if (checkup->leader != 0 && voters.here >= voters.majority && checkup_may_be_lost(checkup, node->id)) {
         snprintf(found->command + size, sizeof found->command - size,
                  "; if it is lost for good: curl -X DELETE %s/v1/members/%" PRIu64
                  "   # or replace it, by starting a new node with its ID and %s",

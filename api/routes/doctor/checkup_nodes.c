@@ -352,9 +352,8 @@ static void look_at_progress(const struct checkup *checkup, const struct checkup
     const bool has_host = leader != NULL && option_value_address(leader + 3, &address);
     checkup_say(found->command,
                 "%s   # on its machine; if small messages arrive but large ones do not, "
-                "check the MTU: ping -M do -s 1472 %s; to remove it: curl -X DELETE %s/v1/members/%" PRIu64,
-                checkup_command(checkup, found, SERVICE_LOG).text, has_host ? address.host : "HOST", checkup->client_url,
-                node->id);
+                "check the MTU: ping -M do -s 1472 %s",
+                checkup_command(checkup, found, SERVICE_LOG).text, has_host ? address.host : "HOST");
 }
 
 void checkup_nodes(const struct checkup *checkup, struct checkup_findings *findings) {

@@ -21,14 +21,19 @@ static void read_text(const cJSON *object, const char *name, char *out, size_t s
     out[length] = '\0';
 }
 
+/* Returns a number that is not negative, or else 0. cJSON returns NaN for a missing one. */
+static double read_real(const cJSON *object, const char *name) {
+    const double number = cJSON_GetNumberValue(cJSON_GetObjectItemCaseSensitive(object, name));
+    return number > 0 ? number : 0;
+}
+
 /* -- Status -- */
 
 static void read_disk(const cJSON *status, struct checkup_node *node) {
     const cJSON *part = response_json_object(status, "disk_write_ms");
     response_json_number(status, "storage_bytes", &node->storage_bytes);
     if (part != NULL) {
-        double p99_ms = cJSON_GetNumberValue(cJSON_GetObjectItemCaseSensitive(part, "p99"));
-        node->write_p99_ms = p99_ms > 0 ? p99_ms : 0; /* cJSON returns NaN for a missing number; that becomes 0. */
+        node->write_p99_ms = read_real(part, "p99");
         node->write_count = response_json_uint64(part, "count");
     }
     node->free_bytes = UINT64_MAX;
@@ -118,6 +123,19 @@ static void read_limits(const cJSON *status, struct checkup_node *node) {
     }
 }
 
+static void read_clients(const cJSON *reported, struct checkup_clients *clients) {
+    *clients = (struct checkup_clients){.served_per_second = read_real(reported, "served_per_second"),
+                                        .failed_per_second = read_real(reported, "failed_per_second")};
+    clients->are_failing = response_json_number(reported, "failing_ms", &clients->failing_ms);
+    for (int i = 0; i < CLIENTS_LISTED_MAX; i++) {
+        const cJSON *element = cJSON_GetArrayItem(response_json_array(reported, "failures"), i);
+        struct checkup_failure *failure = &clients->failures[i];
+        failure->status = response_json_uint64(element, "status");
+        failure->per_second = read_real(element, "per_second");
+        read_text(element, "reason", failure->reason, sizeof failure->reason);
+    }
+}
+
 static void read_clock(const cJSON *status, struct checkup_clock *clock) {
     const cJSON *reported = response_json_object(status, "clock");
     clock->known = response_json_number(reported, "elapsed_us", &clock->elapsed_us);
@@ -170,6 +188,7 @@ bool checkup_take_status(struct checkup *checkup, size_t place, size_t time, con
     read_token_warnings(status, node);
     read_open_urls(status, node);
     read_limits(status, node);
+    read_clients(response_json_object(status, "clients"), &node->clients);
     node->diverged_since = response_json_uint64(response_json_object(status, "diverged"), "since_index");
     node->divergence_alarm = response_json_is_true(status, "divergence_alarm");
     response_json_number(status, "certificate_expires", &node->certificate_expires_s);
@@ -242,6 +261,9 @@ void checkup_take_events(struct checkup *checkup, const struct event *events, si
     for (size_t i = 0; i < count; i++) {
         const struct event *event = &events[i];
         uint64_t ago_ms = now_ms - event->at_ms;
+        if (i == 0 || event->kind == EVENT_NO_LEADER) { /* The first is the start, unless older ones were dropped. */
+            checkup->leaderless_ms = ago_ms;
+        }
         checkup->disk_stalled |= event->kind == EVENT_DISK_STALLED && ago_ms < CHECKUP_LEADER_CHANGES_MS;
         if ((event->kind != EVENT_LEADER && event->kind != EVENT_FOLLOWS) || event->term == leader_term) {
             continue;

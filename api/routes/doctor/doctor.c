@@ -50,6 +50,7 @@ static void judge(const struct checkup *checkup, struct checkup_findings *out_fi
     checkup_nodes(checkup, out_findings);
     checkup_unstarted(checkup, out_findings);
     checkup_clocks(checkup, out_findings);
+    checkup_clients(checkup, out_findings);
     checkup_limits(checkup, out_findings);
 }
 

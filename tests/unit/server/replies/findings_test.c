@@ -37,6 +37,20 @@ START_TEST(each_finding_has_its_evidence_and_what_to_do) {
 }
 END_TEST
 
+START_TEST(a_lost_majority_is_printed_as_one_problem) {
+    char *text =
+        told("{\"healthy\":false,\"findings\":["
+             "{\"severity\":\"problem\",\"code\":\"no_leader\",\"problem\":\"a\",\"evidence\":\"b\",\"command\":\"c\"},"
+             "{\"code\":\"member_silent\",\"problem\":\"d\",\"evidence\":\"e\",\"command\":\"f\"},"
+             "{\"code\":\"refused\",\"problem\":\"g\",\"evidence\":\"h\",\"command\":\"i\"},"
+             "{\"code\":\"clients_failing\",\"problem\":\"j\",\"evidence\":\"k\",\"command\":\"l\"}]}");
+    ck_assert_str_eq(text, "PROBLEM  a\n         evidence: b\n                   d; e\n                   j; k\n"
+                           "         do:       c\n"
+                           "HINT     g\n         evidence: h\n         do:       i\n");
+    free(text);
+}
+END_TEST
+
 START_TEST(health_is_told) {
     char *text = told(" {\"findings\":[],\"healthy\":true} ");
     ck_assert_str_eq(text, "nothing wrong was found\n");
@@ -76,6 +90,7 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, each_finding_has_its_evidence_and_what_to_do);
+    tcase_add_test(tcase, a_lost_majority_is_printed_as_one_problem);
     tcase_add_test(tcase, health_is_told);
     tcase_add_test(tcase, a_terminal_gets_no_control_characters);
     tcase_add_test(tcase, it_can_be_judged_without_a_word);

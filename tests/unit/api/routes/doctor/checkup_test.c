@@ -117,6 +117,32 @@ START_TEST(a_healthy_cluster_has_nothing) {
 }
 END_TEST
 
+static void take_clients(size_t place, const char *clients) {
+    char text[512];
+    snprintf(text, sizeof text, "{\"id\":%zu,\"last_index\":40,\"clients\":%s}", place + 1, clients);
+    take_status(place, 1, text, &(struct checkup_clock){0}, true);
+}
+
+START_TEST(failing_clients_are_one_finding_with_the_most_frequent_cause) {
+    given_a_healthy_cluster();
+    take_clients(1, "{\"served_per_second\":90,\"failed_per_second\":4,\"failing_ms\":null,\"failures\":["
+                    "{\"status\":401,\"reason\":\"unknown token\",\"per_second\":4}]}");
+    nothing_is_found();
+    take_clients(2, "{\"served_per_second\":0,\"failed_per_second\":8,\"failing_ms\":40500,\"failures\":["
+                    "{\"status\":413,\"reason\":\"too large\",\"per_second\":5},"
+                    "{\"status\":401,\"reason\":\"unknown token\",\"per_second\":3}]}");
+    const struct checkup_finding *finding = found("clients_failing", CHECKUP_WARNING, 0);
+    ck_assert_str_eq(finding->problem, "some requests fail: 401, unknown token, for 40 s");
+    says(finding->evidence, "12.00 of 102.00 requests a second fail; it began on node 3");
+    says(finding->command, "token file");
+    checkup->nodes[1].clients.served_per_second = 12;
+    says(found("clients_failing", CHECKUP_PROBLEM, 0)->problem, "most requests fail");
+    take_clients(1, "null");
+    says(found("clients_failing", CHECKUP_PROBLEM, 0)->problem, "all requests fail: 413, too large");
+    end();
+}
+END_TEST
+
 static void nobody_leads(size_t silent) {
     given_a_healthy_cluster();
     checkup->leader = 0;
@@ -161,6 +187,14 @@ START_TEST(nobody_who_leads_is_a_problem_with_its_reason) {
     checkup->nodes[2].failure = PEERS_REFUSED;
     checkup_judge(checkup, findings);
     says(findings->list[0].command, "start 1 of the stopped voters (node 2, node 3): systemctl start raftd");
+    ck_assert_ptr_null(strstr(findings->list[0].command, "recover"));
+    const struct event events[] = {{.kind = EVENT_STARTED}, {.kind = EVENT_NO_LEADER, .at_ms = 900000}};
+    checkup_take_events(checkup, events, 2, 900000 + CHECKUP_LOST_MS - 1);
+    checkup_judge(checkup, findings);
+    ck_assert_ptr_null(strstr(findings->list[0].command, "recover"));
+    checkup_take_events(checkup, events, 2, 900000 + CHECKUP_LOST_MS);
+    checkup_judge(checkup, findings);
+    says(findings->list[0].command, "systemctl start raftd; only if their data is lost for good");
     says(findings->list[0].command, "raftd recover");
     strcpy(checkup->nodes[1].client_url, "http://client2.test:2379");
     strcpy(checkup->nodes[1].why, "name not resolved");
@@ -270,6 +304,9 @@ START_TEST(one_voter_and_an_even_number_of_them_are_warned_of) {
          "2 voters need a majority of 2: 0 may fail, the same as with 1");
     says(findings->list[0].command, "; or remove node 2: curl -X DELETE http");
     says(findings->list[0].command, "/v1/members/2");
+    checkup->nodes[1].answered = false;
+    checkup_judge(checkup, findings);
+    says(findings->list[findings->count - 1].command, "bring node 2 back first");
     with_voters(3);
     nothing_is_found();
     end();
@@ -311,7 +348,7 @@ START_TEST(somebody_else_at_a_members_address_is_told_and_not_judged) {
     checkup->nodes[1].said_id = 3; /* As identical nodes do that lose a disk. */
     says(found("other_cluster", CHECKUP_PROBLEM, 2)->problem, "node 2 came back as node 3");
     ck_assert_ptr_null(strstr(findings->list[0].command, "DELETE")); /* The leader hears it, somewhere. */
-    checkup->peers[1][0].last_contact_ms = 42000;
+    checkup->peers[1][0].last_contact_ms = CHECKUP_LOST_MS;
     says(found("other_cluster", CHECKUP_PROBLEM, 2)->command, "DELETE http://client1.test:8001/v1/members/2");
     end();
 }
@@ -362,6 +399,9 @@ START_TEST(a_dead_member_is_told_with_who_asked_and_when_it_was_heard) {
     const struct checkup_finding *finding = found("member_silent", CHECKUP_PROBLEM, 3);
     says(finding->evidence, "connection refused (asked by node 1, node 2); the leader last had contact with it 42 s ago");
     says(finding->command, "systemctl restart raftd"); /* One that hangs is active: `start` leaves it as it is. */
+    ck_assert_ptr_null(strstr(finding->command, "lost for good"));
+    checkup->peers[1][1].last_contact_ms = CHECKUP_LOST_MS;
+    finding = found("member_silent", CHECKUP_PROBLEM, 3);
     says(finding->command, "curl -X DELETE http://client1.test:8001/v1/members/3   # or replace it");
     checkup->nodes[1].answered = false; /* The majority is gone, and the leader has not noticed yet. */
     strcpy(checkup->nodes[1].why, "connection refused");
@@ -400,7 +440,7 @@ START_TEST(whom_the_leader_hears_is_not_to_be_removed_or_restarted) {
     checkup->peer_count[0] = 0; /* The leader is a new one, and has yet to hear anybody. */
     says(found("member_silent", CHECKUP_PROBLEM, 3)->command, "systemctl status raftd");
     checkup->service = (struct service){.manager = SERVICE_CONTAINER};
-    says(found("member_silent", CHECKUP_PROBLEM, 3)->command, "or hangs: docker restart CONTAINER;");
+    says(found("member_silent", CHECKUP_PROBLEM, 3)->command, "or hangs: docker restart CONTAINER");
     checkup->service = (struct service){.manager = SERVICE_KUBERNETES};
     says(found("member_silent", CHECKUP_PROBLEM, 3)->command, "kubectl describe pod POD   #");
     end();
@@ -727,7 +767,7 @@ START_TEST(who_lags_and_does_not_move_is_stuck) {
     says(findings->list[1].problem, "not promoted to voter");
     given_a_healthy_cluster();
     checkup->peers[0][1].match_index = checkup->peers[1][1].match_index = 39;
-    says(found("voter_stuck", CHECKUP_WARNING, 3)->command, "ping -M do -s 1472 node1.test; to remove it: curl -X DELETE");
+    says(found("voter_stuck", CHECKUP_WARNING, 3)->command, "ping -M do -s 1472 node1.test");
     checkup->nodes[2].full = true; /* That is why. */
     found("disk_full", CHECKUP_PROBLEM, 3);
     checkup->nodes[2].full = false;
@@ -979,6 +1019,7 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_healthy_cluster_has_nothing);
+    tcase_add_test(tcase, failing_clients_are_one_finding_with_the_most_frequent_cause);
     tcase_add_test(tcase, a_command_with_an_ipv6_address_can_be_pasted);
     tcase_add_test(tcase, nobody_who_leads_is_a_problem_with_its_reason);
     tcase_add_test(tcase, no_change_of_the_members_is_advised_while_nobody_leads);

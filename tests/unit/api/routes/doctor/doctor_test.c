@@ -102,6 +102,12 @@ END_TEST
 /* Inside a network of containers, and outside of it. */
 START_TEST(commands_name_the_node_as_who_asks_reaches_it) {
     struct pair pair = begin();
+    struct node_status *leader = &pair.second->node->status;
+    leader->role = NODE_LEADER;
+    leader->raft.peer_count = 1;
+    leader->raft.peers[0] = (struct raft_peer_status){.id = 3, .match_index = 41};
+    pair.second->now_ms += CHECKUP_LOST_MS;
+    harness_turn(pair.second);
     struct reply reply = ask_doctor(pair.first);
     ck_assert_msg(has(&reply, "curl -X DELETE http://client1.test:8001/v1/members/3"), "%s", reply.body);
     reply_free(&reply);

@@ -1,0 +1,87 @@
+/* The finding about requests that keep failing. Each node decides that for its own clients; the doctor only adds up. */
+#include "api/routes/doctor/checkup.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+static const char *find_advice(const struct checkup_failure *failure) {
+    switch (failure->status) {
+    case 401:
+        return "give the clients a token of the token file, which must be the same on all nodes; the audit log has their "
+               "addresses";
+    case 403:
+        return "give the clients a token with the role or the prefixes that they need; the response names what is missing";
+    case 404:
+        return "let the clients keep their leases alive, and grant a new one when it has expired";
+    case 413:
+        return "send smaller requests, or raise the limit that the response names";
+    case 421:
+        return "correct the clients' URL, or allow its host name; the response names the option";
+    case 429:
+        return "send fewer requests at once, or raise the limit that the nodes have hit";
+    case 499:
+    case 504:
+        return "raise the clients' timeout, or look for a slow disk, a slow network or too much load";
+    case 503:
+        return "correct the other findings first; give the clients the URLs of all nodes";
+    case 507:
+        return "delete data, or raise the quota; if a disk is full, free or add space";
+    default:
+        return "correct the client; the response that it gets has the details";
+    }
+}
+
+/* Returns the rate of this failure on all nodes. */
+static double sum_rate(const struct checkup_clients *const *all, size_t count, const struct checkup_failure *failure) {
+    double sum = 0;
+    for (size_t i = 0; i < count; i++) {
+        for (const struct checkup_failure *at = all[i]->failures; at < all[i]->failures + CLIENTS_LISTED_MAX; at++) {
+            sum += strcmp(at->reason, failure->reason) == 0 ? at->per_second : 0;
+        }
+    }
+    return sum;
+}
+
+static const struct checkup_failure *find_cause(const struct checkup_clients *const *all, size_t count) {
+    const struct checkup_failure *cause = all[0]->failures;
+    for (size_t i = 0; i < count; i++) {
+        for (const struct checkup_failure *at = all[i]->failures; at < all[i]->failures + CLIENTS_LISTED_MAX; at++) {
+            cause = sum_rate(all, count, at) > sum_rate(all, count, cause) ? at : cause;
+        }
+    }
+    return cause;
+}
+
+void checkup_clients(const struct checkup *checkup, struct checkup_findings *findings) {
+    const struct checkup_clients *all[CHECKUP_NODES_MAX];
+    size_t count = 0;
+    const struct checkup_node *longest = NULL;
+    double failed = 0;
+    double total = 0;
+    for (const struct checkup_node *node = checkup->nodes; node < checkup->nodes + checkup->count; node++) {
+        if (node->awaited || !checkup_is_ours(checkup, node)) {
+            continue;
+        }
+        const struct checkup_clients *clients = all[count++] = &node->clients;
+        failed += clients->failed_per_second;
+        total += clients->failed_per_second + clients->served_per_second;
+        if (clients->are_failing && (longest == NULL || clients->failing_ms > longest->clients.failing_ms)) {
+            longest = node;
+        }
+    }
+    if (longest == NULL) {
+        return;
+    }
+    const struct checkup_failure *cause = find_cause(all, count);
+    const bool is_most = 2 * failed >= total;
+    struct checkup_finding *found = checkup_add(findings, &finding_clients_failing, 0);
+    found->severity = is_most ? CHECKUP_PROBLEM : found->severity;
+    checkup_say(found->problem, "%s requests fail: %" PRIu64 ", %s, for %" PRIu64 " s",
+                failed >= 0.995 * total ? "all"
+                : is_most               ? "most"
+                                        : "some",
+                cause->status, cause->reason, longest->clients.failing_ms / 1000);
+    checkup_say(found->evidence, "%.2f of %.2f requests a second fail; it began on node %s", failed, total,
+                longest->label.text);
+    checkup_say(found->command, "%s", find_advice(cause));
+}
