@@ -38,7 +38,8 @@ export function groupFindings(all, clients) {
         const group = groups.get(name) ?? groups.set(name, { name, severity: finding.severity, findings: [] }).get(name);
         const key = `${nameFinding(finding)} ${readLimit(finding)}`;
         const twins = group.findings.filter((one) => one.name.startsWith(key)).length;
-        group.findings[finding.code === name && !finding.node ? "unshift" : "push"]({ ...finding, name: key + twins });
+        const problem = finding.problem.replace(/, for \d+ s$/, ""); // The verdict has the current duration.
+        group.findings[finding.code === name && !finding.node ? "unshift" : "push"]({ ...finding, problem, name: key + twins });
     }
     return [...groups.values()].map((group) => ({ ...group, title: makeTitle(group.findings) }));
 }

@@ -24,7 +24,7 @@ from webdriver import Browser  # noqa: E402
 Test = tuple[unittest.TestCase, bool]  # The test, and whether it uses real nodes.
 
 # These take longest, so they start first.
-LONG = ("endurance.", "test_each_state_is_told", "test_no_designed_state", "test_a_node_that_was_frozen")
+LONG = ("endurance.", "failing.", "test_each_state_is_told", "test_no_designed_state", "test_a_node_that_was_frozen")
 # These saturate the host or measure CPU time, so they run after the others, one at a time.
 EXCLUSIVE = "busy."
 

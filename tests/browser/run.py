@@ -26,6 +26,7 @@ import data  # noqa: E402
 import data_parts  # noqa: E402
 import drawing  # noqa: E402
 import endurance  # noqa: E402
+import failing  # noqa: E402
 import failover  # noqa: E402
 import faults  # noqa: E402
 import foreign  # noqa: E402
@@ -48,7 +49,7 @@ STATES += [verdicts.Verdicts, verdicts.Advice, verdicts.CurrentValues]
 CLUSTERS = [drawing.Drawing, faults.FaultyCluster, past.PastOfCluster, failover.FailoverOfCluster, motion.SlowMotionOfCluster,
             console.ConsoleOfMachines,
             access.TokenCluster, foreign.ForeignPages, busy.BusyCluster]
-CLUSTERS += data.CASES
+CLUSTERS += [*data.CASES, failing.FailingClients]
 
 
 def make_suite(browser, url, nodes, pictures):

@@ -1,0 +1,198 @@
+"""Tests of the verdict while the clients of real nodes fail, and that `raftctl doctor` agrees with it."""
+
+import contextlib
+import http.client
+import itertools
+import json
+import pathlib
+import re
+import subprocess
+import tempfile
+import threading
+
+from cluster import Cluster
+from page_case import PageCase
+from webdriver import PATIENCE, wait_for
+
+ADMIN, READ = "t0ken-of-the-role-admin", "t0ken-of-the-role-read"
+PUT = ("PUT", "/v1/kv/key", b"1")
+FINE = "^3 of 3 nodes up, [0-9.,]+ requests/s, none failing$"
+ALL_FAIL = "^Nodes are up, but all requests fail: {}, for [0-9]+ s$"
+# A few may succeed, and after some have, the verdict does not return to "all" at once.
+MOST_FAIL = "(all|most) requests fail: {}, for [0-9]+ s"
+CAUSES = "return [...document.querySelectorAll('.cause summary > :last-child')].map((one) => one.textContent)"
+
+
+class FailingClients(PageCase):
+    """Each test starts one cluster, and takes it through several states."""
+
+    def start(self, size, *flags, tokens=False):
+        if self.raftd is None:
+            self.skipTest("needs --raftd to start nodes of its own")
+        self.token = ADMIN if tokens else ""
+        if tokens:
+            file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "tokens"
+            file.touch(0o600)
+            file.write_text(f"admin {ADMIN}\nread {READ}\npeer t0ken-of-the-role-peer\n", encoding="ascii")
+            flags += ("--token-file", str(file))
+        self.cluster = self.enterContext(Cluster(self.raftd, size, *flags, token=self.token))
+        self.own = wait_for(self.cluster.leader, PATIENCE, "a leader")
+        self.url = self.cluster.url(self.own)
+        self.open_page(place="#/", height=720)
+        if tokens:
+            self.browser.type_into("#token", READ)
+            self.browser.click("#token-form button.primary")
+        self.wait_for_verdict(f"^{size} of {size} nodes? up.*, no requests$")
+
+    def tearDown(self):
+        super().tearDown()
+        self.browser.take_log("browser")
+
+    def request(self, connection, method, path, body, headers=None):
+        with contextlib.suppress(OSError, http.client.HTTPException):  # A node may close the connection before the body is sent.
+            connection.request(method, path, body, {**self.cluster.headers, **(headers or {})})
+            return connection.getresponse().read()
+        connection.close()
+
+    def connect(self, node_id):
+        return contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.cluster.ports[node_id], timeout=PATIENCE))
+
+    @contextlib.contextmanager
+    def sending(self, method, path, body, headers=None, clients=3, pause=0.05, nodes=None):
+        """Repeats a request from several connections, to all nodes. A number replaces {} in the path."""
+        stop, numbers = threading.Event(), itertools.count()
+
+        def repeat(node_id):
+            with self.connect(node_id) as connection:
+                while not stop.wait(pause):
+                    self.request(connection, method, path.format(next(numbers)), body, headers)
+
+        targets = itertools.islice(itertools.cycle(nodes or self.cluster.ports), clients)
+        threads = [threading.Thread(target=repeat, args=(node_id,)) for node_id in targets]
+        for thread in threads:
+            thread.start()
+        try:
+            yield
+        finally:
+            stop.set()
+            for thread in threads:
+                thread.join()
+
+    def wait_for_verdict(self, pattern):
+        wait_for(lambda: re.search(pattern, self.browser.text("h1")), PATIENCE, lambda: f"{pattern}, not {self.browser.text('h1')!r}")
+
+    def wait_for_causes(self, pattern):
+        causes = lambda: "\n".join(self.browser.run(CAUSES))  # noqa: E731
+        wait_for(lambda: re.fullmatch(pattern, causes()), PATIENCE, lambda: f"{pattern}, not {causes()!r}")
+
+    def run_doctor(self):
+        raftctl = pathlib.Path(self.raftd).resolve().parent / "raftctl"
+        done = subprocess.run([raftctl, "--endpoints", self.url, "doctor"], env={"RAFTCTL_TOKEN": self.token} if self.token else {},
+                              capture_output=True, text=True, check=False, timeout=PATIENCE)
+        return done.returncode, done.stdout
+
+    def assert_failing(self, cause, verdict=ALL_FAIL):
+        self.wait_for_verdict(verdict.format(cause))
+        self.assertEqual("bad", self.browser.run("return document.getElementById('banner').dataset.tone"))
+        code, report = self.run_doctor()
+        self.assertNotEqual(0, code)
+        self.assertRegex(report, MOST_FAIL.format(cause))
+
+    def keep_pictures(self, name):
+        for width, height, dark in ((1280, 720, True), (390, 844, False), (1280, 720, False)) if self.pictures else ():
+            self.change_view(width, height, dark)
+            self.keep_picture(f"clients-{name}-{width}-{'dark' if dark else 'light'}")
+
+    def test_each_kind_of_rejected_request_is_named(self):
+        self.start(3, tokens=True)
+        for cause, request in (
+            ("401, unknown token", (*PUT, {"Authorization": "Bearer wrong"})),
+            ("403, permission denied", (*PUT, {"Authorization": f"Bearer {READ}"})),
+            ("400, not JSON", ("POST", "/v1/propose", b"{op:put")),
+            ("422, rejected by the state machine", ("POST", "/v1/propose", b'{"op":"nope"}')),
+            ("413, too large", ("PUT", "/v1/kv/key", b"1" * 1_100_000)),
+        ):
+            with self.subTest(cause), self.sending(*request, pause=0.1):
+                self.assert_failing(cause)
+                self.wait_for_causes(f"All requests fail: {cause}")
+                self.assertEqual(["0/s", "–"], [self.browser.text(f"#glance-{chart} b") for chart in ("rate", "latency")])
+                self.keep_pictures(cause[:3])
+        self.browser.click("#glance-rate button")
+        self.assertEqual({"401", "403", "400", "422", "413"}, {row["Response"][:3] for row in self.rows("failures")})
+        self.keep_pictures("codes")
+
+    def test_stray_requests_are_no_alarm_but_a_wrong_host_and_timeouts_are(self):
+        self.start(3)
+        self.wait_for_state("fine")
+        self.record_headlines()
+        with self.sending(*PUT), self.sending("GET", "/v1/kv/missing", None), self.sending(*PUT, {"If-None-Match": "*"}):
+            self.wait_for_verdict(FINE)
+            with self.connect(self.own) as connection:
+                for request in (("GET", "/wp-login.php", None), ("GET", "/.env", None), ("POST", "/v1/propose", b"<?php")):
+                    self.request(connection, *request)
+            self.wait_for_verdict("^3 of 3 nodes up, [0-9.,]+ requests/s, 0.[0-9]/s failing$")
+            self.assertEqual(0, self.run_doctor()[0])
+            self.wait_for_verdict(FINE)
+            self.keep_pictures("fine")
+        self.assertEqual(["3 of 3 nodes up"], self.browser.run("return window.headlines"))
+        with self.sending(*PUT, {"Host": "db.example.com"}):
+            self.assert_failing("421, unknown host name")
+        followers = [node_id for node_id in self.cluster.ports if node_id != self.own]
+        # A large value makes sure that the write takes longer than its timeout on any machine.
+        with self.sending("PUT", "/v1/kv/key?timeout=1ms", b"1" * 500_000, pause=0.2, nodes=followers):
+            self.assert_failing("504, timed out", f"^Nodes are up, but {MOST_FAIL}")
+
+    def test_inserts_that_break_a_constraint_are_no_writes(self):
+        self.start(1, "--machine", str(pathlib.Path(self.raftd).resolve().parent / "machines" / "sqlite.so"))
+        insert = json.dumps({"sql": "INSERT INTO t VALUES (1)"}).encode()
+        for command in (b'{"sql":"CREATE TABLE t(a UNIQUE)"}', insert):
+            self.cluster.ask(1, "/v1/propose", command)
+        with self.sending("POST", "/v1/propose", insert):
+            self.assert_failing("422, rejected by the state machine")
+            self.assertEqual(["0/s", "–"], [self.browser.text(f"#glance-{chart} b") for chart in ("rate", "latency")])
+
+    def test_puts_with_an_unknown_lease_are_no_writes(self):
+        self.start(1, "--machine", "etcd")
+        with self.sending("POST", "/v3/kv/put", b'{"key":"YQ==","lease":7}'):
+            self.assert_failing("404, unknown lease")
+            self.assertEqual(["0/s", "–"], [self.browser.text(f"#glance-{chart} b") for chart in ("rate", "latency")])
+
+    def test_overload_is_one_cause_and_so_is_a_lost_majority(self):
+        self.start(3, "--max-queued-commands", "2")
+        with self.sending(*PUT, clients=48, pause=0):
+            self.wait_for_verdict("^Nodes are up, but (most|some) requests fail: 429, overloaded")
+            self.wait_for_causes("(Most|Some) requests fail: 429, overloaded")
+            wait_for(lambda: "has hit the limit queue" in self.browser.text(".cause"), PATIENCE, "the limit within that cause")
+            self.assertIn("requests fail: 429, overloaded", self.run_doctor()[1])
+            self.keep_pictures("overload")
+        first, second = [node_id for node_id in self.cluster.ports if node_id != self.own]
+        with self.sending("PUT", "/v1/kv/key?timeout=100ms", b"1", clients=1, nodes=[self.own]):
+            self.cluster.kill(first)
+            self.wait_for_verdict(f"^Node {first} is missing")
+            self.wait_for_words("#findings", f"Node {first} does not respond")
+            self.assertNotRegex(self.browser.text("#doctor"), "DELETE|--replace|Replace")
+            self.keep_pictures("missing")
+            self.cluster.kill(second)
+            self.wait_for_verdict("^Majority lost, and all requests fail: 50[34], ")
+            self.assertEqual(["0/s", "–"], [self.browser.text(f"#glance-{chart} b") for chart in ("rate", "latency")])
+            self.wait_for_causes(rf".* \(missing: nodes {first} and {second}\)")
+            self.browser.click(".cause summary")
+            self.keep_pictures("majority")
+
+    def test_a_quota_that_expiring_keys_free_again_and_again_does_not_flicker(self):
+        self.start(3, "--max-state-bytes", "1MiB")
+        with self.sending("PUT", "/v1/kv/key-{}?ttl=1s", b"1" * 100_000):
+            self.assert_failing("507, storage full", f"^Storage full, and {MOST_FAIL}")
+            self.wait_for_causes("Most requests fail: 507, storage full")
+            self.browser.click(".cause summary")
+            self.browser.run("window.cause = document.querySelector('.cause')")
+            self.record_headlines()
+            count_served = lambda: sum(self.cluster.ask(node_id, "/v1/status")["clients"]["served"] for node_id in self.cluster.ports)  # noqa: E731
+            before = count_served()
+            wait_for(lambda: count_served() > before + 44, PATIENCE, "that the quota was freed and filled four times")
+            self.assertEqual(["Storage full, and most requests fail"], self.browser.run("return window.headlines"))
+            self.assertTrue(self.browser.run("return cause.isConnected && cause.open"))
+            self.keep_pictures("quota")
+        self.wait_for_verdict("^3 of 3 nodes up, no requests$")
+        self.wait_for_state("fine")
+        self.assertEqual(0, self.run_doctor()[0])
