@@ -134,13 +134,22 @@ export const isLoopback = (url) => /^https?:\/\/(127\.0\.0\.1|localhost)[:/]/.te
 
 export const describeRisk = (command) => (command.includes(" --insecure") ? "With --insecure, anyone who can reach its port has full access. Outside a private network, use --token-file." : "");
 
+// Only a node with etcd's options reports open_urls.
+export const hasEtcdOptions = (nodes) => nodes.some((node) => node.status?.open_urls);
+
+// Returns the value of --machine. A node reports only the name of a library or program, so its path is a guess that the user can correct.
+export function describeMachine(nodes) {
+    const name = nodes.find((node) => node.status)?.status.machine ?? "hashmap";
+    const builtIn = name.match(/^(hashmap|register|etcd|sqlite)(-\d+)?$/)?.[1];
+    return { value: builtIn ?? `./${name}.so`, isGuess: !builtIn };
+}
+
 // Returns the command that starts a node which joins through `member`. A port that others can reach needs tokens or --insecure.
-export function makeStartCommand(id, url, member, ...more) {
+export function makeStartCommand({ id, url, machine }, member, ...more) {
     const port = url.match(/:(\d+)\/?$/)?.[1] ?? (url.startsWith("https:") ? 443 : 80);
     const isLocal = isLoopback(url);
-    const machine = member.status?.machine.split("-")[0];
     const options = ["--id", id, "--listen", `${isLocal ? "127.0.0.1" : "0.0.0.0"}:${port}`, "--advertise", url, "--data-dir", isLocal ? `raftd-data-${id}` : "/var/lib/raftd", "--join", member.url];
-    if (["etcd", "register", "sqlite"].includes(machine)) options.push("--machine", machine);
+    if (machine !== "hashmap") options.push("--machine", machine);
     if (hasToken() || principal()?.credential === "certificate") options.push("--token-file", "/etc/raftd/tokens");
     else if (!isLocal) options.push("--insecure");
     return ["raftd", ...options, ...more].map((one) => shellQuote(String(one))).join(" ");

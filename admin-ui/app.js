@@ -14,7 +14,7 @@ import { Leaving } from "./leave.js";
 import { atOneMoment, isTorn, termAt } from "./logs.js";
 import { findCommit } from "./majority.js";
 import { NodeMenus } from "./menus.js";
-import { learnNames, shortId, withNames } from "./names.js";
+import { learnNames, shortName, withNames } from "./names.js";
 import { OperateBox } from "./operate.js";
 import { Places } from "./places.js";
 import { drawRing } from "./ring.js";
@@ -51,6 +51,7 @@ class Page {
         this.lanes = new LogLanes(
             (index) => this.entry.show(index, this.last?.cluster),
             (index) => this.entry.known.get(index),
+            (id) => this.table.rows.get(id)?.lane,
         );
         this.time = new TimeLine();
         this.charts = new ChartPanel();
@@ -236,13 +237,13 @@ class Page {
         if (own?.machine) for (const tab of [this.console, this.data]) tab.useMachine(own.machine);
         this.failover.update(cluster.leader, cluster.term);
         yield;
-        drawRing(cluster, selfId, (id) => [{ words: "Show details", act: () => this.table.showDetails(id, true) }, ...this.menus.listItems(id)]);
+        drawRing(cluster, (id) => [{ words: "Show details", act: () => this.table.showDetails(id, true) }, ...this.menus.listItems(id)]);
+        yield;
+        this.table.update(cluster, selfId);
         yield;
         this.lanes.update(cluster);
         this.entry.refresh(cluster);
         this.entry.look(this.lanes.shown, own, (index) => termAt(own, index));
-        yield;
-        this.table.update(cluster, selfId);
         if (!this.time.see(cluster.nodes) && performance.now() - this.pastMs < pastMs) return;
         yield;
         this.pastMs = performance.now();
@@ -251,7 +252,7 @@ class Page {
     }
 
     drawFigures({ nodes, leader, term }) {
-        say("figure-leader", leader > 0 ? `node ${shortId(leader)}` : "none");
+        say("figure-leader", leader > 0 ? `node ${shortName(leader)}` : "none");
         setNumber(element("figure-term"), term);
         setNumber(element("figure-commit"), findCommit(nodes));
     }

@@ -158,7 +158,7 @@ function fillCause({ firstChild: summary, lastChild: body }, { severity, title, 
 
 // A short "on its machine" goes before its command, like a condition. Other comments describe what follows it.
 function makeStep({ words, line, after }) {
-    if (after.endsWith("ID and --replace") && may("admin")) after += ": see the node's Actions › Replace";
+    if (after.endsWith("ID and --replace") && may("admin")) after += ": see the node's menu ⋯ › Replace";
     const isPlace = line && !words && /^on [^:;]{1,24}$/.test(after);
     const makeWords = (kind, text) => (text ? [make("p", { class: kind }, formatSentence(text))] : []);
     const needsToken = hasToken() && /^curl .*\/v1\//.test(line) && !line.includes("Authorization");

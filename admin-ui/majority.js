@@ -48,7 +48,7 @@ export function majorityWords(configuration, nodes, leader) {
     if (away.length === 0) return `All voters are reachable; a majority is ${count}.${deaf}`;
     if (isMajority(configuration, here)) {
         const rest = `${nameNodes(away)}${away.length > 1 ? ", even together," : ""} cannot.`;
-        return `${nameNodes(here)} can reach a majority (${count}). ${rest}${deaf}`;
+        return `${here.length > 4 ? `${here.length} voters` : nameNodes(here)} can reach a majority (${count}). ${rest}${deaf}`;
     }
     const others = isMajority(configuration, away)
         ? `${nameNodes(away)} could form a majority if they are running.`

@@ -50,6 +50,8 @@ export function nodeName(id) {
     return name && isReused ? `${name} (…${String(id).slice(-endDigits)})` : (name ?? String(id));
 }
 
+export const hasName = (id) => given.has(String(id));
+
 // Returns nodeName for a narrow place. A long name loses its middle, end or start, whichever keeps the nodes distinct.
 export function shortName(id, longest = 16) {
     if (!given.has(String(id))) return shortId(id);

@@ -1,6 +1,6 @@
 // The components that all tabs share. A string is always inserted as text.
 
-import { make, setText } from "./dom.js";
+import { make, setAttribute, setText } from "./dom.js";
 
 // kind: classes of style.css, such as "primary", "danger", "quiet" and "small".
 export function makeButton(words, act, kind = "") {
@@ -41,10 +41,10 @@ export function makeEmpty(title, words) {
     return make("div", { class: "nothing" }, make("b", {}, title), make("p", {}, words));
 }
 
-// Returns a button that opens a menu. listItems() is called at each opening, and returns [{words, act, danger}].
-export function makeMenu(words, label, listItems) {
-    const button = make("button", { type: "button", class: "small", "aria-label": label, "aria-haspopup": "menu", "aria-expanded": "false" }, words);
-    const menu = make("div", { class: "menu", role: "menu", popover: "", "aria-label": label });
+// Returns a button that opens a menu; setMenuLabel names both. listItems() is called at each opening, and returns [{words, act, danger}].
+export function makeMenu(words, listItems) {
+    const button = make("button", { type: "button", class: "small", "aria-haspopup": "menu", "aria-expanded": "false" }, words);
+    const menu = make("div", { class: "menu", role: "menu", popover: "" });
     const close = () => {
         menu.hidePopover();
         button.focus();
@@ -67,6 +67,10 @@ export function makeMenu(words, label, listItems) {
         items.at(next % items.length).focus();
     });
     return make("span", {}, button, menu);
+}
+
+export function setMenuLabel(menu, label) {
+    for (const part of menu.children) setAttribute(part, "aria-label", label);
 }
 
 function makeMenuItem({ words, act, danger }, close) {

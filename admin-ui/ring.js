@@ -1,26 +1,26 @@
 // The cluster as a ring: who leads, who follows and how well, who votes for whom, who does not answer. The same facts stand
-// as text in the tables; this is for the eye.
+// as text in the rows beside it; this is for the eye.
 
 import { element, say, setAttribute } from "./dom.js";
 import { listWords, number } from "./format.js";
 import { findLeader, majorityWords } from "./majority.js";
-import { hostOf, shortId, withNames } from "./names.js";
-import { makeMenu } from "./parts.js";
+import { hasName, nodeName, shortId, shortName, withNames } from "./names.js";
+import { makeMenu, setMenuLabel } from "./parts.js";
 import { circle, draw, label, path } from "./svg.js";
 import { newestConfiguration, standingWords } from "./verdict.js";
 
-const width = 340;
-const margin = 67; // Room for two words above and below the ring.
-const lineHeight = 16;
+const width = 256;
+const margin = 42; // Space for a node and its label, above and below the ring.
 const silentAfterMs = 1000;
 
-// By how many there are at most: the ring, a node in it, and how many letters of a host there is room for.
+// By the largest number of nodes: the radii of the ring and of a node, and the letters of a name that fit.
 const rings = [
-    { most: 4, wide: 88, high: 88, radius: 25, room: Infinity },
-    { most: 5, wide: 88, high: 88, radius: 25, room: 14 },
-    { most: 7, wide: 125, high: 112, radius: 20, room: 9 },
-    { most: 9, wide: 125, high: 132, radius: 19, room: 9 },
-    { most: Infinity, wide: 140, high: 150, radius: 12, room: 0 },
+    { most: 3, wide: 68, high: 56, radius: 18, letters: 14 },
+    { most: 4, wide: 76, high: 68, radius: 18, letters: 12 },
+    { most: 5, wide: 84, high: 88, radius: 18, letters: 10 },
+    { most: 7, wide: 92, high: 112, radius: 17, letters: 9 },
+    { most: 9, wide: 96, high: 150, radius: 16, letters: 8 },
+    { most: Infinity, wide: 108, high: 190, radius: 11, letters: 0 },
 ];
 
 // The second half of a line between two nodes ends at their rims.
@@ -61,7 +61,7 @@ function wayKind(leader, node) {
 }
 
 // listItems(id) returns the items of the menu that a click on a node opens.
-export function drawRing(cluster, selfId, listItems) {
+export function drawRing(cluster, listItems) {
     const configuration = newestConfiguration(cluster.nodes);
     const ring = rings.find(({ most }) => cluster.nodes.length <= most);
     const placed = placeNodes(cluster.nodes, ring);
@@ -74,7 +74,8 @@ export function drawRing(cluster, selfId, listItems) {
             const choice = placed.find((one) => one.id === node.status?.voted_for && one.status?.term === node.status.term);
             if (choice && choice.id !== node.id) shapes.push(...arrow(node, choice, radius, "vote"));
         }
-    for (const node of placed) shapes.push(...drawNode(node, ring, kindOf(node, configuration), node.id === selfId));
+    const initials = findInitials(placed.map(({ id }) => id));
+    for (const [at, node] of placed.entries()) shapes.push(...drawNode(node, ring, kindOf(node, configuration), initials[at]));
     const svg = element("ring");
     const height = Math.round(Math.max(margin, ...placed.map(({ y }) => y))) + margin;
     setAttribute(svg, "viewBox", `0 0 ${width} ${height}`);
@@ -90,37 +91,45 @@ function placeMenus(nodes, radius, height, listItems) {
     const layer = element("ring-menus");
     for (const menu of [...layer.children]) if (!nodes.some(({ id }) => String(id) === menu.dataset.key)) menu.remove();
     for (const { id, x, y } of nodes) {
-        const menu = layer.querySelector(`[data-key="${id}"]`) ?? layer.appendChild(makeMenu("", `Menu of node ${id}`, () => listItems(id)));
+        const menu = layer.querySelector(`[data-key="${id}"]`) ?? layer.appendChild(makeMenu("", () => listItems(id)));
+        setMenuLabel(menu, `Menu of node ${nodeName(id)}`);
         setAttribute(menu, "data-key", String(id));
         Object.assign(menu.firstChild.style, { left: `${(100 * x) / width}%`, top: `${(100 * y) / height}%`, width: `${(200 * (radius + 3)) / width}%` });
     }
 }
 
-// Among many, a plain follower needs no word.
-function drawNode({ id, x, y, isHigh }, { most, radius, room }, kind, self) {
+// Returns the text in each node's circle: its ID, or the part of its name that differs from the others, as in "etcd-2" or "beta".
+function findInitials(ids) {
+    const names = ids.filter(hasName).map(nodeName);
+    const start = [...(names[0] ?? "")].findIndex((letter, at) => names.some((name) => [...name][at] !== letter));
+    const cut = (length) => (name) => [...name].slice(Math.max(0, start)).slice(0, length).join("");
+    const parts = [(name) => name.match(/\d{1,3}$/)?.[0], cut(1), cut(2), cut(3)];
+    const choices = parts.map((part) => ids.map((id) => (hasName(id) ? part(nodeName(id)) : shortId(id).replace("…", ""))));
+    return choices.find((texts) => new Set(texts.filter(Boolean)).size === ids.length) ?? ids.map(() => "");
+}
+
+// The label is the member's name, or else its role. Among many nodes, a plain follower needs none.
+function drawNode({ id, x, y, isHigh }, { most, radius, letters }, kind, initials) {
     const shapes = [];
-    const digits = shortId(id);
-    if (kind === "leader") shapes.push(circle("halo", x, y, radius + 5));
+    if (kind === "leader") shapes.push(circle("halo", x, y, radius + 4));
     shapes.push(circle(`node ${kind}`, x, y, radius));
-    shapes.push(label(`number ${kind}${digits.length > 2 || room === 0 ? " long" : ""}`, x, y + 6, digits.replace("…", "")));
+    const isLong = initials.length > 2 || letters === 0;
+    shapes.push(label(`number ${kind}${isLong ? " long" : ""}`, x, y + (isLong ? 4 : 5), initials));
     // On the side away from the middle, where no arrow ends.
-    if (kind === "unreachable") shapes.push(path("cross", `M${x < width / 2 ? x - radius + 1 : x + radius - 10} ${y - radius + 1}l9 9m0 -9l-9 9`));
-    // In the wider rings, "pre-candidate" would leave the drawing.
-    const role = { unreachable: "no response", pre_candidate: most > 5 ? "pre-vote" : "pre-candidate" }[kind] ?? kind;
-    const words = (room === 0 && kind !== "leader") || (most > 5 && kind === "follower") ? [] : [[`word ${kind}`, role]];
-    if (self) words.push(["word place", "this page"]);
-    else if (hostOf(id).length <= room) words.push(["word place", hostOf(id)]);
+    if (kind === "unreachable") shapes.push(path("cross", `M${x < width / 2 ? x - radius - 1 : x + radius - 7} ${y - radius - 1}l8 8m0 -8l-8 8`));
+    // The longer words would leave the wider rings.
+    const role = (most > 5 ? { unreachable: "silent", pre_candidate: "pre-vote", follower: "" } : { unreachable: "no response" })[kind] ?? kind.replace("_", "-");
+    const name = shortName(id, letters);
+    const word = name === shortId(id) ? role : name;
     // Outside of the ring, where no arrow runs.
-    const above = isHigh && (most > 5 || y === margin);
-    const first = above ? y - radius - 11 - lineHeight * (words.length - 1) : y + radius + 19;
-    return [...shapes, ...words.map(([shape, word], at) => label(shape, x, first + lineHeight * at, word))];
+    return letters > 0 && word ? [...shapes, label(`word ${kind}`, x, isHigh ? y - radius - 9 : y + radius + 17, word)] : shapes;
 }
 
 function tell(nodes, leader, configuration) {
-    const words = [leader ? `node ${leader.id} leads in term ${number(leader.status.term)}` : "no leader"];
+    const words = [leader ? `node ${nodeName(leader.id)} leads in term ${number(leader.status.term)}` : "no leader"];
     for (const [kind, told] of [["follower", "followers"], ["learner", "learners"], ["candidate", "candidates"], ["unreachable", "not responding"]]) {
         const ids = nodes.filter((node) => kindOf(node, configuration) === kind).map((node) => node.id);
-        if (ids.length > 0) words.push(`${told}: ${listWords(ids.map(shortId))}`);
+        if (ids.length > 0) words.push(`${told}: ${listWords(ids.map(nodeName))}`);
     }
     return words.join("; ");
 }

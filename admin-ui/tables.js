@@ -1,31 +1,35 @@
-// The table of nodes: one row for each, with its menu, and Raft's details behind a click.
+// The table of nodes: one row for each, with its log lane and its menu, and Raft's details behind a click.
 
-import { element, make, makeHead, setAttribute, setLink, setNumber, setText } from "./dom.js";
+import { element, make, makeHead, setAttribute, setLink, setNumber, setPlain, setText } from "./dom.js";
 import { bytes, duration, milliseconds, number, percent, wholeMilliseconds } from "./format.js";
-import { findLeader } from "./majority.js";
-import { shortId } from "./names.js";
-import { makeButton, makeMenu, makeTag } from "./parts.js";
+import { conflictFrom, findReference } from "./logs.js";
+import { hasName, nodeName, shortName } from "./names.js";
+import { makeButton, makeMenu, makeTag, setMenuLabel } from "./parts.js";
+import { makeSvg } from "./svg.js";
 import { newestConfiguration, standingWords, troubleWords } from "./verdict.js";
 
 const silentAfterMs = 1000;
-const roleTones = { leader: "accent", candidate: "warn", pre_candidate: "warn", unreachable: "bad" };
+const repairedForMs = 8000;
+const phone = matchMedia("(max-width: 699px)");
+const roleTones = { leader: "accent", waiting: "warn", candidate: "warn", pre_candidate: "warn", unreachable: "bad" };
 
-// A value is a number, which is grouped, or text.
 const columns = [
     { name: "node", label: "Node" },
     { name: "role", label: "Role" },
-    { name: "state", label: "Replication" },
-    { name: "applied", label: "Applied", value: ({ status }) => status?.applied_index },
-    { name: "disk", label: "Disk write, p99", value: ({ status }) => milliseconds(status?.disk_write_ms?.p99) },
-    { name: "storage", label: "Storage", value: ({ status }) => bytes(status?.storage_bytes) },
-    { name: "uptime", label: "Uptime", value: ({ status }) => duration(status?.uptime_seconds) },
+    { name: "lag", label: "Lag" },
+    { name: "disk", label: "Disk" },
+    { name: "log", label: "Log" },
     { name: "menu", label: make("span", { class: "unseen" }, "Actions") },
 ];
 
-const nameNode = (status, id) => status && (id > 0 ? `node ${shortId(id)}` : "none");
+const nameNode = (status, id) => status && (id > 0 ? `node ${shortName(id)}` : "none");
 
 // `peer` is the leader's view of the node. A detail that is not known is left out.
 const details = {
+    "Client URL": (node) => node.client_url,
+    "Peer URL": ({ url, client_url: clientUrl }) => (url === clientUrl ? null : url),
+    Name: ({ id }) => (hasName(id) ? nodeName(id) : null),
+    ID: ({ id }) => String(id),
     Term: ({ status }) => status?.term,
     Leader: ({ status }) => nameNode(status, status?.leader?.id),
     "Voted for": ({ status }) => nameNode(status, status?.voted_for),
@@ -45,23 +49,25 @@ const details = {
     Version: ({ status }) => status?.version,
 };
 
-// Returns [words, tone] for how well the node keeps up with the leader.
-function describeReplication({ id, peer, reachable }, leader) {
-    if (!leader) return ["no leader", "idle"];
-    if (id === leader.id) return [leader.status.peers.length > 0 ? "sends the log" : "only member", "idle"];
-    if (!peer) return ["–", "idle"];
-    if (peer.state === "snapshot" && reachable) return [`gets a snapshot, ${percent((peer.snapshot_percent ?? 0) / 100)}`, "warn"];
-    // A new leader does not know the log of a peer that has not responded yet.
-    const lag = peer.match_index === 0 && peer.state === "probe" ? null : Math.max(0, leader.status.commit_index - peer.match_index);
-    const behind = lag > 0 ? `${number(lag)} behind` : "";
-    if (peer.last_contact_ms > silentAfterMs) return [`no contact for ${duration(peer.last_contact_ms / 1000)}${behind && `, ${behind}`}`, "bad"];
-    if (lag === null || !reachable) return [behind || "not known", "idle"];
-    return [behind || "up to date", behind && peer.state === "probe" ? "warn" : "idle"];
+// Returns the number of committed entries that the node lacks, or null. A new leader does not know the log of a peer that has not responded yet.
+function countLag({ known, peer }, reference) {
+    const last = known?.last_index ?? (peer?.match_index || null);
+    return last === null || !reference ? null : Math.max(0, reference.commit_index - last);
 }
 
-function setValue(target, value) {
-    if (typeof value === "number") setNumber(target, value);
-    else setText(target, value ?? "–");
+// Returns [words, tone, note] for how well the node keeps up with the reference log.
+function describeLag({ id, known, peer, reachable, lag, conflict, isRepaired }, reference) {
+    const note = !known ? "" : known.last_index === 0 ? "empty log" : `last ${number(known.last_index)}`;
+    const behind = lag > 0 ? `${number(lag)} behind` : "";
+    if (conflict > 0) return [`✕ ${number(known.last_index - conflict + 1)} in conflict`, "bad", note];
+    if (peer?.state === "snapshot" && reachable) return [`gets a snapshot, ${percent((peer.snapshot_percent ?? 0) / 100)}`, "warn", ""];
+    if (peer?.last_contact_ms > silentAfterMs) return [behind || "no contact", "bad", `silent for ${duration(peer.last_contact_ms / 1000)}`];
+    if (!reachable) return [behind || "not known", "bad", note];
+    if (isRepaired) return ["✓ repaired", "fine", note];
+    if (behind) return [behind, peer?.state === "probe" ? "warn" : "idle", note];
+    if (reference?.role !== "leader") return ["no leader", "idle", note];
+    if (id === reference.id) return [reference.peers.length > 0 ? "sends the log" : "only member", "idle", note];
+    return [peer ? "up to date" : "–", "idle", note];
 }
 
 export class NodeTable {
@@ -74,12 +80,14 @@ export class NodeTable {
 
     update(cluster, selfId) {
         const configuration = newestConfiguration(cluster.nodes);
-        const leader = findLeader(cluster.nodes);
+        const reference = findReference(cluster.nodes);
         this.rows = new Map(cluster.nodes.map(({ id }) => [id, this.rows.get(id) ?? this.makeRow(id)]));
         for (const node of cluster.nodes) {
-            const peer = leader?.status.peers.find(({ id }) => id === node.id);
+            const peer = reference?.role === "leader" ? reference.peers.find(({ id }) => id === node.id) : undefined;
             const standing = troubleWords(node.status) || standingWords(configuration, node.id);
-            this.fillRow({ ...node, peer, standing, isSelf: node.id === selfId }, leader);
+            const conflict = node.known ? conflictFrom(reference, node.known) : 0;
+            const lag = countLag({ ...node, peer }, reference);
+            this.fillRow({ ...node, peer, standing, conflict, lag, isSelf: node.id === selfId }, reference);
         }
         const body = element("nodes").tBodies[0];
         const wanted = [...this.rows.values()].flatMap(({ row, more }) => [row, more]);
@@ -91,39 +99,52 @@ export class NodeTable {
     makeRow(id) {
         const cells = columns.map(({ name, label }, at) =>
             make(at === 0 ? "th" : "td", { role: at === 0 ? "rowheader" : "cell", class: `column-${name}`, "data-label": label.textContent ?? label }));
-        const toggle = makeButton(`node ${id}`, () => this.showDetails(id, more.hidden), "disclose");
-        const pairs = make("dl", { class: "pairs" }, ...Object.keys(details).map((name) => make("div", {}, make("dt", {}, name), make("dd"))));
-        const link = make("a", { class: "node-link" }, "Open the page of this node");
+        const toggle = makeButton(make("span"), () => this.showDetails(id, more.hidden), "disclose");
+        const makePair = (name) => make("div", { class: name.endsWith("URL") ? "wide" : "" }, make("dt", {}, name), make("dd"));
+        const pairs = make("dl", { class: "pairs" }, ...Object.keys(details).map(makePair));
+        const link = make("a", { class: "node-link" });
         const more = make("tr", { role: "row", class: "more", hidden: "" }, make("td", { role: "cell", colspan: String(columns.length) }, pairs, link));
+        const lane = makeSvg("svg", { class: "lane", "aria-hidden": "true", preserveAspectRatio: "none" });
+        const menu = makeMenu("⋯", () => this.listItems(id));
         toggle.setAttribute("aria-expanded", "false");
-        cells[0].append(toggle, make("span", { class: "here" }), make("span", { class: "node-url" }));
-        cells[1].append(makeTag(""), make("span", { class: "standing" }));
-        cells[2].append(make("span"), make("progress", { max: "100", "aria-hidden": "true" }));
-        cells.at(-1).append(makeMenu("Actions", `Actions for node ${id}`, () => this.listItems(id)));
-        return { row: make("tr", { role: "row", "data-key": String(id) }, ...cells), more, toggle, pairs, link };
+        cells[0].append(make("div", {}, toggle, make("small", { class: "here" })), make("small", { class: "node-url" }));
+        cells[1].append(makeTag(""), make("small"));
+        cells[2].append(make("span"), make("small"), make("progress", { max: "100", "aria-hidden": "true" }));
+        cells[3].append(make("span"), make("small"));
+        cells[4].append(lane);
+        cells[5].append(menu);
+        return { row: make("tr", { role: "row", "data-key": String(id) }, ...cells), more, toggle, pairs, link, lane, menu, repairedMs: -Infinity };
     }
 
-    fillRow(node, leader) {
+    fillRow(node, reference) {
         const parts = this.rows.get(node.id);
-        const { cells } = parts.row;
-        const role = node.status?.role ?? "unreachable";
-        const [words, tone] = describeReplication(node, leader);
-        const [, here, url] = cells[0].children;
-        const [state, bar] = cells[2].children;
+        const { id, status, reachable, conflict, peer } = node;
+        const [[title, url], [tag, standing], [lag, note, bar], [storage, latency]] = [...parts.row.cells].map((cell) => cell.children);
+        const role = status?.role ?? "unreachable";
+        if (reachable && conflict === 0 && parts.hadConflict) parts.repairedMs = performance.now();
+        if (reachable) parts.hadConflict = conflict > 0;
+        const [words, tone, remark] = describeLag({ ...node, isRepaired: performance.now() - parts.repairedMs < repairedForMs }, reference);
         parts.node = node;
         setAttribute(parts.row, "data-role", role);
-        setText(here, node.isSelf ? "this page" : "");
-        if (url.textContent !== node.url) url.textContent = node.url;
-        setText(cells[1].firstChild, node.reachable ? role.replace("_", "-") : "no response");
-        setAttribute(cells[1].firstChild, "data-tone", roleTones[role] ?? "idle");
-        setText(cells[1].lastChild, node.standing);
-        cells[1].lastChild.classList.toggle("alarm", troubleWords(node.status) !== "");
-        setText(state, words);
-        setAttribute(state, "data-tone", tone);
-        bar.hidden = node.peer?.state !== "snapshot" || !node.reachable;
-        bar.value = node.peer?.snapshot_percent ?? 0;
-        for (const [at, { value }] of columns.entries()) if (value) setValue(cells[at], value(node));
-        cells[columns.length - 1].firstChild.hidden = this.listItems(node.id).length === 0;
+        setAttribute(parts.row, "data-state", !reachable ? "silent" : conflict > 0 ? "conflict" : node.lag > 0 ? "behind" : "fine");
+        setPlain(parts.toggle.firstChild, hasName(id) ? shortName(id, phone.matches ? 11 : 16) : `node ${shortName(id)}`);
+        setAttribute(parts.toggle, "title", `Details of node ${nodeName(id)}`);
+        setText(title.lastChild, node.isSelf ? "this page" : "");
+        setPlain(url, node.client_url || `peer ${node.url}`);
+        setAttribute(url, "title", url.textContent);
+        setText(tag, reachable ? role.replace("_", "-") : "no response");
+        setAttribute(tag, "data-tone", roleTones[role] ?? "idle");
+        setText(standing, node.standing);
+        standing.classList.toggle("alarm", troubleWords(status) !== "");
+        setText(lag, words);
+        setAttribute(lag, "data-tone", tone);
+        setText(note, remark);
+        bar.hidden = peer?.state !== "snapshot" || !reachable;
+        bar.value = peer?.snapshot_percent ?? 0;
+        setText(storage, bytes(status?.storage_bytes));
+        setText(latency, status ? `p99 ${milliseconds(status.disk_write_ms?.p99)}` : "");
+        setMenuLabel(parts.menu, `Actions for node ${nodeName(id)}`);
+        parts.menu.hidden = this.listItems(id).length === 0;
         if (!parts.more.hidden) fillDetails(parts);
     }
 
@@ -142,7 +163,8 @@ function fillDetails({ node, pairs, link }) {
     for (const [at, find] of Object.values(details).entries()) {
         const value = find(node) ?? null;
         pairs.children[at].hidden = value === null;
-        setValue(pairs.children[at].lastChild, value);
+        if (typeof value === "number") setNumber(pairs.children[at].lastChild, value);
+        else setPlain(pairs.children[at].lastChild, value ?? "");
     }
     setLink(link, node.client_url);
     setText(link, link.href ? `Open the page of node ${node.id}` : "Its client URL is not known.");

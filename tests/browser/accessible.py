@@ -46,6 +46,8 @@ class AccessibleStates(PageCase):
         self.stand_in.state = "no-leader"
         self.open_page()
         self.send("propose", '{"op":"put","key":"a","value":1}')
+        self.browser.run("scrollTo(0, 0)")  # The header would cover the lanes.
+        self.browser.click("#nodes .disclose")
         self.browser.click("#lanes-slider")
         self.assertEqual([], violations(self.browser, self.axe))
         self.choose("remove", id=2)

@@ -54,9 +54,10 @@ class FaultyCluster(ClusterPage):
     def lane(self, node_id):
         """What the log view shows of a node."""
         return self.browser.run(
-            "const row = [...document.querySelectorAll('.lane')].find((one) => one.querySelector('b').textContent === arguments[0]);"
-            "return row && { state: row.dataset.state, note: row.querySelector('.lane-note').textContent,"
-            " runs: row.querySelectorAll('.cells').length, conflicts: row.querySelectorAll('.conflict').length }", f"node {node_id}",
+            "const row = document.querySelector(`#nodes tr[data-key='${arguments[0]}']`);"
+            "return row && { state: row.dataset.state, lag: row.querySelector('.column-lag span').textContent,"
+            " note: row.querySelector('.column-lag small').textContent,"
+            " runs: row.querySelectorAll('.cells').length, conflicts: row.querySelectorAll('.conflict').length }", node_id,
         )
 
     def wait_until_gone(self, node_id, end):
@@ -112,7 +113,7 @@ class FaultyCluster(ClusterPage):
         self.wait_until_gone(paused, self.cluster.pause)
         self.assertEqual("silent", self.lane(paused)["state"])
         self.cluster.propose(self.leader, 12)
-        wait_for(lambda: self.lane(paused)["note"] == "12 behind", PATIENCE, "that it lags")
+        wait_for(lambda: self.lane(paused)["lag"] == "12 behind", PATIENCE, "that it lags")
         self.keep_picture("paused")
         self.cluster.go_on(paused)
         wait_for(lambda: self.lane(paused)["state"] == "fine", PATIENCE, "that it is repaired")

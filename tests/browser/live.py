@@ -41,7 +41,7 @@ class LivePage(PageCase):
         def told():
             cluster = self.ask_cluster()
             leader, nodes = cluster["leader"], cluster["nodes"]
-            return {"nodes": {node["id"]: (node["url"], node["reachable"]) for node in nodes}, "leaders": [leader],
+            return {"nodes": {node["id"]: (node["client_url"], node["reachable"]) for node in nodes}, "leaders": [leader],
                     "figure": f"node {leader}"}
 
         def shown():

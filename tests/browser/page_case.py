@@ -246,14 +246,14 @@ class PageCase(unittest.TestCase):
         poor = [(text, round(ratio, 2)) for text, ratio in self.browser.run(CONTRASTS) if ratio < 4.5]
         self.assertEqual([], poor, "text below 4.5:1")
 
-    def assert_no_sideways_scroll(self):
+    def assert_no_sideways_scroll(self, within="body"):
         width, view = self.browser.run("return [document.documentElement.scrollWidth, document.documentElement.clientWidth]")
         self.assertLessEqual(width, view)
         self.assertLessEqual(view, self.width, "a phone lays a page that is too wide out on a wider view and shrinks it")
         spilling = self.browser.run(
-            "return [...document.querySelectorAll('td, tbody th, dd, p, h1, h2, button, label')].filter((cell) =>"
+            "return [...document.querySelector(arguments[0]).querySelectorAll('td, tbody th, dd, p, h1, h2, button, label')].filter((cell) =>"
             " cell.checkVisibility() && cell.scrollWidth > cell.clientWidth + 1 && cell.clientWidth > 1"
-            ").map((cell) => cell.textContent)"
+            ").map((cell) => cell.textContent)", within
         )
         self.assertEqual([], spilling)
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Takes the README's picture: the overview of three real nodes after a minute of load.
+"""Takes the README's picture: the first screen of three real nodes after a minute of load.
 
     tests/browser/picture.py build/raftd    # writes tests/browser/screenshot.png
 """
@@ -36,11 +36,11 @@ def send_requests(port: int, method: str, rate: float, stop: threading.Event) ->
 
 
 def take_picture(browser: Browser, url: str, path: pathlib.Path) -> None:
-    browser.set_view(1280, 800, scale=1.5)
+    browser.set_view(1280, 720, scale=1.5)
     browser.go(url)
     wait_for(lambda: browser.run("return document.getElementById('banner').dataset.state") == "fine", PATIENCE, "a healthy cluster")
     browser.run("document.querySelector('#glance-span button').click()")
-    browser.save_screenshot(path)
+    browser.save_screenshot(path, whole_page=False)
 
 
 def main() -> None:

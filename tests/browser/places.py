@@ -9,11 +9,11 @@ from webdriver import PATIENCE, wait_for
 
 TAB, ENTER = "\ue004", "\ue007"
 VIEWS = {
-    "#/": ["Cluster", "Logs", "Nodes"],
+    "#/": ["Cluster"],
     "#/data": ["Data"],
     "#/console": ["In slow motion", "Console"],
     "#/history": ["Timeline", "Events", "Load"],
-    "#/operate": ["Nodes", "Operate"],
+    "#/operate": ["Cluster", "Operate"],
 }
 PANEL_TITLES = ("return [...document.querySelectorAll('section.panel')].filter((one) => one.checkVisibility())"
                 ".map((one) => one.querySelector('h2').textContent)")

@@ -4,7 +4,7 @@ from page_case import PageCase
 
 # Draws rings of `size` nodes, rotating the roles through all positions. Returns the elements that overlap or leave the drawing.
 FIND_OVERLAPS = """
-const [size, done] = arguments;
+const [size, name, done] = arguments;
 Promise.all(["ring.js", "names.js"].map((file) => import(`${location.origin}/${file}`))).then(([{ drawRing }, { learnNames }]) => {
     const url = (id) => `http://node${id}:8001`, found = new Set();
     const voters = Array.from({ length: size }, (_, at) => ({ id: at + 1, url: url(at + 1) }));
@@ -16,8 +16,8 @@ Promise.all(["ring.js", "names.js"].map((file) => import(`${location.origin}/${f
             const status = role && { role, term: 3, commit_index: 9, peers: [], configuration };
             return { id, url: url(id), reachable: Boolean(role), status: status || null };
         });
-        learnNames(nodes);
-        drawRing({ leader: 1, term: 3, nodes }, 1 + ((turn + 3) % size));
+        learnNames(nodes, name ? Object.fromEntries(nodes.map(({ id }) => [id, `${name}-${id}`])) : {});
+        drawRing({ leader: 1, term: 3, nodes });
         const ring = document.getElementById("ring"), all = ring.getBoundingClientRect();
         const boxes = [...ring.querySelectorAll(".word, .node")].map((one) => [one.textContent || "a node", one.getBoundingClientRect()]);
         for (const [at, [words, a]] of boxes.entries()) {
@@ -37,8 +37,8 @@ class Ring(PageCase):
     def test_nodes_and_labels_do_not_overlap_with_up_to_nine_nodes(self):
         self.open_page(place="#/")
         for size in range(2, 10):
-            with self.subTest(size):
-                self.assertEqual([], self.browser.run_async(FIND_OVERLAPS, size))
-        for width in (390, 1024):
-            self.change_view(width, 900, False)
-            self.assertEqual([], self.browser.run_async(FIND_OVERLAPS, 9), width)
+            for name in ("", "etcd-production-europe"):
+                with self.subTest(size, name=name):
+                    self.assertEqual([], self.browser.run_async(FIND_OVERLAPS, size, name))
+        self.change_view(1024, 900, False)
+        self.assertEqual([], self.browser.run_async(FIND_OVERLAPS, 9, ""))

@@ -37,6 +37,7 @@ import motion  # noqa: E402
 import past  # noqa: E402
 import places  # noqa: E402
 import ring  # noqa: E402
+import rows  # noqa: E402
 import states  # noqa: E402
 import verdicts  # noqa: E402
 from cluster import Cluster  # noqa: E402
@@ -44,7 +45,7 @@ from webdriver import Browser  # noqa: E402
 
 STATES = [states.DesignedStates, states.PureParts, accessible.AccessibleStates, places.Places, history.HistoryOfNodes, ring.Ring,
           endurance.HourOfUpdates, data_parts.DataParts]
-STATES += [console.Console, members.Nodes, clicks.Clicks]
+STATES += [console.Console, members.Nodes, rows.Rows, clicks.Clicks]
 STATES += [verdicts.Verdicts, verdicts.Advice, verdicts.CurrentValues]
 CLUSTERS = [drawing.Drawing, faults.FaultyCluster, past.PastOfCluster, failover.FailoverOfCluster, motion.SlowMotionOfCluster,
             console.ConsoleOfMachines,

@@ -133,7 +133,7 @@ class DesignedStates(PageCase):
         found = wait_for(self.findings, PATIENCE, "what is wrong")
         self.assertEqual("problemNode 3 does not answer", self.browser.text(".cause summary"))
         for words in ("connection refused", "On its machinesystemctl status raftd",
-                      "If it does not run, or hangssystemctl restart raftd", "42\xa0s ago", "Actions › Replace"):
+                      "If it does not run, or hangssystemctl restart raftd", "42\xa0s ago", "menu ⋯ › Replace"):
             self.assertIn(words, found[0]["text"])
         self.assertEqual(["systemctl status raftd", "systemctl restart raftd", "curl -X DELETE http://localhost:8001/v1/members/3"],
                          found[0]["commands"])
@@ -166,11 +166,13 @@ class DesignedStates(PageCase):
         self.stand_in.doctor_gate.set()
         wait_for(lambda: len(self.findings()) == 3, PATIENCE, "what is wrong with both")
 
-    def test_on_a_view_of_1024_px_tables_are_tables(self):
+    def test_on_a_view_of_1024_px_the_values_of_each_node_are_below_their_heads(self):
         self.stand_in.state = "extremes"
         self.open_page(width=1024, place="#/")
-        rows = "return [...document.querySelectorAll('#nodes tr:not([hidden])')].map((one) => getComputedStyle(one).display)"
-        self.assertEqual({"table-row"}, set(self.browser.run(rows)))
+        edges = ("return [...document.querySelectorAll('#nodes tr:not([hidden])')].map((row) =>"
+                 " [...row.cells].slice(0, 4).map((one) => one.checkVisibility() && one.getBoundingClientRect().left))")
+        head, *rows = self.browser.run(edges)
+        self.assertEqual([sorted(set(head))] * 3, rows)
         self.assert_no_sideways_scroll()
 
     def test_what_the_doctor_found_before_a_change_is_not_shown_after_it(self):
@@ -205,15 +207,16 @@ class DesignedStates(PageCase):
         wait_for(lambda: [one for one in self.findings() if "Node …8206 (172.18.0.4) does not answer" in one["text"]], PATIENCE, "the finding")
         self.assertIn("curl -X DELETE http://localhost:8001/v1/members/935518206", self.findings()[0]["commands"])
         ring = self.browser.run("return [...document.querySelectorAll('#ring text')].map((one) => one.textContent)")
-        for words in ("3789", "0789", "8206", "172.18.0.3", "172.18.0.4"):
+        for words in ("3789", "0789", "8206"):
             self.assertIn(words, ring)
         spilling = ("return [...document.querySelectorAll('#ring .number')]"
                     ".filter((one) => one.getBBox().width > one.previousElementSibling.getBBox().width - 6)"
                     ".map((one) => one.textContent)")
         self.assertEqual([], self.browser.run(spilling))
-        self.assertEqual(["node …3789172.18.0.2", "node …0789172.18.0.3", "node …8206172.18.0.4"],
-                         self.browser.run("return [...document.querySelectorAll('.lane-name > :first-child')].map((one) => one.textContent)"))
-        self.assertIn("node 935518206", [row["Node"].split("http")[0] for row in self.rows()])
+        self.assertEqual(["node …3789this pagehttp://localhost:8001", "node …0789http://localhost:8002", "node …8206http://localhost:8003"],
+                         [row["Node"] for row in self.rows()])
+        self.browser.click('#nodes [data-key="935518206"] .disclose')
+        self.wait_for_words("#nodes .more:not([hidden])", "http://172.18.0.4:8001\nID\n935518206")
         self.change_view(1024, 768, False)
         lines = ("return new Set([...document.querySelectorAll('.figures div')].filter((one) => one.checkVisibility())"
                  ".map((one) => one.getBoundingClientRect().top)).size")
@@ -346,7 +349,8 @@ class DesignedStates(PageCase):
     def test_an_index_of_ten_digits_is_in_one_piece_at_every_width(self):
         self.stand_in.state = "restored"
         self.open_page()
-        torn = ("return [...document.querySelectorAll('#nodes td, #figure-commit, .lane-note')]"
+        self.browser.click("#nodes .disclose")
+        torn = ("return [...document.querySelectorAll('#nodes .column-lag small, #nodes dd, #figure-commit')]"
                 ".filter((one) => /[0-9]{10}$/.test(one.textContent.replaceAll(',', ''))"
                 " && one.checkVisibility()).filter((one) => { const range = document.createRange(); range.selectNodeContents(one);"
                 " const lines = [...range.getClientRects()].map((line) => line.top); return one.scrollWidth > one.clientWidth"
@@ -576,15 +580,15 @@ class DesignedStates(PageCase):
 
     def lanes(self):
         return self.browser.run(
-            "return [...document.querySelectorAll('.lane')].map((row) => ({ state: row.dataset.state,"
-            " note: row.querySelector('.lane-note').textContent, conflicts: row.querySelectorAll('.conflict').length,"
+            "return [...document.querySelectorAll('#nodes [data-key]')].map((row) => ({ state: row.dataset.state,"
+            " note: row.querySelector('.column-lag span').textContent, conflicts: row.querySelectorAll('.conflict').length,"
             " terms: [...row.querySelectorAll('.cells')].map((cell) => cell.getAttribute('class').match(/term-([0-9])/)[1]),"
             " loose: row.querySelectorAll('.loose').length, match: row.querySelectorAll('.match').length,"
             " next: row.querySelectorAll('.next').length, commit: row.querySelectorAll('.commit').length }))")
 
     def test_entries_that_will_be_cut_are_marked_and_their_repair_is_told(self):
         self.stand_in.state = "conflict"
-        self.open_page(still=True)
+        self.open_page(width=1100, still=True)  # The lanes are wide enough for three terms.
         wait_for(lambda: len(self.lanes()) == 3, PATIENCE, "the lanes")
         first, leader, third = self.lanes()
         self.assertEqual(("fine", 0, 1, 1), (first["state"], first["conflicts"], first["match"], first["next"]))
@@ -617,11 +621,11 @@ class DesignedStates(PageCase):
             "new MutationObserver((_, seen) => { seen.disconnect(); done({"
             " commit: digits(document.getElementById('figure-commit')),"
             " rows: [...document.querySelectorAll('#nodes .more')].map((row) => ['Committed', 'Applied', 'Last entry'].map((dt) => cell(row, dt))),"
-            " notes: [...document.querySelectorAll('.lane-note')].map((one) => one.textContent) }); })"
+            " notes: [...document.querySelectorAll('.column-lag small')].map((one) => one.textContent) }); })"
             ".observe(document.getElementById('figure-commit'), { childList: true, characterData: true, subtree: true })")
         commit = seen["commit"]
         self.assertEqual([[commit, commit, commit + 20], [commit, commit, commit + 20], [commit, commit - 5, commit + 10]], seen["rows"])
-        self.assertEqual([f"last {commit + 20:,}", f"last {commit + 20:,}", "10 behind"], seen["notes"])
+        self.assertEqual([f"last {commit + 20:,}", f"last {commit + 20:,}", f"last {commit + 10:,}"], seen["notes"])
 
     def test_a_leader_that_does_not_know_yet_that_it_leads_or_no_longer_does_is_waited_for(self):
         for state in ("elected", "deposed"):
@@ -641,7 +645,7 @@ class DesignedStates(PageCase):
         self.assertEqual("behind", self.lanes()[2]["state"])
         self.assertGreater(len(self.lanes()[2]["terms"]), 0)
         self.assertRegex(self.browser.text("#log-scale"), "^one cell is [0-9]+ entries$")
-        self.assertEqual("gets snapshot", self.lanes()[5]["note"])
+        self.assertEqual("gets a snapshot, 42%", self.lanes()[5]["note"])
 
     def test_scrolling_back_stays_where_it_is_until_the_end_is_followed_again(self):
         self.open_page()
@@ -670,7 +674,8 @@ class DesignedStates(PageCase):
     def test_what_a_new_leader_does_not_know_is_no_lag(self):
         self.stand_in.state = "unheard"
         self.open_page()
-        self.assertEqual(["sends the log", "up to date", "no contact for 48 s"], [row["Replication"] for row in self.rows()])
+        self.assertEqual(["sends the log", "up to date", "no contact"], [lane["note"] for lane in self.lanes()])
+        self.assertIn("silent for 48 s", self.rows()[2]["Lag"])
 
     def test_what_is_kept_does_not_grow_with_the_updates(self):
         self.open_page()
@@ -692,7 +697,7 @@ class DesignedStates(PageCase):
         self.stand_in.state = "catching-up"
         self.open_page()
         self.assertEqual("learnerbecomes a voter", next(row["Role"] for row in self.rows() if row["key"] == 6))
-        self.assertEqual("gets a snapshot, 42%", next(row["Replication"] for row in self.rows() if row["key"] == 6))
+        self.assertEqual("gets a snapshot, 42%", next(row["Lag"] for row in self.rows() if row["key"] == 6))
         self.assertEqual(42, self.browser.run("return document.querySelector('#nodes [data-key=\"6\"] progress').value"))
 
     def test_the_node_that_is_in_trouble_is_marked_in_its_row(self):

@@ -1,0 +1,135 @@
+"""Tests of the cluster on the first screen: the position and content of each node's row, with canned responses."""
+
+from unittest import mock
+
+from accessible import find_axe, violations
+from page_case import PageCase
+from stand_in import PICTURES, make_cluster, make_peer, make_status
+
+LONG = [f"etcd-production-europe-west4-{at}.internal" for at in range(9)]
+
+# Returns the parts of the cluster that are not wholly on the first screen, or that something covers.
+HIDDEN_PARTS = """
+const parts = document.querySelectorAll(`#nodes [data-key] :is(.disclose, .tag, .column-lag span, .lane, [aria-haspopup])${arguments[0]}`);
+const isSeen = (part) => {
+    const { left, top, right, bottom, width, height } = part.getBoundingClientRect();
+    const hit = document.elementFromPoint(left + width / 2, top + height / 2);
+    return width > 0 && left >= 0 && top >= 0 && right <= innerWidth && bottom <= innerHeight && (part.id === "ring" || part.contains(hit));
+};
+return [...parts].filter((part) => !isSeen(part)).map((part) => part.outerHTML.slice(0, 80));
+"""
+BOXES = "return [...document.querySelectorAll(arguments[0])].map((one) => one.getBoundingClientRect().toJSON())"
+
+
+def make_picture(size, dead=(), names=(), **more):
+    """Returns a function for PICTURES: `size` voters, of which node 1 leads if it has a majority."""
+    def picture(last):
+        leader = int(2 * len(dead) < size)
+        peers = [make_peer(i, last, lag=5210, contact=754_000, state="probe") if i in dead else make_peer(i, last) for i in range(2, size + 1)]
+        first = make_status(1, "leader" if leader else "pre_candidate", 3, last, leader=leader, size=size, peers=peers * leader, **more)
+        others = [make_status(i, "follower", 3, last, leader=leader, size=size, **more) for i in range(2, size + 1) if i not in dead]
+        cluster = make_cluster([first, *others], leader, 3, size)
+        for node, name in zip(cluster["nodes"], names):
+            node["client_url"] = f"https://{name}:2379"
+        return {**cluster, "names": dict(enumerate(names[:size], 1))}
+    return picture
+
+
+class Rows(PageCase):
+    def open_picture(self, picture, place="#/", **view):
+        self.enterContext(mock.patch.dict(PICTURES, custom=picture))
+        self.stand_in.state = "custom"
+        self.open_page(place=place, **view)
+        self.wait_for_pictures(2)  # The first drawing after /v1/whoami adds the menus.
+
+    def boxes(self, selector):
+        return self.browser.run(BOXES, selector)
+
+    def assert_on_first_screen(self, size, width, height, dark=False):
+        self.change_view(width, height, dark)
+        self.assertEqual(size, len(self.rows()))
+        self.assertEqual([], self.browser.run(HIDDEN_PARTS, ", #ring, .node-url, #nodes td.column-disk" if width > 1000 else ""))
+        self.assertLessEqual(self.boxes("#nodes")[0]["bottom"], height)
+        self.assert_no_sideways_scroll("main")
+
+    def test_three_nodes_and_five_are_on_the_first_screen_in_every_state(self):
+        for size, views in ((3, [(1280, 720), (390, 844)]), (5, [(1440, 900)])):
+            for dead in ((), (3,), range(2, size + 1)):
+                self.open_picture(make_picture(size, dead, LONG if dead else ()))
+                self.wait_for_advice()
+                for width, height in views:
+                    with self.subTest(size=size, dead=dead, width=width):
+                        self.assert_on_first_screen(size, width, height)
+                        verdict, cluster = self.boxes("#banner, #picture")
+                        self.assertLess(cluster["top"] - verdict["bottom"], 20, "the cluster is directly below the verdict")
+                        self.assertLess(max(row["height"] for row in self.boxes("#nodes [data-key]")), 72)
+                        self.keep_picture(f"rows-{size}-{len(dead)}-dead-{width}")
+
+    def test_the_columns_line_up_beside_the_ring_with_any_number_of_nodes_and_long_names(self):
+        for size in (1, 2, 7, 9):
+            with self.subTest(size):
+                self.open_picture(make_picture(size, [7], LONG))
+                self.assert_on_first_screen(size, 1440, 900, dark=True)
+                self.assertLessEqual(self.boxes("#ring")[0]["right"], self.boxes("#nodes")[0]["left"])
+                self.assertEqual(size, len(set(self.browser.run("return [...document.querySelectorAll('#nodes .disclose')].map((one) => one.innerText)"))))
+                for width in (1440, 1024, 390):
+                    self.change_view(width, 900, True)
+                    self.assert_no_sideways_scroll("main")
+                    for selector in ("#nodes td.column-role", "#nodes td.column-lag", ".lane, #lanes-axis"):
+                        self.assertEqual(1, len({(box["left"], box["width"]) for box in self.boxes(selector)}), (selector, width))
+
+    def test_a_node_that_dies_turns_red_in_its_row_and_no_row_moves_within_the_cluster(self):
+        def find_cells():
+            top = self.boxes("#picture")[0]["top"]
+            return [(box["left"], box["top"] - top, box["width"], box["height"]) for box in self.boxes("#nodes [data-key], .lane, #ring")]
+
+        self.open_picture(make_picture(3))
+        before = find_cells()
+        PICTURES["custom"] = make_picture(3, [3])
+        self.wait_for_words('#nodes [data-key="3"]', "silent for 12 min 34 s")
+        self.assertEqual(before, find_cells())
+        grounds = self.browser.run("return [...document.querySelectorAll('#nodes [data-key]')].map((row) => getComputedStyle(row).backgroundColor)")
+        self.assertEqual(["rgba(0, 0, 0, 0)", "rgba(0, 0, 0, 0)", "rgb(253, 238, 236)"], grounds)
+
+    def test_a_click_on_a_lane_shows_the_entry_also_below_open_details(self):
+        self.open_page(place="#/")
+        self.browser.click("#log-older")
+        self.browser.click('#nodes [data-key="1"] .disclose')
+        self.browser.click("#nodes .more dl")
+        self.assertFalse(self.browser.run("return document.getElementById('entry').checkVisibility()"))
+        self.browser.click('#nodes [data-key="3"] .lane')
+        self.wait_for_words("#entry-facts", "on nodes 1, 2, 3")
+        index = int(self.browser.text("#entry-title").removeprefix("Entry ").replace(",", ""))
+        self.browser.press("\ue012")
+        self.wait_for_words("#entry-title", f"Entry {index - 1:,}")
+
+    def test_members_with_the_options_of_etcd_have_names_and_client_urls_and_need_no_id(self):
+        self.open_picture(make_picture(3, [3], ["alpha", "beta", "<b>gamma"], open_urls=[], machine="etcd"), "#/operate")
+        self.assertEqual(["alphathis pagehttps://alpha:2379", "betahttps://beta:2379", "<b>gammahttps://<b>gamma:2379"],
+                         [row["Node"] for row in self.rows()])
+        self.assertIn("<b>gamma", self.browser.text("#ring"))
+        self.assertEqual(["Actions for node beta", "Menu of node beta"], sorted(self.browser.run(
+            "return [...document.querySelectorAll('[data-key=\"2\"] [aria-haspopup]')].map((one) => one.ariaLabel)")))
+        self.assertEqual("Remove node <b>gamma from the cluster?", self.choose("remove", id=3))
+        self.browser.click("#sure-no")
+        self.choose_on_node(3, "Replace …")
+        self.wait_for_words("dialog[open] h2", "Replace node <b>gamma")
+        self.assertNotIn("ID", self.browser.text("dialog[open]"))
+        self.browser.press("\ue00c")
+        self.browser.type_into("#member-name", "it's")
+        self.browser.type_into("#member-url", "https://delta:2380")
+        self.assertEqual("etcdctl --endpoints https://alpha:2379 member add 'it'\\''s' --peer-urls https://delta:2380", self.browser.text("#join-line"))
+        self.assertNotRegex(self.browser.run("return document.getElementById('operate').innerText"), "ID|Continue|curl")
+        axe = find_axe()
+        self.assertEqual([], violations(self.browser, axe) if axe else [])
+
+    def test_the_command_for_a_new_node_names_its_state_machine(self):
+        for name, option in (("sqlite-2", "sqlite"), ("etcd-mine", "./etcd-mine.so"), ("queue", "./queue.so")):
+            self.open_picture(make_picture(3, machine=name), "#/operate")
+            self.browser.type_into("#member-url", "http://node4:8001")
+            self.assertIn(f" --machine {option} ", self.browser.text("#join-line"))
+        self.browser.type_into("#member-machine", "exec:java -jar queue.jar")
+        self.assertIn(" --machine 'exec:java -jar queue.jar' ", self.browser.text("#join-line"))
+        self.choose_on_node(3, "Replace …")
+        self.browser.type_into("dialog[open] label + label input", "/opt/queue.so")
+        self.wait_for_words("dialog[open] code", "--machine /opt/queue.so --insecure --replace")
