@@ -11,7 +11,7 @@ import { most, Series, stepLengthMs } from "./series.js";
 const minuteMs = 60000;
 const glanceSpans = new Map([[minuteMs, "1 min"], [5 * minuteMs, "5 min"], [60 * minuteMs, "1 h"], [1440 * minuteMs, "24 h"]]);
 
-const failureTable = make("table", { class: "plain", id: "failures" }, make("thead", {}, make("tr")), make("tbody"));
+const failureTable = make("table", { id: "failures" }, make("thead", {}, make("tr")), make("tbody"));
 const failureColumns = [
 	["Response", ({ id }) => id], ["Code", ({ code }) => code], ["Now", (one) => units.rate.format(one.per_second)], ["Total", ({ total }) => number(total)],
 ].map(([label, read]) => ({ name: label.toLowerCase(), label, fill: (cell, failure) => setPlain(cell, read(failure)) }));

@@ -202,7 +202,7 @@ function showRows(result = "") {
 	const shorten = (text) => (text.length > longestCell ? `${text.slice(0, longestCell)}…` : text);
 	const makeCell = (json) => (json.startsWith('"') ? make("td", {}, shorten(reveal(JSON.parse(json)))) : make("td", { class: "mono" }, shorten(json)));
 	element("console-rows").hidden = false;
-	element("console-rows").replaceChildren(make("table", { class: "plain" },
+	element("console-rows").replaceChildren(make("table", {},
 		make("caption", { class: "hint" }, found.length > mostRows ? `The first ${number(mostRows)} rows` : plural(found.length, "row")),
 		make("thead", {}, make("tr", {}, ...names.map((name) => make("th", { scope: "col" }, reveal(name))))),
 		make("tbody", {}, ...found.slice(0, mostRows).map((row) => make("tr", {}, ...items(row).map(makeCell))))));

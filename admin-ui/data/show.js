@@ -21,7 +21,7 @@ const makePre = (label, text) => make("pre", { class: "well", tabindex: "0", rol
 
 export function makeTable(names, rows) {
 	const heads = names.map((name, at) => make("th", { scope: "col", class: rows[0]?.cells[at].className ?? "" }, name));
-	return make("table", { class: "plain" }, make("thead", {}, make("tr", {}, ...heads)), make("tbody", {}, ...rows));
+	return make("table", {}, make("thead", {}, make("tr", {}, ...heads)), make("tbody", {}, ...rows));
 }
 
 // A summary never has a Secret's value.
