@@ -36,7 +36,7 @@ def send_requests(port: int, method: str, rate: float, stop: threading.Event) ->
 
 
 def take_picture(browser: Browser, url: str, path: pathlib.Path) -> None:
-    browser.set_view(1280, 720, scale=1.5)
+    browser.set_view(1280, 600, scale=1.5)
     browser.go(url)
     wait_for(lambda: browser.run("return document.getElementById('banner').dataset.state") == "fine", PATIENCE, "a healthy cluster")
     browser.run("document.querySelector('#glance-span button').click()")
