@@ -102,7 +102,7 @@ export class NodeTable {
         const toggle = makeButton(make("span"), () => this.showDetails(id, more.hidden), "disclose");
         const makePair = (name) => make("div", { class: name.endsWith("URL") ? "wide" : "" }, make("dt", {}, name), make("dd"));
         const pairs = make("dl", { class: "pairs" }, ...Object.keys(details).map(makePair));
-        const link = make("a", { class: "node-link" });
+        const link = make("a");
         const more = make("tr", { role: "row", class: "more", hidden: "" }, make("td", { role: "cell", colspan: String(columns.length) }, pairs, link));
         const lane = makeSvg("svg", { class: "lane", "aria-hidden": "true", preserveAspectRatio: "none" });
         const menu = makeMenu("⋯", () => this.listItems(id));

@@ -71,7 +71,8 @@ class Rows(PageCase):
                 self.open_picture(make_picture(size, [7], LONG))
                 self.assert_on_first_screen(size, 1440, 900, dark=True)
                 self.assertLessEqual(self.boxes("#ring")[0]["right"], self.boxes("#nodes")[0]["left"])
-                self.assertEqual(size, len(set(self.browser.run("return [...document.querySelectorAll('#nodes .disclose')].map((one) => one.innerText)"))))
+                names = self.browser.run("return [...document.querySelectorAll('#nodes .disclose')].map((one) => one.innerText)")
+                self.assertEqual(size, len(set(names)))
                 for width in (1440, 1024, 390):
                     self.change_view(width, 900, True)
                     self.assert_no_sideways_scroll("main")
@@ -118,7 +119,8 @@ class Rows(PageCase):
         self.browser.press("\ue00c")
         self.browser.type_into("#member-name", "it's")
         self.browser.type_into("#member-url", "https://delta:2380")
-        self.assertEqual("etcdctl --endpoints https://alpha:2379 member add 'it'\\''s' --peer-urls https://delta:2380", self.browser.text("#join-line"))
+        self.assertEqual("etcdctl --endpoints https://alpha:2379 member add 'it'\\''s' --peer-urls https://delta:2380",
+                         self.browser.text("#join-line"))
         self.assertNotRegex(self.browser.run("return document.getElementById('operate').innerText"), "ID|Continue|curl")
         axe = find_axe()
         self.assertEqual([], violations(self.browser, axe) if axe else [])
