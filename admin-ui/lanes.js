@@ -133,7 +133,6 @@ export class LogLanes {
 
     tellSlider() {
         const at = this.selected || this.last();
-        setAttribute(this.slider, "aria-valuemin", "1");
         setAttribute(this.slider, "aria-valuemax", String(Math.max(1, this.last())));
         setAttribute(this.slider, "aria-valuenow", String(at));
         setAttribute(this.slider, "aria-valuetext", `index ${number(at)}, ${holdersWords(this.cluster.nodes, at)}`);
