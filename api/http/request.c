@@ -158,6 +158,21 @@ static void judge_access(struct request *request) {
     }
 }
 
+/* Sets the request's path_id from the number or the member's name in its path, or else rejects the request. */
+static bool read_path_id(struct request *request) {
+    const struct target *target = &request->target;
+    const struct json_span name = route_find_name(request->route, target->path, target->path_size);
+    if (name.size > 0) {
+        request->path_id = members_resolve_name(node_members(request->api->node), name.data, name.size);
+        if (request->path_id == 0) {
+            refuse(request, PROBLEM_NOT_FOUND, "no member has this name; GET /v1/members lists the members with their IDs");
+        }
+    } else if (!route_read_id(request->route, target->path, target->path_size, &request->path_id)) {
+        refuse(request, PROBLEM_BAD_REQUEST, "the number in the path must be from 1 to 9007199254740991");
+    }
+    return !request->refused;
+}
+
 static void judge_route(struct request *request) {
     request->preflight = !request->refused && request->route == NULL && request->allow[0] != '\0' &&
                          request->listed_origin && request->head.preflight_method.count > 0 &&
@@ -174,10 +189,9 @@ static void judge_route(struct request *request) {
         }
         return;
     }
-    if (!route_read_id(request->route, request->target.path, request->target.path_size, &request->path_id)) {
-        refuse(request, PROBLEM_BAD_REQUEST, "the number in the path must be from 1 to 9007199254740991");
-    } else if (!parameters_parse(&request->target, request->route->parameters, &request->parameters, &request->problem) ||
-               ((request->route->parameters & PARAMETER_SESSION) != 0 && !once_check(request, &request->problem))) {
+    if (!read_path_id(request) ||
+        !parameters_parse(&request->target, request->route->parameters, &request->parameters, &request->problem) ||
+        ((request->route->parameters & PARAMETER_SESSION) != 0 && !once_check(request, &request->problem))) {
         request->refused = true;
     }
 }

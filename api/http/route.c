@@ -7,7 +7,8 @@
 
 #define ID "{id}"
 
-/* Finds the digits in `path` that match the route's "{id}". Returns false if the path differs, or the route has no ID. */
+/* Finds the part of `path` that matches the route's "{id}": digits, or for a member any segment. Returns false if the path
+ * differs, or the route has no ID. */
 static bool find_id(const struct route *route, const char *path, size_t size, size_t *out_begin, size_t *out_end) {
     const char *placeholder = strstr(route->path, ID);
     if (placeholder == NULL) {
@@ -15,7 +16,8 @@ static bool find_id(const struct route *route, const char *path, size_t size, si
     }
     size_t begin = (size_t)(placeholder - route->path);
     size_t end = begin;
-    while (end < size && path[end] >= '0' && path[end] <= '9') {
+    const bool takes_name = strncmp(route->path, "/v1/members/", begin) == 0;
+    while (end < size && (takes_name ? path[end] != '/' : path[end] >= '0' && path[end] <= '9')) {
         end++;
     }
     const char *rest = placeholder + strlen(ID);
@@ -83,6 +85,20 @@ bool route_read_id(const struct route *route, const char *path, size_t size, uin
     }
     /* Neither 0 nor 017 is a valid ID. */
     return path[at] != '0' && json_number_uint64((struct json_span){path + at, end - at}, RAFT_NUMBER_MAX, out_id);
+}
+
+struct json_span route_find_name(const struct route *route, const char *path, size_t size) {
+    size_t begin;
+    size_t end;
+    if (!find_id(route, path, size, &begin, &end)) {
+        return (struct json_span){0};
+    }
+    for (size_t i = begin; i < end; i++) {
+        if (path[i] < '0' || path[i] > '9') {
+            return (struct json_span){path + begin, end - begin};
+        }
+    }
+    return (struct json_span){0};
 }
 
 static bool has_prefix(const char *path, size_t size, const char *prefix) {

@@ -25,7 +25,7 @@ enum route_body {
 
 struct route {
     const char *method; /* GET answers HEAD as well. */
-    const char *path;   /* "/{file}": the page's files; "{id}" in it: a number. */
+    const char *path;   /* "/{file}": the page's files; "{id}" in it: a number, or a member's name. */
     void (*handle)(struct request *request);
     enum tokens_role role; /* Who may ask, where tokens are asked for. */
     unsigned parameters;   /* PARAMETER_ bits of the query parameters it knows. */
@@ -54,6 +54,9 @@ const struct route *route_search(const struct route *table, size_t count, const 
 /* The number that stands in the path of a route that was found for it; 0 when the route has none. False: it is 0 or above
  * RAFT_NUMBER_MAX. */
 bool route_read_id(const struct route *route, const char *path, size_t size, uint64_t *out_id);
+
+/* Returns the member's name that stands in the path instead of a number, or an empty span. */
+struct json_span route_find_name(const struct route *route, const char *path, size_t size);
 
 /* Answers there, errors included, carry the Raft- fields. */
 bool route_is_v1(const char *path, size_t size);

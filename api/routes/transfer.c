@@ -19,13 +19,25 @@ static void done(void *context, const struct node_transfer_answer *ended) {
 }
 
 static bool refuse(struct problem *out_problem) {
-    return problem_reject(out_problem, PROBLEM_BAD_REQUEST,
-                          "the body must be empty, {}, or {\"to\":ID} with the id of a voter, from 1 to 9007199254740991");
+    return problem_reject(
+        out_problem, PROBLEM_BAD_REQUEST,
+        "the body must be empty, {}, or {\"to\":ID} with the id of a voter, from 1 to 9007199254740991, or "
+        "with its name as a string");
+}
+
+/* Returns the ID that `value` is or names, or 0. */
+static raft_node_id read_member(const struct members *members, struct json_span value) {
+    raft_node_id id = 0;
+    if (json_type(value) == JSON_STRING) {
+        return members_resolve_name(members, value.data + 1, value.size - 2); /* A label needs no escapes. */
+    }
+    return json_type(value) == JSON_NUMBER && json_number_uint64(value, RAFT_NUMBER_MAX, &id) ? id : 0;
 }
 
 /* `out_to` is 0 when nobody is named. A member that nobody knows is refused: whoever sent it wants something that would not
  * be done. */
-static bool read_wish(struct json_span wish, raft_node_id *out_to, struct problem *out_problem) {
+static bool read_wish(const struct members *members, struct json_span wish, raft_node_id *out_to,
+                      struct problem *out_problem) {
     if (json_type(wish) != JSON_OBJECT) {
         return refuse(out_problem);
     }
@@ -34,8 +46,8 @@ static bool read_wish(struct json_span wish, raft_node_id *out_to, struct proble
     struct json_span name;
     struct json_span value;
     while (json_next_member(&cursor, &name, &value)) {
-        if (!json_string_is(name, "to") || json_type(value) != JSON_NUMBER ||
-            !json_number_uint64(value, RAFT_NUMBER_MAX, &to) || to == 0) {
+        to = read_member(members, value);
+        if (!json_string_is(name, "to") || to == 0) {
             return refuse(out_problem);
         }
     }
@@ -58,7 +70,7 @@ void transfer_handle(struct request *request) {
         hand_over(request, 0);
     } else if (!json_scan(body->data, body->size, &wish, &offset)) {
         answer_bad_json(request, body->data, body->size, offset);
-    } else if (!read_wish(wish, &to, &problem)) {
+    } else if (!read_wish(node_members(request->api->node), wish, &to, &problem)) {
         answer_problem(request, &problem);
     } else {
         hand_over(request, to);

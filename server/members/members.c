@@ -1,6 +1,7 @@
 #include "server/members/members.h"
 
 #include "server/base/fail.h"
+#include "server/base/text.h"
 
 #include <arpa/inet.h>
 #include <assert.h>
@@ -45,6 +46,16 @@ struct members_label members_label(const struct members *members, raft_node_id i
         snprintf(label.text, sizeof label.text, "%" PRIu64, id);
     }
     return label;
+}
+
+raft_node_id members_resolve_name(const struct members *members, const char *name, size_t size) {
+    for (size_t i = 0; members != NULL && i < members->count; i++) {
+        const struct members_member *member = &members->list[i];
+        if (text_equals(name, size, member->profile.name) && has_usable_name(members, member)) {
+            return member->id;
+        }
+    }
+    return 0;
 }
 
 void members_write_names(const struct members *members, struct json_writer *writer) {

@@ -66,6 +66,8 @@ struct members_label {
 /* Returns the word that follows "node" in a text for people: the member's name, or else its ID. A name is used only if it
  * is unique, is no number, and is safe inside a shell command. `members` may be NULL. */
 struct members_label members_label(const struct members *members, raft_node_id id);
+/* Returns the ID of the member whose label is that name, or 0. `members` may be NULL. */
+raft_node_id members_resolve_name(const struct members *members, const char *name, size_t size);
 /* Writes "names":{"ID":"NAME"} for the members whose label is a name, or nothing if there is none. */
 void members_write_names(const struct members *members, struct json_writer *writer);
 

@@ -33,6 +33,11 @@ class NamesTest(KubeadmTest):
             self.assertRegex(self.ctl(first, "transfer", word), rf"^node {name} leads in term")
         self.assertIn("no member has the name or ID 'cp9'", self.ctl(first, "members", "remove", "cp9", code=2))
         self.assertIn("node cp3 is a voter already", self.ctl(first, "members", "promote", "cp3"))
+        self.assertEqual(first.ask("POST", "/v1/leader/transfer", {"to": "cp4"}).json()["leader"], ids["cp4"])
+        self.assertTrue(first.ask("POST", "/v1/members/cp3/promote").json()["unchanged"])
+        self.assertEqual(first.ask("POST", "/v1/members/cp3/snapshot").status, 200)
+        self.assertEqual([member.status()["snapshot"] is not None for member in (first, second)], [False, True])
+        self.assertIn("no member has this name", first.ask("DELETE", "/v1/members/cp").json()["detail"])
         wait_for(lambda: f"leader={ids['cp4']} name=cp4" in first.log(), "the log names the leader")
 
         third.kill()
