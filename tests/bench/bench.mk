@@ -9,7 +9,7 @@ $(BUILD)/libraft-map: $(peer_objects)
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ -lraft -luv
 
 # If the package of a system cannot be installed, the benchmark skips that system and reports it.
-.PHONY: bench bench-smoke profile
+.PHONY: bench bench-smoke figures profile
 bench: all $(BUILD)/load ## measure raftd beside etcd: BENCH=writes,reads,... BENCH_SECONDS=5 BENCH_ROUNDS=3 (tests/bench/README.md)
 	@.ci/setup bench || true
 ifneq ($(findstring peers,$(or $(BENCH),peers)),)
@@ -17,6 +17,11 @@ ifneq ($(findstring peers,$(or $(BENCH),peers)),)
 	@if [ -f /usr/include/raft/uv.h ]; then $(MAKE) --no-print-directory $(BUILD)/libraft-map; fi
 endif
 	@tests/bench/run $(or $(RAFTD),$(BUILD)/raftd) $(BUILD)/load
+
+figures: all preloads linear $(BUILD)/load ## measure all figures of docs/performance.md in one run: about an hour
+	@for purpose in bench libraft zookeeper; do .ci/setup $$purpose; done; true
+	@if [ -f /usr/include/raft/uv.h ]; then $(MAKE) --no-print-directory $(BUILD)/libraft-map; fi
+	@tests/bench/figures $(BUILD)/raftd $(BUILD)/load
 
 bench-smoke: all $(BUILD)/load $(if $(wildcard /usr/include/raft/uv.h),$(BUILD)/libraft-map) ## check that the measurements still work
 	@tests/bench/smoke $(BUILD)/raftd $(BUILD)/load

@@ -5,7 +5,8 @@ from gateway import ROUNDS, Gateway, measure, show
 from peers.systems import EtcdGrpc
 from servers import Raftd, available
 
-CELLS = [Cell("Put, 64 connections", "--connections", 64), Cell("Put, 256 connections", "--connections", 256),
+CELLS = [Cell("Put, 1 connection", "--connections", 1),
+         Cell("Put, 64 connections", "--connections", 64), Cell("Put, 256 connections", "--connections", 256),
          Cell("Range of one key, 64 connections", "--connections", 64, reads=100),
          Cell("Range of one key, 256 connections", "--connections", 256, reads=100)]
 

@@ -19,6 +19,7 @@ import goals
 import grpc
 import large
 import machine
+import machines
 import outages
 import paths
 import plot
@@ -250,6 +251,11 @@ class Cells(unittest.TestCase):
 
     def test_paths_are_compared_with_commands_and_queries(self):
         self.assertEqual({method: len(pairs) for method, pairs in paths.compare("hashmap", 1, 0.05).items()}, {"PUT": 1, "GET": 1})
+
+    def test_state_machines_are_measured(self):
+        self.assertGreater(machines.measure_command_us(machines.PROGRAM, 3), 0)
+        for name in ("hashmap", "etcd"):
+            self.assertGreater(machines.measure_deletion_s(name, 800), 0)
 
     def test_keys_are_set_with_and_without_a_ttl(self):
         with large.running(lambda: Raftd(1)) as server:
