@@ -27,10 +27,11 @@ def rows(text):
 
 class ManualTest(unittest.TestCase):
     def test_readme_figures_match_the_performance_page(self):
-        cells = re.findall(r"^\| [^|]+ \| ([\d,.]+[^|]*) \| ([\d,.]+[^|]*) \|$", manual.page("README.md", "Figures"), re.MULTILINE)
-        self.assertEqual(len(cells), 6)
-        for raftd_value, other_value in cells:
-            self.assertIn(f" | {raftd_value} | {other_value} | ", manual.page("docs/performance.md"))
+        shown = re.findall(r"^\| [^|]+ \| ([\d.]+) \|$", manual.page("README.md", "Figures"), re.MULTILINE)
+        rows = ("`Put` a second, 64 connections", "`Range` of one key a second, 64 connections", "`Put` of 64 KB a second",
+                "ConfigMaps created a second")
+        measured = dict(re.findall(r"^\| ([^|]+) \|.*\| ([\d.]+) \|$", manual.page("docs/performance.md"), re.MULTILINE))
+        self.assertEqual(shown, [measured[row] for row in rows])
 
     def test_the_sum_of_the_memory_table_is_right(self):
         parts = manual.memory_mib()
