@@ -38,7 +38,7 @@ class Etcd(Node):
 
 def remove_additions(status, body):
     """Returns the status and the body of raftd's JSON response as etcd sends them. For its clients, raftd keeps the members of an error
-    that other builds of etcd have, and the status 412 (docs/etcd.md). Fails if they are missing or wrong."""
+    that other builds of etcd have, and the status 412 (docs/etcd-differences.md). Fails if they are missing or wrong."""
     if not isinstance(body, dict) or "error" not in body:
         return status, body
     if isinstance(body["error"], dict):  # An error of a stream.

@@ -78,7 +78,7 @@ until_true 10 "it still has the key" has_key
 in_container apt-get install -y --no-install-recommends etcd-server >"$work/log" 2>&1 || { cat "$work/log"; fail "etcd-server cannot be installed"; }
 [ "$(unit_property ActiveState)" = active ] || fail "it does not run beside etcd-server"
 check "etcd-server installs beside it"
-in_container sh -ec "$(sed -n '/^sudo mkdir -p .*etcd.service.d/,/daemon-reload/{s/sudo //;p}' docs/etcd-options.md)" >/dev/null
+in_container sh -ec "$(sed -n '/^sudo mkdir -p .*etcd.service.d/,/daemon-reload/{s/sudo //;p}' docs/etcd.md)" >/dev/null
 in_container sh -ec 'systemctl stop etcd; rm -r /var/lib/etcd/default; systemctl start etcd' || fail "etcd's unit does not start it"
 until_true 10 "after the manual's commands, etcd's unit runs it" in_container curl -sf -m 5 http://localhost:2379/v1/status
 in_container sh -ec 'systemctl stop etcd; rm -r /etc/systemd/system/etcd.service.d /var/lib/etcd/default'
