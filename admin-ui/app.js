@@ -14,13 +14,13 @@ import { Leaving } from "./leave.js";
 import { atOneMoment, isTorn, termAt } from "./logs.js";
 import { findCommit } from "./majority.js";
 import { NodeMenus } from "./menus.js";
-import { learnNames, shortName, withNames } from "./names.js";
+import { learnNames, nodeName, shortId, shortName, withNames } from "./names.js";
 import { OperateBox } from "./operate.js";
 import { Places } from "./places.js";
 import { drawRing } from "./ring.js";
 import { LiveStream, silentAfterMs } from "./stream.js";
 import { NodeTable } from "./tables.js";
-import { hasToken, TokenForm } from "./token.js";
+import { authorization, hasToken, TokenForm } from "./token.js";
 import { TimeLine } from "./timeline.js";
 import { conclude, judge } from "./verdict.js";
 
@@ -125,9 +125,25 @@ class Page {
         }
         if (name !== "cluster") return;
         if (performance.now() - this.last?.atMs < tornMs && isTorn(value, this.last.cluster.term)) return;
-        learnNames(value.nodes, value.names);
+        learnNames(value.nodes);
+        this.loadNames(value.nodes.find((node) => node.id === selfId)?.status);
         this.charts.series.take(value.nodes);
         this.last = { cluster: atOneMoment(value, this.last?.cluster), selfId, atMs: performance.now(), verdict: null, told: value.leader };
+        this.drawSoon();
+    }
+
+    // The stream has no names. Only members of `etcd` have them, and they change with the configuration.
+    async loadNames(own) {
+        const index = own?.configuration?.index;
+        if (!own?.machine?.startsWith("etcd") || index === this.namesIndex || this.isLoadingNames) return;
+        this.isLoadingNames = true;
+        const request = fetch("v1/cluster", { headers: authorization(), cache: "no-store", signal: AbortSignal.timeout(5000) });
+        const found = await request.then((response) => response.json()).catch(() => null);
+        this.isLoadingNames = false;
+        if (!found?.nodes) return; // The next update retries.
+        this.namesIndex = index;
+        learnNames(found.nodes, found.names ?? {});
+        this.pastMs = -Infinity;
         this.drawSoon();
     }
 
@@ -229,7 +245,8 @@ class Page {
         say("cluster-id", own?.cluster_id ? own.cluster_id.slice(0, 8) : "none yet");
         setAttribute(element("cluster-id"), "title", own?.cluster_id ?? "");
         say("version", own?.version ?? "–");
-        say("seen-from", selfId > 0 ? `node ${selfId}` : "–");
+        say("seen-from", selfId > 0 ? `node ${nodeName(selfId).length > 16 ? shortName(selfId, 14) : selfId}` : "–");
+        setAttribute(element("seen-from"), "title", `node ${nodeName(selfId)}`);
         this.operate.see(cluster, selfId);
         this.menus.see(cluster, selfId);
         this.console.motion.cluster = cluster;
@@ -267,7 +284,7 @@ class Page {
         say("sentence", sentence);
         element("to-data").hidden = state !== "full";
         setList(element("notes"), notes);
-        const title = `${headline} · raftd`;
+        const title = `${withNames(headline, false)} · raftd`;
         if (document.title !== title) document.title = title;
     }
 

@@ -2,7 +2,7 @@
 
 import { element, makeHead, say, setText, updateRows } from "./dom.js";
 import { number, wholeMilliseconds } from "./format.js";
-import { withNames } from "./names.js";
+import { addNames, labelLanes, withNames } from "./names.js";
 import { circle, draw, label, makeSvg, path, rect, scale, setSize } from "./svg.js";
 import { authorization } from "./token.js";
 
@@ -24,9 +24,9 @@ const acts = {
 const shortActs = { last_contact: "last message", commits: "first commit", answers: "first response" };
 const roles = { leads: "leader", commits: "leader", answers: "leader", follows: "follower" };
 
-function stepText({ step, node, by }) {
+function stepText({ step, node, by }, names) {
     const words = acts[step] ?? step.replaceAll("_", " ");
-    return named(words.endsWith(" ") ? `${words}${node === by ? "itself" : `node ${node}`}` : words);
+    return named(words.endsWith(" ") ? `${words}${node === by ? "itself" : (names?.get(node) ?? `node ${node}`)}` : words);
 }
 
 const columns = [
@@ -124,6 +124,7 @@ export class FailoverPanel {
             if (response?.status !== 404) this.seen = "failed"; // The next update retries.
             return;
         }
+        addNames(found.names);
         const isFirst = this.found === null;
         const away = found.nodes.filter(({ state }) => why[state]).map(({ id, state }) => `; node ${id}: ${why[state]}`);
         this.found = found;
@@ -157,7 +158,7 @@ export class FailoverPanel {
     drawSteps(svg, steps, isLabelled, { lostMs, ledMs }, isWhole) {
         const { before, nodes, time } = this.found;
         const width = Math.max(200, this.whole.clientWidth / scale());
-        const left = 14 + letterWidth * Math.max(...nodes.map(({ id }) => named(`node ${id}`).length));
+        const { labels: names, left } = labelLanes([before, ...nodes.map(({ id }) => id)], width);
         const margin = Math.max(0.5, (steps.at(-1).after - steps[0].after) * 0.08);
         const [from, to] = [steps[0].after - margin, steps.at(-1).after + margin];
         const x = (ms) => left + (width - left) * Math.min(1, Math.max(0, (ms - from) / (to - from)));
@@ -170,11 +171,11 @@ export class FailoverPanel {
         let y = isWhole ? 14 : -6;
         for (const id of ids) {
             const own = steps.filter(({ by }) => by === id);
-            const labels = own.filter(isLabelled).map((one) => ({ x: x(one.after), words: (shortActs[one.step] ?? stepText(one)) + nameTerm(one) }));
+            const labels = own.filter(isLabelled).map((one) => ({ x: x(one.after), words: (shortActs[one.step] ?? stepText(one, names)) + nameTerm(one) }));
             if (id === before && isWhole) labels.unshift({ x: x(contactMs), words: `last contact${time ? `, ${formatTime(time)}` : ""}`, kind: "outage" });
             const stacked = stackLabels(labels, width);
             y += 20 + rowHeight * Math.max(1, ...stacked.map(({ row }) => row + 1));
-            shapes.push(label("who", 0, y + 4, named(`node ${id}`)), ...this.drawRoles(id, contactMs, x, y));
+            shapes.push(label("who", 0, y + 4, names.get(id)), ...this.drawRoles(id, contactMs, x, y));
             for (const { x: at, row, left: begin, right, words, isFlipped, kind = "" } of stacked) {
                 const top = y - 13 - rowHeight * row;
                 shapes.push(path("stem", `M${at} ${y}V${top - 9}`), label(`${kind}${isFlipped ? " flipped" : ""}`, isFlipped ? right - 4 : begin + 4, top, words));

@@ -5,7 +5,7 @@ import { element, make, makeHead, say, setText, updateRows } from "./dom.js";
 import { milliseconds, number } from "./format.js";
 import { needed } from "./majority.js";
 import { stepText, place } from "./moments.js";
-import { withNames } from "./names.js";
+import { labelLanes, withNames } from "./names.js";
 import { circle, draw, label, makeSvg, path, rect, scale, setSize } from "./svg.js";
 import { authorization } from "./token.js";
 
@@ -85,7 +85,8 @@ export class SlowMotion {
 
     layOut() {
         const width = Math.max(200, this.svg.clientWidth / scale());
-        const left = width < 480 ? 58 : 84;
+        const lanes = labelLanes(this.nodes.map(({ id }) => id), width);
+        const left = Math.max(width < 480 ? 58 : 84, lanes.left);
         this.size = [width, laneHeight * (this.nodes.length + 1)];
         this.x = (x) => left + 18 + x * (width - left - 36);
         this.y = (id) => 12 + laneHeight * (1 + this.nodes.findIndex((node) => node.id === id)); // The first lane is the client's.
@@ -95,7 +96,7 @@ export class SlowMotion {
         const x = this.x(commit?.x);
         const majority = commit ? [path("majority", `M${x} 0V${this.size[1]}`), label("in majority", x - 5, 30, `majority: ${needed(this.voters)} of ${this.voters.length}`)] : [];
         setSize(this.svg, ...this.size);
-        const shapes = [label("who", 0, 16, "client"), rail(12), ...this.nodes.flatMap((node) => [rail(this.y(node.id)), ...this.lane(node)]),
+        const shapes = [label("who", 0, 16, "client"), rail(12), ...this.nodes.flatMap((node) => [rail(this.y(node.id)), ...this.lane(node, lanes.labels.get(node.id))]),
             ...this.ways.map(({ from, to, kind }) => path(`way ${kind}`, `M${from.x} ${from.y}L${to.x} ${to.y}`)), ...majority];
         draw(this.svg.firstChild, shapes.sort(([a], [b]) => (a === "text") - (b === "text")));
         this.show(this.at);
@@ -116,9 +117,9 @@ export class SlowMotion {
         return [out ? { from: here, to: there, kind } : { from: there, to: here, kind }];
     }
 
-    lane({ id, state }) {
+    lane({ id, state }, name) {
         const y = this.y(id);
-        const shapes = [label("who", 0, y, named(`node ${id}`)), label("when", 0, y + 13, why[state] ?? (this.leader === id ? "leader" : "follower"))];
+        const shapes = [label("who", 0, y, name), label("when", 0, y + 13, why[state] ?? (this.leader === id ? "leader" : "follower"))];
         const seen = this.moments.filter((moment) => moment.id === id && moment.step in spells);
         let kind = "loose";
         for (const [at, { x, step }] of seen.entries()) {

@@ -4,15 +4,16 @@
 const longestId = 4;
 const endDigits = 3;
 const longestHost = 20;
+const letterWidth = 7;
 
 const known = new Map(); // id -> {short, host}
 const given = new Map(); // id -> name, also of former members
 
-// Takes `nodes` and `names` of /v1/cluster. The node reports only unique names.
-export function learnNames(nodes, names = {}) {
+// Takes `nodes` and `names` of /v1/cluster, which has only unique names. Without `names`, the known ones stay.
+export function learnNames(nodes, names) {
     const ids = nodes.map((node) => String(node.id));
-    for (const id of ids) given.delete(id);
-    for (const [id, name] of Object.entries(names)) given.set(id, name);
+    for (const id of names ? ids : []) given.delete(id);
+    addNames(names);
     const places = nodes.map((node) => readUrl(node.url));
     let digits = endDigits;
     while (new Set(ids.map((id) => id.slice(-digits))).size < ids.length) digits += 1;
@@ -23,6 +24,10 @@ export function learnNames(nodes, names = {}) {
         const short = id.length > longestId ? `…${id.slice(-digits)}` : id;
         known.set(id, { short, host: host.length > longestHost ? `${host.slice(0, longestHost - 1)}…` : host });
     }
+}
+
+export function addNames(names = {}) {
+    for (const [id, name] of Object.entries(names)) given.set(id, name);
 }
 
 // Returns the first label (all of an IP address), the host name, and the host with its port.
@@ -59,6 +64,12 @@ export function shortName(id, longest = 16) {
     const all = [...given.keys()].map(nodeName);
     const head = [longest >> 1, longest - 1, 0].find((one) => new Set(all.map((name) => cut(name, one))).size === all.length);
     return head === undefined ? shortId(id) : cut(nodeName(id), head);
+}
+
+// Returns the label of each lane in a drawing of this width, and the space that the labels need.
+export function labelLanes(ids, width) {
+    const labels = new Map(ids.map((id) => [id, `node ${shortName(id, width < 480 ? 9 : 24)}`]));
+    return { labels, left: 14 + letterWidth * Math.max(0, ...[...labels.values()].map((text) => text.length)) };
 }
 
 // Replaces ids by names: "node 482193789" becomes "node alpha", or else "node …789 (172.18.0.3)". A short id must follow "node".

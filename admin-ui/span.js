@@ -24,9 +24,11 @@ export function spanMs(oldestMs) {
 
 // A time axis across the svg, from `span` ago until now.
 export class Axis {
+    static labelsWidth = 0; // The space for the names in the timeline. The charts below it leave the same.
+
     constructor(svg, span) {
         this.width = Math.max(200, svg.clientWidth / scale());
-        this.left = Number(svg.dataset.left ?? 64);
+        this.left = Number(svg.dataset.left ?? Math.max(64, Axis.labelsWidth));
         this.span = span;
         this.now = performance.now();
     }

@@ -2,7 +2,7 @@
 
 import { element, make, say, setText } from "./dom.js";
 import { nameNodes, number, roundDuration, wholeMilliseconds } from "./format.js";
-import { shortId, withNames } from "./names.js";
+import { labelLanes, nodeName, withNames } from "./names.js";
 import { findOutages } from "./outages.js";
 import { Axis, clockTime, dayMs, followPointer, spanMs } from "./span.js";
 import { circle, draw, label, makeSvg, rect, setSize } from "./svg.js";
@@ -199,11 +199,13 @@ export class TimeLine {
     draw() {
         if (!this.ids || !this.svg.checkVisibility()) return;
         const { ids } = this;
+        const { labels, left } = labelLanes(ids, this.svg.clientWidth);
+        Axis.labelsWidth = left;
         const axis = new Axis(this.svg, this.span());
         const height = ids.length * laneHeight;
         const spells = new Map(ids.map((id) => [id, this.spells(this.nodes.find((node) => node.id === id) ?? { id }, axis.now)]));
         setSize(this.svg, axis.width, height + 32);
-        draw(this.svg, [...axis.shade(this.outages, height), ...axis.marks(height), ...ids.flatMap((id, row) => this.lane(id, spells.get(id), (row + 0.5) * laneHeight, axis)), ...axis.cursor(height)]);
+        draw(this.svg, [...axis.shade(this.outages, height), ...axis.marks(height), ...ids.flatMap((id, row) => this.lane(id, labels.get(id), spells.get(id), (row + 0.5) * laneHeight, axis)), ...axis.cursor(height)]);
         say("time-at", axis.pointed() === null ? "Point at a moment, or use the arrow keys, to see its values." : this.tellMoment(spells, axis.pointed()));
     }
 
@@ -226,8 +228,8 @@ export class TimeLine {
         return { from: own ?? any, kind: !(own || status) || events.some(({ kind }) => kind === "started") ? "unknown" : "follower" };
     }
 
-    lane(id, spells, middle, axis) {
-        const shapes = [label("who", 0, middle + 4, `node ${shortId(id)}`)];
+    lane(id, name, spells, middle, axis) {
+        const shapes = [label("who", 0, middle + 4, name)];
         const reigns = [];
         for (const { from, to, kind, term } of spells) {
             if (to < axis.now - axis.span) continue;
@@ -286,7 +288,7 @@ export class TimeLine {
             if (won && kind === "follows") won.followers = [...new Set([...won.followers, id])].sort((a, b) => a - b);
             return !won;
         }).slice(0, sentencesShown);
-        const key = newest.map((event) => `${event.id}${event.kind}${event.followers}${Math.round(event.atMs / 200)}`).join();
+        const key = newest.map((event) => `${nodeName(event.id)}${event.kind}${event.followers}${Math.round(event.atMs / 200)}`).join();
         const list = element("time-list");
         if (key !== this.told) {
             this.told = key;

@@ -103,7 +103,7 @@ export class Console {
 		say("console-words", kinds[kind].words);
 		say("console-label", `${kinds[kind].noun}: ${this.examples.language}`);
 		say("console-send", kinds[kind].verb);
-		setPlain(element("motion-offer"), this.examples.first?.words ?? "Write a command for your state machine below.");
+		setPlain(element("motion-offer"), this.examples.first?.words ?? "Write a command for your state machine above.");
 		element("console").dataset.kind = kind;
 		element("console-examples").replaceChildren(...examples.map(([name, text]) => makeButton(name, () => this.offer(text, true), "small mono")));
 		if (this.text.value === this.offered) this.offer(examples[0]?.[1] ?? "");

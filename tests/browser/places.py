@@ -11,7 +11,7 @@ TAB, ENTER = "\ue004", "\ue007"
 VIEWS = {
     "#/": ["Cluster"],
     "#/data": ["Data"],
-    "#/console": ["In slow motion", "Console"],
+    "#/console": ["Console", "In slow motion"],
     "#/history": ["Timeline", "Events", "Load"],
     "#/operate": ["Cluster", "Operate"],
 }

@@ -26,6 +26,7 @@ import data  # noqa: E402
 import data_parts  # noqa: E402
 import drawing  # noqa: E402
 import endurance  # noqa: E402
+import etcd_members  # noqa: E402
 import failing  # noqa: E402
 import failover  # noqa: E402
 import faults  # noqa: E402
@@ -45,10 +46,10 @@ from webdriver import Browser  # noqa: E402
 
 STATES = [states.DesignedStates, states.PureParts, accessible.AccessibleStates, places.Places, history.HistoryOfNodes, ring.Ring,
           endurance.HourOfUpdates, data_parts.DataParts]
-STATES += [console.Console, members.Nodes, rows.Rows, clicks.Clicks]
+STATES += [etcd_members.Names, console.Console, members.Nodes, rows.Rows, clicks.Clicks]
 STATES += [verdicts.Verdicts, verdicts.Advice, verdicts.CurrentValues]
 CLUSTERS = [drawing.Drawing, faults.FaultyCluster, past.PastOfCluster, failover.FailoverOfCluster, motion.SlowMotionOfCluster,
-            console.ConsoleOfMachines,
+            console.ConsoleOfMachines, etcd_members.EtcdMembers,
             access.TokenCluster, foreign.ForeignPages, busy.BusyCluster]
 CLUSTERS += [*data.CASES, failing.FailingClients]
 
