@@ -5,7 +5,7 @@ import { element, setText } from "./dom.js";
 import { milliseconds, number, prose, shorten } from "./format.js";
 import { markSent } from "./leave.js";
 import { makeCommand } from "./parts.js";
-import { layOut } from "./raw.js";
+import { isJson, layOut } from "./raw.js";
 import { authorization, hasToken } from "./token.js";
 
 const longestShown = 256 * 1024;
@@ -29,13 +29,14 @@ export class AnswerView {
         this.hint = parent.querySelector(".curl + .hint");
         this.result = parent.querySelector(".result");
         this.busy = false;
+        this.decode = null; // Takes the body of a successful response, and returns {text, words, isError} to show.
         this.another = parent.querySelector(".another");
         this.another.addEventListener("click", () => document.dispatchEvent(new Event("another-token")));
     }
 
-    // request is {method, path, headers, body}, without the token. `options` are further arguments of curl.
+    // request is {method, path, headers, body}, without the token, or null. `options` are further arguments of curl.
     showRequest(request, hint = "", options = []) {
-        setText(this.curl, curlCommand(request, options));
+        setText(this.curl, request ? curlCommand(request, options) : "");
         setText(this.hint, `${describeVariables()} ${hint}`.trim());
     }
 
@@ -88,8 +89,9 @@ export class AnswerView {
         if (told("Raft-Node")) facts.push(`from node ${told("Raft-Node")}`);
         for (const name of ["index", "term"]) if (response.ok && told(`Raft-${name}`)) facts.push(`${name} ${number(Number(told(`Raft-${name}`)))}`);
         if (told("Raft-Consistency")) facts.push(told("Raft-Consistency"));
-        const words = response.ok ? duplicateWords(text) : problemWords(text, changes);
-        this.show(response.ok ? "fine" : "bad", facts.join(" · "), words, text);
+        const decoded = (response.ok && isJson(text) && this.decode?.(text)) || {};
+        const words = response.ok ? decoded.words || duplicateWords(text) : problemWords(text, changes);
+        this.show(response.ok && !decoded.isError ? "fine" : "bad", facts.join(" · "), words, decoded.text ?? text);
         this.another.hidden = response.status !== 401 && !(response.status === 403 && hasToken());
     }
 

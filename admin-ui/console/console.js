@@ -1,4 +1,4 @@
-// The Console: one form that proposes a command or runs a query, with the request as a curl command and the response as it came.
+// The Console: one form that proposes a command or runs a query, with the request as a curl command and its response.
 
 import { AnswerView } from "../answer.js";
 import { element, make, say, setAttribute, setPlain } from "../dom.js";
@@ -7,6 +7,7 @@ import { SlowMotion } from "../motion.js";
 import { makeButton } from "../parts.js";
 import { may, principal } from "../principal.js";
 import { items, members, reveal } from "../raw.js";
+import { decodeResponse, encodeRequest, findKind } from "./etcd.js";
 import { findExamples } from "./examples.js";
 
 // Longer than the node's own timeout, so that its response, which has the outcome, arrives first.
@@ -59,6 +60,7 @@ export class Console {
 			if (!event.repeat) this.form.requestSubmit();
 		});
 		this.text.addEventListener("input", () => {
+			if (this.examples.isEtcd) return this.choose(findKind(this.text.value), true);
 			const reads = this.examples.isSql && isReading(this.text.value);
 			// Switches back only from a choice that was not the user's.
 			if (reads ? this.wanted === "propose" : this.isGuessed) this.choose(reads ? "query" : "propose", reads);
@@ -133,8 +135,19 @@ export class Console {
 		this.send("propose", first.text, true);
 	}
 
-	makeBody(text) {
-		return this.examples.isSql && !text.trimStart().startsWith("{") ? reveal(JSON.stringify({ sql: text })) : text;
+	// Returns the body of the request. If there is none, shows the cause when `isSent`, and returns null.
+	makeBody(kind, text, isSent) {
+		if (!this.examples.isEtcd) return this.examples.isSql && !text.trimStart().startsWith("{") ? reveal(JSON.stringify({ sql: text })) : text;
+		const needed = findKind(text) ?? kind;
+		let cause = mayPropose() ? `This is a ${kinds[needed].noun.toLowerCase()}: choose "${kinds[needed].verb}" above.` : "This token may only query.";
+		try {
+			if (needed === kind) return encodeRequest(text);
+		} catch (error) {
+			cause = error.message;
+		}
+		this.view.showRequest(null);
+		if (isSent) this.view.show("bad", "not sent", cause, "");
+		return null;
 	}
 
 	makeRequest(kind, body, isTraced) {
@@ -146,7 +159,8 @@ export class Console {
 	// Shows the request that the form would send. Once one was sent, that one stays beside its response.
 	preview() {
 		if (this.history.length > 0) return;
-		const body = this.makeBody(this.text.value);
+		const body = this.makeBody(this.kind, this.text.value, false);
+		if (body === null) return;
 		this.useKeyFor(body);
 		this.view.showRequest(this.makeRequest(this.kind, body, element("slowly").checked));
 	}
@@ -167,12 +181,16 @@ export class Console {
 
 	async send(kind, text, isTraced) {
 		if (this.view.busy) return;
-		const body = this.makeBody(text);
+		const body = this.makeBody(kind, text, true);
+		if (body === null) return;
+		const { isEtcd } = this.examples;
 		const isCommand = kind === "propose";
 		if (isCommand) this.useKeyFor(body);
 		const request = this.makeRequest(kind, body, isTraced);
 		this.remember(kind, text);
-		this.view.showRequest(request, isCommand ? "Its idempotency key keeps it from being applied twice." : "");
+		const hint = isCommand ? "Its idempotency key keeps it from being applied twice." : "";
+		this.view.showRequest(request, isEtcd ? `With curl, keys and values are base64. ${hint}` : hint);
+		this.view.decode = isEtcd ? (json) => decodeResponse(json, body) : null;
 		say("console-request", "Request, as it was sent");
 		// The previous response would be mistaken for this one's.
 		const slow = setTimeout(() => this.view.show("idle", "in progress", "", ""), slowMs);

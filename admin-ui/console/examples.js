@@ -1,7 +1,8 @@
 // Example commands and queries for the state machines that ship with raftd.
 
+import { shellQuote } from "../format.js";
+
 const json = JSON.stringify;
-const base64 = (text) => btoa(String.fromCharCode(...new TextEncoder().encode(text)));
 
 // Each function takes the key prefix that the token may use. `first` is the command of the invitation to slow motion: it is sent with
 // one click, so it never overwrites anything.
@@ -20,14 +21,15 @@ const machines = {
 		propose: { write: json({ op: "write", value: 1 }), cas: json({ op: "cas", expected: 1, value: 2 }) },
 		query: { read: json({ op: "read" }) },
 	}),
-	etcd: (prefix, key = base64(`${prefix}greeting`), put = { key, value: base64("hello") }) => ({
+	etcd: (prefix, key = `${prefix}greeting`, word = shellQuote(key)) => ({
 		first: {
-			text: json({ txn: { compare: [{ key, target: "CREATE", create_revision: 0 }], success: [{ request_put: put }] } }),
-			words: `It creates the key ${json(`${prefix}greeting`)}, unless that exists.`,
+			text: json({ txn: { compare: [{ key, target: "CREATE", create_revision: 0 }], success: [{ request_put: { key, value: "hello" } }] } }),
+			words: `It creates the key ${json(key)}, unless that exists.`,
 		},
-		propose: { put: json({ put }), delete: json({ deleterange: { key } }) },
-		query: { range: json({ range: { key } }) },
-		language: "JSON, with keys and values in base64",
+		propose: { put: `put ${word} "hello world"`, del: `del ${word}`, JSON: json({ put: { key, value: "hello" } }) },
+		query: { get: `get ${word}`, list: `get --prefix ${shellQuote(prefix)} --keys-only --limit=100`, JSON: json({ range: { key } }) },
+		language: "as for etcdctl, or JSON with keys and values as text",
+		isEtcd: true,
 	}),
 	sqlite: () => ({
 		first: { text: "CREATE TABLE IF NOT EXISTS people (name TEXT)", words: 'It creates the table "people", unless that exists.' },
@@ -38,7 +40,7 @@ const machines = {
 	}),
 };
 
-// Returns {first, propose, query, language, isSql}. In `machine`, a dash precedes the version.
+// Returns {first, propose, query, language, isSql, isEtcd}. In `machine`, a dash precedes the version.
 export function findExamples(machine, prefix = "") {
 	const name = machine?.split("-")[0];
 	return { propose: {}, query: {}, language: "any JSON value", ...(Object.hasOwn(machines, name) && machines[name](prefix)) };

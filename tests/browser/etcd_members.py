@@ -1,5 +1,6 @@
-"""Tests of nodes that run with etcd's options: the members' names."""
+"""Tests of nodes that run with etcd's options: the members' names, and the Console with text instead of base64."""
 
+import base64
 import json
 import subprocess
 
@@ -22,6 +23,17 @@ import("./names.js").then(({ learnNames, shortName, withNames }) => {
     done([withNames(withNames(text)), ...ids.map((id) => shortName(id, 9))]);
 });
 """
+REJECTED = {
+    "put color": "An argument is missing", "put color dark red": "Too many arguments", "del a z": "Too many arguments",
+    "put color 'red": "A quote is not closed", 'put color "$RED"': "single quotes", "del --prefix $APP": "no shell",
+    'put color {"a":1}': "no shell", "del a\ndel b": "one command at a time", "put n -1": "Unknown option -1",
+    "get a --limit=x": "Invalid value of --limit", "del a --prefi": "Unknown option --prefi", "watch a": "takes get, put and del",
+    '{"put":{"key":"a"': "Invalid JSON in line 1", '{"put":{"key":"a","value":5}}': '"value": expected text',
+}
+
+
+def encode(data: bytes) -> str:
+    return base64.b64encode(data).decode()
 
 
 class EtcdCluster(Cluster):
@@ -64,14 +76,66 @@ class EtcdMembers(PageCase):
         if self.raftd is None:
             self.skipTest("needs --raftd to start nodes of its own")
 
-    def test_the_page_has_names(self) -> None:
+    def run_line(self, line: str) -> dict:
+        """Types a line, which also chooses between command and query, and sends it."""
+        return self.send("propose", line)
+
+    def read_result(self, line: str) -> dict:
+        shown = self.run_line(line)
+        self.assertRegex(shown["outcome"], "^200 OK · .* from node Alpha", shown)
+        return json.loads(shown["answer"])["result"]
+
+    def read_pairs(self, line: str) -> list:
+        return [(pair["key"], pair.get("value")) for pair in self.read_result(line).get("kvs", [])]
+
+    def test_console_takes_text_and_the_page_has_names(self) -> None:
         with EtcdCluster(self.raftd) as cluster:
             names = lambda: cluster.ask(1, "/v1/cluster").get("names", {})  # noqa: E731
             wait_for(lambda: len(names()) == len(NAMES), PATIENCE, "all names")
             self.open_page(cluster.url(1), width=390, height=844, place="#/console")
             self.wait_for_words("#seen-from", "node Alpha")
             self.assertLess(self.browser.run("return document.getElementById('console-send').getBoundingClientRect().bottom"), 844)
+            self.check_commands(cluster)
+            self.check_bytes(cluster)
+            self.check_errors()
             self.check_names(cluster, {name: int(one) for one, name in names().items()})
+
+    def check_commands(self, cluster: Cluster) -> None:
+        for line in ("put city Zürich", r'''etcdctl put app/a "it's \"b\" \n"''', "put 'app/b c' '{\"key\": \"$x\"}'", r"put -- app0 -1\ 2"):
+            self.read_result(line)
+        self.assertEqual("Zürich", subprocess.check_output(["curl", "-s", f"{cluster.url(1)}/v1/kv/city"], text=True))
+        for line in ("get city", '{"range":{"key":"city"}}', "get --from-key b"):
+            self.assertEqual([("city", "Zürich")], self.read_pairs(line))
+        both = [("app/a", 'it\'s "b" \\n'), ("app/b c", '{"key": "$x"}')]
+        self.assertEqual(both, self.read_pairs("get --prefix app/"))
+        self.assertEqual([*both, ("app0", "-1 2")], self.read_pairs("get app b"))
+        self.assertEqual([("app/a", None)], self.read_pairs('get "" --prefix --keys-only --limit 1'))
+        printed = json.loads(subprocess.check_output(["sh", "-c", self.browser.text("#console .curl code")], stderr=subprocess.DEVNULL))
+        self.assertEqual([encode(b"app/a")], [pair["key"] for pair in printed["result"]["kvs"]])
+        lease = 2**62 + 1
+        self.assertEqual(str(lease), self.read_result(f'{{"grant":{{"TTL":600,"ID":{lease}}}}}')["ID"])
+        self.read_result(f"put held x --lease={lease:x}")
+        self.assertEqual(str(lease), self.read_result("get held")["kvs"][0]["lease"])
+        self.assertEqual("2", self.read_result("del app/ --prefix")["deleted"])
+        self.assertEqual("No key matches.", self.run_line("get app/a")["problem"])
+
+    def check_bytes(self, cluster: Cluster) -> None:
+        for data, shown in ((b"\xff\0", {"base64": "/wA="}), (b"k8s\0", {"base64": "azhzAA=="}), ("\ufeffa\u202e\r\n".encode(), "\ufeffa\u202e\r\n")):
+            self.read_result(json.dumps({"put": {"key": "bytes", "value": shown}}))
+            stored = cluster.ask(1, "/v3/kv/range", json.dumps({"key": encode(b"bytes")}).encode())
+            self.assertEqual(encode(data), stored["kvs"][0]["value"])
+            self.assertEqual([("bytes", shown)], self.read_pairs("get bytes"))
+        self.assertNotIn("\u202e", self.browser.text("#console pre"))
+
+    def check_errors(self) -> None:
+        for line, cause in REJECTED.items():
+            shown = self.run_line(line)
+            self.assertEqual(("not sent", ""), (shown["outcome"], self.browser.text("#console .curl code")), line)
+            self.assertIn(cause, shown["problem"], line)
+        self.assertIn("lease not found", self.run_line("put a b --lease=5")["problem"])
+        self.browser.click("#query")
+        self.browser.click("#console-send")
+        self.wait_for_words("#console .problem", 'choose "Propose"')
 
     def check_names(self, cluster: Cluster, ids: dict) -> None:
         long_name = NAMES[3]
