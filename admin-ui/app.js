@@ -14,7 +14,7 @@ import { Leaving } from "./leave.js";
 import { atOneMoment, isTorn, termAt } from "./logs.js";
 import { findCommit } from "./majority.js";
 import { NodeMenus } from "./menus.js";
-import { learnNames, nodeName, shortId, shortName, withNames } from "./names.js";
+import { learnNames, nodeName, shortName, withNames } from "./names.js";
 import { OperateBox } from "./operate.js";
 import { Places } from "./places.js";
 import { drawRing } from "./ring.js";

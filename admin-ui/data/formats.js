@@ -16,22 +16,31 @@ export function decodeFile(bytes, warnings) {
 	return text.replace(/^\ufeff/, "").replace(/\r\n?/g, "\n");
 }
 
-// -- .env
+// -- .env, with the same values as api/raftctl/keys/key_file.c
 
-const filler = /(?:\s+|[#;].*)*/y;
-const name = /(?:export[ \t]+)?([^\s="']+(?<![+:?!]))[ \t]*=/y;
-const quoted = /[ \t]*(?:"([^"\\]*(?:\\[^\n][^"\\]*)*)"|'([^']*(?:'\\''[^']*)*)')[ \t]*(?:#[^\n]*)?(?=\n|$)/y;
+const filler = /(?:[ \t\n\ufeff]+|(?:[#;]|\/\/(?= |[^=\n]*(?:\n|$)))[^\n]*|\/\*[^]*?\*\/)*/y;
+const bareName = /(?!export[ \t]*(?:\n|$))(?:export[ \t]+)?[A-Za-z_]\w*[ \t]*(?=\n|$)/y;
+const name = /(?:export[ \t]+)?(?![!$%&*<>|-]|\/\*|\/\/(?![^\s=]*(?<=\/):))([^\0- \xa0="']+(?<![+:?!]))[ \t]*=/y;
+// A quote inside single quotes is '\'' or \', unless the latter can end the value.
+const innerQuote = /'\\''|\\'(?!\\''|[ \t]*(?:[#\n]|$))/;
+// The lookahead prevents backtracking.
+const quoted = new RegExp(String.raw`[ \t]*(?:"([^"\\]*(?:\\[^][^"\\]*)*)"|'(?=((?:[^'\\]+|${innerQuote.source}|\\)*))\2')[ \t]*(?:#[^\n]*)?(?=\n|$)`, "y");
 
 function* readDotenv(text, warnings) {
 	for (let at = 0; (at += matchAt(filler, text, at)[0].length) < text.length; ) {
+		if (text.includes("=") && matchAt(bareName, text, at)) {
+			warnings.add("Names without = and a value are skipped.");
+			at = bareName.lastIndex;
+			continue;
+		}
 		const [head, key] = matchAt(name, text, at) ?? fail("expected NAME=VALUE; a file that does not begin with { or [ is read as .env", at);
 		const [rest, double, single] = matchAt(quoted, text, at + head.length) ?? matchAt(/[^\n]*/y, text, at + head.length);
-		let value = single?.replaceAll("'\\''", "'") ?? double?.replace(/\\([nrt"\\$`])/g, (escape, sign) => ({ n: "\n", r: "\r", t: "\t" })[sign] ?? sign);
+		let value = single?.replace(/'\\''|\\'(?!\\'')/g, "'") ?? double?.replace(/\\([nrt"\\$`])/g, (escape, sign) => ({ n: "\n", r: "\r", t: "\t" })[sign] ?? sign);
 		if (value === undefined) {
-			value = rest.split(/[ \t]#/)[0].trim();
+			value = rest.split(/[ \t]#/)[0].match(/[^ \t](?:.*[^ \t])?/s)?.[0] ?? "";
 			if (/^["']/.test(value)) fail("the closing quote is missing, or text follows it", at);
 		}
-		if (!single && value.includes("${")) warnings.add("Variables such as ${NAME} are not expanded.");
+		if ((single === undefined ? /\$[{$A-Za-z_]/ : /\$\{/).test(value)) warnings.add("Variables such as ${NAME} are not expanded.");
 		yield { key: { text: key }, value: { text: value }, at };
 		at += head.length + rest.length;
 	}
@@ -51,6 +60,10 @@ function readBase64(base64, at) {
 
 function detectFormat(first, isAlone) {
 	if (Array.isArray(first)) return first[0]?.op ? "raftd export" : "consul kv export";
+	const names = Object.keys(first).sort().join();
+	if ((first.type === "about:blank" && "status" in first) || names === "code,error,message") fail("this is an error response, not keys: the request that wrote it has failed", 0);
+	if (names === "index,result,term") fail("this is a response of /v1/query; save the keys with Export", 0);
+	if (names === "entries,index,more" && Array.isArray(first.entries)) fail("this is a list of /v1/kv; use raftctl import", 0);
 	if (first.header?.revision) return "etcdctl get -w json";
 	return !isAlone || (first.op && (first.key ?? first.key_base64) !== undefined) || first.put?.key ? "raftd export" : "JSON object";
 }

@@ -51,6 +51,8 @@ ONE_KEY = ["a", "é", 0]
 VALID_FILES = {
     '# note\nexport a = é # note\nb="1\\n\n2" \nc=\'it\'\\\'\'s\'\nd=\ne=x#y':
         [".env", ONE_KEY, ["b", "1\n\n2", 0], ["c", "it's", 0], ["d", "", 0], ["e", "x#y", 0]],
+    "// note\nBARE\nexport TOO\na='it\\'s'\nb='C:\\' # note\nc='x\\''\nd=\xa0x\xa0\ne=\"1\\\n2\"\n/* f=1 */":
+        [".env", ["a", "it's", 0], ["b", "C:\\", 0], ["c", "x'", 0], ["d", "\xa0x\xa0", 0], ["e", "1\\\n2", 0]],
     '{"a": "é",\n "key": 10000000000000000001,\n "url": "http://x/#y"}':
         ["JSON object", ONE_KEY, ["key", "10000000000000000001", 0], ["url", "http://x/#y", 0]],
     '{"op":"put","key":"a","value":"é"}\n\n{"op":"set","key_base64":"Yg==","value":[1.0],"ttl_ms":5}\n':
@@ -60,7 +62,13 @@ VALID_FILES = {
     '{"header":{"revision":2},"kvs":[{"key":"YQ==","value":"w6k=","version":1}],"count":1}': ["etcdctl get -w json", ONE_KEY],
 }
 INVALID_FILES = {
-    "a=1\nb": "2: expected NAME=VALUE",
+    "a=1\nb c": "2: expected NAME=VALUE",
+    "a=1\n//b=2": "2: expected NAME=VALUE",
+    "word": "1: expected NAME=VALUE",
+    '{"type":"about:blank","title":"Unauthorized","status":401,"code":"unauthorized"}': "1: this is an error response",
+    '{"error":"no leader","code":14,"message":"no leader"}': "1: this is an error response",
+    '{"index":5,"term":2,"result":{}}': "1: this is a response of /v1/query",
+    '{"index":5,"entries":[],"more":false}': "1: this is a list of /v1/kv",
     "a=1\nb+=2": "2: expected NAME=VALUE",
     'a="1\nb="2"': "1: the closing quote is missing",
     '{\n"a": 1\n"b": 2}': "3: expected a comma",
