@@ -3,7 +3,7 @@
 import { curlCommand, describeVariables } from "./curl.js";
 import { element, say } from "./dom.js";
 import { nameNodes, percent, plural, shellQuote } from "./format.js";
-import { canVote, findLeader, needed } from "./majority.js";
+import { canVote, findLeader, findPeer, needed } from "./majority.js";
 import { makeCommand } from "./parts.js";
 import { principal } from "./principal.js";
 import { hasToken } from "./token.js";
@@ -121,7 +121,7 @@ export function confirmAction(action, member) {
 // Returns how far a member has caught up, as the leader reports it, or "".
 export function describeProgress(cluster, id) {
     const status = findLeader(cluster?.nodes ?? [])?.status;
-    const peer = status?.peers.find((one) => one.id === id);
+    const peer = findPeer(status, id);
     if (!peer) return "";
     if (peer.state === "snapshot") return `Node ${id} is receiving a snapshot: ${percent((peer.snapshot_percent ?? 0) / 100)}.`;
     const lag = Math.max(0, status.last_index - peer.match_index);
@@ -132,24 +132,22 @@ export const findContact = (nodes, leader) => nodes.find((node) => node.id === l
 
 export const isLoopback = (url) => /^https?:\/\/(127\.0\.0\.1|localhost)[:/]/.test(url);
 
-export const describeRisk = (command) => (command.includes(" --insecure") ? "With --insecure, anyone who can reach its port has full access. Outside a private network, use --token-file." : "");
+// Returns what the user must know about the command that starts a node, or "".
+export function describeRisk(command) {
+    const path = command.includes(" --machine ./") ? "Correct the path after --machine: nodes report only the name. " : "";
+    return path + (command.includes(" --insecure") ? "With --insecure, anyone who can reach its port has full access. Outside a private network, use --token-file." : "");
+}
 
 // Only a node with etcd's options reports open_urls.
 export const hasEtcdOptions = (nodes) => nodes.some((node) => node.status?.open_urls);
 
-// Returns the value of --machine. A node reports only the name of a library or program, so its path is a guess that the user can correct.
-export function describeMachine(nodes) {
-    const name = nodes.find((node) => node.status)?.status.machine ?? "hashmap";
-    const builtIn = name.match(/^(hashmap|register|etcd|sqlite)(-\d+)?$/)?.[1];
-    return { value: builtIn ?? `./${name}.so`, isGuess: !builtIn };
-}
-
 // Returns the command that starts a node which joins through `member`. A port that others can reach needs tokens or --insecure.
-export function makeStartCommand({ id, url, machine }, member, ...more) {
+export function makeStartCommand(id, url, member, ...more) {
     const port = url.match(/:(\d+)\/?$/)?.[1] ?? (url.startsWith("https:") ? 443 : 80);
     const isLocal = isLoopback(url);
     const options = ["--id", id, "--listen", `${isLocal ? "127.0.0.1" : "0.0.0.0"}:${port}`, "--advertise", url, "--data-dir", isLocal ? `raftd-data-${id}` : "/var/lib/raftd", "--join", member.url];
-    if (machine !== "hashmap") options.push("--machine", machine);
+    const machine = member.status?.machine ?? "hashmap";
+    if (machine !== "hashmap") options.push("--machine", machine.match(/^(register|etcd|sqlite)(-\d+)?$/)?.[1] ?? `./${machine}.so`);
     if (hasToken() || principal()?.credential === "certificate") options.push("--token-file", "/etc/raftd/tokens");
     else if (!isLocal) options.push("--insecure");
     return ["raftd", ...options, ...more].map((one) => shellQuote(String(one))).join(" ");

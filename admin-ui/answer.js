@@ -2,7 +2,7 @@
 
 import { curlCommand, describeVariables } from "./curl.js";
 import { element, setText } from "./dom.js";
-import { milliseconds, number, prose, shorten } from "./format.js";
+import { latency, number, prose, shorten } from "./format.js";
 import { markSent } from "./leave.js";
 import { makeCommand } from "./parts.js";
 import { isJson, layOut } from "./raw.js";
@@ -16,8 +16,6 @@ const outcomeWords = {
 };
 
 const tokenCure = " Enter a token with this permission, or ask the cluster's operator for one.";
-
-const formatTime = (ms) => (ms < 1000 ? milliseconds(ms) : `${(ms / 1000).toFixed(2)} s`);
 
 export class AnswerView {
     // The command and the response are appended to `parent`. The primary button of `section`, if any, sends the request.
@@ -85,7 +83,7 @@ export class AnswerView {
 
     showAnswer(response, text, tookMs, changes) {
         const told = (name) => response.headers.get(name);
-        const facts = [`${response.status}${response.ok ? " OK" : ""}`, `${formatTime(tookMs)} in the browser`];
+        const facts = [`${response.status}${response.ok ? " OK" : ""}`, `${latency(tookMs)} in the browser`];
         if (told("Raft-Node")) facts.push(`from node ${told("Raft-Node")}`);
         for (const name of ["index", "term"]) if (response.ok && told(`Raft-${name}`)) facts.push(`${name} ${number(Number(told(`Raft-${name}`)))}`);
         if (told("Raft-Consistency")) facts.push(told("Raft-Consistency"));
@@ -98,7 +96,7 @@ export class AnswerView {
     showSilence(error, tookMs, changes) {
         const why = error.name === "TimeoutError" ? `No response within ${this.giveUpMs / 1000} s.` : "The connection to this node failed.";
         const outcome = changes ? ` ${outcomeWords.unknown}` : "";
-        this.show("bad", `no response · ${formatTime(tookMs)}`, `${why}${outcome}`, "");
+        this.show("bad", `no response · ${latency(tookMs)}`, `${why}${outcome}`, "");
     }
 
     // Hides the response.

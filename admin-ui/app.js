@@ -4,7 +4,7 @@ import { ChartPanel } from "./charts/panel.js";
 import { Console } from "./console/console.js";
 import { DataPanel } from "./data/panel.js";
 import { DoctorPanel } from "./doctor.js";
-import { element, isWebAddress, make, say, setAttribute, setList, setNumber, setPlain } from "./dom.js";
+import { element, isWebAddress, make, say, setAttribute, setNumber, setPlain, setText, updateChildren } from "./dom.js";
 import { EntryBox } from "./entry.js";
 import { FailoverPanel } from "./failover.js";
 import { duration } from "./format.js";
@@ -14,13 +14,13 @@ import { Leaving } from "./leave.js";
 import { atOneMoment, isTorn, termAt } from "./logs.js";
 import { findCommit } from "./majority.js";
 import { NodeMenus } from "./menus.js";
-import { learnNames, nodeName, shortName, withNames } from "./names.js";
+import { hasName, learnNames, shortName, withNames } from "./names.js";
 import { OperateBox } from "./operate.js";
 import { Places } from "./places.js";
 import { drawRing } from "./ring.js";
 import { LiveStream, silentAfterMs } from "./stream.js";
 import { NodeTable } from "./tables.js";
-import { authorization, hasToken, TokenForm } from "./token.js";
+import { getJson, hasToken, TokenForm } from "./token.js";
 import { TimeLine } from "./timeline.js";
 import { conclude, judge } from "./verdict.js";
 
@@ -53,6 +53,7 @@ class Page {
             (index) => this.entry.known.get(index),
             (id) => this.table.rows.get(id)?.lane,
         );
+        element("ring").addEventListener("click", ({ target }) => this.table.showDetails(Number(target.dataset.id), true));
         this.time = new TimeLine();
         this.charts = new ChartPanel();
         this.doctor = new DoctorPanel();
@@ -126,25 +127,19 @@ class Page {
         if (name !== "cluster") return;
         if (performance.now() - this.last?.atMs < tornMs && isTorn(value, this.last.cluster.term)) return;
         learnNames(value.nodes);
-        this.loadNames(value.nodes.find((node) => node.id === selfId)?.status);
+        this.loadNames(value.nodes.find((node) => node.id === selfId)?.status?.configuration?.index);
         this.charts.series.take(value.nodes);
         this.last = { cluster: atOneMoment(value, this.last?.cluster), selfId, atMs: performance.now(), verdict: null, told: value.leader };
         this.drawSoon();
     }
 
-    // The stream has no names. Only members of `etcd` have them, and they change with the configuration.
-    async loadNames(own) {
-        const index = own?.configuration?.index;
-        if (!own?.machine?.startsWith("etcd") || index === this.namesIndex || this.isLoadingNames) return;
-        this.isLoadingNames = true;
-        const request = fetch("v1/cluster", { headers: authorization(), cache: "no-store", signal: AbortSignal.timeout(5000) });
-        const found = await request.then((response) => response.json()).catch(() => null);
-        this.isLoadingNames = false;
-        if (!found?.nodes) return; // The next update retries.
+    // The stream has no names. They change with the configuration.
+    async loadNames(index) {
+        if (index === this.namesIndex) return;
         this.namesIndex = index;
-        learnNames(found.nodes, found.names ?? {});
-        this.pastMs = -Infinity;
-        this.drawSoon();
+        const { nodes, names = {} } = await getJson("v1/cluster");
+        if (nodes) learnNames(nodes, names);
+        else this.namesIndex = null; // The next update retries.
     }
 
     drawSoon() {
@@ -165,10 +160,9 @@ class Page {
     }
 
     judge({ cluster, selfId, atMs }) {
-        const verdict = judge(cluster, selfId, atMs - this.led.atMs < movingMs ? this.led.id : 0, this.judged, atMs);
-        this.judged = verdict;
-        if (cluster.leader > 0 && verdict.state !== "deaf") this.led = { id: cluster.leader, atMs };
-        return verdict;
+        this.judged = judge(cluster, selfId, atMs - this.led.atMs < movingMs ? this.led.id : 0, this.judged, atMs);
+        if (cluster.leader > 0 && this.judged.state !== "deaf") this.led = { id: cluster.leader, atMs };
+        return this.judged;
     }
 
     showSilence() {
@@ -191,13 +185,11 @@ class Page {
     drawOthers() {
         const others = (this.last?.cluster.nodes ?? []).filter((node) => node.id !== this.last.selfId && isWebAddress(node.client_url));
         element("others").hidden = others.length === 0;
-        const list = element("other-links");
-        if (list.children.length !== others.length)
-            list.replaceChildren(...others.map((node, at) => make("li", {}, make("a", {}, withNames(`node ${node.id}, ${node.client_url}`)), make("span", { id: `other-${at}` }))));
-        for (const [at, node] of others.entries()) {
-            setAttribute(list.children[at].firstChild, "href", new URL(location.hash, node.client_url).href);
-            say(`other-${at}`, node.reachable ? "" : " (did not respond either)");
-        }
+        updateChildren(element("other-links"), others, () => make("li", {}, make("a"), make("span")), ({ children: [link, note] }, node) => {
+            setText(link, `node ${node.id}, ${node.client_url}`);
+            setAttribute(link, "href", new URL(location.hash, node.client_url).href);
+            setText(note, node.reachable ? "" : " (did not respond either)");
+        });
     }
 
     showRefusal(status) {
@@ -226,12 +218,8 @@ class Page {
         this.last.verdict ??= this.judge(this.last);
         const { cluster, selfId } = this.last;
         const own = cluster.nodes.find((node) => node.id === selfId)?.status;
-        const removed = this.last.verdict.state === "removed";
-        if (removed) this.drawOthers();
-        else {
-            element("others").hidden = true;
-            element("other-links").replaceChildren();
-        }
+        if (this.last.verdict.state === "removed") this.drawOthers();
+        else element("others").hidden = true;
         this.token.answered();
         setAttribute(document.body, "data-locked", "false");
         setAttribute(document.body, "data-level", String(own?.level?.reached));
@@ -245,8 +233,7 @@ class Page {
         say("cluster-id", own?.cluster_id ? own.cluster_id.slice(0, 8) : "none yet");
         setAttribute(element("cluster-id"), "title", own?.cluster_id ?? "");
         say("version", own?.version ?? "–");
-        say("seen-from", selfId > 0 ? `node ${nodeName(selfId).length > 16 ? shortName(selfId, 14) : selfId}` : "–");
-        setAttribute(element("seen-from"), "title", `node ${nodeName(selfId)}`);
+        say("seen-from", selfId > 0 ? `node ${hasName(selfId) ? shortName(selfId, 14) : selfId}` : "–");
         this.operate.see(cluster, selfId);
         this.menus.see(cluster, selfId);
         this.console.motion.cluster = cluster;
@@ -254,7 +241,7 @@ class Page {
         if (own?.machine) for (const tab of [this.console, this.data]) tab.useMachine(own.machine);
         this.failover.update(cluster.leader, cluster.term);
         yield;
-        drawRing(cluster, (id) => [{ words: "Show details", act: () => this.table.showDetails(id, true) }, ...this.menus.listItems(id)]);
+        drawRing(cluster);
         yield;
         this.table.update(cluster, selfId);
         yield;
@@ -283,7 +270,7 @@ class Page {
         setPlain(element("clients"), figures);
         say("sentence", sentence);
         element("to-data").hidden = state !== "full";
-        setList(element("notes"), notes);
+        updateChildren(element("notes"), notes.map((words, id) => ({ id, words })), () => make("li"), (item, { words }) => setText(item, words));
         const title = `${withNames(headline, false)} · raftd`;
         if (document.title !== title) document.title = title;
     }

@@ -3,21 +3,17 @@
 import { nameNodes } from "./format.js";
 
 const severities = ["problem", "warning", "hint"];
-// The findings that report the same shortage as a limit.
-const limitOfCode = { state_full: "state_bytes", state_nearly_full: "state_bytes", disk_full: "disk_space" };
+// The findings that explain a status that clients get. Of the limits, the doctor warns only of those that are overloading a node.
+const explanations = { 429: ["limit_hit"], 507: ["state_full", "state_nearly_full", "disk_full"] };
 const absences = ["member_silent", "lost_disk", "refused"];
 
 export const nameFinding = ({ code, node }) => (node ? `${code}/${node}` : code);
 
-// The finding has no field for the limit's name.
-const readLimit = ({ code, problem }) => (code === "limit_hit" ? /the limit (\w+)/.exec(problem)?.[1] : limitOfCode[code]);
-
-function nameCause(finding, clients, hasLeader) {
-    const limit = readLimit(finding);
-    const isRejecting = clients?.limits?.includes(limit) || (clients?.cause?.status === 507 && finding.code in limitOfCode);
-    const name = isRejecting ? "clients_failing" : (limit ?? finding.code);
-    const isOutage = absences.includes(name) || (name === "clients_failing" && [429, 503, 504].includes(clients.cause.status));
-    return isOutage && !hasLeader ? "no_leader" : name;
+function nameCause({ code, severity, command }, status, hasLeader) {
+    const name = severity !== "hint" && explanations[status]?.includes(code) ? "clients_failing" : code;
+    const isOutage = absences.includes(name) || (name === "clients_failing" && [429, 503, 504].includes(status));
+    if (isOutage && !hasLeader) return "no_leader";
+    return name === "limit_hit" ? command : name; // All limits have one code, but each has its own cure.
 }
 
 function makeTitle([first, ...rest]) {
@@ -27,19 +23,18 @@ function makeTitle([first, ...rest]) {
     return `${first.problem} (${first.code === "no_leader" ? "missing:" : "also"} ${nameNodes(ids, "node")})`;
 }
 
-// Returns [{name, severity, title, findings}], the worst first. clients: the result of judgeClients, which is newer than the findings.
+// Returns [{id, severity, title, findings}], the worst first. clients: the result of judgeClients, which is newer than the findings.
 export function groupFindings(all, clients) {
     const hasLeader = !all.some(({ code }) => code === "no_leader");
     const rank = ({ severity }) => severities.indexOf(severity);
     const groups = new Map();
     for (const finding of all.toSorted((a, b) => rank(a) - rank(b))) {
         if (finding.code === "clients_failing" && !clients?.amount) continue;
-        const name = nameCause(finding, clients, hasLeader);
-        const group = groups.get(name) ?? groups.set(name, { name, severity: finding.severity, findings: [] }).get(name);
-        const key = `${nameFinding(finding)} ${readLimit(finding)}`;
-        const twins = group.findings.filter((one) => one.name.startsWith(key)).length;
+        const id = nameCause(finding, clients?.cause?.status, hasLeader);
+        const group = groups.get(id) ?? groups.set(id, { id, severity: finding.severity, findings: [] }).get(id);
+        const twins = group.findings.filter((one) => nameFinding(one) === nameFinding(finding)).length;
         const problem = finding.problem.replace(/, for \d+ s$/, ""); // The verdict has the current duration.
-        group.findings[finding.code === name && !finding.node ? "unshift" : "push"]({ ...finding, problem, name: key + twins });
+        group.findings[finding.code === id && !finding.node ? "unshift" : "push"]({ ...finding, problem, id: `${nameFinding(finding)} ${twins}` });
     }
     return [...groups.values()].map((group) => ({ ...group, title: makeTitle(group.findings) }));
 }

@@ -19,23 +19,14 @@ export function listFailures(nodes) {
     }).sort((a, b) => b.per_second - a.per_second || b.total - a.total);
 }
 
-// Returns the names of the limits that account for most of a failure.
-function findLimits(statuses, cause) {
-    return statuses.flatMap(({ clients, limits = [] }) => {
-        const total = clients.failures.find((one) => nameFailure(one) === cause.id)?.total;
-        return limits.filter((limit) => limit.last_hit_ms < clients.failing_ms + holdMs && 2 * limit.hits > total).map((limit) => limit.name);
-    });
-}
-
 // Returns null if no node counts requests, as before 0.4.0. `before` is the previous result, which keeps the words steady.
 // `amount` is "" unless clients are failing; then it is "some", "most" or "all".
 export function judgeClients(nodes, before, now) {
-    const statuses = nodes.map((node) => node.status).filter((status) => status?.clients);
-    if (statuses.length === 0) return null;
-    const counts = statuses.map((status) => status.clients);
+    const counts = nodes.flatMap((node) => node.status?.clients ?? []);
+    if (counts.length === 0) return null;
     const failed = sum(counts, "failed_per_second");
     const all = failed + sum(counts, "served_per_second");
-    const rates = { all, failed, where: statuses.length === nodes.length ? "" : ` on ${plural(statuses.length, "node")}`, amount: "" };
+    const rates = { all, failed, where: counts.length === nodes.length ? "" : ` on ${plural(counts.length, "node")}`, amount: "" };
     const times = counts.flatMap((count) => count.failing_ms ?? []);
     if (times.length === 0) return rates;
     const failures = listFailures(nodes);
@@ -44,7 +35,7 @@ export function judgeClients(nodes, before, now) {
     const mostMs = 2 * failed >= all ? now : before?.mostMs;
     const leftAllMs = before?.amount === "all" && !isAll ? now : before?.leftAllMs;
     const amount = isAll && !(now - leftAllMs < mixedMs) ? "all" : now - mostMs < holdMs ? "most" : "some";
-    return { ...rates, amount, cause, mostMs, leftAllMs, limits: findLimits(statuses, cause), failingMs: Math.max(...times) };
+    return { ...rates, amount, cause, mostMs, leftAllMs, failingMs: Math.max(...times) };
 }
 
 // Returns the figures that follow the headline.

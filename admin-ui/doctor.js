@@ -3,12 +3,12 @@
 // removing a member of a cluster that has just lost its majority.
 
 import { groupFindings, nameFinding } from "./causes.js";
-import { element, make, say, setAttribute, setText } from "./dom.js";
+import { element, make, say, setAttribute, setText, updateChildren } from "./dom.js";
 import { duration, plural, prose } from "./format.js";
 import { withNames } from "./names.js";
 import { makeCommand, makeTag } from "./parts.js";
 import { may, principal } from "./principal.js";
-import { authorization, hasToken } from "./token.js";
+import { getJson, hasToken } from "./token.js";
 
 const soonestMs = 1000;
 const changedMs = 3000;
@@ -61,7 +61,7 @@ export class DoctorPanel {
         this.failed = false;
         this.stop?.abort();
         say("doctor-age", "");
-        this.show([], "idle");
+        this.show([], false);
     }
 
     async ask(now) {
@@ -70,20 +70,12 @@ export class DoctorPanel {
         this.askedLoad = this.load;
         this.stop = new AbortController();
         const { seen, stop } = this;
-        const timer = setTimeout(() => stop.abort(), wrongMs);
-        try {
-            const response = await fetch("v1/doctor", { headers: authorization(), cache: "no-store", signal: stop.signal });
-            this.failed = !response.ok;
-            if (response.ok) this.answeredMs = performance.now();
-            const { leader, findings } = response.ok ? await response.json() : {};
-            // It may have looked a moment before the picture changed: then it is asked again.
-            if (findings && seen === this.seen && leader === this.leader) this.findings = findings;
-        } catch {
-            // What was found before stays, and it is asked again.
-        } finally {
-            clearTimeout(timer);
-            this.asking = false;
-        }
+        const { leader, findings, status } = await getJson("v1/doctor", AbortSignal.any([stop.signal, AbortSignal.timeout(wrongMs)]));
+        this.asking = false;
+        this.failed = status >= 400;
+        if (findings) this.answeredMs = performance.now();
+        // Findings from before a change of the nodes are discarded. After an error, the earlier ones stay.
+        if (findings && seen === this.seen && leader === this.leader) this.findings = findings;
     }
 
     // Hints stay out of sight until the user opens them.
@@ -91,8 +83,8 @@ export class DoctorPanel {
         const serious = causes.filter(({ severity }) => severity !== "hint");
         const shown = this.hints.getAttribute("aria-expanded") === "true" ? causes : serious;
         const nothing = this.isBarred ? "Advice needs a token that is not limited to prefixes." : this.findings ? "No cause found yet. Still checking." : "Checking all nodes …";
-        if (shown.length > 0) updateChildren(element("findings"), shown, ({ name }) => this.makeCause(name), fillCause);
-        else updateChildren(element("findings"), [{ name: "" }], () => make("p"), (line) => setText(line, nothing));
+        if (shown.length > 0) updateChildren(element("findings"), shown, ({ id }) => this.makeCause(id), fillCause);
+        else updateChildren(element("findings"), [{ id: "" }], () => make("p"), (line) => setText(line, nothing));
         updateChildren(element("finding-links"), serious.slice(0, linksShown + 1), () => make("li", {}, make("a")), (item, cause, at) => {
             setAttribute(item, "data-tone", tones[cause.severity]);
             setAttribute(item.firstChild, "href", `#/advice/${nameFinding(cause.findings[0])}`);
@@ -122,16 +114,6 @@ export class DoctorPanel {
     }
 }
 
-// Gives the parent one child for each item, by its name. A child that stays is not moved, so it keeps focus and selection.
-function updateChildren(parent, items, makeChild, fill) {
-    const old = new Map([...parent.children].map((child) => [child.key, child]));
-    for (const [key, child] of old) if (!items.some(({ name }) => name === key)) child.remove();
-    for (const [at, item] of items.entries()) {
-        const child = old.get(item.name) ?? parent.insertBefore(Object.assign(makeChild(item), { key: item.name }), parent.children[at] ?? null);
-        fill(child, item, at);
-    }
-}
-
 // Leaves a text as it is while the user has selected a part of it.
 function setUnselected(target, text) {
     if (!target.textContent || getSelection().isCollapsed || !getSelection().containsNode(target, true)) setText(target, text);
@@ -152,7 +134,7 @@ function fillCause({ firstChild: summary, lastChild: body }, { severity, title, 
         setUnselected(evidence, prose(withNames(finding.evidence)).replace(/(?<=\d) (?=(m?s|.iB)\b)/g, "\u00a0"));
         // Several nodes often need the same steps.
         const steps = findings.slice(0, at).some(({ command }) => command === finding.command) ? [] : readSteps(finding.command);
-        updateChildren(advice, steps.map((step, place) => ({ ...step, name: place + JSON.stringify(step) })), makeStep, () => {});
+        updateChildren(advice, steps.map((step, place) => ({ ...step, id: place + JSON.stringify(step) })), makeStep);
     });
 }
 

@@ -45,13 +45,6 @@ export function setNumber(target, value) {
     else target.replaceChildren(groups[0], ...groups.slice(1).map((group) => make("span", { class: "group" }, group)));
 }
 
-export function setList(list, told) {
-    const texts = told.map(withNames);
-    list.hidden = texts.length === 0;
-    if (list.children.length === texts.length && texts.every((text, at) => list.children[at].textContent === text)) return;
-    list.replaceChildren(...texts.map((text) => make("li", {}, text)));
-}
-
 // A link to another node. The address comes from a member's configuration: anything but http(s) stays plain text.
 export function setLink(target, address) {
     if (isWebAddress(address)) setAttribute(target, "href", address);
@@ -66,35 +59,15 @@ export function isWebAddress(address) {
     }
 }
 
-// The roles are spelt out because a table that is laid out as cards on a phone would otherwise lose them.
-export function makeHead(table, columns) {
-    const row = table.tHead.rows[0];
-    row.replaceChildren(
-        ...columns.map(({ name, label }) => make("th", { scope: "col", role: "columnheader", class: `column-${name}` }, label)),
-    );
+// A child that stays in its order is not moved, so it keeps focus, selection and an open menu.
+export function setChildren(parent, wanted) {
+    for (const child of [...parent.children]) if (!wanted.includes(child)) child.remove();
+    for (const [at, child] of wanted.entries()) if (parent.children[at] !== child) parent.insertBefore(child, parent.children[at] ?? null);
 }
 
-// Brings the rows of a table in line with the items, each known by its key; a row that stays is the same element.
-export function updateRows(table, columns, items, emptyText) {
-    const body = table.tBodies[0];
-    const old = new Map([...body.rows].map((row) => [row.dataset.key, row]));
-    const rows = items.map((item) => {
-        const row = old.get(String(item.id)) ?? makeRow(columns, item.id);
-        for (const [at, column] of columns.entries()) column.fill(row.cells[at], item, row);
-        return row;
-    });
-    if (rows.length === 0) {
-        const cell = make("td", { role: "cell", colspan: String(columns.length) }, emptyText);
-        rows.push(make("tr", { role: "row", class: "empty" }, cell));
-    }
-    const same = body.rows.length === rows.length && rows.every((row, at) => body.rows[at] === row);
-    if (!same) body.replaceChildren(...rows);
-}
-
-function makeRow(columns, key) {
-    const cells = columns.map(({ name, label }, at) => {
-        const more = at === 0 ? { role: "rowheader", scope: "row" } : { role: "cell" };
-        return make(at === 0 ? "th" : "td", { ...more, class: `column-${name}`, "data-label": label });
-    });
-    return make("tr", { role: "row", "data-key": String(key) }, ...cells);
+// Gives the parent one child for each item, by its `id`, and fills each child.
+export function updateChildren(parent, items, makeChild, fill) {
+    const old = new Map([...parent.children].map((child) => [child.key, child]));
+    setChildren(parent, items.map((item) => old.get(item.id) ?? Object.assign(makeChild(item), { key: item.id })));
+    for (const [at, item] of items.entries()) fill?.(parent.children[at], item, at);
 }

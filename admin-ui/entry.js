@@ -8,7 +8,7 @@ import { termAt } from "./logs.js";
 import { makeButton } from "./parts.js";
 import { may } from "./principal.js";
 import { items, layOut, members } from "./raw.js";
-import { authorization } from "./token.js";
+import { authorization, getJson } from "./token.js";
 
 const kept = 2000;
 const longestShown = 20000;
@@ -24,10 +24,6 @@ export class EntryBox {
         });
     }
 
-    async fetchLog(from, limit) {
-        return fetch(`v1/log?from=${from}&limit=${limit}`, { headers: authorization(), cache: "no-store", signal: AbortSignal.timeout(4000) });
-    }
-
     // Kinds of what is seen. A log that was cut and written anew has another term at the index, which is asked again.
     async look({ low, high, each, cells }, status, terms) {
         if (this.asking || !may("all") || each !== 1 || !status || status.first_index < 1) return;
@@ -38,14 +34,10 @@ export class EntryBox {
         while (from <= last && isKnown(from)) from += 1;
         if (from > last) return;
         this.asking = true;
-        try {
-            const response = await this.fetchLog(from, Math.min(cells, last - from + 1));
-            if (response.ok) for (const entry of (await response.json()).entries) this.known.set(entry.index, { term: entry.term, type: entry.type });
-        } catch {
-            // The next update asks again.
-        } finally {
-            this.asking = false;
-        }
+        // After an error, the next update retries.
+        const { entries = [] } = await getJson(`v1/log?from=${from}&limit=${Math.min(cells, last - from + 1)}`);
+        for (const { index, term, type } of entries) this.known.set(index, { term, type });
+        this.asking = false;
         for (const index of this.known.keys()) {
             if (this.known.size <= kept) break;
             this.known.delete(index);
@@ -71,10 +63,11 @@ export class EntryBox {
             element("entry-text").hidden = true;
             return say("entry-facts", `It is ${holdersWords(cluster?.nodes ?? [], index)}. This token may not read its content.`);
         }
+        const path = `v1/log?from=${index}&limit=1`;
         let facts = "It could not be read: this node did not respond.";
         let text = "";
         try {
-            const response = await this.fetchLog(index, 1);
+            const response = await fetch(path, { headers: authorization(), cache: "no-store", signal: AbortSignal.timeout(4000) });
             const body = await response.text();
             if (this.index !== index) return;
             [facts, text, this.shown, this.term] = describe(response, body, index);
@@ -84,7 +77,7 @@ export class EntryBox {
         say("entry-facts", facts);
         this.refresh(cluster);
         const content = element("entry-text");
-        const uncover = () => say("entry-text", shorten(text, longestShown, `GET /v1/log?from=${index}&limit=1`));
+        const uncover = () => say("entry-text", shorten(text, longestShown, `GET /${path}`));
         const button = makeButton("Show value", uncover, "small");
         button.addEventListener("click", () => content.focus());
         if (text && hasSecret(JSON.parse(text))) content.replaceChildren("The value of a Secret is hidden. ", button);

@@ -1,10 +1,12 @@
 // The last failover: a sentence on the overview, and its steps in History.
 
-import { element, makeHead, say, setText, updateRows } from "./dom.js";
+import { element, say } from "./dom.js";
 import { number, wholeMilliseconds } from "./format.js";
+import { absenceWords } from "./moments.js";
 import { addNames, labelLanes, withNames } from "./names.js";
+import { makeNumeric, makeTable } from "./parts.js";
 import { circle, draw, label, makeSvg, path, rect, scale, setSize } from "./svg.js";
-import { authorization } from "./token.js";
+import { getJson } from "./token.js";
 
 const rowHeight = 16;
 const mostRows = 6;
@@ -13,7 +15,6 @@ const letterWidth = 6.6;
 const magnifiedBelow = 0.3;
 // A new leader's first commit and response follow shortly after its election.
 const settleMs = 3000;
-const why = { silent: "no response", unsupported: "older version", refused: "rejected the request", unrecorded: "no record" };
 const named = (text) => withNames(text, false);
 
 // After a trailing space, stepText appends the other node.
@@ -29,15 +30,9 @@ function stepText({ step, node, by }, names) {
     return named(words.endsWith(" ") ? `${words}${node === by ? "itself" : (names?.get(node) ?? `node ${node}`)}` : words);
 }
 
-const columns = [
-    { name: "at", label: "After", fill: (cell, { after }) => setText(cell, wholeMilliseconds(after)) },
-    { name: "node", label: "Node", fill: (cell, { by }) => setText(cell, named(`node ${by}`)) },
-    { name: "state", label: "Step", fill: (cell, moment) => setText(cell, stepText(moment)) },
-];
-
 // Returns all steps in order, each with the node that recorded it (`by`) and the milliseconds since the last contact (`after`).
 function orderSteps({ nodes, leader }) {
-    const found = nodes.flatMap(({ id, steps = [] }) => steps.map((one, at) => ({ ...one, by: id, id: `${id} ${at}` })));
+    const found = nodes.flatMap(({ id, steps = [] }) => steps.map((one) => ({ ...one, by: id })));
     const find = (step) => found.findLast((one) => one.step === step && one.by === leader);
     // The nodes' ages differ by the delay of their responses, which must not put an effect before its cause.
     for (const one of found) if (one.step === "follows" && one.term === find("leads")?.term) one.ago_ms = Math.min(one.ago_ms, find("leads").ago_ms);
@@ -98,7 +93,6 @@ export class FailoverPanel {
     constructor() {
         [this.whole, this.magnified] = ["failover-picture", "failover-election"].map((id) =>
             element(id).appendChild(makeSvg("svg", { role: "img", class: "time", "aria-label": "Diagram of the steps; the table below has them all" })));
-        makeHead(element("failover-table"), columns);
         this.found = null;
         this.seen = "";
         addEventListener("hashchange", () => {
@@ -118,22 +112,22 @@ export class FailoverPanel {
     }
 
     async load() {
-        const response = await fetch("v1/failover", { headers: authorization(), cache: "no-store" }).catch(() => null);
-        const found = response?.ok && (await response.json().catch(() => null));
-        if (!found) {
-            if (response?.status !== 404) this.seen = "failed"; // The next update retries.
+        const found = await getJson("v1/failover");
+        if (!found.nodes) {
+            if (found.status !== 404) this.seen = "failed"; // The next update retries.
             return;
         }
         addNames(found.names);
         const isFirst = this.found === null;
-        const away = found.nodes.filter(({ state }) => why[state]).map(({ id, state }) => `; node ${id}: ${why[state]}`);
+        const away = found.nodes.filter(({ state }) => absenceWords[state]).map(({ id, state }) => `; node ${id}: ${absenceWords[state]}`);
         this.found = found;
         this.moments = orderSteps(found);
         element("failover-line").hidden = element("failover").hidden = false;
         say("failover-time", found.time ? formatTime(found.time) : "");
         say("failover-words", named(failoverWords(found)));
         say("failover-more", named(`${failoverWords(found, true)} Term ${number(found.term)}${away.join("")}.`));
-        updateRows(element("failover-table"), columns, this.moments, "No steps were recorded.");
+        const rows = this.moments.map((one) => [makeNumeric(wholeMilliseconds(one.after)), named(`node ${one.by}`), stepText(one)]);
+        element("failover-table").replaceChildren(makeTable(["After", "Node", "Step"], rows, "No steps were recorded."));
         this.draw();
         if (isFirst) this.scrollIfWanted();
     }

@@ -70,6 +70,9 @@ export function milliseconds(value) {
     return `${value.toFixed(value < 9.995 ? 2 : 1)} ms`;
 }
 
+// Like milliseconds, but in seconds from one on: "1.25 s".
+export const latency = (value) => (value >= 1000 ? `${(value / 1000).toFixed(2)} s` : milliseconds(value));
+
 export function wholeMilliseconds(value) {
     if (typeof value !== "number") return "–";
     return value >= 9999.5 ? duration(value / 1000) : `${number(value)} ms`;

@@ -2,7 +2,7 @@
 
 import { element } from "./dom.js";
 import { may } from "./principal.js";
-import { authorization } from "./token.js";
+import { getJson } from "./token.js";
 
 // A longer log is taken to have a command.
 const entriesChecked = 32;
@@ -19,11 +19,7 @@ export class Invitation {
     // A state machine without keys is empty until its first command.
     async checkLog(index) {
         this.checkedIndex = index;
-        try {
-            const { entries } = await (await fetch(`v1/log?limit=${entriesChecked}`, { headers: authorization(), cache: "no-store" })).json();
-            if (index === this.checkedIndex) this.hasNoCommand = entries.every(({ type }) => type !== "command");
-        } catch {
-            this.hasNoCommand = false;
-        }
+        const { entries } = await getJson(`v1/log?limit=${entriesChecked}`);
+        if (index === this.checkedIndex) this.hasNoCommand = entries?.every(({ type }) => type !== "command");
     }
 }

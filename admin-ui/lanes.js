@@ -3,6 +3,7 @@
 import { element, say, setAttribute } from "./dom.js";
 import { number } from "./format.js";
 import { conflictFrom, findReference, fit, pieces, termAt } from "./logs.js";
+import { findPeer } from "./majority.js";
 import { shortName } from "./names.js";
 import { circle, draw, label, path, rect, scale, setSize } from "./svg.js";
 
@@ -215,7 +216,7 @@ export class LogLanes {
             shapes.push(path("commit", `M${x} ${top - 7}v${cell + 9}M${x} ${top - 7}h-6l2 2l-2 2h6`));
         }
         if (seen(status.applied_index)) shapes.push(circle("applied", this.x(status.applied_index) - Math.min(5, this.px / 2), top + cell - 4, 2));
-        const peer = this.reference?.role === "leader" ? this.reference.peers.find((one) => one.id === node.id) : undefined;
+        const peer = findPeer(this.reference, node.id);
         const tip = (index) => (index - 0.5 - low) * this.px;
         if (peer && seen(peer.match_index)) shapes.push(path("match", `M${tip(peer.match_index)} ${top + cell + 1}l4 7h-8z`));
         if (peer && seen(peer.next_index)) shapes.push(path("next", `M${tip(peer.next_index)} ${top + cell + 1}l4 7h-8z`));

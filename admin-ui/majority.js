@@ -20,8 +20,9 @@ export function findCommit(nodes) {
     return told.length > 0 ? Math.max(...told) : null;
 }
 
-function isMajority(configuration, ids) {
-    return listsOf(configuration).every((list) => list.filter((id) => ids.includes(id)).length >= needed(list));
+// Returns how many of these nodes a majority can spare: below 0, they are none.
+export function countSpare(configuration, ids) {
+    return Math.min(...listsOf(configuration).map((list) => list.filter((id) => ids.includes(id)).length - needed(list)));
 }
 
 // A deposed leader may still report its role, so the highest term counts.
@@ -29,29 +30,23 @@ export function findLeader(nodes) {
     return nodes.filter((node) => node.status?.role === "leader").sort((a, b) => b.status.term - a.status.term)[0];
 }
 
+// Returns the leader's view of a node, if `status` is the leader's.
+export const findPeer = (status, id) => (status?.role === "leader" ? status.peers.find((peer) => peer.id === id) : undefined);
+
+export const isHeard = (peer) => peer.last_contact_ms <= heardWithinMs;
+
 // Returns "" if the leader reaches a majority.
 export function leaderWords(configuration, leader) {
-    const heard = (leader?.status.peers ?? []).filter((peer) => peer.last_contact_ms <= heardWithinMs).map((peer) => peer.id);
-    if (!leader || isMajority(configuration, [leader.id, ...heard])) return "";
+    const heard = (leader?.status.peers ?? []).filter(isHeard).map((peer) => peer.id);
+    if (!leader || countSpare(configuration, [leader.id, ...heard]) >= 0) return "";
     return `Node ${leader.id} leads, but reached ${heard.length === 0 ? "no follower" : `only ${nameNodes(heard, "node")}`} in the last second.`;
 }
 
-export function majorityWords(configuration, nodes, leader) {
+// The verdict counts the voters. This adds what a partition could mean: the nodes that do not respond may still be working.
+export function majorityWords(configuration, nodes) {
     if (configuration === null) return "";
     const lists = listsOf(configuration);
-    const deaf = leaderWords(configuration, leader).replace(/^N/, " N");
-    const voters = [...new Set(lists.flat())].sort((a, b) => a - b);
-    const here = voters.filter((id) => nodes.some((node) => node.id === id && canVote(node)));
-    const away = voters.filter((id) => !here.includes(id));
-    const count = lists.length === 1 ? `${needed(lists[0])} of ${lists[0].length}` : "of the old and of the new voters";
-    if (voters.length === 1) return "The only voter is a majority by itself.";
-    if (away.length === 0) return `All voters are reachable; a majority is ${count}.${deaf}`;
-    if (isMajority(configuration, here)) {
-        const rest = `${nameNodes(away)}${away.length > 1 ? ", even together," : ""} cannot.`;
-        return `${here.length > 4 ? `${here.length} voters` : nameNodes(here)} can reach a majority (${count}). ${rest}${deaf}`;
-    }
-    const others = isMajority(configuration, away)
-        ? `${nameNodes(away)} could form a majority if they are running.`
-        : `Nor can ${nameNodes(away, "node")} by themselves.`;
-    return `${here.length > 0 ? `${nameNodes(here)} cannot` : "No reachable node can"} reach a majority (${count}). ${others}`;
+    const away = nodes.filter((node) => !canVote(node) && lists.flat().includes(node.id)).map((node) => node.id);
+    const count = lists.map((list) => `${needed(list)} of ${list.length}`).join(" and ");
+    return `A majority is ${count}.${countSpare(configuration, away) >= 0 ? ` ${nameNodes(away)} could form one if they are running.` : ""}`;
 }

@@ -1,6 +1,6 @@
-// The menu of each node, in the ring and in the table, and the outcome of the action that was chosen from it.
+// The menu of each node, and the outcome of the action that was chosen from it.
 
-import { actions, confirmAction, describeMachine, describeMember, describeProgress, describeRisk, findContact, giveUpMs, hasEtcdOptions, makeStartCommand } from "./actions.js";
+import { actions, confirmAction, describeMember, describeProgress, describeRisk, findContact, giveUpMs, hasEtcdOptions, makeStartCommand } from "./actions.js";
 import { AnswerView } from "./answer.js";
 import { element, make, say, setText } from "./dom.js";
 import { needed } from "./majority.js";
@@ -41,7 +41,7 @@ export class NodeMenus {
     }
 
     async run(action, id) {
-        if (this.view.busy) return showDialog({ title: "Another action is in progress", body: [make("p", {}, "Wait for its outcome, below the nodes.")] });
+        if (this.view.busy) return showDialog("Another action is in progress", [make("p", {}, "Wait for its outcome, below the nodes.")]);
         const member = this.describe(id);
         if (!(await confirmAction(action, member))) return;
         const name = withNames(`node ${id}`);
@@ -62,19 +62,16 @@ export class NodeMenus {
         const { nodes, leader } = this.cluster;
         const old = nodes.find((node) => node.id === id);
         const isEtcd = hasEtcdOptions(nodes);
-        const machine = describeMachine(nodes);
-        const path = make("input", { value: machine.value, autocomplete: "off", autocapitalize: "off" });
         const url = make("input", { type: "url", value: old.url, autocomplete: "off" });
         const command = makeCommand("", "The command that starts the new node");
         const risk = make("p", { class: "hint" });
         const update = () => {
-            const target = { id, url: url.value.trim() || old.url, machine: path.value.trim() || machine.value };
-            setText(command.firstChild, isEtcd ? "export RAFTD_REPLACE=true" : makeStartCommand(target, findContact(nodes.filter((node) => node !== old), leader), "--replace"));
+            setText(command.firstChild, isEtcd ? "export RAFTD_REPLACE=true" : makeStartCommand(id, url.value.trim() || old.url, findContact(nodes.filter((node) => node !== old), leader), "--replace"));
             setText(risk, describeRisk(command.textContent));
         };
         const progress = make("p", { class: "note", role: "status" });
         let wasDown = false;
-        for (const input of [url, path]) input.addEventListener("input", update);
+        url.addEventListener("input", update);
         update();
         this.onReplacementUpdate = () => {
             wasDown ||= !this.describe(id).isUp;
@@ -85,12 +82,11 @@ export class NodeMenus {
         this.onReplacementUpdate();
         const start = isEtcd ? "Start the new node at the same address, with the old options, an empty data directory and this variable."
             : "Start the new node with an empty data directory. Add the TLS and other options of the old one.";
-        const fields = [!isEtcd && ["URL of the new node", url], machine.isGuess && ["Path of the state machine", path]];
         const steps = make("ol", { class: "steps stack" },
             make("li", {}, "Stop the old node. Move its data directory away; do not delete it yet."),
-            make("li", {}, make("div", { class: "stack" }, start, ...fields.filter(Boolean).map((field) => make("label", { class: "field" }, ...field)), command, risk)));
+            make("li", {}, make("div", { class: "stack" }, start, isEtcd ? "" : make("label", { class: "field" }, "URL of the new node", url), command, risk)));
         const words = `The new node takes over the ${isEtcd ? "name" : "ID"}, and gets the data from the leader. The old one can never rejoin with its data.`;
-        await showDialog({ title: withNames(`Replace node ${id}`), body: [make("p", {}, words), steps, progress] });
+        await showDialog(withNames(`Replace node ${id}`), [make("p", {}, words), steps, progress]).closed;
         this.onReplacementUpdate = null;
     }
 

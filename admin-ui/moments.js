@@ -9,6 +9,9 @@ const acts = {
     told: "receives the result from ", answered: "responds to ", cut: "has another entry in its place", covered: "has a snapshot in its place",
 };
 
+// Why a node has no steps in a trace or a failover.
+export const absenceWords = { untraced: "no record", unrecorded: "no record", silent: "no response", unsupported: "older version", refused: "rejected the request" };
+
 export function stepText({ step, node }) {
     const words = acts[step] ?? step;
     return words.endsWith(" ") ? `${words}${node ? `node ${node}` : "the client"}` : words;

@@ -1,31 +1,26 @@
 // Replays one traced write in slow motion: a lane for each node, and the messages between them.
 
 import { describeMember } from "./actions.js";
-import { element, make, makeHead, say, setText, updateRows } from "./dom.js";
+import { element, make, say } from "./dom.js";
 import { milliseconds, number } from "./format.js";
 import { needed } from "./majority.js";
-import { stepText, place } from "./moments.js";
+import { absenceWords, place, stepText } from "./moments.js";
 import { labelLanes, withNames } from "./names.js";
+import { makeNumeric, makeTable } from "./parts.js";
 import { circle, draw, label, makeSvg, path, rect, scale, setSize } from "./svg.js";
-import { authorization } from "./token.js";
+import { getJson } from "./token.js";
 
 const laneHeight = 42;
 const stepMs = 380;
 const pauseMs = 200;
 const maxTries = 12;
 const still = matchMedia("(prefers-reduced-motion: reduce)");
-const why = { untraced: "no record", silent: "no response", unsupported: "older version", refused: "rejected the request" };
 // Maps a step to the matching step on the other node.
 const links = { asked: "passed_on", sent: "received", confirmed: "stored", answered: "told" };
 // The entry's state in a node's log; empty if it is gone.
 const spells = { appended: "in memory", received: "in memory", stored: "on disk", committed: "committed", cut: "", covered: "" };
 const named = (text) => withNames(text, false);
 const clock = (moment) => milliseconds(moment.at_us / 1000);
-const columns = [
-    { name: "node", label: "Node", fill: (cell, { moment }) => setText(cell, named(`node ${moment.id}`)) },
-    { name: "state", label: "Step", fill: (cell, { moment }) => setText(cell, named(stepText(moment))) },
-    { name: "at", label: "By its clock", fill: (cell, { moment }) => setText(cell, clock(moment)) },
-];
 
 // Followers learn of the commit with the leader's next message, and a slow disk may confirm an entry after it was applied.
 function isComplete(nodes) {
@@ -40,7 +35,6 @@ export class SlowMotion {
         this.svg = makeSvg("svg", { role: "img", class: "time", "aria-label": "Diagram of the table below" });
         this.svg.append(makeSvg("g"), makeSvg("g"));
         element("motion-picture").append(this.svg);
-        makeHead(element("motion-table"), columns);
         this.nodes = this.moments = [];
         this.at = 1;
         element("motion-again").addEventListener("click", () => (this.frame ? this.stop(this.at) : this.play(this.at % 1)));
@@ -53,8 +47,7 @@ export class SlowMotion {
         let nodes = [];
         for (let tries = 0; tries < maxTries && (nodes.length === 0 || !isComplete(nodes)); tries += 1) {
             if (tries > 0) await new Promise((done) => setTimeout(done, pauseMs));
-            const response = await fetch(`v1/trace/${index}`, { headers: authorization() }).catch(() => null);
-            if (response?.ok) ({ nodes } = await response.json());
+            nodes = (await getJson(`v1/trace/${index}`)).nodes ?? nodes;
             if (this.index !== index) return;
         }
         this.nodes = nodes;
@@ -77,10 +70,11 @@ export class SlowMotion {
 
     describe() {
         const answered = this.moments.find(({ step, node }) => step === "answered" && !node);
-        const words = this.nodes.filter(({ state }) => why[state]).map(({ id, state }) => named(`node ${id}: ${why[state]}`));
+        const words = this.nodes.filter(({ state }) => absenceWords[state]).map(({ id, state }) => named(`node ${id}: ${absenceWords[state]}`));
         if (answered) words.unshift(`${clock(answered)} from request to response, in the cluster`);
         say("motion-words", `Entry ${number(this.index)}: ${words.join("; ") || "its trace could not be loaded"}.`);
-        updateRows(element("motion-table"), columns, this.moments.map((moment, id) => ({ id, moment })), "No steps were recorded.");
+        const rows = this.moments.map((one) => [named(`node ${one.id}`), named(stepText(one)), makeNumeric(clock(one))]);
+        element("motion-table").replaceChildren(makeTable(["Node", "Step", "By its clock"], rows, "No steps were recorded."));
     }
 
     layOut() {
@@ -119,7 +113,7 @@ export class SlowMotion {
 
     lane({ id, state }, name) {
         const y = this.y(id);
-        const shapes = [label("who", 0, y, name), label("when", 0, y + 13, why[state] ?? (this.leader === id ? "leader" : "follower"))];
+        const shapes = [label("who", 0, y, name), label("when", 0, y + 13, absenceWords[state] ?? (this.leader === id ? "leader" : "follower"))];
         const seen = this.moments.filter((moment) => moment.id === id && moment.step in spells);
         let kind = "loose";
         for (const [at, { x, step }] of seen.entries()) {

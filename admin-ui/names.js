@@ -44,7 +44,7 @@ export function shortId(id) {
     return known.get(String(id))?.short ?? String(id);
 }
 
-export function hostOf(id) {
+function hostOf(id) {
     return known.get(String(id))?.host ?? "";
 }
 

@@ -1,6 +1,6 @@
 // The tab Operate: the actions that have no member to apply to. The others are in the menu of each node.
 
-import { actions, confirmAction, describeMachine, describeMember, describeProgress, describeRisk, findContact, giveUpMs, hasEtcdOptions, isLoopback, makeStartCommand } from "./actions.js";
+import { actions, confirmAction, describeMember, describeProgress, describeRisk, findContact, giveUpMs, hasEtcdOptions, isLoopback, makeStartCommand } from "./actions.js";
 import { AnswerView } from "./answer.js";
 import { element, say } from "./dom.js";
 import { saveFile } from "./download.js";
@@ -16,7 +16,7 @@ export class OperateBox {
         this.form = section.querySelector("form");
         this.submit = this.form.querySelector(".primary");
         this.action = element("action");
-        this.inputs = ["id", "url", "role", "name", "machine"].map((name) => element(`member-${name}`));
+        this.inputs = ["id", "url", "role", "name"].map((name) => element(`member-${name}`));
         this.cluster = { nodes: [] };
         this.form.addEventListener("submit", (event) => {
             event.preventDefault();
@@ -34,8 +34,8 @@ export class OperateBox {
 
     // Returns the argument of the action's functions: the new node, or this page's node.
     describeTarget() {
-        const [id, url, role, name, machine] = this.inputs.map((input) => input.value.trim());
-        return { ...describeMember(this.cluster, this.action.value === "add" ? Number(id) : this.selfId, this.selfId), url, role, name, machine: machine || describeMachine(this.cluster.nodes).value };
+        const [id, url, role, name] = this.inputs.map((input) => input.value.trim());
+        return { ...describeMember(this.cluster, this.action.value === "add" ? Number(id) : this.selfId, this.selfId), url, role, name };
     }
 
     // Suggests the next ID, unless the nodes generate theirs, and on loopback the next port. A default never replaces typed text.
@@ -49,13 +49,11 @@ export class OperateBox {
         const isEtcd = hasEtcdOptions(cluster.nodes);
         if (isLoopback(first) && !isEtcd) url.defaultValue = `${first.split(":")[0]}://127.0.0.1:${after((node) => node.url.match(/:(\d+)/)?.[1] ?? 8000)}`;
         url.placeholder = isEtcd ? "http://HOST:2380" : `http://node${id.value}:8001`;
-        element("member-machine").defaultValue = describeMachine(cluster.nodes).value;
         this.update();
     }
 
     // Returns [instruction, command] for a new node.
-    describeJoin(target) {
-        const { id, url, role, name, leader } = target;
+    describeJoin({ id, url, role, name, leader }) {
         const member = findContact(this.cluster.nodes, leader);
         const more = role === "learner" ? ["--learner"] : [];
         if (hasEtcdOptions(this.cluster.nodes)) {
@@ -64,17 +62,15 @@ export class OperateBox {
             return ["Add the member with this command, plus your options for TLS and the user. Start it with the settings that the command prints:", words.map(shellQuote).join(" ")];
         }
         if (!id || !url || !member) return ["Enter the new node's ID and URL to get the command that starts it.", ""];
-        const path = describeMachine(this.cluster.nodes).isGuess ? "Give --machine the same library or exec:PROGRAM as on the others. " : "";
-        return [`${path}Start the node with this command, plus the TLS options of the others. It joins by itself, so Continue is optional:`, makeStartCommand(target, member, ...more)];
+        return ["Start the node with this command, plus the TLS options of the others. It joins by itself, so Continue is optional:", makeStartCommand(id, url, member, ...more)];
     }
 
     update() {
         const [action, target] = [actions[this.action.value], this.describeTarget()];
         const [words, line] = this.describeJoin(target);
         const [isAdding, isEtcd] = [action === actions.add, hasEtcdOptions(this.cluster.nodes)];
-        const isUsed = { id: !isEtcd, url: true, role: true, name: isEtcd, machine: describeMachine(this.cluster.nodes).isGuess };
         // A disabled field is also hidden.
-        for (const input of this.inputs) input.disabled = !isAdding || !isUsed[input.id.slice("member-".length)];
+        for (const input of this.inputs) input.disabled = !isAdding || input.id === (isEtcd ? "member-id" : "member-name");
         element("join").hidden = !isAdding;
         // With etcd's options, the new member needs the settings that etcdctl prints, so the page sends nothing.
         this.submit.hidden = element("operate-exchange").hidden = isAdding && isEtcd;

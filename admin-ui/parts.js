@@ -1,6 +1,6 @@
 // The components that all tabs share. A string is always inserted as text.
 
-import { make, setAttribute, setText } from "./dom.js";
+import { make, setText } from "./dom.js";
 
 // kind: classes of style.css, such as "primary", "danger", "quiet" and "small".
 export function makeButton(words, act, kind = "") {
@@ -41,9 +41,19 @@ export function makeEmpty(title, words) {
     return make("div", { class: "nothing" }, make("b", {}, title), make("p", {}, words));
 }
 
-// Returns a button that opens a menu; setMenuLabel names both. listItems() is called at each opening, and returns [{words, act, danger}].
-export function makeMenu(words, listItems) {
-    const button = make("button", { type: "button", class: "small", "aria-haspopup": "menu", "aria-expanded": "false" }, words);
+export const makeNumeric = (text) => make("td", { class: "numeric" }, text);
+
+// Each row is a list of texts or <td>. A heading is aligned like the cell below it.
+export function makeTable(names, rows, emptyText = "") {
+    const body = rows.map((cells) => make("tr", {}, ...cells.map((cell) => (cell.tagName ? cell : make("td", {}, cell)))));
+    const heads = names.map((name, at) => make("th", { scope: "col", class: body[0]?.cells[at].className ?? "" }, name));
+    if (body.length === 0) body.push(make("tr", {}, make("td", { class: "hint", colspan: names.length }, emptyText)));
+    return make("table", {}, make("thead", {}, make("tr", {}, ...heads)), make("tbody", {}, ...body));
+}
+
+// Returns a button that opens a menu. listItems() is called at each opening, and returns [{words, act, danger}].
+export function makeMenu(listItems) {
+    const button = make("button", { type: "button", "aria-haspopup": "menu", "aria-expanded": "false" }, "⋯");
     const menu = make("div", { class: "menu", role: "menu", popover: "" });
     const close = () => {
         menu.hidePopover();
@@ -69,33 +79,25 @@ export function makeMenu(words, listItems) {
     return make("span", {}, button, menu);
 }
 
-export function setMenuLabel(menu, label) {
-    for (const part of menu.children) setAttribute(part, "aria-label", label);
-}
-
 function makeMenuItem({ words, act, danger }, close) {
-    const item = make("button", { type: "button", role: "menuitem", tabindex: "-1", class: danger ? "danger" : "" }, words);
-    item.addEventListener("click", () => {
-        close();
-        act();
-    });
-    return item;
+    const item = makeButton(words, close, danger ? "danger" : "");
+    item.addEventListener("click", act);
+    return Object.assign(item, { role: "menuitem", tabIndex: -1 });
 }
 
-// Opens the menu towards the middle of the window. It scrolls with the page.
-function placeMenu(menu, { left, right, top, bottom }) {
-    const [isLeft, isHigh] = [left < innerWidth / 2, top < (2 * innerHeight) / 3];
-    menu.style.left = `${scrollX + (isLeft ? left : right)}px`;
+// Opens the menu to the left of its button, and upwards if that is low in the window. It scrolls with the page.
+function placeMenu(menu, { right, top, bottom }) {
+    const isHigh = top < (2 * innerHeight) / 3;
+    menu.style.left = `${scrollX + right}px`;
     menu.style.top = `${scrollY + (isHigh ? bottom + 4 : top - 4)}px`;
-    menu.style.translate = `${isLeft ? 0 : "-100%"} ${isHigh ? 0 : "-100%"}`;
+    menu.style.translate = `-100% ${isHigh ? 0 : "-100%"}`;
 }
 
-// Shows a modal dialog. Resolves when it is closed.
-export function showDialog({ title, body }) {
-    const cancel = makeButton("Close", () => dialog.close());
-    const dialog = make("dialog", { "aria-label": title }, make("h2", {}, title), ...body, make("p", { class: "send" }, cancel));
-    cancel.autofocus = true;
-    document.querySelector("main").append(dialog);
-    dialog.showModal();
-    return new Promise((resolve) => dialog.addEventListener("close", resolve)).then(() => dialog.remove());
+// Shows a modal dialog with the buttons below its body. Returns {node, closed}: the promise resolves when the dialog is gone.
+export function showDialog(title, body, buttons) {
+    const close = Object.assign(makeButton("Close", () => node.close()), { autofocus: true });
+    const node = make("dialog", { "aria-label": title }, make("h2", {}, title), ...body, make("p", { class: "send" }, ...(buttons ?? [close])));
+    document.querySelector("main").append(node);
+    node.showModal();
+    return { node, closed: new Promise((resolve) => node.addEventListener("close", resolve)).then(() => node.remove()) };
 }

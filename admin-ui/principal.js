@@ -41,13 +41,12 @@ export function forgetPrincipal() {
     setPrincipal(null);
 }
 
-export async function refreshPrincipal(headers) {
+export async function refreshPrincipal(getJson) {
     if (performance.now() < dueMs) return;
     const started = generation;
     dueMs = performance.now() + refreshMs;
-    const response = await fetch("v1/whoami", { headers, cache: "no-store" }).catch(() => null);
-    const found = response?.ok && (await response.json().catch(() => null));
+    const found = await getJson("v1/whoami");
     if (started !== generation) return;
-    if (found) setPrincipal(found);
+    if (found.role) setPrincipal(found);
     else dueMs = performance.now() + retryMs;
 }

@@ -3,9 +3,10 @@
 const longestLaidOut = 64 * 1024;
 const longestLine = 76;
 const deepestIndent = 40;
-const token = /"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{},]/g;
-const literal = /"[^"\\]*(?:\\.[^"\\]*)*"/g;
-const member = /^("[^"\\]*(?:\\.[^"\\]*)*")\s*:\s*/;
+export const string = /"[^"\\]*(?:\\.[^"\\]*)*"/.source;
+const token = new RegExp(`${string}|[[\\]{},]`, "g");
+const literal = new RegExp(string, "g");
+const member = new RegExp(`^(${string})\\s*:\\s*`);
 // Characters that are invisible or change the text direction.
 const unseen = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\xa0\u2028\u2029\p{Cf}\p{Cs}\p{Co}]/u;
 // Exceptions: joiners in emoji, flags, Persian and Hindi.

@@ -2,16 +2,13 @@
 // as text in the rows beside it; this is for the eye.
 
 import { element, say, setAttribute } from "./dom.js";
-import { listWords, number } from "./format.js";
-import { findLeader, majorityWords } from "./majority.js";
+import { findLeader, findPeer, isHeard, majorityWords } from "./majority.js";
 import { hasName, nodeName, shortId, shortName, withNames } from "./names.js";
-import { makeMenu, setMenuLabel } from "./parts.js";
 import { circle, draw, label, path } from "./svg.js";
 import { newestConfiguration, standingWords } from "./verdict.js";
 
 const width = 256;
 const margin = 42; // Space for a node and its label, above and below the ring.
-const silentAfterMs = 1000;
 
 // By the largest number of nodes: the radii of the ring and of a node, and the letters of a name that fit.
 const rings = [
@@ -55,13 +52,11 @@ function kindOf(node, configuration) {
 }
 
 function wayKind(leader, node) {
-    const peer = leader.status.peers.find((one) => one.id === node.id);
-    if (!node.reachable || !peer || peer.last_contact_ms > silentAfterMs) return "cut";
-    return peer.state;
+    const peer = findPeer(leader.status, node.id);
+    return node.reachable && peer && isHeard(peer) ? peer.state : "cut";
 }
 
-// listItems(id) returns the items of the menu that a click on a node opens.
-export function drawRing(cluster, listItems) {
+export function drawRing(cluster) {
     const configuration = newestConfiguration(cluster.nodes);
     const ring = rings.find(({ most }) => cluster.nodes.length <= most);
     const placed = placeNodes(cluster.nodes, ring);
@@ -74,45 +69,22 @@ export function drawRing(cluster, listItems) {
             const choice = placed.find((one) => one.id === node.status?.voted_for && one.status?.term === node.status.term);
             if (choice && choice.id !== node.id) shapes.push(...arrow(node, choice, radius, "vote"));
         }
-    const initials = findInitials(placed.map(({ id }) => id));
-    for (const [at, node] of placed.entries()) shapes.push(...drawNode(node, ring, kindOf(node, configuration), initials[at]));
+    for (const node of placed) shapes.push(...drawNode(node, ring, kindOf(node, configuration)));
     const svg = element("ring");
     const height = Math.round(Math.max(margin, ...placed.map(({ y }) => y))) + margin;
     setAttribute(svg, "viewBox", `0 0 ${width} ${height}`);
-    placeMenus(placed, radius, height, listItems);
     draw(svg, shapes);
-    setAttribute(svg, "aria-label", tell(placed, leader, configuration));
     const voted = !leader && shapes.some(([, attributes]) => attributes.class === "way vote");
-    say("ring-words", `${voted ? "Arrows show votes. " : ""}${withNames(majorityWords(configuration, cluster.nodes, leader), false)}`);
-}
-
-// Lays a transparent menu button over each node.
-function placeMenus(nodes, radius, height, listItems) {
-    const layer = element("ring-menus");
-    for (const menu of [...layer.children]) if (!nodes.some(({ id }) => String(id) === menu.dataset.key)) menu.remove();
-    for (const { id, x, y } of nodes) {
-        const menu = layer.querySelector(`[data-key="${id}"]`) ?? layer.appendChild(makeMenu("", () => listItems(id)));
-        setMenuLabel(menu, `Menu of node ${nodeName(id)}`);
-        setAttribute(menu, "data-key", String(id));
-        Object.assign(menu.firstChild.style, { left: `${(100 * x) / width}%`, top: `${(100 * y) / height}%`, width: `${(200 * (radius + 3)) / width}%` });
-    }
-}
-
-// Returns the text in each node's circle: its ID, or the part of its name that differs from the others, as in "etcd-2" or "beta".
-function findInitials(ids) {
-    const names = ids.filter(hasName).map(nodeName);
-    const start = [...(names[0] ?? "")].findIndex((letter, at) => names.some((name) => [...name][at] !== letter));
-    const cut = (length) => (name) => [...name].slice(Math.max(0, start)).slice(0, length).join("");
-    const parts = [(name) => name.match(/\d{1,3}$/)?.[0], cut(1), cut(2), cut(3)];
-    const choices = parts.map((part) => ids.map((id) => (hasName(id) ? part(nodeName(id)) : shortId(id).replace("…", ""))));
-    return choices.find((texts) => new Set(texts.filter(Boolean)).size === ids.length) ?? ids.map(() => "");
+    say("ring-words", `${voted ? "Arrows show votes. " : ""}${withNames(majorityWords(configuration, cluster.nodes), false)}`);
 }
 
 // The label is the member's name, or else its role. Among many nodes, a plain follower needs none.
-function drawNode({ id, x, y, isHigh }, { most, radius, letters }, kind, initials) {
+function drawNode({ id, x, y, isHigh }, { most, radius, letters }, kind) {
+    // The circle has the ID, or the number or first letter of the name.
+    const initials = hasName(id) ? nodeName(id).match(/\d{1,3}$/)?.[0] ?? nodeName(id)[0] : shortId(id).replace("…", "");
     const shapes = [];
     if (kind === "leader") shapes.push(circle("halo", x, y, radius + 4));
-    shapes.push(circle(`node ${kind}`, x, y, radius));
+    shapes.push(["circle", { class: `node ${kind}`, cx: x, cy: y, r: radius, "data-id": String(id) }]);
     const isLong = initials.length > 2 || letters === 0;
     shapes.push(label(`number ${kind}${isLong ? " long" : ""}`, x, y + (isLong ? 4 : 5), initials));
     // On the side away from the middle, where no arrow ends.
@@ -123,13 +95,4 @@ function drawNode({ id, x, y, isHigh }, { most, radius, letters }, kind, initial
     const word = name === shortId(id) ? role : name;
     // Outside of the ring, where no arrow runs.
     return letters > 0 && word ? [...shapes, label(`word ${kind}`, x, isHigh ? y - radius - 9 : y + radius + 17, word)] : shapes;
-}
-
-function tell(nodes, leader, configuration) {
-    const words = [leader ? `node ${nodeName(leader.id)} leads in term ${number(leader.status.term)}` : "no leader"];
-    for (const [kind, told] of [["follower", "followers"], ["learner", "learners"], ["candidate", "candidates"], ["unreachable", "not responding"]]) {
-        const ids = nodes.filter((node) => kindOf(node, configuration) === kind).map((node) => node.id);
-        if (ids.length > 0) words.push(`${told}: ${listWords(ids.map(nodeName))}`);
-    }
-    return words.join("; ");
 }

@@ -52,6 +52,6 @@ function setAll(child, attributes) {
     child.drawn = attributes;
 }
 
-export function round(value) {
+function round(value) {
     return String(Math.round(value * 10) / 10);
 }

@@ -1,26 +1,26 @@
 // The table of nodes: one row for each, with its log lane and its menu, and Raft's details behind a click.
 
-import { element, make, makeHead, setAttribute, setLink, setNumber, setPlain, setText } from "./dom.js";
+import { element, make, setAttribute, setChildren, setLink, setNumber, setPlain, setText } from "./dom.js";
 import { bytes, duration, milliseconds, number, percent, wholeMilliseconds } from "./format.js";
 import { conflictFrom, findReference } from "./logs.js";
+import { findPeer, isHeard } from "./majority.js";
 import { hasName, nodeName, shortName } from "./names.js";
-import { makeButton, makeMenu, makeTag, setMenuLabel } from "./parts.js";
+import { makeButton, makeMenu, makeTag } from "./parts.js";
 import { makeSvg } from "./svg.js";
 import { newestConfiguration, standingWords, troubleWords } from "./verdict.js";
 
-const silentAfterMs = 1000;
 const repairedForMs = 8000;
 const phone = matchMedia("(max-width: 699px)");
 const roleTones = { leader: "accent", waiting: "warn", candidate: "warn", pre_candidate: "warn", unreachable: "bad" };
 
-const columns = [
-    { name: "node", label: "Node" },
-    { name: "role", label: "Role" },
-    { name: "lag", label: "Lag" },
-    { name: "disk", label: "Disk" },
-    { name: "log", label: "Log" },
-    { name: "menu", label: make("span", { class: "unseen" }, "Actions") },
-];
+const columns = { node: "Node", role: "Role", lag: "Lag", disk: "Disk", log: "Log", menu: make("span", { class: "unseen" }, "Actions") };
+
+// The roles are spelt out because a table that is laid out as a grid would otherwise lose them.
+function makeRow(contents, isHead = false) {
+    const cells = Object.keys(columns).map((name, at) =>
+        make(isHead || at === 0 ? "th" : "td", { role: isHead ? "columnheader" : at === 0 ? "rowheader" : "cell", class: `column-${name}` }, ...[contents[name]].flat()));
+    return make("tr", { role: "row" }, ...cells);
+}
 
 const nameNode = (status, id) => status && (id > 0 ? `node ${shortName(id)}` : "none");
 
@@ -61,7 +61,7 @@ function describeLag({ id, known, peer, reachable, lag, conflict, isRepaired }, 
     const behind = lag > 0 ? `${number(lag)} behind` : "";
     if (conflict > 0) return [`✕ ${number(known.last_index - conflict + 1)} in conflict`, "bad", note];
     if (peer?.state === "snapshot" && reachable) return [`gets a snapshot, ${percent((peer.snapshot_percent ?? 0) / 100)}`, "warn", ""];
-    if (peer?.last_contact_ms > silentAfterMs) return [behind || "no contact", "bad", `silent for ${duration(peer.last_contact_ms / 1000)}`];
+    if (peer && !isHeard(peer)) return [behind || "no contact", "bad", `silent for ${duration(peer.last_contact_ms / 1000)}`];
     if (!reachable) return [behind || "not known", "bad", note];
     if (isRepaired) return ["✓ repaired", "fine", note];
     if (behind) return [behind, peer?.state === "probe" ? "warn" : "idle", note];
@@ -75,45 +75,42 @@ export class NodeTable {
     constructor(listItems) {
         this.listItems = listItems;
         this.rows = new Map(); // By ID.
-        makeHead(element("nodes"), columns);
+        element("nodes").tHead.append(makeRow(columns, true));
     }
 
     update(cluster, selfId) {
         const configuration = newestConfiguration(cluster.nodes);
         const reference = findReference(cluster.nodes);
-        this.rows = new Map(cluster.nodes.map(({ id }) => [id, this.rows.get(id) ?? this.makeRow(id)]));
+        this.rows = new Map(cluster.nodes.map(({ id }) => [id, this.rows.get(id) ?? this.makeParts(id)]));
         for (const node of cluster.nodes) {
-            const peer = reference?.role === "leader" ? reference.peers.find(({ id }) => id === node.id) : undefined;
+            const peer = findPeer(reference, node.id);
             const standing = troubleWords(node.status) || standingWords(configuration, node.id);
             const conflict = node.known ? conflictFrom(reference, node.known) : 0;
             const lag = countLag({ ...node, peer }, reference);
             this.fillRow({ ...node, peer, standing, conflict, lag, isSelf: node.id === selfId }, reference);
         }
-        const body = element("nodes").tBodies[0];
-        const wanted = [...this.rows.values()].flatMap(({ row, more }) => [row, more]);
-        // Rows that stay are not moved, because that would close their menus and take their focus.
-        for (const row of [...body.rows]) if (!wanted.includes(row)) row.remove();
-        for (const [at, row] of wanted.entries()) if (body.rows[at] !== row) body.insertBefore(row, body.rows[at] ?? null);
+        setChildren(element("nodes").tBodies[0], [...this.rows.values()].flatMap(({ row, more }) => [row, more]));
     }
 
-    makeRow(id) {
-        const cells = columns.map(({ name, label }, at) =>
-            make(at === 0 ? "th" : "td", { role: at === 0 ? "rowheader" : "cell", class: `column-${name}`, "data-label": label.textContent ?? label }));
+    makeParts(id) {
         const toggle = makeButton(make("span"), () => this.showDetails(id, more.hidden), "disclose");
         const makePair = (name) => make("div", { class: name.endsWith("URL") ? "wide" : "" }, make("dt", {}, name), make("dd"));
         const pairs = make("dl", { class: "pairs" }, ...Object.keys(details).map(makePair));
         const link = make("a");
-        const more = make("tr", { role: "row", class: "more", hidden: "" }, make("td", { role: "cell", colspan: String(columns.length) }, pairs, link));
+        const more = make("tr", { role: "row", class: "more", hidden: "" }, make("td", { role: "cell", colspan: Object.keys(columns).length }, pairs, link));
         const lane = makeSvg("svg", { class: "lane", "aria-hidden": "true", preserveAspectRatio: "none" });
-        const menu = makeMenu("⋯", () => this.listItems(id));
-        toggle.setAttribute("aria-expanded", "false");
-        cells[0].append(make("div", {}, toggle, make("small", { class: "here" })), make("small", { class: "node-url" }));
-        cells[1].append(makeTag(""), make("small"));
-        cells[2].append(make("span"), make("small"), make("progress", { max: "100", "aria-hidden": "true" }));
-        cells[3].append(make("span"), make("small"));
-        cells[4].append(lane);
-        cells[5].append(menu);
-        return { row: make("tr", { role: "row", "data-key": String(id) }, ...cells), more, toggle, pairs, link, lane, menu, repairedMs: -Infinity };
+        const menu = makeMenu(() => this.listItems(id));
+        const row = makeRow({
+            node: [make("div", {}, toggle, make("small", { class: "here" })), make("small", { class: "node-url" })],
+            role: [makeTag(""), make("small")],
+            lag: [make("span"), make("small"), make("progress", { max: "100", "aria-hidden": "true" })],
+            disk: [make("span"), make("small")],
+            log: lane,
+            menu,
+        });
+        row.dataset.key = id;
+        toggle.ariaExpanded = "false";
+        return { row, more, toggle, pairs, link, lane, menu, repairedMs: -Infinity };
     }
 
     fillRow(node, reference) {
@@ -128,10 +125,8 @@ export class NodeTable {
         setAttribute(parts.row, "data-role", role);
         setAttribute(parts.row, "data-state", !reachable ? "silent" : conflict > 0 ? "conflict" : node.lag > 0 ? "behind" : "fine");
         setPlain(parts.toggle.firstChild, hasName(id) ? shortName(id, phone.matches ? 11 : 16) : `node ${shortName(id)}`);
-        setAttribute(parts.toggle, "title", `Details of node ${nodeName(id)}`);
         setText(title.lastChild, node.isSelf ? "this page" : "");
         setPlain(url, node.client_url || `peer ${node.url}`);
-        setAttribute(url, "title", url.textContent);
         setText(tag, reachable ? role.replace("_", "-") : "no response");
         setAttribute(tag, "data-tone", roleTones[role] ?? "idle");
         setText(standing, node.standing);
@@ -143,7 +138,7 @@ export class NodeTable {
         bar.value = peer?.snapshot_percent ?? 0;
         setText(storage, bytes(status?.storage_bytes));
         setText(latency, status ? `p99 ${milliseconds(status.disk_write_ms?.p99)}` : "");
-        setMenuLabel(parts.menu, `Actions for node ${nodeName(id)}`);
+        for (const part of parts.menu.children) setAttribute(part, "aria-label", `Actions for node ${nodeName(id)}`);
         parts.menu.hidden = this.listItems(id).length === 0;
         if (!parts.more.hidden) fillDetails(parts);
     }

@@ -6,6 +6,7 @@ import { forgetPrincipal, principal, refreshPrincipal } from "./principal.js";
 
 // What a token may be made of (the same rule as in the token file), so that it fits into a header.
 const visibleAscii = /^[\x21-\x7e]{1,256}$/;
+const timeoutMs = 10000;
 
 // Behind a proxy several clusters may have one origin.
 const place = `token ${location.pathname}`;
@@ -37,6 +38,11 @@ export function hasToken() {
 // Authorization is left to a proxy's Basic authentication.
 export function authorization() {
     return token === "" ? {} : { "Raft-Token": token };
+}
+
+// Returns the JSON of a response, which may be a problem with its `status`, or {} if there is none.
+export function getJson(path, signal = AbortSignal.timeout(timeoutMs)) {
+    return fetch(path, { headers: authorization(), cache: "no-store", signal }).then((response) => response.json()).catch(() => ({}));
 }
 
 // Returns "admin", or "write billing/, read shared/".
@@ -112,7 +118,7 @@ export class TokenForm {
 
     // The node has answered: a form that it asked for is done with, one that somebody opened stays.
     answered() {
-        refreshPrincipal(authorization());
+        refreshPrincipal(getJson);
         if (this.asked) this.close();
         this.asked = false;
     }

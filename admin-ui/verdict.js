@@ -2,7 +2,7 @@
 
 import { describeClients, holdMs, judgeClients } from "./clients.js";
 import { bytes, listWords, nameNodes, number, plural, wholeMilliseconds } from "./format.js";
-import { canVote, findLeader, leaderWords, listsOf, needed } from "./majority.js";
+import { canVote, countSpare, findLeader, leaderWords, listsOf } from "./majority.js";
 
 // In these states the rate of served requests is of the past, and requests that still wait have not failed yet.
 const stopped = ["majority-lost", "no-leader", "moving", "deaf", "waiting", "kept-out", "removed"];
@@ -24,11 +24,12 @@ export function judge(cluster, selfId, led = 0, before = null, now = 0) {
 // Adds the clients and the doctor to the verdict on the nodes. causes is null until the doctor responds.
 // isBarred: the token may not run the doctor.
 export function conclude(verdict, causes, isBarred = false) {
-    const { clients, state, headline, tone } = verdict;
+    const { clients, state, headline } = verdict;
     const figures = clients && (clients.amount || !stopped.includes(state)) ? describeClients(clients) : "";
-    if (!clients?.amount) return { ...addCauses(verdict, causes, isBarred), figures };
+    const nodes = addCauses(verdict, causes && causes.filter(({ id }) => id !== "clients_failing"), isBarred);
+    if (!clients?.amount) return { ...nodes, figures };
     const words = `${state === "fine" ? "Nodes are up, but" : `${headline}, and`} ${clients.amount} requests fail`;
-    const failing = { ...verdict, figures, headline: words, tone: tone === "bad" || clients.amount !== "some" ? "bad" : "warn" };
+    const failing = { ...verdict, figures, headline: words, tone: nodes.tone === "bad" || clients.amount !== "some" ? "bad" : "warn" };
     return state === "fine" ? { ...failing, state: "failing", sentence: "" } : failing;
 }
 
@@ -47,14 +48,15 @@ function addCauses(verdict, causes, isBarred) {
 function findState({ nodes, leader, term }, configuration, own, led, isFull) {
     if (own?.role === "removed")
         return ["warn", "removed", `Node ${own.id} was removed`, "It is no longer a member of the cluster: it rejects commands, and its own log ends with its removal."];
-    const quorum = countQuorum(configuration, nodes);
-    const counted = countWords(quorum);
-    const safety = quorumSentence(quorum);
+    const up = nodes.filter(canVote).map((node) => node.id);
+    const spare = countSpare(configuration, up);
+    const counted = countWords(configuration, up);
+    const safety = `${counted}: ${spare > 0 ? `survives the loss of ${number(spare)} more` : "one more failure stops writes"}.`;
     const voters = listsOf(configuration).flat();
     const away = nodes.filter((node) => !node.status || (voters.includes(node.id) && !canVote(node))).map((node) => node.id);
     const missing = `${nameNodes(away)} ${away.length === 1 ? "is" : "are"} missing`;
-    if (quorum.spare < 0)
-        return ["bad", "majority-lost", "Majority lost", `${counted}: writes need ${number(-quorum.spare)} more. Stale queries still work.`];
+    if (spare < 0)
+        return ["bad", "majority-lost", "Majority lost", `${counted}: writes need ${number(-spare)} more. Stale queries still work.`];
     const differing = findDivergence(nodes);
     if (differing !== "") return ["bad", "diverged", "Replicas differ", `${differing} ${safety}`];
     if (leader === 0 && nodes.some((node) => node.id === led && node.reachable))
@@ -70,7 +72,7 @@ function findState({ nodes, leader, term }, configuration, own, led, isFull) {
     }
     if (away.length > 0) return ["warn", "unreachable", missing, `${safety}${away.includes(leader) ? ` Node ${leader} is the last known leader.` : ""}`];
     if (diskNotes(nodes).length > 0) return ["warn", "disk", "A disk is full or stalled", safety];
-    const margin = quorum.spare > 0 ? `Survives the loss of ${plural(quorum.spare, "voter")}.` : "No fault tolerance.";
+    const margin = spare > 0 ? `Survives the loss of ${plural(spare, "voter")}.` : "No fault tolerance.";
     return ["fine", "fine", `${nodes.length} of ${plural(nodes.length, "node")} up`, margin];
 }
 
@@ -99,23 +101,10 @@ export function standingWords(configuration, id) {
 }
 
 // Joint consensus needs a majority of both the new and the old voters.
-function countQuorum(configuration, nodes) {
-    const [voters, outgoing] = listsOf(configuration).map((ids) => {
-        const up = nodes.filter((node) => canVote(node) && ids.includes(node.id)).length;
-        return { up, all: ids.length, spare: up - needed(ids) };
-    });
-    return { voters, outgoing, spare: Math.min(voters.spare, outgoing?.spare ?? voters.spare) };
-}
-
-function countWords({ voters, outgoing }) {
-    const words = `${voters.up} of ${plural(voters.all, "voter")}`;
-    return outgoing ? `${words} and ${outgoing.up} of ${outgoing.all} outgoing reachable` : `${words} reachable`;
-}
-
-function quorumSentence(quorum) {
-    const counted = countWords(quorum);
-    if (quorum.spare > 0) return `${counted}: survives the loss of ${number(quorum.spare)} more.`;
-    return `${counted}: one more failure stops writes.`;
+function countWords(configuration, up) {
+    const [voters, outgoing] = listsOf(configuration);
+    const count = (ids) => ids.filter((id) => up.includes(id)).length;
+    return `${count(voters)} of ${plural(voters.length, "voter")}${outgoing ? ` and ${count(outgoing)} of ${outgoing.length} outgoing` : ""} reachable`;
 }
 
 function waiting(status, selfId) {

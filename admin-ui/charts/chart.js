@@ -1,14 +1,13 @@
 // One chart: its title, the current values or those under the pointer, and lines between two axes.
 
 import { make, setAttribute, setText } from "../dom.js";
-import { bytes, milliseconds, number, percent, rate } from "../format.js";
+import { bytes, latency, number, percent, rate } from "../format.js";
 import { Axis, clockTime, followPointer } from "../span.js";
 import { draw, makeSvg, path, setSize } from "../svg.js";
-import { coarsen, most } from "./series.js";
+import { most } from "./series.js";
 
 const top = 8;
 const letterWidth = 7.5;
-const smallStepsMax = 100;
 
 // Returns a round number just above the value. Its half is round too.
 function roundUp(value) {
@@ -41,7 +40,7 @@ const counted = { ticks: (peak) => halve(roundUp(Math.max(2, peak))), label: (va
 export const units = {
 	rate: { format: (value) => (value === null ? "–" : `${rate(value)}/s`), ...counted },
 	count: { format: number, ...counted },
-	time: { format: (value) => (value >= 1000 ? `${(value / 1000).toFixed(2)} s` : milliseconds(value)), ticks: findDecades },
+	time: { format: latency, ticks: findDecades },
 	bytes: { format: bytes, ticks: (peak) => halve(roundUpBytes(peak || 1024)) },
 };
 
@@ -57,19 +56,17 @@ export class Chart {
 			if (onClick) Object.assign(value, { type: "button", ariaHasPopup: "dialog", onclick: onClick });
 			return value;
 		});
-		this.meter = make("span", { class: "meter" }, make("span"));
-		this.quota = make("span", { class: "value quota", hidden: "" }, make("b"), make("span", { class: "name" }), this.meter);
+		this.quota = make("span", { class: "quota" });
 		const caption = make("figcaption", {}, make("span", { class: "title" }, title), this.aside, make("span", { class: "values" }, ...this.values, this.quota));
 		this.figure = make("figure", { id, class: "chart" }, caption, this.svg);
 		followPointer(this.svg);
 	}
 
 	// now: the current values. quota: the limit of the first line, or 0.
-	update(all, now, span, quota, outages) {
-		const steps = this.isSmall && all.length > smallStepsMax ? coarsen(all, span) : all;
+	update(steps, now, span, quota, outages) {
 		const peak = most(steps.flatMap((step) => this.lines.map(({ field }) => step[field])));
 		const least = steps.flatMap((step) => this.lines.map(({ field, median }) => step[(!this.isSmall && median) || field])).filter((value) => value > 0).reduce((a, b) => Math.min(a, b), peak);
-		// A distant quota would flatten the line. The meter shows it then.
+		// A distant quota would flatten the line. The caption shows it then.
 		const values = this.unit.ticks(peak >= quota / 4 ? Math.max(peak, quota) : peak, Math.max(0.01, least ?? 1), this.isSmall ? 2 : 4);
 		const [low, high] = [values[0], values.at(-1)];
 		const ticks = values.map((value) => [value, value === 0 ? "0" : (this.unit.label ?? this.unit.format)(value).replace(/\.0+\b|(?<=\.\d)0\b/, "")]);
@@ -100,18 +97,12 @@ export class Chart {
 			setText(this.values[at].children[1], format(read(field)));
 			setText(this.values[at].children[2], median && !this.isSmall && read(median) !== null ? `p50 ${format(read(median))}` : "");
 		}
-		this.quota.hidden = quota === 0;
-		if (quota > 0) this.showQuota(read(this.lines[0].field), quota);
+		const used = read(this.lines[0].field);
+		const share = used / quota;
+		setText(this.quota, quota > 0 && used !== null ? `${percent(share)} of ${bytes(quota)} quota` : "");
+		setAttribute(this.quota, "data-tone", share >= 1 ? "bad" : share >= 0.8 ? "warn" : "idle");
 		const values = this.lines.map(({ name, field }) => `${name} ${format(read(field))}`);
 		setAttribute(this.svg, "aria-label", `${this.title}: ${peak === null ? this.nothing : `${values.join(", ")}; at most ${format(peak)}`}`);
-	}
-
-	showQuota(used, quota) {
-		const share = used / quota;
-		setText(this.quota.children[1], `of ${bytes(quota)} quota`);
-		setText(this.quota.children[0], used === null ? "–" : percent(share));
-		setAttribute(this.meter, "data-tone", share >= 1 ? "bad" : share >= 0.8 ? "warn" : "accent");
-		this.meter.firstChild.style.width = `${Math.min(100, 100 * share)}%`;
 	}
 }
 

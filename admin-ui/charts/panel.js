@@ -1,24 +1,21 @@
 // The charts of the overview and of the tab History. Only those that are visible are computed.
 
 import { listFailures } from "../clients.js";
-import { element, make, makeHead, say, setAttribute, setPlain, updateRows } from "../dom.js";
+import { element, make, say, setAttribute, setPlain } from "../dom.js";
 import { bytes, number, percent, roundDuration } from "../format.js";
 import { findLeader } from "../majority.js";
-import { makeButton, showDialog } from "../parts.js";
+import { makeButton, makeNumeric, makeTable, showDialog } from "../parts.js";
 import { Chart, units } from "./chart.js";
 import { most, Series, stepLengthMs } from "./series.js";
 
 const minuteMs = 60000;
 const glanceSpans = new Map([[minuteMs, "1 min"], [5 * minuteMs, "5 min"], [60 * minuteMs, "1 h"], [1440 * minuteMs, "24 h"]]);
 
-const failureTable = make("table", { id: "failures" }, make("thead", {}, make("tr")), make("tbody"));
-const failureColumns = [
-	["Response", ({ id }) => id], ["Code", ({ code }) => code], ["Now", (one) => units.rate.format(one.per_second)], ["Total", ({ total }) => number(total)],
-].map(([label, read]) => ({ name: label.toLowerCase(), label, fill: (cell, failure) => setPlain(cell, read(failure)) }));
+const failures = make("div", { id: "failures" });
 
 function showFailures() {
 	const words = "The most frequent failures of the nodes that respond, since each started. A missing key or a failed condition counts as served.";
-	showDialog({ title: "Failed requests", body: [failureTable, make("p", { class: "hint" }, words)] });
+	showDialog("Failed requests", [failures, make("p", { class: "hint" }, words)]);
 }
 
 const charts = {
@@ -44,7 +41,6 @@ export class ChartPanel {
 		this.chosenSpan = [...glanceSpans.keys()].find((span) => location.search === `?minutes=${span / minuteMs}`) ?? 0;
 		this.buttons = new Map([...glanceSpans].map(([span, words]) => [span, makeButton(words, () => this.choose(span))]));
 		element("glance-span").append(...this.buttons.values());
-		makeHead(failureTable, failureColumns);
 		document.addEventListener("moment", () => this.draw());
 	}
 
@@ -77,7 +73,9 @@ export class ChartPanel {
 		this.glance.charts.get("size").figure.hidden = has.state;
 		this.now = this.series.readNow();
 		this.showFigures(has.state);
-		updateRows(failureTable, failureColumns, listFailures(cluster.nodes), "No request has failed.");
+		const rows = listFailures(cluster.nodes).map((one) => [one.id, makeNumeric(units.rate.format(one.per_second)), makeNumeric(number(one.total))]);
+		const table = makeTable(["Response", "Now", "Total"], rows, "No request has failed.");
+		if (table.textContent !== failures.textContent) failures.replaceChildren(table);
 		say("charts-step", `Steps of ${roundDuration(stepLengthMs(historySpan) / 1000)}: rates are averages, other values maxima`);
 		this.draw();
 	}

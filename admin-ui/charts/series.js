@@ -109,19 +109,9 @@ export function makeSteps(recorded, received, size, now, span, away = []) {
 	return steps;
 }
 
-export function average(steps, field) {
+function average(steps, field) {
 	const values = steps.map((step) => step[field]).filter((value) => value !== null);
 	return values.length > 0 ? sum(values) / values.length : null;
-}
-
-// Merges three steps into one, for a chart that has fewer pixels than steps. A step stays in its group as time passes.
-export function coarsen(steps, span) {
-	const groups = new Map();
-	for (const step of steps) {
-		const key = Math.ceil(step.atMs / (3 * stepLengthMs(span)) - 0.01);
-		groups.set(key, [...(groups.get(key) ?? []), step]);
-	}
-	return [...groups.values()].map((group) => ({ ...fold(group), ...Object.fromEntries(Object.keys(counters).map((name) => [name, average(group, name)])) }));
 }
 
 export class Series {

@@ -1,8 +1,10 @@
 // The Console: one form that proposes a command or runs a query, with the request as a curl command and its response.
 
 import { AnswerView } from "../answer.js";
+import { makeKey } from "../data/client.js";
+import { showRows } from "../data/sql.js";
 import { element, make, say, setAttribute, setPlain } from "../dom.js";
-import { number, plural } from "../format.js";
+import { plural } from "../format.js";
 import { SlowMotion } from "../motion.js";
 import { makeButton } from "../parts.js";
 import { may, principal } from "../principal.js";
@@ -17,8 +19,6 @@ const doubleClickMs = 1000;
 const slowMs = 500;
 const historyKept = 20;
 const historyLabel = 60;
-const mostRows = 200;
-const longestCell = 1000;
 
 const kinds = {
 	propose: { verb: "Propose", noun: "Command", words: "A command is committed by a majority, then applied on every node." },
@@ -200,7 +200,7 @@ export class Console {
 		const response = await this.view.send(request, isCommand, read, () => clearTimeout(slow));
 		if (!response?.ok) return;
 		if (isCommand) this.attempt.doneMs ??= performance.now();
-		if (this.examples.isSql) showRows(members(result).result);
+		if (this.examples.isSql) showResult(members(result).result);
 		if (isCommand && isTraced) this.motion.follow(Number(response.headers.get("Raft-Index")));
 	}
 }
@@ -211,22 +211,12 @@ function redirectOldAddress() {
 	if (rest !== undefined) location.replace(`#/console${rest}`);
 }
 
-// Shows an SQL result as a table, if it has columns. Numbers keep all their digits.
-function showRows(result = "") {
+// Shows an SQL result as a table, if it has columns.
+function showResult(result = "") {
 	const { columns = "[]", rows } = result.startsWith("{") ? members(result) : {};
-	const names = JSON.parse(columns);
-	if (names.length === 0) return;
-	const found = items(rows, mostRows + 1);
-	const shorten = (text) => (text.length > longestCell ? `${text.slice(0, longestCell)}…` : text);
-	const makeCell = (json) => (json.startsWith('"') ? make("td", {}, shorten(reveal(JSON.parse(json)))) : make("td", { class: "mono" }, shorten(json)));
+	if (columns === "[]") return;
+	const [table, notice] = showRows({ columns, rows });
+	table.prepend(make("caption", { class: "hint" }, notice || plural(items(rows).length, "row")));
 	element("console-rows").hidden = false;
-	element("console-rows").replaceChildren(make("table", {},
-		make("caption", { class: "hint" }, found.length > mostRows ? `The first ${number(mostRows)} rows` : plural(found.length, "row")),
-		make("thead", {}, make("tr", {}, ...names.map((name) => make("th", { scope: "col" }, reveal(name))))),
-		make("tbody", {}, ...found.slice(0, mostRows).map((row) => make("tr", {}, ...items(row).map(makeCell))))));
-}
-
-// Returns 128 random bits. crypto.randomUUID would need HTTPS.
-function makeKey() {
-	return [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => byte.toString(16).padStart(2, "0")).join("");
+	element("console-rows").replaceChildren(table);
 }

@@ -27,8 +27,8 @@ const machines = {
 			words: `It creates the key ${json(key)}, unless that exists.`,
 		},
 		propose: { put: `put ${word} "hello world"`, del: `del ${word}`, JSON: json({ put: { key, value: "hello" } }) },
-		query: { get: `get ${word}`, list: `get --prefix ${shellQuote(prefix)} --keys-only --limit=100`, JSON: json({ range: { key } }) },
-		language: "as for etcdctl, or JSON with keys and values as text",
+		query: { get: `get ${word}`, list: `get --prefix ${shellQuote(prefix)}`, JSON: json({ range: { key } }) },
+		language: "get, put or del, or JSON with keys and values as text",
 		isEtcd: true,
 	}),
 	sqlite: () => ({

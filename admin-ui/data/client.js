@@ -49,10 +49,12 @@ export async function runQuery(query) {
 
 export const queryObject = async (query) => JSON.parse(await runQuery(JSON.stringify(query)));
 
-// Adds an idempotency key, so that a retry of the request is applied once. crypto.randomUUID would need HTTPS.
+// Returns 128 random bits. crypto.randomUUID would need HTTPS.
+export const makeKey = () => crypto.getRandomValues(new Uint32Array(4)).join("-");
+
+// Adds an idempotency key, so that a retry of the request is applied once.
 export function makeWrite(method, path, headers, body) {
-	const key = crypto.getRandomValues(new Uint32Array(4)).join("-");
-	return { method, path, headers: { ...headers, "Idempotency-Key": key }, body };
+	return { method, path, headers: { ...headers, "Idempotency-Key": makeKey() }, body };
 }
 
 export const makeProposal = (command) => makeWrite("POST", "v1/propose", {}, command);

@@ -2,12 +2,12 @@
 
 import { make } from "../dom.js";
 import { bytes, duration, number, plural } from "../format.js";
-import { makeTag } from "../parts.js";
+import { makeTable, makeTag } from "../parts.js";
 import { makeProposal, runWrite, send } from "./client.js";
 import { decodeFile, readItems } from "./formats.js";
 import { fail, locate } from "./json.js";
 import { ActionDialog, levelWords } from "./review.js";
-import { makeHint, makeNote, makeTable, summarize } from "./show.js";
+import { makeHint, makeNote, summarize } from "./show.js";
 import { isLevelZero } from "./store.js";
 import { encodeUtf8, toBytes, toByteString } from "./value.js";
 
@@ -116,7 +116,7 @@ export class ImportDialog {
 		const isSame = old && !loss && !ttlMs && store.putOperation(id, old.value, {}) === store.putOperation(id, value, {});
 		const effect = isSame ? makeTag("same value") : old ? makeTag("overwrites", "warn") : makeTag("new", "fine");
 		const cells = [[store.label(id)], summarize({ id, value, size: toBytes(value).length }), [effect, ttlMs ? ` for ${duration(ttlMs / 1000)}` : "", loss ? `, drops its ${loss}` : ""]];
-		return make("tr", {}, ...cells.map((nodes) => make("td", {}, ...nodes)));
+		return cells.map((nodes) => make("td", {}, ...nodes));
 	}
 
 	showPreview({ format, warnings, limits }, items, rows) {

@@ -1,8 +1,7 @@
 // Locates errors in JSON, and lays it out. All functions keep the text of numbers and strings.
 
-import { layOut } from "../raw.js";
+import { layOut, string } from "../raw.js";
 
-const string = /"[^"\\]*(?:\\.[^"\\]*)*"/.source;
 const space = /[ \t\r\n]*/y;
 const stringStart = /"[^"\\\0-\x1f]*(?:\\(?:["\\/bfnrt]|u[\da-fA-F]{4})[^"\\\0-\x1f]*)*/y;
 const scalar = /(?:-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null)(?![\w.])/y;

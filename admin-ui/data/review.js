@@ -3,7 +3,7 @@
 import { curlCommand } from "../curl.js";
 import { make } from "../dom.js";
 import { duration, plural } from "../format.js";
-import { makeButton, makeCommand } from "../parts.js";
+import { makeButton, makeCommand, showDialog } from "../parts.js";
 import { runWrite } from "./client.js";
 import { isSecret } from "./kubernetes.js";
 import { coverIf, makeNote, showDifference } from "./show.js";
@@ -25,13 +25,11 @@ export class ActionDialog {
 		this.status = make("div", { role: "alert" });
 		this.cancel = makeButton("Cancel", () => this.node.ariaBusy || this.node.close());
 		this.confirm = makeButton("", (event) => event.detail < 2 && this.run());
-		this.node = make("dialog", { class: "review wide", "aria-label": title }, make("h2", {}, title), this.body, this.status, make("p", { class: "send" }, this.cancel, this.confirm));
-		this.closed = new Promise((resolve) => this.node.addEventListener("close", resolve)).then(() => this.node.remove());
+		this.offer(null);
+		Object.assign(this, showDialog(title, [this.body, this.status], [this.cancel, this.confirm]));
+		this.node.className = "review wide";
 		this.node.addEventListener("cancel", (event) => this.node.ariaBusy && event.preventDefault());
 		this.node.addEventListener("keydown", (event) => takeSubmitKey(event) && this.confirm.matches(":not([hidden], .danger)") && this.run());
-		this.offer(null);
-		document.querySelector("main").append(this.node);
-		this.node.showModal();
 	}
 
 	// Sets the confirming button, or hides it if `words` is null.

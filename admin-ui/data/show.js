@@ -19,11 +19,6 @@ export const makeNote = (tone, ...words) => make("p", { class: "note", "data-ton
 export const makeHint = (words) => make("p", { class: "hint" }, words);
 const makePre = (label, text) => make("pre", { class: "well", tabindex: "0", role: "group", "aria-label": label }, text);
 
-export function makeTable(names, rows) {
-	const heads = names.map((name, at) => make("th", { scope: "col", class: rows[0]?.cells[at].className ?? "" }, name));
-	return make("table", {}, make("thead", {}, make("tr", {}, ...heads)), make("tbody", {}, ...rows));
-}
-
 // A summary never has a Secret's value.
 export function summarize({ id, value, size }) {
 	const object = describeObject(id, value);

@@ -1,12 +1,11 @@
 // The tables of SQLite, beside a live query.
 
 import { make, setPlain } from "../dom.js";
-import { makeButton, makeEmpty } from "../parts.js";
+import { makeButton, makeEmpty, makeTable } from "../parts.js";
 import { items, members, reveal } from "../raw.js";
 import { makeDataAddress, readDataAddress } from "./address.js";
 import { queryObject } from "./client.js";
 import { PromptView } from "./prompt.js";
-import { makeTable } from "./show.js";
 
 const longestFetched = 2000;
 const mostRows = 500;
@@ -20,6 +19,13 @@ function makeCell(json) {
 	const cell = make("td", { class: json === "null" ? "hint" : /^["{]/.test(json) ? "" : "numeric" }, text.slice(0, longestCell));
 	if (text.length > longestCell) cell.append(" … ", makeButton("More", () => setPlain(cell, text), "small"));
 	return cell;
+}
+
+// Returns [table, notice] for the members of an SQL result. Numbers keep all their digits.
+export function showRows({ columns, rows }) {
+	const found = items(rows, mostRows + 1);
+	const table = makeTable(JSON.parse(columns).map(reveal), found.slice(0, mostRows).map((json) => items(json).map(makeCell)), "No rows.");
+	return [table, found.length > mostRows ? `These are the first ${mostRows} rows: see LIMIT and OFFSET.` : ""];
 }
 
 // Cuts long values, because a result may have only 8 MiB.
@@ -61,11 +67,10 @@ export class TablesView extends PromptView {
 	}
 
 	take(result, query) {
-		const { columns, rows } = members(result);
-		if (query === schemaQuery) return this.showTables(rows);
-		const found = items(rows, mostRows + 1).map((json) => make("tr", {}, ...items(json).map(makeCell)));
-		this.rows.replaceChildren(makeTable(JSON.parse(columns).map(reveal), found.slice(0, mostRows)), found.length > 0 ? "" : make("p", { class: "nothing" }, "No rows."));
-		return found.length > mostRows ? `These are the first ${mostRows} rows: see LIMIT and OFFSET.` : "";
+		if (query === schemaQuery) return this.showTables(members(result).rows);
+		const [table, notice] = showRows(members(result));
+		this.rows.replaceChildren(table);
+		return notice;
 	}
 
 	showTables(rows) {

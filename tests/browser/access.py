@@ -79,7 +79,7 @@ class TokenCluster(PageCase):
         self.sign_in("write")
         self.send("propose", PUT)
         self.wait_for_words("#operate", "need a token with the role admin")
-        self.assertEqual(["Show details"], self.open_menu(2, "ring-menus"))
+        self.assertFalse(self.browser.run("return document.querySelector('#nodes [aria-haspopup]').checkVisibility()"))
         self.browser.click("#token-other")
         self.sign_in("admin")
         self.choose_on_node(2, "Take snapshot …")

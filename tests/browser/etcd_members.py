@@ -24,10 +24,9 @@ import("./names.js").then(({ learnNames, shortName, withNames }) => {
 });
 """
 REJECTED = {
-    "put color": "An argument is missing", "put color dark red": "Too many arguments", "del a z": "Too many arguments",
-    "put color 'red": "A quote is not closed", 'put color "$RED"': "single quotes", "del --prefix $APP": "no shell",
-    'put color {"a":1}': "no shell", "del a\ndel b": "one command at a time", "put n -1": "Unknown option -1",
-    "get a --limit=x": "Invalid value of --limit", "del a --prefi": "Unknown option --prefi", "watch a": "takes get, put and del",
+    **dict.fromkeys(("put color", "put color dark red", "del a z", "del a\ndel b", "put --prefix a b", "watch a"), "put KEY VALUE"),
+    "put color 'red": "Cannot read 'red", 'put color "$RED"': "single quotes", "del --prefix $APP": "Cannot read $APP",
+    'put color {"a":1}': "Cannot read {", r"put a 'it'\''s'": "Cannot read 'it'", "del a --prefi": "Cannot read --prefi",
     '{"put":{"key":"a"': "Invalid JSON in line 1", '{"put":{"key":"a","value":5}}': '"value": expected text',
 }
 
@@ -101,20 +100,19 @@ class EtcdMembers(PageCase):
             self.check_names(cluster, {name: int(one) for one, name in names().items()})
 
     def check_commands(self, cluster: Cluster) -> None:
-        for line in ("put city Zürich", r'''etcdctl put app/a "it's \"b\" \n"''', "put 'app/b c' '{\"key\": \"$x\"}'", r"put -- app0 -1\ 2"):
+        for line in ("put city Zürich", 'etcdctl put app/a "it\'s b"', "put 'app/b c' '{\"key\": \"$x\"}'", "put app0 -1"):
             self.read_result(line)
         self.assertEqual("Zürich", subprocess.check_output(["curl", "-s", f"{cluster.url(1)}/v1/kv/city"], text=True))
-        for line in ("get city", '{"range":{"key":"city"}}', "get --from-key b"):
+        for line in ("get city", '{"range":{"key":"city"}}'):
             self.assertEqual([("city", "Zürich")], self.read_pairs(line))
-        both = [("app/a", 'it\'s "b" \\n'), ("app/b c", '{"key": "$x"}')]
+        both = [("app/a", "it's b"), ("app/b c", '{"key": "$x"}')]
         self.assertEqual(both, self.read_pairs("get --prefix app/"))
-        self.assertEqual([*both, ("app0", "-1 2")], self.read_pairs("get app b"))
-        self.assertEqual([("app/a", None)], self.read_pairs('get "" --prefix --keys-only --limit 1'))
+        self.assertEqual([*both, ("app0", "-1"), ("city", "Zürich")], self.read_pairs('get "" --prefix'))
         printed = json.loads(subprocess.check_output(["sh", "-c", self.browser.text("#console .curl code")], stderr=subprocess.DEVNULL))
-        self.assertEqual([encode(b"app/a")], [pair["key"] for pair in printed["result"]["kvs"]])
+        self.assertEqual(encode(b"app/a"), printed["result"]["kvs"][0]["key"])
         lease = 2**62 + 1
         self.assertEqual(str(lease), self.read_result(f'{{"grant":{{"TTL":600,"ID":{lease}}}}}')["ID"])
-        self.read_result(f"put held x --lease={lease:x}")
+        self.read_result(f'{{"put":{{"key":"held","value":"x","lease":{lease}}}}}')
         self.assertEqual(str(lease), self.read_result("get held")["kvs"][0]["lease"])
         self.assertEqual("2", self.read_result("del app/ --prefix")["deleted"])
         self.assertEqual("No key matches.", self.run_line("get app/a")["problem"])
@@ -132,7 +130,7 @@ class EtcdMembers(PageCase):
             shown = self.run_line(line)
             self.assertEqual(("not sent", ""), (shown["outcome"], self.browser.text("#console .curl code")), line)
             self.assertIn(cause, shown["problem"], line)
-        self.assertIn("lease not found", self.run_line("put a b --lease=5")["problem"])
+        self.assertIn("lease not found", self.run_line('{"put":{"key":"a","lease":5}}')["problem"])
         self.browser.click("#query")
         self.browser.click("#console-send")
         self.wait_for_words("#console .problem", 'choose "Propose"')

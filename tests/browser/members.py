@@ -15,8 +15,7 @@ class Nodes(PageCase):
         self.wait_for_advice()
         for words in ("Voted for", "Match", "Next", "not committed"):
             self.assertNotIn(words, self.browser.run(VISIBLE_TEXT))
-        self.assertEqual("Show details", self.open_menu(2, "ring-menus")[0])
-        self.browser.click(":popover-open button")
+        self.browser.click('#ring [data-id="2"]')
         self.assertRegex(self.browser.run(VISIBLE_TEXT), r"(?s)Voted for\s+node 1.*Match\s+\d.*Next\s+\d")
         for node_id, items in ((1, ["Take snapshot …"]), (2, ["Make leader …", "Take snapshot …"]), (3, [])):
             self.assertEqual([*items, "Replace …", "Remove …"], self.open_menu(node_id))

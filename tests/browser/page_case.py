@@ -162,9 +162,9 @@ class PageCase(unittest.TestCase):
     def rows(self, table="nodes"):
         """[{column label: text}] of a table, with the row's key and role added."""
         return self.browser.run(
-            "return [...document.querySelectorAll(`#${arguments[0]} tbody tr[data-key]`)].map((row) => ({"
-            " key: Number(row.dataset.key), role: row.dataset.role,"
-            " ...Object.fromEntries([...row.cells].map((cell) => [cell.dataset.label, cell.textContent])) }))",
+            "const all = (selector) => [...document.querySelectorAll(`#${arguments[0]} ${selector}`)], heads = all('thead th');"
+            "return all('tbody tr:not(:has([colspan]))').map((row) => ({ key: Number(row.dataset.key), role: row.dataset.role,"
+            " ...Object.fromEntries([...row.cells].map((cell, at) => [heads[at].textContent, cell.textContent])) }))",
             table,
         )
 
@@ -184,9 +184,9 @@ class PageCase(unittest.TestCase):
         return {part: self.browser.text(f"#console {selector}")
                 for part, selector in (("outcome", ".outcome"), ("problem", ".problem"), ("answer", "pre"))}
 
-    def open_menu(self, node_id, place="nodes"):
-        """Opens a node's menu, in the table or in `ring-menus`. Returns its items."""
-        button = f'#{place} [data-key="{node_id}"] [aria-haspopup]'
+    def open_menu(self, node_id):
+        """Opens a node's menu. Returns its items."""
+        button = f'#nodes [data-key="{node_id}"] [aria-haspopup]'
         wait_for(lambda: self.browser.run("return document.querySelector(arguments[0]).checkVisibility()", button), PATIENCE, button)
         self.browser.run("document.querySelector(arguments[0]).scrollIntoView({ block: 'center' })", button)
         self.browser.click(button)

@@ -4,7 +4,7 @@ from unittest import mock
 
 from accessible import find_axe, violations
 from page_case import PageCase
-from stand_in import PICTURES, make_cluster, make_peer, make_status
+from stand_in import PICTURES, make_clients, make_cluster, make_peer, make_status
 
 LONG = [f"etcd-production-europe-west4-{at}.internal" for at in range(9)]
 
@@ -41,6 +41,8 @@ class Rows(PageCase):
         self.stand_in.state = "custom"
         self.open_page(place=place, **view)
         self.wait_for_pictures(2)  # The first drawing after /v1/whoami adds the menus.
+        if picture(9)["names"]:
+            self.wait_until_equal(False, lambda: self.rows()[0]["Node"].startswith("node "))
 
     def boxes(self, selector):
         return self.browser.run(BOXES, selector)
@@ -63,7 +65,20 @@ class Rows(PageCase):
                         verdict, cluster = self.boxes("#banner, #picture")
                         self.assertLess(cluster["top"] - verdict["bottom"], 20, "the cluster is directly below the verdict")
                         self.assertLess(max(row["height"] for row in self.boxes("#nodes [data-key]")), 72)
+                        below = "#glance-figures" if width < 700 else "#doctor" if dead else "#glance-charts"
+                        self.assertTrue(0 < self.boxes(below)[0]["bottom"] <= height, below)
                         self.keep_picture(f"rows-{size}-{len(dead)}-dead-{width}")
+
+    def test_the_nodes_stay_on_the_first_screen_while_clients_fail_too(self):
+        clients = make_clients(1, 9, 754_000, (422, "invalid_command", "rejected by the state machine"))
+        for dead in ((), (3,), (2, 3)):
+            self.open_picture(make_picture(3, dead, clients=clients))
+            self.wait_for_words("h1", "most requests fail")
+            self.wait_for_advice()
+            for width, height in ((1280, 720), (390, 844)):
+                with self.subTest(dead=dead, width=width):
+                    self.assert_on_first_screen(3, width, height)
+                    self.keep_picture(f"rows-failing-{len(dead)}-dead-{width}")
 
     def test_the_columns_line_up_beside_the_ring_with_any_number_of_nodes_and_long_names(self):
         for size in (1, 2, 7, 9):
@@ -109,8 +124,7 @@ class Rows(PageCase):
         self.assertEqual(["alphathis pagehttps://alpha:2379", "betahttps://beta:2379", "<b>gammahttps://<b>gamma:2379"],
                          [row["Node"] for row in self.rows()])
         self.assertIn("<b>gamma", self.browser.text("#ring"))
-        self.assertEqual(["Actions for node beta", "Menu of node beta"], sorted(self.browser.run(
-            "return [...document.querySelectorAll('[data-key=\"2\"] [aria-haspopup]')].map((one) => one.ariaLabel)")))
+        self.assertEqual("Actions for node beta", self.browser.run("return document.querySelector('[data-key=\"2\"] [aria-haspopup]').ariaLabel"))
         self.assertEqual("Remove node <b>gamma from the cluster?", self.choose("remove", id=3))
         self.browser.click("#sure-no")
         self.choose_on_node(3, "Replace …")
@@ -130,8 +144,6 @@ class Rows(PageCase):
             self.open_picture(make_picture(3, machine=name), "#/operate")
             self.browser.type_into("#member-url", "http://node4:8001")
             self.assertIn(f" --machine {option} ", self.browser.text("#join-line"))
-        self.browser.type_into("#member-machine", "exec:java -jar queue.jar")
-        self.assertIn(" --machine 'exec:java -jar queue.jar' ", self.browser.text("#join-line"))
+        self.assertIn("Correct the path", self.browser.text("#join-risk"))
         self.choose_on_node(3, "Replace …")
-        self.browser.type_into("dialog[open] label + label input", "/opt/queue.so")
-        self.wait_for_words("dialog[open] code", "--machine /opt/queue.so --insecure --replace")
+        self.wait_for_words("dialog[open] code", "--machine ./queue.so --insecure --replace")

@@ -134,9 +134,11 @@ def make_findings(picture):
     if sum(node["reachable"] for node in picture["nodes"]) <= len(picture["nodes"]) // 2:
         found.insert(0, {"severity": "problem", "code": "no_leader", "node": None, "problem": "there is no leader, so nothing can be written",
                          "evidence": "node 1 knows no leader in term 5", "command": "start the stopped nodes with their data directories"})
-    if any(node["reachable"] and node["status"]["clients"]["failing_ms"] for node in picture["nodes"]):
-        found.append({"severity": "problem", "code": "clients_failing", "node": None, "problem": "requests fail: 401, unknown token",
-                      "evidence": "300 of 300 requests a second, for 40 s", "command": "give the clients a token of the token file"})
+    clients = [node["status"].get("clients", {}) for node in picture["nodes"] if node["reachable"]]
+    for failure in [one["failures"][0] for one in clients if one.get("failing_ms")][:1]:
+        found.append({"severity": "problem", "code": "clients_failing", "node": None,
+                      "problem": f"requests fail: {failure['status']}, {failure['reason']}, for 40 s",
+                      "evidence": "300 of 300 requests a second fail", "command": "correct the client"})
     if len(picture["nodes"]) == 1 and picture["leader"]:
         found.append({"severity": "warning", "code": "one_voter", "node": None, "evidence": "the configuration has 1 voter",
                       "problem": "there is only one voter: if it fails, everything stops, and if its disk fails, all data is lost",

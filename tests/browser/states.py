@@ -319,15 +319,11 @@ class DesignedStates(PageCase):
 
     def test_who_can_still_reach_a_majority_is_told_in_words(self):
         for state, words in (
-            ("fine", "All voters are reachable; a majority is 2 of 3."),
-            ("alone", "The only voter is a majority by itself."),
-            ("unreachable", "Nodes 1 and 2 can reach a majority (2 of 3). Node 3 cannot."),
-            ("lost-disk", "Nodes 1 and 2 can reach a majority (2 of 3). Node 3 cannot."),
-            ("partition", "Nodes 1 and 2 cannot reach a majority (3 of 5). "
-                          "Nodes 3, 4 and 5 could form a majority if they are running."),
-            ("joint", "Nodes 1, 2, 4 and 5 can reach a majority (of the old and of the new voters). Node 3 cannot."),
-            ("deaf-leader", "All voters are reachable; a majority is 2 of 3. Node 1 leads, but reached no follower in the last second."),
-            ("no-leader", "Arrows show votes. All voters are reachable; a majority is 2 of 3."),
+            ("fine", "A majority is 2 of 3."),
+            ("unreachable", "A majority is 2 of 3."),
+            ("partition", "A majority is 3 of 5. Nodes 3, 4 and 5 could form one if they are running."),
+            ("joint", "A majority is 2 of 3 and 2 of 3."),
+            ("no-leader", "Arrows show votes. A majority is 2 of 3."),
             ("waiting", ""),
         ):
             with self.subTest(state):
@@ -429,7 +425,7 @@ class DesignedStates(PageCase):
         self.assertEqual(["http://localhost:8002/#/all", "http://localhost:8003/#/all"], links)
         self.assertFalse(self.browser.run("return [...document.querySelectorAll('#time text')].some((one) => one.textContent === 'now'"
                                           " && one.checkVisibility({ visibilityProperty: true }))"), "what stands still has no now")
-        self.assertNotIn("checked", self.browser.text("#doctor-age"))
+        self.assertFalse(self.browser.run("return document.getElementById('doctor').checkVisibility()"), "no check is in progress")
         for panel in ("history", "last-minutes", "data"):
             self.assertIn("out of date", self.browser.run(
                 "return getComputedStyle(document.querySelector(`#${arguments[0]} h2`), '::after').content", panel))

@@ -31,6 +31,13 @@ import(`${location.origin}/charts/series.js`).then(({ Series }) => {
     done([series.steps(span).map((step) => step[field]).slice(-updates.length), series.readNow()]);
 }).catch((error) => done(String(error)));
 """
+# Returns for each chart of the strip the ends of its caption, and the top of its drawing.
+CAPTIONS = """
+return [...document.querySelectorAll("#glance-charts .chart:not([hidden])")].map((chart) => {
+    const box = (selector) => chart.querySelector(selector).getBoundingClientRect();
+    return { left: box(".title").left, right: box(".values").right, top: box("svg").top };
+});
+"""
 
 
 def make_picture(clients, name="fine", **more):
@@ -42,8 +49,8 @@ def make_picture(clients, name="fine", **more):
     return picture
 
 
-def make_finding(code, node, problem, severity="warning"):
-    return {"severity": severity, "code": code, "node": node, "problem": problem, "evidence": "12 hits", "command": "df -h /"}
+def make_finding(code, node, problem, severity="warning", command="df -h /"):
+    return {"severity": severity, "code": code, "node": node, "problem": problem, "evidence": "12 hits", "command": command}
 
 
 def list_changes(values):
@@ -114,13 +121,43 @@ class Verdicts(PageCase):
                 self.wait_for_state(state_name)
                 self.assertLessEqual(self.browser.run("return document.getElementById('banner').offsetHeight"), 56, name)
 
+    def test_nodes_of_an_earlier_release_get_no_claim_about_their_clients(self):
+        def make_old(state, make=self.stand_in.picture):
+            picture = make(state)
+            for status in (node["status"] for node in picture["nodes"]):
+                del status["clients"], status["sample"]["served"], status["sample"]["failed"]
+            return picture
+
+        self.stand_in.picture = make_old
+        self.open_page(place="#/")
+        self.wait_for_state("fine")
+        self.wait_for_words("#glance-latency b", "3.10 ms")
+        self.assertEqual(["3 of 3 nodes up", "–"], [self.browser.text(part) for part in ("h1", "#glance-rate b")])
+        self.assert_quiet_console()
+
+    def test_the_captions_of_the_strip_keep_apart_and_its_charts_line_up(self):
+        state = {"bytes": 1023 << 10, "max_bytes": 9 << 30, "full": False}
+        self.enterContext(mock.patch.dict(PICTURES, busy=lambda _: make_picture(make_clients(12_345, 4_567, 9000), state=state)))
+        sample = self.stand_in.make_sample
+        self.stand_in.make_sample = lambda status: {**sample(status), "state_bytes": state["bytes"], "read_latency_p99_ms": 14.1}
+        self.stand_in.state = "busy"
+        self.open_page(place="#/")
+        self.wait_for_words("#glance-state", "< 0.1% of 9.0 GiB quota")
+        self.wait_for_words("#glance-rate b", ",")
+        for width in (1440, 1280, 1024, 900):
+            self.change_view(width, 900, False)
+            captions = self.browser.run(CAPTIONS)
+            self.assertEqual(1, len({one["top"] for one in captions}), width)
+            self.assertGreater(min(right["left"] - left["right"] for left, right in zip(captions, captions[1:])), 24, width)
+            self.keep_picture(f"captions-{width}")
+
     def test_failures_are_listed_by_code_on_a_click(self):
         self.stand_in.state = "failing"
         self.open_page(place="#/", width=390)
         self.wait_for_words("#glance-figures", "/s failed")
         self.browser.click("#glance-rate button")
-        self.assertEqual([["401, unknown token", "unauthorized", "300/s", "12,000"]],
-                         [[row[label] for label in ("Response", "Code", "Now", "Total")] for row in self.rows("failures")])
+        self.assertEqual([["401, unknown token", "300/s", "12,000"]],
+                         [[row[label] for label in ("Response", "Now", "Total")] for row in self.rows("failures")])
         self.assert_no_sideways_scroll()
         axe = find_axe()
         self.assertEqual([], violations(self.browser, axe) if axe else [])
@@ -144,18 +181,28 @@ class Advice(PageCase):
         self.stand_in.state = "majority-lost"
         self.open_page(place="#/")
         self.wait_for_causes("There is no leader, so nothing can be written (missing: nodes 2 and 3)")
-        self.findings += [make_finding("limit_hit", node, f"node {node} has hit the limit {limit}: it was full")
-                          for limit in ("queue", "watches") for node in (1, 2, 3)]
-        limits = [{"name": "queue", "hits": 4000, "last_hit_ms": 3}, {"name": "watches", "hits": 2, "last_hit_ms": 3}]
-        with mock.patch.dict(PICTURES, overload=lambda _: make_picture(make_clients(5, 95, 9000, OVERLOADED), limits=limits)):
+        limits = [("queue", "warning", "df -h /"), ("ttl", "hint", "check the unit"), ("key_bytes", "hint", "use shorter keys")]
+        self.findings += [make_finding("limit_hit", node, f"node {node} has hit the limit {name}", *more)
+                          for name, *more in limits for node in (1, 2, 3)]
+        with mock.patch.dict(PICTURES, overload=lambda _: make_picture(make_clients(5, 95, 9000, OVERLOADED))):
             self.stand_in.state = "overload"
-            self.wait_for_causes("Requests fail: 401, unknown token", "Node 1 has hit the limit watches: it was full (also nodes 2 and 3)")
+            self.wait_for_causes("Requests fail: 429, overloaded")
+            self.browser.click("#hints")
+            self.wait_for_causes("Requests fail: 429, overloaded",
+                                 *(f"Node 1 has hit the limit {name} (also nodes 2 and 3)" for name in ("ttl", "key_bytes")))
             for width in (1280, 390):
                 self.change_view(width, 800, False)
                 heights = self.browser.run("return [...document.querySelectorAll('.cause')].map((one) => one.offsetHeight)")
                 self.assertLessEqual(max(heights), 36, width)
             self.assertEqual(3, self.browser.text(".cause").count("has hit the limit queue"))
             self.assertEqual(1, self.browser.text(".cause").count("df -h /"), "equal steps are shown once")
+
+    def test_a_problem_stays_red_when_some_requests_begin_to_fail(self):
+        self.findings.append(make_finding("files_deleted", 2, "the files of node 2 were deleted", "problem"))
+        with mock.patch.dict(PICTURES, some=lambda _: make_picture(make_clients(90, 10, 9000))):
+            self.stand_in.state = "some"
+            self.open_page(place="#/")
+            self.wait_for_words('#banner[data-tone="bad"]', "some requests fail")
 
     def test_an_open_cause_keeps_focus_and_selection_while_the_findings_change(self):
         self.findings.append(make_finding("disk_slow", 2, "the disk of node 2 is slow"))
