@@ -23,6 +23,7 @@ expect "no compose file pulls the image" test -z "$(grep -L 'pull_policy: never'
 
 missing_options() { # COMPOSE_FILE OPTION...: prints the options of raftd, except those given, whose variables the file does not have.
     local option
+    # shellcheck disable=SC2016 # The backticks are Markdown.
     sed -n 's/^| `--\([a-z0-9-]*\).*<br>`RAFTD_.*/\1/p' docs/options.md | while read -r option; do
         [[ " ${*:2} " == *" $option "* ]] || grep -qE "^[^#]*\bRAFTD_$(tr a-z- A-Z_ <<<"$option")[,}:]" "$1" || echo "$option"
     done
