@@ -13,11 +13,9 @@ const struct gateway_error gateway_no_watch_memory = {
     .code = GRPC_UNAVAILABLE, .text = "etcdserver: too many watches are open at once", .limit = LIMIT_WATCHES};
 
 bool gateway_read_error(struct json_span result, char text[PROBLEM_DETAIL_SIZE], struct gateway_error *out_error) {
-    static const char prefix[] = "{\"error\":";
     struct json_span message;
     uint64_t code;
-    if (result.size < sizeof prefix || memcmp(result.data, prefix, sizeof prefix - 1) != 0 ||
-        !json_member(result, "error", &message) || message.size >= PROBLEM_DETAIL_SIZE ||
+    if (!reply_is_error(result) || !json_member(result, "error", &message) || message.size >= PROBLEM_DETAIL_SIZE ||
         !json_member_uint64(result, "code", 16, &code)) {
         return false;
     }

@@ -47,17 +47,28 @@ static void end_submission(struct submission *submission) {
 
 /* -- Outcomes -- */
 
+static const struct machine_traits *traits_of(const struct submission *submission) {
+    return machine_traits_of(submission->api->options.machine);
+}
+
+static bool has_error_result(const struct submission *submission, const struct message_outcome *outcome) {
+    const struct machine_traits *traits = traits_of(submission);
+    return traits->is_error != NULL && traits->is_error(outcome->result);
+}
+
 static void finish_write(struct submission *submission, const struct message_outcome *outcomes, size_t count) {
     struct api *api = submission->api;
     end_submission(submission);
     bool falls_back = submission->has_fallback && outcomes[0].problem.code == PROBLEM_STORAGE_FULL;
     for (size_t i = 0; i < count && !falls_back; i++) {
-        api->http_metrics.commands[http_metrics_outcome(&outcomes[i].problem, outcomes[i].duplicate)]++;
+        const enum http_metrics_outcome outcome = http_metrics_outcome(&outcomes[i].problem, outcomes[i].duplicate);
+        api->http_metrics.commands[has_error_result(submission, &outcomes[i]) ? HTTP_METRICS_INVALID : outcome]++;
     }
     uint64_t latency_us = propose_latency_now_us() - submission->begun_us;
-    if (outcomes[0].problem.code == PROBLEM_NONE && submission->metrics == SUBMISSION_BATCH) {
+    bool has_succeeded = outcomes[0].problem.code == PROBLEM_NONE && !has_error_result(submission, &outcomes[0]);
+    if (has_succeeded && submission->metrics == SUBMISSION_BATCH) {
         latency_window_add(&api->http_metrics.recent_writes, latency_us);
-    } else if (outcomes[0].problem.code == PROBLEM_NONE) {
+    } else if (has_succeeded) {
         propose_latency_add(&api->propose_latency, api->now_ms, latency_us);
         http_metrics_count_write(&api->http_metrics, latency_us);
     }
@@ -145,10 +156,6 @@ static void start_read(struct submission *submission, const struct api_read *rea
 }
 
 /* -- Adoption of a state that is new, or comes from another cluster -- */
-
-static const struct machine_traits *traits_of(const struct submission *submission) {
-    return machine_traits_of(submission->api->options.machine);
-}
 
 void api_brief(const struct api *api, struct node_brief *out_brief) {
     static _Thread_local char former_cluster_id[STORAGE_CLUSTER_ID_SIZE + 1];

@@ -31,6 +31,8 @@ struct machine_traits {
     void (*list_ignored)(const struct operation *request, struct ignored_members *ignored);
     /* Returns the effect of a command. `result` is a JSON object. */
     struct machine_outcome (*read_outcome)(struct json_span command, struct json_span result);
+    /* Returns true if a result reports that its command has failed. It is much cheaper than `read_outcome`. */
+    bool (*is_error)(struct json_span result);
     /* Reports the lease of an outcome, as `keys` in machine.h does. */
     void (*report_lease)(int64_t id, bool written, struct machine_keys_output output);
 

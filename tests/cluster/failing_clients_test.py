@@ -186,6 +186,16 @@ class FailingClients(ClusterTest):
             exchange.wait(lambda: exchange.body)
             connection.socket.close()
 
+    def test_an_etcd_error_is_no_successful_write(self):
+        cluster = self.start(3, "--machine", "etcd")
+        for node in (cluster.leader(), cluster.followers()[0]):
+            self.assertEqual(node.ask("POST", "/v3/kv/put", '{"key":"YQ==","lease":7}').status, 404)
+            lines = node.ask("GET", "/metrics").body.decode().splitlines()
+            for line in ('raftd_proposals_total{outcome="done"} 0', 'raftd_proposals_total{outcome="invalid"} 1',
+                         "raftd_propose_duration_seconds_count 0"):
+                self.assertIn(line, lines)
+            self.assertIsNone(node.status()["proposals"]["latency_ms"])
+
     def test_a_node_that_returns_samples_no_deleted_keys(self):
         cluster = self.start(3)
         leader, node = cluster.leader(), cluster.followers()[0]

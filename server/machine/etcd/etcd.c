@@ -508,6 +508,7 @@ const struct machine_traits etcd_traits = {
     .key_source = &key_source,
     .reads_etcd_snapshots = true,
     .read_outcome = read_outcome,
+    .is_error = reply_is_error,
     .report_lease = etcd_report_lease,
     .adopt = adopt_state,
     .write_adoption = write_adoption,

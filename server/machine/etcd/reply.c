@@ -91,6 +91,11 @@ void reply_error(struct json_writer *writer, const struct etcd_error *error) {
     json_write_object_end(writer);
 }
 
+bool reply_is_error(struct json_span result) {
+    static const char prefix[] = "{\"error\":";
+    return result.size >= sizeof prefix && memcmp(result.data, prefix, sizeof prefix - 1) == 0;
+}
+
 const struct etcd_error *reply_find_limit_error(const char *text) {
     static const struct etcd_error *const errors[] = {
         &etcd_error_compacted,     &etcd_error_lease_ttl,        &etcd_error_lease_full[0],

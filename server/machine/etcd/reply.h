@@ -38,6 +38,8 @@ void reply_kv(struct json_writer *writer, const struct pair *pair, bool key_only
 void reply_kv_member(struct json_writer *writer, const char *name, const struct pair *pair);
 /* Writes {"error":TEXT,"code":N}. */
 void reply_error(struct json_writer *writer, const struct etcd_error *error);
+/* Returns true if reply_error has written the result. */
+bool reply_is_error(struct json_span result);
 /* Decodes the TEXT of such a result, which the state hash fixes and sessions store. Returns the error above if it reports a
  * limit, and otherwise NULL. */
 const struct etcd_error *reply_find_limit_error(const char *text);
