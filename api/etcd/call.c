@@ -159,9 +159,8 @@ void gateway_fail(struct gateway_call *call, unsigned code, const char *text) {
 }
 
 void gateway_fail_machine(struct gateway_call *call, const struct etcd_error *error) {
-    const char *name = error->limit == LIMIT_HISTORY ? problem_name(PROBLEM_COMPACTED) : NULL;
-    gateway_fail_error(
-        call, &(struct gateway_error){.code = error->code, .text = error->text, .name = name, .limit = error->limit});
+    const struct gateway_error sent = gateway_error_of_machine(error);
+    gateway_fail_error(call, &sent);
 }
 
 void gateway_fail_problem(struct gateway_call *call, const struct problem *problem) {

@@ -10,7 +10,12 @@
 
 const struct gateway_error gateway_response_dropped = {.code = GRPC_UNKNOWN, .text = GRPC_RESPONSE_DROPPED};
 const struct gateway_error gateway_no_watch_memory = {
-    .code = GRPC_UNAVAILABLE, .text = "etcdserver: too many watches are open at once", .limit = LIMIT_WATCHES};
+    GRPC_UNAVAILABLE, "etcdserver: too many watches are open at once", .name = "overloaded", .limit = LIMIT_WATCHES};
+
+struct gateway_error gateway_error_of_machine(const struct etcd_error *error) {
+    const char *name = error->limit == LIMIT_HISTORY ? problem_name(PROBLEM_COMPACTED) : NULL;
+    return (struct gateway_error){.code = error->code, .text = error->text, .name = name, .limit = error->limit};
+}
 
 bool gateway_read_error(struct json_span result, char text[PROBLEM_DETAIL_SIZE], struct gateway_error *out_error) {
     struct json_span message;
@@ -21,9 +26,7 @@ bool gateway_read_error(struct json_span result, char text[PROBLEM_DETAIL_SIZE],
     }
     text[json_string_decode(message, text)] = '\0';
     const struct etcd_error *known = reply_find_limit_error(text);
-    *out_error = (struct gateway_error){.code = (unsigned)code,
-                                        .text = known != NULL ? known->text : text,
-                                        .limit = known != NULL ? known->limit : LIMIT_NONE};
+    *out_error = gateway_error_of_machine(known != NULL ? known : &(struct etcd_error){(unsigned)code, text, LIMIT_NONE});
     return true;
 }
 

@@ -210,6 +210,7 @@ void gateway_read(struct gateway_call *call, struct api_read read, void (*on_rea
 extern const struct gateway_error gateway_response_dropped;
 /* The error for a watch or an observer that the account of memory rejects. etcd's clients resume after it. */
 extern const struct gateway_error gateway_no_watch_memory;
+struct gateway_error gateway_error_of_machine(const struct etcd_error *error);
 /* Parses the state machine's {"error":TEXT,"code":N}. Returns false if `result` is not an error. `text` receives the
  * decoded message, which `out_error` borrows. */
 bool gateway_read_error(struct json_span result, char text[PROBLEM_DETAIL_SIZE], struct gateway_error *out_error);

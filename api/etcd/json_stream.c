@@ -212,8 +212,7 @@ bool gateway_json_stream_open(struct gateway_call *call) {
                                                        .has_space = has_space,
                                                        .end = end_stream};
     if (!http_reserve_stream(call->api->http)) {
-        call->transport->fail(call, &(struct gateway_error){.code = GRPC_UNAVAILABLE,
-                                                            .text = "etcdserver: too many watches are open at once"});
+        call->transport->fail(call, &gateway_no_watch_memory);
         return false;
     }
     call->transport = &transport;

@@ -36,9 +36,8 @@ static void respond_result(struct gateway_call *call, struct json_span result) {
         if (error.limit == LIMIT_RESULT_BYTES) {
             error.text = explain_too_large(call->method->machine_call);
         }
-        if (error.code == GRPC_NOT_FOUND &&
-            call->method->machine_call == ETCD_CALL_REVOKE) { /* It is gone, as requested. */
-            error.name = problem_name(PROBLEM_KEY_NOT_FOUND);
+        if (error.code == GRPC_NOT_FOUND && call->method->machine_call == ETCD_CALL_REVOKE) {
+            error.name = problem_name(PROBLEM_KEY_NOT_FOUND); /* The lease is gone, as requested, so the call is served. */
         }
         call->transport->fail(call, &error);
     } else {

@@ -212,12 +212,13 @@ static bool is_health_check(const struct etcd_range *range) {
  * only reads are served. It accepts a denial only if that has etcd's exact text. */
 static bool check_health(struct gateway_call *call, const struct etcd_range *range) {
     struct problem problem;
+    if (call->rpc != NULL) {
+        call->rpc->is_probe = true;
+    }
     if (!range->serializable && gateway_awaits_members(call->api) &&
         !node_ready(call->api->node, problem.detail, sizeof problem.detail)) {
         /* etcdctl would retry GRPC_UNAVAILABLE, and drop the text. */
-        gateway_fail_error(call, &(struct gateway_error){.code = GRPC_FAILED_PRECONDITION,
-                                                         .text = problem.detail,
-                                                         .name = problem_name(PROBLEM_NOT_READY)});
+        gateway_fail(call, GRPC_FAILED_PRECONDITION, problem.detail);
         return false;
     }
     if (!gateway_allows_range(call, range->key, range->range_end, false, &problem)) {

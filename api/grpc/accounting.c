@@ -97,7 +97,7 @@ void grpc_stream_count_end(struct grpc_stream *stream, enum grpc_code code) {
  */
 static void count_request(const struct grpc_stream *stream, unsigned outcome, bool has_given_up) {
     const struct grpc_method *method = stream->counted;
-    if (method != NULL && !(has_given_up && (stream->call.long_lived || method->streams))) {
+    if (method != NULL && !stream->call.is_probe && !(has_given_up && (stream->call.long_lived || method->streams))) {
         api_count_request(stream->call.api, method->class, outcome);
     }
 }

@@ -239,8 +239,9 @@ void answer_count(const struct request *request, unsigned status, const char *co
     uint64_t taken_us = request->begun_us == 0 ? 0 : propose_latency_now_us() - request->begun_us;
     enum route_class class = request->route == NULL ? ROUTE_CLASS_NONE : request->route->class;
     http_metrics_count_response(&request->api->http_metrics, class, status, taken_us);
-    if (request->route != NULL && !request->route->is_monitoring &&
-        status != 307) { /* The leader counts a redirected one. */
+    /* /v1/kv is an unknown path for most state machines. The leader counts a redirected request. */
+    const bool is_unknown = request->route == NULL || (code != NULL && strcmp(code, problem_name(PROBLEM_NOT_FOUND)) == 0);
+    if (!is_unknown && !request->route->is_monitoring && status != 307) {
         api_count_request(request->api, class, clients_classify(code, status, request->head.authorization.count > 0));
     }
 }

@@ -45,7 +45,7 @@ class FailingClients(ClusterTest):
         cluster = self.cluster(count, extra=options)
         path = os.path.join(cluster.directory, "tokens")
         with open(os.open(path, os.O_CREAT | os.O_WRONLY, 0o600), "w", encoding="utf-8") as file:
-            file.write("peer p-1\nread r-1\nadmin a-1\n")
+            file.write("peer p-1\nread r-1\nread:app/ l-1\nadmin a-1\n")
         for node in cluster.nodes:
             node.arguments += ["--token-file", path]
             node.headers = bearer("a-1")
@@ -133,7 +133,8 @@ class FailingClients(ClusterTest):
             ("served", 200, "POST", "/v1/propose", '{"sql":"CREATE TABLE t(a UNIQUE)"}', None),
             ("served", 200, "POST", "/v1/propose", insert, None),
             ("422 invalid_command", 422, "POST", "/v1/propose", insert, None),
-            ("422 invalid_command", 200, "POST", "/v1/propose", f"{insert}\n{insert}\n", NDJSON)))
+            ("422 invalid_command", 200, "POST", "/v1/propose", f"{insert}\n{insert}\n", NDJSON),
+            (None, 404, "GET", "/v1/kv/k", None, None)))
 
     def test_overload_and_quota(self):
         node = self.start(1, "--max-queued-commands", "2", "--max-state-bytes", "1MiB").nodes[0]
@@ -161,6 +162,10 @@ class FailingClients(ClusterTest):
             ("served", 404, "POST", "/v3/lease/revoke", '{"ID":7}', None),
             ("served", 500, "POST", "/v3/election/leader", '{"name":"YQ=="}', None),
             ("404 not_found", 404, "POST", "/v3/kv/put", '{"key":"YQ==","lease":7}', None),
+            ("served", 200, "POST", "/v3/kv/put", '{"key":"YQ=="}', None),
+            ("served", 200, "POST", "/v3/kv/compaction", '{"revision":2}', None),
+            ("410 compacted", 400, "POST", "/v3/kv/range", '{"key":"YQ==","revision":1}', None),
+            ("410 compacted", 400, "POST", "/v3/kv/txn", '{"success":[{"request_range":{"key":"YQ==","revision":1}}]}', None),
             ("422 invalid_command", 400, "POST", "/v3/kv/put", "{op:put", None),
             ("401 unauthorized", 400, "POST", "/v3/auth/authenticate", '{"name":"a","password":"b"}', None),
             (None, 404, "POST", "/v3/nothing", "{}", None),
@@ -175,6 +180,7 @@ class FailingClients(ClusterTest):
                 ("413 too_large", "3", PUT, admin, key + field(2, b"1" * 9000)),
                 ("served", "0", "/v3lockpb.Lock/Lock", admin, key),
                 (None, "4", "/v3lockpb.Lock/Lock", [*admin, ("grpc-timeout", "200m")], key),
+                (None, "7", "/etcdserverpb.KV/Range", [("token", "l-1")], field(1, b"health")),  # etcdctl takes it as healthy.
                 (None, "12", "/no.Such/Method", [], b""),
                 (None, "0", "/grpc.health.v1.Health/Check", [], b"")):
             with self.subTest(method=method, headers=headers), self.counting(*filter(None, [outcome])):

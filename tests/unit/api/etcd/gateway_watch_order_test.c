@@ -264,6 +264,18 @@ START_TEST(watch_beyond_the_account_ends_its_stream_so_that_the_client_resumes) 
 }
 END_TEST
 
+START_TEST(watch_beyond_the_limit_counts_as_overload) {
+    struct harness *harness = gateway_begin();
+    harness->api->http_streams = harness->api->options.limits.connections_max;
+    struct reply reply = post(harness, "/v3/watch", "{\"create_request\":{\"key\":\"YQ==\"}}");
+    ck_assert_uint_eq(reply.status, 503);
+    ck_assert_uint_eq(harness->api->clients.failures[PROBLEM_OVERLOADED], 1);
+    harness->api->http_streams = 0;
+    reply_free(&reply);
+    harness_end(harness);
+}
+END_TEST
+
 START_TEST(observer_or_lock_beyond_the_account_is_rejected) {
     static char request[4 + 30000] = "\x0a\xb0\xea\x01"; /* A name of 30,000 bytes. */
     struct harness *harness = gateway_begin();
@@ -373,6 +385,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, synced_watches_survive_a_compaction_of_changes_that_they_have_not_seen);
     tcase_add_test(tcase, watches_of_a_stream_share_one_read_and_are_freed_after_a_disconnect);
     tcase_add_test(tcase, watch_keeps_only_the_bytes_of_a_bound_that_matter);
+    tcase_add_test(tcase, watch_beyond_the_limit_counts_as_overload);
     tcase_add_test(tcase, watch_beyond_the_account_ends_its_stream_so_that_the_client_resumes);
     tcase_add_loop_test(tcase, observer_or_lock_beyond_the_account_is_rejected, 0, 2);
     tcase_add_test(tcase, large_revision_is_one_message_although_it_is_measured_in_slices);
