@@ -7,12 +7,12 @@
 
 #define ID "{id}"
 
-/* Finds the part of `path` that matches the route's "{id}": digits, or for a member any segment. Returns false if the path
+/* Returns the part of `path` that matches the route's "{id}": digits, or for a member any segment. It is empty if the path
  * differs, or the route has no ID. */
-static bool find_id(const struct route *route, const char *path, size_t size, size_t *out_begin, size_t *out_end) {
+static struct json_span find_id(const struct route *route, const char *path, size_t size) {
     const char *placeholder = strstr(route->path, ID);
     if (placeholder == NULL) {
-        return false;
+        return (struct json_span){0};
     }
     size_t begin = (size_t)(placeholder - route->path);
     size_t end = begin;
@@ -20,23 +20,19 @@ static bool find_id(const struct route *route, const char *path, size_t size, si
     while (end < size && (takes_name ? path[end] != '/' : path[end] >= '0' && path[end] <= '9')) {
         end++;
     }
-    const char *rest = placeholder + strlen(ID);
-    *out_begin = begin;
-    *out_end = end;
-    return end > begin && memcmp(path, route->path, begin) == 0 && strlen(rest) == size - end &&
-           memcmp(path + end, rest, size - end) == 0;
+    const bool matches =
+        end > begin && memcmp(path, route->path, begin) == 0 && text_equals(path + end, size - end, placeholder + strlen(ID));
+    return matches ? (struct json_span){path + begin, end - begin} : (struct json_span){0};
 }
 
 static bool matches_path(const struct route *route, const char *path, size_t size) {
-    size_t begin;
-    size_t end;
     if (route_has_key(path, size)) {
         return strcmp(route->path, ROUTE_KEY) == 0;
     }
     if (strncmp(route->path, path, size) == 0 && route->path[size] == '\0') {
         return strstr(route->path, ID) == NULL;
     }
-    if (find_id(route, path, size, &begin, &end)) {
+    if (find_id(route, path, size).size > 0) {
         return true;
     }
     return strcmp(route->path, "/{file}") == 0 && asset_find(path, size) != NULL;
@@ -77,25 +73,16 @@ const struct route *route_search(const struct route *table, size_t count, const 
 }
 
 bool route_read_id(const struct route *route, const char *path, size_t size, uint64_t *out_id) {
-    size_t at;
-    size_t end;
+    const struct json_span id = find_id(route, path, size);
     *out_id = 0;
-    if (!find_id(route, path, size, &at, &end)) {
-        return true;
-    }
-    /* Neither 0 nor 017 is a valid ID. */
-    return path[at] != '0' && json_number_uint64((struct json_span){path + at, end - at}, RAFT_NUMBER_MAX, out_id);
+    return id.size == 0 || (id.data[0] != '0' && json_number_uint64(id, RAFT_NUMBER_MAX, out_id));
 }
 
 struct json_span route_find_name(const struct route *route, const char *path, size_t size) {
-    size_t begin;
-    size_t end;
-    if (!find_id(route, path, size, &begin, &end)) {
-        return (struct json_span){0};
-    }
-    for (size_t i = begin; i < end; i++) {
-        if (path[i] < '0' || path[i] > '9') {
-            return (struct json_span){path + begin, end - begin};
+    const struct json_span id = find_id(route, path, size);
+    for (size_t i = 0; i < id.size; i++) {
+        if (id.data[i] < '0' || id.data[i] > '9') {
+            return id;
         }
     }
     return (struct json_span){0};

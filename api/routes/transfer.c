@@ -19,10 +19,8 @@ static void done(void *context, const struct node_transfer_answer *ended) {
 }
 
 static bool refuse(struct problem *out_problem) {
-    return problem_reject(
-        out_problem, PROBLEM_BAD_REQUEST,
-        "the body must be empty, {}, or {\"to\":ID} with the id of a voter, from 1 to 9007199254740991, or "
-        "with its name as a string");
+    return problem_reject(out_problem, PROBLEM_BAD_REQUEST,
+                          "the body must be empty, {}, {\"to\":ID} or {\"to\":\"NAME\"}; GET /v1/members lists the voters");
 }
 
 /* Returns the ID that `value` is or names, or 0. */
@@ -31,7 +29,7 @@ static raft_node_id read_member(const struct members *members, struct json_span 
     if (json_type(value) == JSON_STRING) {
         return members_resolve_name(members, value.data + 1, value.size - 2); /* A label needs no escapes. */
     }
-    return json_type(value) == JSON_NUMBER && json_number_uint64(value, RAFT_NUMBER_MAX, &id) ? id : 0;
+    return json_number_uint64(value, RAFT_NUMBER_MAX, &id) ? id : 0;
 }
 
 /* `out_to` is 0 when nobody is named. A member that nobody knows is refused: whoever sent it wants something that would not

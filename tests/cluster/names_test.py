@@ -37,6 +37,7 @@ class NamesTest(KubeadmTest):
         self.assertTrue(first.ask("POST", "/v1/members/cp3/promote").json()["unchanged"])
         self.assertEqual(first.ask("POST", "/v1/members/cp3/snapshot").status, 200)
         self.assertEqual([member.status()["snapshot"] is not None for member in (first, second)], [False, True])
+        self.assertIn("GET /v1/members lists", first.ask("POST", "/v1/leader/transfer", {"to": "cp9"}).json()["detail"])
         self.assertIn("no member has this name", first.ask("DELETE", "/v1/members/cp").json()["detail"])
         wait_for(lambda: f"leader={ids['cp4']} name=cp4" in first.log(), "the log names the leader")
 
