@@ -30,10 +30,7 @@ class HelpTest(unittest.TestCase):
                 self.assertEqual([line for line in (brief + full).splitlines() if len(line) > 80], [])
                 self.assertEqual(re.findall(r"^ *--\w+", full, re.MULTILINE), re.findall(r"^  --\w+", full, re.MULTILINE))
                 self.assertRegex(full, r"\nExit codes:\n  0 ")
-                if call[1:] == ["etcd"]:  # As with etcd, both list every flag.
-                    self.assertEqual(brief, full)
-                else:
-                    self.assertLessEqual(len(brief.splitlines()), 40)
+                self.assertLessEqual(len(brief.splitlines()), 40)
 
     def test_summary_has_every_command_and_examples(self):
         for program in (RAFTD, RAFTCTL):

@@ -709,8 +709,8 @@ bool etcd_startup_prepare(const char *const *arguments, const char *const *envir
         log_notes(&etcd);
         *out_options = etcd.options;
         etcd.options = (struct options){0};
-    } else if (result == ETCD_HELP) {
-        etcd_flags_print_help(stdout);
+    } else if (result == ETCD_HELP || result == ETCD_SUMMARY) {
+        etcd_flags_print_help(stdout, result == ETCD_SUMMARY);
     } else if (result == ETCD_VERSION) {
         print_version(etcd_version);
     } else {

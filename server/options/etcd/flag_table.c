@@ -229,19 +229,19 @@ const struct etcd_flag *etcd_flag_find(const char *name, size_t size) {
     return NULL;
 }
 
-void etcd_flags_print_help(FILE *file) {
+void etcd_flags_print_help(FILE *file, bool is_brief) {
+    enum { MAIN_FLAGS = 10 /* The first rows of the table. */ };
     command_line_print(
-        file, "Usage:\n\n"
-              "  etcd [flags]\n"
-              "  raftd etcd [flags]\n"
-              "    Runs a raftd node with the options of etcd 3.4 to 3.6.\n\n"
-              "Every flag of etcd is also a variable: --data-dir is ETCD_DATA_DIR.\n"
-              "The settings that etcd lacks are variables of raftd, such as RAFTD_TOKEN_FILE: see raftd --help.\n\n"
-              "Exit codes:\n  0  stopped by SIGTERM or SIGINT\n"
-              "  1  wrong settings, or an unusable address, certificate or data directory\n"
-              "  2  an unknown flag, or a flag with a malformed value\n\n"
-              "Flags:");
-    for (size_t i = 0; i < etcd_flag_count; i++) {
+        file,
+        "Usage:\n\n  etcd [flags]\n  raftd etcd [flags]\n    Runs a raftd node with the options of etcd 3.4 to 3.6.\n\n"
+        "Every flag of etcd is also a variable: --data-dir is ETCD_DATA_DIR.\n"
+        "The settings that etcd lacks are variables of raftd, such as RAFTD_TOKEN_FILE: see raftd --help.\n\n%s",
+        is_brief ? "Examples:\n  raftd etcd --name one --data-dir one.etcd\n  raftd etcd --config-file etcd.yml\n\n"
+                   "Main flags (raftd etcd --help lists all):"
+                 : "Exit codes:\n  0  stopped by SIGTERM or SIGINT\n"
+                   "  1  wrong settings, or an unusable address, certificate or data directory\n"
+                   "  2  an unknown flag, or a flag with a malformed value\n\nFlags:");
+    for (size_t i = 0; i < (is_brief ? MAIN_FLAGS : etcd_flag_count); i++) {
         const struct etcd_flag *flag = &etcd_flags[i];
         const char *verdict = "";
         if (flag->use == ETCD_USE_IGNORE || flag->use == ETCD_USE_WARN) {

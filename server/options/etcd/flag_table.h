@@ -42,7 +42,8 @@ extern const size_t etcd_flag_count;
 /* Returns the flag whose name is the `size` bytes at `name`, or NULL. */
 const struct etcd_flag *etcd_flag_find(const char *name, size_t size);
 
-/* Prints the flags in the layout of `etcd --help`, in which tools search for a flag at the start of a line. */
-void etcd_flags_print_help(FILE *file);
+/* Prints the flags in the layout of `etcd --help`, in which tools search for a flag at the start of a line. The brief help
+ * has only the main flags, in at most 40 rows. */
+void etcd_flags_print_help(FILE *file, bool is_brief);
 
 #endif

@@ -554,7 +554,7 @@ static enum etcd_result read_flags(const char *const *at, struct etcd_settings *
         }
         const char *name = *at + ((*at)[1] == '-' ? 2 : 1);
         if (strcmp(name, "help") == 0 || strcmp(name, "h") == 0) {
-            return ETCD_HELP;
+            return strcmp(name, "h") == 0 ? ETCD_SUMMARY : ETCD_HELP;
         }
         const size_t size = strcspn(name, "=");
         const struct etcd_flag *flag = etcd_flag_find(name, size);

@@ -69,6 +69,7 @@ void etcd_settings_clear(struct etcd_settings *settings);
 enum etcd_result {
     ETCD_RUN,
     ETCD_HELP,
+    ETCD_SUMMARY, /* -h */
     ETCD_VERSION,
     ETCD_WRONG_FLAG,   /* An unknown flag, or a flag's value that is malformed. etcd exits with 2. */
     ETCD_WRONG_SETTING /* Any other error. etcd exits with 1. */

@@ -92,7 +92,8 @@ START_TEST(flags_have_the_syntax_of_go) {
               options->limits.txn_operations_max == 3);
     ck_assert(options->ports.client_tls.client_cert_auth && options->ports.peer_tls.client_cert_auth);
     ck_assert_int_eq(options->log_level, DIAGNOSTICS_INFO);
-    ck_assert_int_eq(parse("--name a -h --unknown", "", NULL), ETCD_HELP);
+    ck_assert_int_eq(parse("--name a -h --unknown", "", NULL), ETCD_SUMMARY);
+    ck_assert_int_eq(parse("--name a -help --unknown", "", NULL), ETCD_HELP);
     ck_assert_int_eq(parse("-version", "ETCD_ELECTION_TIMEOUT=x", NULL), ETCD_VERSION);
 }
 END_TEST
