@@ -3,7 +3,7 @@
 import pathlib
 import re
 import sys
-from typing import Iterator
+from typing import Iterator, Sequence
 
 COMMENT = r"^ */\* ((?:(?!\*/)(?s:.))*)\*/\n"
 STRING = r'(?:"(?:[^"\\]|\\.)*"\s*)+'  # One literal, or several adjacent ones.
@@ -19,11 +19,21 @@ def decode_string(literals: str) -> str:
     return re.sub(r"\\(.)", r"\1", "".join(re.findall(r'"((?:[^"\\]|\\.)*)"', literals)))
 
 
-def read_rows(path: str | pathlib.Path, pattern: str, needs_comment: bool = True) -> Iterator[tuple[re.Match[str], str]]:
-    """Yields each match of `pattern` with the comment that ends on the line above it."""
+def find_names(path: str, pattern: str) -> list[str]:
+    """Returns the names that a file declares, one for each match of `pattern`."""
+    return re.findall(pattern, pathlib.Path(path).read_text(encoding="utf-8"), re.MULTILINE)
+
+
+def read_rows(path: str | pathlib.Path, pattern: str, names: Sequence[str] = (),
+              needs_comment: bool = True) -> Iterator[tuple[re.Match[str], str]]:
+    """Yields each match of `pattern` with the comment that ends on the line above it. Exits if one of `names` is in no match."""
     text = pathlib.Path(path).read_text(encoding="utf-8")
     comments = {comment.end(): comment[1] for comment in re.finditer(COMMENT, text, re.MULTILINE)}
-    for row in re.finditer(pattern, text, re.MULTILINE):
+    rows = list(re.finditer(pattern, text, re.MULTILINE))
+    for name in names:
+        if not any(re.search(rf"\b{name}\b", row[0]) for row in rows):
+            sys.exit(f"{path}: error: {name} has no row, or its row has another form than the others")
+    for row in rows:
         if needs_comment and row.start() not in comments:
             line = text.count("\n", 0, row.start()) + 1
             sys.exit(f"{path}:{line}: error: this row needs a comment above it, with its text for the manual")

@@ -3,7 +3,7 @@
 import pathlib
 import sys
 
-from c_source import STRING, read_rows
+from c_source import STRING, find_names, read_rows
 from markup import format_table
 
 SOURCE = "server/common/problem.c"
@@ -11,7 +11,8 @@ SOURCE = "server/common/problem.c"
 
 def tables(build: pathlib.Path) -> dict[str, str]:
     rows = []
-    for row, comment in read_rows(SOURCE, rf'^ +\[PROBLEM_(?!NONE)\w+\] =\s+\{{"(\w+)",\s+{STRING},\s+(\d+)\}}'):
+    names = find_names("server/common/problem.h", r"^ +(PROBLEM_(?!NONE|CODE_COUNT)\w+)")
+    for row, comment in read_rows(SOURCE, rf'^ +\[PROBLEM_(?!NONE)\w+\] =\s+\{{"(\w+)",\s+{STRING},\s+(\d+)\}}', names):
         meaning, _, retry = comment.partition(" Retry: ")
         if not retry:
             sys.exit(f"{SOURCE}: error: the comment of {row[1]} must end with 'Retry: WHEN.'")

@@ -6,7 +6,7 @@ import pathlib
 import re
 import sys
 
-from c_source import STRING, decode_string, list_sources, read_rows
+from c_source import STRING, decode_string, find_names, list_sources, read_rows
 from markup import format_table
 
 TEMPLATE = pathlib.Path(__file__).with_name("limits.txt")
@@ -60,7 +60,8 @@ def format_default(place: re.Match[str]) -> str:
 def format_names() -> str:
     rows = []
     pattern = rf'^ +\[LIMIT_\w+\] =\s+\{{"(\w+)",\s+{STRING},\s+LIMIT_OF_(\w+),\s+({STRING}),\s+({STRING})'
-    for row, _ in read_rows(NAMES, pattern, needs_comment=False):
+    names = find_names("server/base/cause.h", r"^ +(LIMIT_(?!NONE|COUNT)\w+)")
+    for row, _ in read_rows(NAMES, pattern, names, needs_comment=False):
         effect, advice = (re.sub(r"--[a-z-]+", r"`\g<0>`", decode_string(row[group])) for group in (3, 4))
         rows.append([f"`{row[1]}`", row[2].lower(), effect, advice])
     return format_table(["name", "kind", "what has happened", "what to do"], sorted(rows))
