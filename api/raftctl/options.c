@@ -40,8 +40,8 @@ static const struct command {
      "  raftctl propose --file FILE     propose those in a file",
      "A single command is sent with an idempotency key, a random one unless --key names it. If the outcome is unknown, the "
      "message says with which --key to retry. Many commands go through a session, in order. At the first that fails, raftctl "
-     "stops and names the line. With --key KEY, line 7 has the key KEY-7 instead: you can repeat the whole file, and what was "
-     "applied is not applied again. Each line waits for the disk: to load many keys, use raftctl import."},
+     "stops and names the line. With --key, line 7 has the idempotency key KEY-7 instead: you can repeat the whole file, "
+     "and nothing is applied twice. Each line waits for the disk: to load many keys, use raftctl import."},
     {"query",
      "  raftctl query QUERY             send a query (JSON) and print its result\n"
      "  raftctl query -                 send the queries on standard input, one a line\n"

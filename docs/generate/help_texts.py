@@ -11,7 +11,7 @@ from markup import format_table
 
 SIZE_UNITS = [("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10), ("", 1)]
 TIME_UNITS = [("h", 3600000), ("m", 60000), ("s", 1000), ("ms", 1)]
-CODE = re.compile(r"`[^`]*`|'exec:[^']*'|'\*'|--(?:machine|output) [\w:]+|(?<![\w-])(?:--[\w=-]*|-h\b)|"
+CODE = re.compile(r"`[^`]*`|'exec:[^']*'|'\*'|--(?:machine|output) (?:exec:|\w+)|(?<![\w-])(?:--[\w=-]*|-h\b)|"
                   r"\b[A-Z]+_[A-Z_*]+|(?:https?://|URI:|\./)[^\s,;)]*|\\xNN")
 
 

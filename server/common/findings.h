@@ -70,7 +70,7 @@ static const struct finding_kind finding_files_deleted = {"files_deleted", CHECK
 static const struct finding_kind finding_state_full = {"state_full", CHECKUP_PROBLEM};
 /* The state has reached 80 % of that quota. */
 static const struct finding_kind finding_state_nearly_full = {"state_nearly_full", CHECKUP_WARNING};
-/* A node has [doubled its default quota](limits.md#quota) for a state that was stored without it. */
+/* A node has [doubled its default quota](upgrade.md#notes-on-older-versions) for a state that was stored without it. */
 static const struct finding_kind finding_quota_extended = {"quota_extended", CHECKUP_WARNING};
 /* The [state of a node differs](troubleshooting.md#when-a-nodes-state-differs) from that of the majority. */
 static const struct finding_kind finding_diverged = {"diverged", CHECKUP_PROBLEM};

@@ -1,5 +1,4 @@
-"""Checks the manual against the program: the output of examples, options and their defaults, error codes and their statuses, and
-the findings of raftd doctor."""
+"""Checks the manual against the program: the output of its examples, and figures that stand in two places."""
 
 import os
 import re
@@ -12,17 +11,10 @@ import manual
 from harness import ROOT, ClusterTest
 from tokens_test import bearer, put_tokens
 
-ROW = re.compile(r"^\| `([^`]+)`((?:, `[^`]+`)*) \|([^|]*)\|", re.MULTILINE)
-
 
 def read(*path):
     with open(os.path.join(ROOT, *path), encoding="utf-8") as file:
         return file.read()
-
-
-def rows(text):
-    """Returns a Markdown table as {name: second cell}, with an entry for each name in a row's first cell."""
-    return {name: cell.strip() for first, more, cell in ROW.findall(text) for name in [first, *re.findall(r"`([^`]+)`", more)]}
 
 
 class ManualTest(unittest.TestCase):
@@ -54,10 +46,10 @@ class ExamplesTest(ClusterTest):
         self.check(manual.page("docs/keys.md"), 10)
 
     def test_http(self):
-        self.check(manual.page("docs/http-api.md") + manual.page("docs/errors.md"), 4)
+        self.check(manual.page("docs/http-api.md") + manual.page("docs/errors.md"), 3)
 
     def test_clients(self):
-        self.check(manual.page("docs/clients.md"), 6)
+        self.check(manual.page("docs/clients.md"), 7)
 
     def test_hashmap(self):
         self.check(manual.page("docs/state-machines.md", "hashmap"), 4)
