@@ -1,4 +1,4 @@
-/* Authentication, authorization and auditing of requests (docs/tokens.md). Compares the role of a request's token, or of
+/* Authentication, authorization and auditing of requests (docs/access.md). Compares the role of a request's token, or of
  * its connection's certificate, with the role that its route requires. */
 #ifndef RAFTD_API_ACCESS_H
 #define RAFTD_API_ACCESS_H

@@ -1,4 +1,4 @@
-/* Permissions by prefix (docs/tokens.md). A principal with `prefixes` is limited: it may use only the routes and calls that
+/* Permissions by prefix (docs/access.md). A principal with `prefixes` is limited: it may use only the routes and calls that
  * have `allows_limited`, and their handlers check each command, query or range of keys here. permission_check_keys decides
  * in every case. All functions allow everything if the principal is not limited. */
 #ifndef RAFTD_API_PERMISSION_H

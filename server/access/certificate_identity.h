@@ -1,5 +1,5 @@
 /* The identity of the other end of a TLS connection, taken from its certificate: another node, or a client that the token
- * file lists (docs/tokens.md). A certificate counts only if an authority in --tls-ca issued it and it is currently valid.
+ * file lists (docs/access.md). A certificate counts only if an authority in --tls-ca issued it and it is currently valid.
  * Not thread-safe. */
 #ifndef RAFTD_CERTIFICATE_IDENTITY_H
 #define RAFTD_CERTIFICATE_IDENTITY_H

@@ -1,4 +1,4 @@
-/* Access control by the tokens of --token-file (docs/tokens.md). A client has the role of the token that it presents.
+/* Access control by the tokens of --token-file (docs/access.md). A client has the role of the token that it presents.
  * Without the file, authentication is off.
  *
  *     # role token [name]

@@ -14,7 +14,7 @@ enum { MACHINE_SECRET_RANDOM_BYTES = 24 };
 
 /* The effect of an applied command, for the audit log. */
 struct machine_outcome {
-    const char *name;       /* As in docs/tokens.md, a string literal. NULL: unknown. */
+    const char *name;       /* As in docs/access.md, a string literal. NULL: unknown. */
     struct json_span error; /* For "failed": a JSON string in the result. */
     int64_t lease;          /* The lease whose ID the state machine has chosen for the command; 0: none. */
 };

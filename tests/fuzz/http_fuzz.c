@@ -117,7 +117,7 @@ static void check_host(const char *text, size_t size) {
     (void)guard_origin(&guard, &head, true);
 }
 
-/* By the words of docs/tokens.md: what each role may do, and what is open. */
+/* By the words of docs/access.md: what each role may do, and what is open. */
 static bool may(const struct route *route, unsigned held) {
     const char *path = route->path;
     bool admin = strcmp(path, "/v1/leader/transfer") == 0 || strcmp(path, "/v1/snapshot") == 0 ||

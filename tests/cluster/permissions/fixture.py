@@ -51,7 +51,7 @@ def without_time(section):
 
 def is_harmless(entry):
     """Returns true for the log entries that appear without a write: the cluster's time, the fixture's barrier, and etcd's TimeToLive if
-    it has no bytes that the client chose (docs/tokens.md)."""
+    it has no bytes that the client chose (docs/access.md)."""
     command = entry["command"]
     if entry["type"] == "command":
         return isinstance(command, dict) and list(command) == ["timetolive"] and set(command["timetolive"]) <= {"ID", "TTL", "keys"}
