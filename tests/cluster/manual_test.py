@@ -100,7 +100,7 @@ class ExamplesTest(ClusterTest):
                 self.assertEqual(normalize(stream.stdout.readline()), normalize(line))
 
     def test_tokens(self):
-        text = manual.page("docs/tokens.md", "Ask every caller for a token")
+        text = manual.page("docs/access.md")
         cluster = self.cluster()
         path = os.path.join(cluster.directory, "tokens")
         put_tokens(path, re.search(r"^```\n(.*?)^```$", text, re.MULTILINE | re.DOTALL)[1])

@@ -1,0 +1,164 @@
+"""Runs the commands of docs/running.md, and of the operators' pages that build on it, and compares their output.
+
+Each machine has a network namespace, and its own /etc, /var/lib and /root. The scripts in stand-ins/ replace apt-get, scp and systemctl."""
+
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+import manual
+import network
+import start_test
+from ctl_test import RAFTCTL
+from harness import DEADLINE, RAFTD, wait_for
+
+NODES = (1, 2, 3)
+NEW_NODE, DESK = 4, 5  # The desk is the operator's own computer.
+ENTER = 'for path in /etc /var/lib /root; do mount -n --bind "$0$path" $path; done; cd /root; exec bash -e -c ". ./.bashrc; $1"'
+
+
+def find_block(page, word):
+    """Returns the one `sh` block of the page that contains the word."""
+    block, = (block for block in re.findall(r"^```sh\n(.*?)^```$", manual.page(f"docs/{page}.md"), re.MULTILINE | re.DOTALL) if word in block)
+    return block
+
+
+def normalize(lines):
+    return [re.sub(r"(complete:|index|cluster) [0-9a-f]+\b", r"\1 N", start_test.normalize(line)) for line in lines]
+
+
+class RunningTest(unittest.TestCase):
+    def setUp(self):
+        self.network = network.Network(DESK)
+        self.work = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="raftd-test-")))
+        network.mount(self.work, 2048)  # In memory, so that the doctor finds no slow disk on a busy host.
+        self.addCleanup(network.shell, "umount", "--lazy", self.work)
+        shutil.copytree(pathlib.Path(__file__).parent / "stand-ins", self.work / "bin")
+        for program in (RAFTD, RAFTCTL):
+            os.chmod(shutil.copy(program, self.work / "bin"), 0o755)
+        hosts = "127.0.0.1 localhost\n" + "".join(f"{self.network.address(number)} node{number}\n" for number in self.network.numbers)
+        for number in self.network.numbers:
+            files = {"etc/hosts": hosts, "etc/nsswitch.conf": "hosts: files\n", "etc/group": "root:x:0:\nraftd:x:8001:\n", "root/.bashrc": "",
+                     "etc/passwd": "root:x:0:0::/root:\nraftd:x:8001:8001:::\n", "var/lib/journal": ""}
+            for name, text in files.items():
+                self.path(number, name).parent.mkdir(parents=True, exist_ok=True)
+                self.path(number, name).write_text(text, encoding="utf-8")
+            network.shell("cp", "-a", "--parents", "/etc/alternatives/awk", "/etc/ssl/openssl.cnf", self.path(number, ""))
+
+    def path(self, number, name):
+        return self.work / f"node{number}" / name
+
+    def run_on(self, number, commands):
+        """Runs the commands in root's shell on that machine, and returns the lines of their output."""
+        environment = {"PATH": f"{self.work}/bin:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "MACHINES": self.work}
+        command = [*self.network.within(number), "sh", "-ec", ENTER, self.path(number, ""), commands.replace("sleep 1;", "sleep 0.1;")]
+        done = subprocess.run(["timeout", str(DEADLINE), *command], env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                              check=False)
+        self.assertEqual(done.returncode, 0, commands + done.stdout + done.stderr + self.path(number, "var/lib/journal").read_text("utf-8"))
+        return done.stdout.splitlines()
+
+    def follow(self, page, word, numbers):
+        for number in numbers:
+            self.run_on(number, find_block(page, word))
+
+    def check_output(self, page, word):
+        """Repeats a block on node1 until it prints what the page shows, because a change takes a moment to reach all nodes."""
+        self.wait_for_output(1, find_block(page, word), re.findall(r"^# (.*)", find_block(page, word), re.MULTILINE))
+
+    def wait_for_output(self, number, commands, lines):
+        def matches():
+            printed = self.run_on(number, commands)
+            if normalize(printed) != normalize(lines):
+                raise ValueError(printed)  # wait_for reports the last one.
+            return True
+        self.assertTrue(lines)
+        wait_for(matches, f"{commands} prints {lines}")
+
+    def make_certificates(self, numbers):
+        self.run_on(DESK, "cd raftd-secrets\n" + find_block("running", "for id in").replace("in 1 2 3", "in " + " ".join(map(str, numbers))))
+
+    def prepare(self, numbers):
+        self.make_certificates(numbers)
+        for number in numbers:
+            for word in ("apt-get install", "mv /var/lib/raftd/", ">/etc/raftd/client.env"):
+                self.follow("running", word, [number])
+            options = find_block("running", ">/etc/default/raftd")
+            self.run_on(number, re.sub(r"^(RAFTD_ID=|RAFTD_ADVERTISE=https://node)1", rf"\g<1>{number}", options, flags=re.MULTILINE))
+
+    def set_up_cluster(self):
+        self.follow("running", "cat >tokens", [DESK])
+        self.prepare(NODES)
+        self.follow("running", "systemctl start", NODES)
+        self.check_output("running", "raftctl status")
+        self.check_output("running", "/v1/kv/greeting")
+        for number in NODES:
+            self.run_on(number, find_block("running", "RAFTD_JOIN").replace("node2", f"node{number % 3 + 1}"))
+
+    def manage_tokens(self):
+        self.follow("tokens", "search' >>", NODES)
+        self.check_output("tokens", "/v1/whoami")
+        self.follow("tokens", "billing' >>", NODES)
+        self.check_output("tokens", "/v1/kv/greeting")
+        self.follow("tokens", "/ search$/d", NODES)
+        self.wait_for_output(1, find_block("tokens", "/v1/whoami").replace("curl", "curl -o /dev/null -w '%{http_code}'"), ["401"])
+        self.run_on(DESK, "cd raftd-secrets\n" + find_block("tokens", "/CN=reports"))
+        line, request = re.findall(r"`((?:certificate|curl) [^`]*reports[^`]*)`", manual.page("docs/tokens.md"))
+        self.run_on(1, f"echo {line} >>/etc/raftd/tokens")
+        self.wait_for_output(DESK, f"cd raftd-secrets; {request} | grep -c reports || true", ["1"])
+
+    def renew_certificates(self):
+        self.make_certificates(NODES)
+        self.follow("tls", "rm -r raftd-secrets", NODES)
+        self.wait_for_output(DESK, "openssl s_client node2:8001 | openssl x509 -noout -serial",
+                             self.run_on(DESK, "openssl x509 -noout -serial -in raftd-secrets/node2/node.pem"))
+
+    def change_members(self):
+        self.prepare([NEW_NODE])
+        block = find_block("members", "RAFTD_JOIN")
+        self.wait_for_output(NEW_NODE, block, re.findall(r"^# (.*)", block, re.MULTILINE))
+        self.follow("members", "members remove", [1])
+        self.run_on(NEW_NODE, "systemctl stop raftd")
+        self.follow("running", "mv /var/lib/raftd/", [3])
+        self.follow("members", "RAFTD_REPLACE", [3])
+        self.wait_for_output(1, "raftctl members | grep -c voter", ["3"])
+
+    def restore_backup(self):
+        self.check_output("backup", "snapshot save")
+        self.run_on(1, "raftctl del greeting")
+        self.follow("running", "mv /var/lib/raftd/", NODES)
+        self.follow("backup", "RAFTD_CLUSTER=", NODES)
+        self.follow("backup", "echo RAFTD_RESTORE", [1])
+        start, wait = find_block("backup", "systemctl start").splitlines()
+        for command in (start, wait):
+            for number in NODES:
+                self.run_on(number, command)
+        self.follow("backup", "/^RAFTD_RESTORE=/d", [1])
+        self.assertEqual(self.run_on(3, "raftctl get greeting"), ["hello"])
+
+    def recover_survivor(self):
+        self.follow("troubleshooting", "raftd inspect", NODES)
+        self.run_on(1, find_block("troubleshooting", "raftd recover").replace("raftd recover", "raftd recover --yes"))
+        self.assertEqual(self.run_on(1, "raftctl put color blue; raftctl get greeting"), ["OK", "hello"])
+
+    def test_from_three_empty_machines_to_a_recovery(self):
+        self.set_up_cluster()
+        self.manage_tokens()
+        self.renew_certificates()
+        self.change_members()
+        self.restore_backup()
+        self.recover_survivor()
+
+
+if __name__ == "__main__":
+    if os.environ.get(network.INSIDE):
+        os.umask(0o022)
+        unittest.main()
+    elif reason := network.why_not():
+        print(f"skipped: {reason}")
+    else:
+        network.go_inside(os.path.abspath(__file__), sys.argv[1:])
