@@ -132,7 +132,10 @@ static bool update_state(struct clients *clients, uint64_t now_ms) {
     const struct window minute = sum_window(clients, now_ms, 0, CLIENTS_SECONDS);
     const bool is_fast =
         was_failing ? exceeds_share(recent, 0) : recent.failing_s >= FAST_FAILING_S && exceeds_share(recent, FAST_STRAYS);
-    bool is_slow = exceeds_share(minute, SLOW_STRAYS);
+    if (!was_failing && clients->failing_until_ms > 0) {
+        clients->slow_from_ms = clients->failing_until_ms + (UINT64_C(1000) * CLIENTS_SECONDS);
+    }
+    bool is_slow = now_ms >= clients->slow_from_ms && exceeds_share(minute, SLOW_STRAYS);
     for (unsigned age_s = 0; is_slow && age_s < CLIENTS_SECONDS; age_s += SLOW_PART_S) {
         is_slow = exceeds_share(sum_window(clients, now_ms, age_s, SLOW_PART_S), 0);
     }

@@ -33,6 +33,7 @@ struct clients {
     struct clients_second seconds[CLIENTS_SECONDS]; /* A ring. */
     uint64_t failing_since_ms;
     uint64_t failing_until_ms; /* Clients are failing before this time. */
+    uint64_t slow_from_ms;     /* The slow rule waits until the history has no failures of a state that has ended. */
     uint64_t last_failure_ms;
     unsigned pause_s;     /* The longest pause of a slow client that keeps failing; 0 if there is no such client. */
     uint64_t next_log_ms; /* The earliest time for the next log line. */

@@ -119,6 +119,18 @@ START_TEST(rare_failures_do_not_prolong_the_state) {
 }
 END_TEST
 
+START_TEST(an_ended_outage_is_no_part_of_the_next) {
+    reset();
+    for (unsigned i = 0; i < 6; i++) {
+        run(7000, NEVER, 10);
+        ck_assert_double_eq_tol(read_number("\"failing_ms\":"), 7000, 1200);
+        ck_assert_double_eq(read_number("\"served_per_second\":"), 0);
+        run(8000 + (4000 * (uint64_t)_i), 10, NEVER);
+    }
+    ck_assert_uint_eq(changes, 12);
+}
+END_TEST
+
 START_TEST(a_scanner_or_one_burst_is_no_alarm) {
     reset();
     run(7000, NEVER, 1000);
@@ -154,6 +166,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, a_slow_client_shows_within_a_minute_and_steadily, 0, 5);
     tcase_add_loop_test(tcase, one_failure_in_a_thousand_is_no_alarm, 0, 4);
     tcase_add_test(tcase, rare_failures_do_not_prolong_the_state);
+    tcase_add_loop_test(tcase, an_ended_outage_is_no_part_of_the_next, 0, 4);
     tcase_add_test(tcase, a_scanner_or_one_burst_is_no_alarm);
     tcase_add_test(tcase, recent_failures_are_listed_before_frequent_ones);
 }
