@@ -25,7 +25,7 @@ export function judge(cluster, selfId, led = 0, before = null, now = 0) {
 // isBarred: the token may not run the doctor.
 export function conclude(verdict, causes, isBarred = false) {
     const { clients, state, headline } = verdict;
-    const figures = clients && (clients.amount || !stopped.includes(state)) ? describeClients(clients) : "";
+    const figures = clients && (clients.amount || clients.failed > 0 || !stopped.includes(state)) ? describeClients(clients) : "";
     const nodes = addCauses(verdict, causes && causes.filter(({ id }) => id !== "clients_failing"), isBarred);
     if (!clients?.amount) return { ...nodes, figures };
     const words = `${state === "fine" ? "Nodes are up, but" : `${headline}, and`} ${clients.amount} requests fail`;

@@ -80,6 +80,7 @@ class Verdicts(PageCase):
             (PICTURES["unreachable"](9), "warn", "Node 3 is missing, 200 requests/s on 2 nodes, none failing"),
             (make_picture(make_clients(0, 9, 3000), "unreachable"), "bad", "Node 3 is missing, and all requests fail: 401, unknown token, for 3 s"),
             (make_picture(make_clients(38), "majority-lost"), "bad", "Majority lost"),
+            (make_picture(make_clients(0, 0.5), "majority-lost"), "bad", "Majority lost, 0.5 requests/s on 1 node, 0.5/s failing"),
             (make_picture(no_leader, "majority-lost"), "bad", "Majority lost, and all requests fail: 503, no leader, for 25 s"),
         ):
             with self.subTest(words):
