@@ -8,6 +8,8 @@ enum {
     FAST_S = 5,             /* The window of the fast rule; also how long the state outlasts a failure. */
     FAST_FAILING_S = 3,     /* Seconds of that window that must have failures, so that one burst is no alarm. */
     FAST_STRAYS = 7,        /* Failures that the fast rule tolerates beyond the share, such as a scanner's. */
+    STEADY_S = 12,          /* The window of the steady rule. */
+    STEADY_FAILING_S = 10,  /* Seconds of that window that must have failures. */
     SLOW_PART_S = 15,       /* The slow rule needs failures in each such part of the history. */
     SLOW_STRAYS = 3,
     RATE_S = 3, /* Whole seconds that a rate covers, besides the current one. */
@@ -123,15 +125,17 @@ static bool is_failing(const struct clients *clients, uint64_t now_ms) {
     return now_ms < clients->failing_until_ms;
 }
 
-/* Begins or prolongs the state, after a failure. The fast rule detects many failures within seconds, and the slow rule a
- * few that recur for a minute. Prolonging takes less than beginning, so that the state does not flicker. Returns true if
- * the state begins. */
+/* Begins or prolongs the state, after a failure. The fast rule detects many failures within seconds, the steady rule one
+ * in each second, and the slow rule a few that recur for a minute. Prolonging takes less than beginning, so that the state
+ * does not flicker. Returns true if the state begins. */
 static bool update_state(struct clients *clients, uint64_t now_ms) {
     const bool was_failing = is_failing(clients, now_ms);
     const struct window recent = sum_window(clients, now_ms, 0, FAST_S);
     const struct window minute = sum_window(clients, now_ms, 0, CLIENTS_SECONDS);
     const bool is_fast =
         was_failing ? exceeds_share(recent, 0) : recent.failing_s >= FAST_FAILING_S && exceeds_share(recent, FAST_STRAYS);
+    const struct window steady = sum_window(clients, now_ms, 0, STEADY_S);
+    const bool is_steady = steady.failing_s >= STEADY_FAILING_S && exceeds_share(steady, FAST_STRAYS);
     if (!was_failing && clients->failing_until_ms > 0) {
         clients->slow_from_ms = clients->failing_until_ms + (UINT64_C(1000) * CLIENTS_SECONDS);
     }
@@ -139,15 +143,20 @@ static bool update_state(struct clients *clients, uint64_t now_ms) {
     for (unsigned age_s = 0; is_slow && age_s < CLIENTS_SECONDS; age_s += SLOW_PART_S) {
         is_slow = exceeds_share(sum_window(clients, now_ms, age_s, SLOW_PART_S), 0);
     }
-    if (!is_fast && !is_slow) {
+    if (!is_fast && !is_steady && !is_slow) {
         return false;
     }
     if (!was_failing) {
-        clients->failing_since_ms = now_ms - (UINT64_C(1000) * (is_slow ? minute : recent).oldest_s);
+        clients->failing_since_ms = now_ms - (UINT64_C(1000) * (is_slow ? minute : is_steady ? steady : recent).oldest_s);
     }
-    /* A client that is still slow keeps its pause, even if one of its requests has missed its part of the history. */
-    if (is_slow || !was_failing || recent.failing_s >= FAST_FAILING_S) {
-        clients->pause_s = is_slow ? minute.pause_s : 0;
+    if (recent.failing_s == FAST_S) {
+        clients->pause_s = 0;
+    } else if (is_slow) {
+        clients->pause_s = minute.pause_s;
+    } else if (!was_failing) {
+        /* Failures that return soon after the state has ended come in bursts. From now on it outlasts their pauses. */
+        const uint64_t pause_s = FAST_S + ((now_ms - clients->failing_until_ms) / 1000);
+        clients->pause_s = clients->failing_until_ms > 0 && pause_s < SLOW_PART_S ? (unsigned)pause_s : 0;
     }
     clients->failing_until_ms = now_ms + (UINT64_C(1000) * (FAST_S + clients->pause_s));
     return !was_failing;
@@ -155,13 +164,16 @@ static bool update_state(struct clients *clients, uint64_t now_ms) {
 
 /* -- Reports -- */
 
-/* Returns the number of whole seconds that the rates cover. While clients are failing, these include a failure. */
+/* Returns the number of whole seconds that the rates cover. While clients are failing, these include a failure, and
+ * none of an earlier state. */
 static unsigned choose_rate_s(const struct clients *clients, uint64_t now_ms) {
     if (!is_failing(clients, now_ms)) {
         return RATE_S;
     }
     const unsigned age_s = (unsigned)((now_ms / 1000) - (clients->last_failure_ms / 1000));
-    const unsigned rate_s = age_s > RATE_S + clients->pause_s ? age_s : RATE_S + clients->pause_s;
+    const bool has_paused = now_ms - clients->failing_since_ms >= UINT64_C(1000) * (RATE_S + clients->pause_s);
+    const unsigned least_s = RATE_S + (has_paused ? clients->pause_s : 0);
+    const unsigned rate_s = age_s > least_s ? age_s : least_s;
     return rate_s < CLIENTS_SECONDS ? rate_s : CLIENTS_SECONDS - 1;
 }
 

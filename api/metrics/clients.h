@@ -35,7 +35,7 @@ struct clients {
     uint64_t failing_until_ms; /* Clients are failing before this time. */
     uint64_t slow_from_ms;     /* The slow rule waits until the history has no failures of a state that has ended. */
     uint64_t last_failure_ms;
-    unsigned pause_s;     /* The longest pause of a slow client that keeps failing; 0 if there is no such client. */
+    unsigned pause_s;     /* The longest pause between the failures of a slow client, or between bursts; else 0. */
     uint64_t next_log_ms; /* The earliest time for the next log line. */
 };
 

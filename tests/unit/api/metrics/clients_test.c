@@ -91,6 +91,15 @@ START_TEST(a_flapping_quota_is_one_state) {
 }
 END_TEST
 
+START_TEST(one_failure_a_second_shows_within_twelve_seconds) {
+    reset();
+    run(30000, NEVER, 1000 + (100 * (uint64_t)_i));
+    ck_assert_uint_eq(changes, 1);
+    ck_assert_uint_le(changed_ms, 12000);
+    ck_assert_double_eq_tol(read_number("\"failing_ms\":"), 30000, 1200);
+}
+END_TEST
+
 START_TEST(a_slow_client_shows_within_a_minute_and_steadily) {
     static const uint64_t intervals_ms[][2] = {{NEVER, 1000}, {NEVER, 5300}, {NEVER, 10000}, {NEVER, 14500}, {10, 2000}};
     reset();
@@ -122,12 +131,24 @@ END_TEST
 START_TEST(an_ended_outage_is_no_part_of_the_next) {
     reset();
     for (unsigned i = 0; i < 6; i++) {
-        run(7000, NEVER, 10);
-        ck_assert_double_eq_tol(read_number("\"failing_ms\":"), 7000, 1200);
+        run(4000, NEVER, 10);
+        ck_assert_double_eq_tol(read_number("\"failing_ms\":"), 4000, 1200);
         ck_assert_double_eq(read_number("\"served_per_second\":"), 0);
+        run(3000, NEVER, 10);
         run(8000 + (4000 * (uint64_t)_i), 10, NEVER);
     }
     ck_assert_uint_eq(changes, 12);
+}
+END_TEST
+
+START_TEST(repeated_bursts_become_one_state) {
+    reset();
+    run(500, 10, NEVER);
+    for (unsigned i = 0; i < 20; i++) {
+        run(2000, 10, 10);
+        run(6000 + (1000 * (uint64_t)_i), 10, NEVER);
+    }
+    ck_assert_uint_eq(changes, 3);
 }
 END_TEST
 
@@ -163,10 +184,12 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, many_failures_show_within_seconds_and_clear_soon, 0, 4);
     tcase_add_test(tcase, a_flapping_quota_is_one_state);
+    tcase_add_loop_test(tcase, one_failure_a_second_shows_within_twelve_seconds, 0, 3);
     tcase_add_loop_test(tcase, a_slow_client_shows_within_a_minute_and_steadily, 0, 5);
     tcase_add_loop_test(tcase, one_failure_in_a_thousand_is_no_alarm, 0, 4);
     tcase_add_test(tcase, rare_failures_do_not_prolong_the_state);
     tcase_add_loop_test(tcase, an_ended_outage_is_no_part_of_the_next, 0, 4);
+    tcase_add_loop_test(tcase, repeated_bursts_become_one_state, 0, 5);
     tcase_add_test(tcase, a_scanner_or_one_burst_is_no_alarm);
     tcase_add_test(tcase, recent_failures_are_listed_before_frequent_ones);
 }
