@@ -9,8 +9,10 @@
 #define PERMISSION_DENIED "etcdserver: permission denied"
 
 const struct gateway_error gateway_response_dropped = {.code = GRPC_UNKNOWN, .text = GRPC_RESPONSE_DROPPED};
-const struct gateway_error gateway_no_watch_memory = {
-    GRPC_UNAVAILABLE, "etcdserver: too many watches are open at once", .name = "overloaded", .limit = LIMIT_WATCHES};
+const struct gateway_error gateway_no_watch_memory = {.code = GRPC_UNAVAILABLE,
+                                                      .text = "etcdserver: too many watches are open at once",
+                                                      .name = "overloaded",
+                                                      .limit = LIMIT_WATCHES};
 
 struct gateway_error gateway_error_of_machine(const struct etcd_error *error) {
     const char *name = error->limit == LIMIT_HISTORY ? problem_name(PROBLEM_COMPACTED) : NULL;

@@ -20,8 +20,8 @@ static struct json_span find_id(const struct route *route, const char *path, siz
     while (end < size && (takes_name ? path[end] != '/' : path[end] >= '0' && path[end] <= '9')) {
         end++;
     }
-    const bool matches =
-        end > begin && memcmp(path, route->path, begin) == 0 && text_equals(path + end, size - end, placeholder + strlen(ID));
+    const bool matches = end > begin && memcmp(path, route->path, begin) == 0 &&
+                         text_equals(path + end, size - end, placeholder + strlen(ID));
     return matches ? (struct json_span){path + begin, end - begin} : (struct json_span){0};
 }
 

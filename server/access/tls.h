@@ -1,4 +1,4 @@
-/* TLS: this node's certificate, its key, and the authority that it trusts (docs/access.md; --tls-cert, --tls-key, --tls-ca).
+/* TLS: this node's certificate, its key, and its trusted authority (docs/access.md; --tls-cert, --tls-key, --tls-ca).
  *
  * Clients check this node's certificate. Another node shows one of its own, issued by --tls-ca, that names it with the URI
  * raftd://node/<id>; without --tls-ca no certificate is asked for, and nodes check each other's as clients do, by what
