@@ -50,7 +50,7 @@ def go_inside(program, arguments):
 def shell(*command, text=None):
     done = subprocess.run(command, input=text, capture_output=True, text=True, check=False)
     if done.returncode != 0:
-        raise RuntimeError(f"{' '.join(command)}: {done.stderr.strip()}\n{text or ''}")
+        raise RuntimeError(f"{' '.join(map(str, command))}: {done.stderr.strip()}\n{text or ''}")
 
 
 def mount(folder, mebibytes):

@@ -48,7 +48,7 @@ class RunningTest(unittest.TestCase):
             for name, text in files.items():
                 self.path(number, name).parent.mkdir(parents=True, exist_ok=True)
                 self.path(number, name).write_text(text, encoding="utf-8")
-            network.shell("cp", "-a", "--parents", "/etc/alternatives/awk", "/etc/ssl/openssl.cnf", self.path(number, ""))
+            network.shell("cp", "-P", "--parents", "/etc/alternatives/awk", "/etc/ssl/openssl.cnf", self.path(number, ""))
 
     def path(self, number, name):
         return self.work / f"node{number}" / name
