@@ -11,7 +11,8 @@ export const nameFinding = ({ code, node }) => (node ? `${code}/${node}` : code)
 
 function nameCause({ code, severity, command }, status, hasLeader) {
     const name = severity !== "hint" && explanations[status]?.includes(code) ? "clients_failing" : code;
-    const isOutage = absences.includes(name) || (name === "clients_failing" && [429, 503, 504].includes(status));
+    // Without a leader, the waiting requests fill the queues.
+    const isOutage = absences.includes(name) || (name === "limit_hit" && severity !== "hint") || (name === "clients_failing" && [429, 503, 504].includes(status));
     if (isOutage && !hasLeader) return "no_leader";
     return name === "limit_hit" ? command : name; // All limits have one code, but each has its own cure.
 }

@@ -40,7 +40,8 @@ export function judgeClients(nodes, before, now) {
 
 // Returns the figures that follow the headline.
 export function describeClients({ all, failed, where, amount, cause, failingMs }) {
-    const share = amount === "all" ? "" : ` (${percent(failed / all)} of ${rate(all)}/s)`;
+    // "Most" outlasts its share, which would contradict it.
+    const share = amount === "all" || (amount === "most" && 2 * failed < all) ? "" : ` (${percent(failed / all)} of ${rate(all)}/s)`;
     if (amount) return `: ${cause.id}, for ${duration(failingMs / 1000)}${share}`;
     if (all === 0) return `, no requests${where}`;
     return `, ${rate(all)} requests/s${where}, ${failed > 0 ? `${rate(failed)}/s` : "none"} failing`;

@@ -17,10 +17,10 @@ ELECTION_SECONDS = 3
 class Cluster:
     """`size` nodes with ids from 1. A context manager: on leaving, all of them have ended and their data is gone."""
 
-    def __init__(self, raftd, size, *flags, token=None):
+    def __init__(self, raftd, size, *flags, token=None, parent=None):
         self.raftd, self.size, self.flags = raftd, size, flags
         self.headers = {"Authorization": f"Bearer {token}"} if token else {}
-        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="raftd-page-"))
+        self.folder = pathlib.Path(tempfile.mkdtemp(prefix="raftd-page-", dir=parent))
         self.ports = dict(enumerate(free_ports(size), 1))
         self.nodes = {}
 

@@ -4,8 +4,10 @@ import contextlib
 import http.client
 import itertools
 import json
+import os
 import pathlib
 import re
+import shutil
 import subprocess
 import tempfile
 import threading
@@ -15,6 +17,8 @@ from page_case import PageCase
 from webdriver import PATIENCE, wait_for
 
 ADMIN, READ = "t0ken-of-the-role-admin", "t0ken-of-the-role-read"
+# In memory, the doctor finds no slow disk on a busy host. In a small file system it would find a full one.
+MEMORY = "/dev/shm" if os.access("/dev/shm", os.W_OK) and shutil.disk_usage("/dev/shm").free > 4 << 30 else None
 PUT = ("PUT", "/v1/kv/key", b"1")
 FINE = "^3 of 3 nodes up, [0-9.,]+ requests/s, none failing$"
 ALL_FAIL = "^Nodes are up, but all requests fail: {}, for [0-9]+ s$"
@@ -35,7 +39,7 @@ class FailingClients(PageCase):
             file.touch(0o600)
             file.write_text(f"admin {ADMIN}\nread {READ}\npeer t0ken-of-the-role-peer\n", encoding="ascii")
             flags += ("--token-file", str(file))
-        self.cluster = self.enterContext(Cluster(self.raftd, size, *flags, token=self.token))
+        self.cluster = self.enterContext(Cluster(self.raftd, size, *flags, token=self.token, parent=MEMORY))
         self.own = wait_for(self.cluster.leader, PATIENCE, "a leader")
         self.url = self.cluster.url(self.own)
         self.open_page(place="#/", height=720)

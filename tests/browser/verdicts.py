@@ -185,6 +185,8 @@ class Advice(PageCase):
         limits = [("queue", "warning", "df -h /"), ("ttl", "hint", "check the unit"), ("key_bytes", "hint", "use shorter keys")]
         self.findings += [make_finding("limit_hit", node, f"node {node} has hit the limit {name}", *more)
                           for name, *more in limits for node in (1, 2, 3)]
+        self.open_page(place="#/")
+        self.wait_for_causes("There is no leader, so nothing can be written (missing: nodes 2 and 3)")
         with mock.patch.dict(PICTURES, overload=lambda _: make_picture(make_clients(5, 95, 9000, OVERLOADED))):
             self.stand_in.state = "overload"
             self.wait_for_causes("Requests fail: 429, overloaded")
