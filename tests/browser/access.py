@@ -71,7 +71,7 @@ class TokenCluster(PageCase):
         self.sign_in("write")
         self.wait_for_words("#console-send", "Propose")
         self.assertTrue(self.send("propose", PUT)["outcome"].startswith("200 OK"))
-        self.assertEqual(["Watch a write", "Propose"], self.browser.run(OFFERED_CHANGES))
+        self.assertEqual(["Propose", "Watch a write"], self.browser.run(OFFERED_CHANGES))
         self.assert_kept_nowhere()
         self.browser.take_log("browser")
 

@@ -272,7 +272,7 @@ START_TEST(watch_beyond_the_limit_counts_as_overload) {
     ck_assert_uint_eq(harness->api->clients.failures[PROBLEM_OVERLOADED], 1);
     harness->api->http_streams = 0;
     reply_free(&reply);
-    harness_end(harness);
+    gateway_end(harness);
 }
 END_TEST
 
