@@ -87,6 +87,10 @@ class Verdicts(PageCase):
                 (found, headline, figures), = self.judge(picture)
                 self.assertEqual((tone, words), (found, headline + figures))
 
+    def test_most_is_not_shown_with_a_share_below_half(self):
+        *_, (_, headline, figures) = self.judge(*(make_picture(make_clients(100 - failed, failed, 9000)) for failed in (80, 10)))
+        self.assertEqual("Nodes are up, but most requests fail: 401, unknown token, for 9 s", headline + figures)
+
     def test_a_share_or_a_quota_that_wavers_changes_the_headline_once(self):
         def share(*percents):
             return [make_picture(make_clients(100 - percent, percent, 9000)) for percent in percents]
