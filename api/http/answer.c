@@ -1,8 +1,8 @@
 #include "api/http/answer.h"
 
 #include "api/http/access.h"
-#include "api/http/connections.h"
 #include "api/http/http.h"
+#include "api/http/library.h"
 #include "api/http/misdirected.h"
 #include "api/http/response_cache.h"
 #include "api/http/extension_api.h"
@@ -12,9 +12,7 @@
 #include "server/peers/message.h"
 
 #include <assert.h>
-#include <inttypes.h>
 #include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -111,24 +109,6 @@ static void collect(struct fields *fields, const struct request *request, const 
     }
     bool drains = request->api->draining && (request->route == NULL || request->route->class != ROUTE_CLASS_PEER);
     add(fields, "Connection", request->api->stopping || drains || needs_new_handshake(request, answer) ? "close" : NULL);
-}
-
-/* Past the library, which takes no answer in the middle of a body. Nothing of this connection is on its way to the client,
- * and this little fits into the empty send buffer of any socket; if it does not, the client only misses the reason. */
-static void write_past(struct request *request, const struct answer *answer, const struct fields *fields) {
-    char text[4096];
-    size_t size = (size_t)snprintf(text, sizeof text, "HTTP/1.1 %u %s\r\nConnection: close\r\nContent-Length: %zu\r\n",
-                                   answer->status, answer->status == 413 ? "Content Too Large" : "Refused", answer->size);
-    for (size_t i = 0; i < fields->count && size < sizeof text; i++) {
-        size += (size_t)snprintf(text + size, sizeof text - size, "%s: %s\r\n", fields->names[i], fields->values[i]);
-    }
-    if (size < sizeof text) {
-        size += (size_t)snprintf(text + size, sizeof text - size, "\r\n%.*s", (int)answer->size, answer->body);
-    }
-    if (size < sizeof text) {
-        http_write_last(request, text, size);
-    }
-    free(answer->body);
 }
 
 static void out_of_memory(void) {
@@ -263,7 +243,7 @@ void answer_send(struct request *request, const struct answer *answer) {
     bool waiting = request->stage == REQUEST_WAITING;
     const struct connection_transport *transport = request->connection->transport;
     if (request->stage == REQUEST_BODY && transport == NULL) {
-        write_past(request, answer, &fields);
+        library_write_past(request->connection, answer, &fields);
         return;
     }
     request->stage = REQUEST_ANSWERED;

@@ -1,7 +1,5 @@
 #include "api/http/head.h"
 
-#include "server/base/text.h"
-
 #include <stddef.h>
 #include <string.h>
 #include <strings.h>
@@ -69,77 +67,8 @@ void head_complete(struct head *head) {
     }
 }
 
-/* White space around a value is no part of it (RFC 9110 §5.5), but the library leaves what stands behind. It is cut off in
- * the library's own buffer, const only in its signature: others read values up to the NUL, the library among them. */
-static size_t trim(const char *value, size_t size) {
-    size_t whole = size;
-    while (size > 0 && (value[size - 1] == ' ' || value[size - 1] == '\t')) {
-        size--;
-    }
-    if (size < whole) {
-        ((char *)(uintptr_t)value)[size] = '\0';
-    }
-    return size;
-}
-
-bool head_has_spaces(void) {
-    return MHD_get_version()[0] != '0';
-}
-
-/* The library ends a value at its first NUL, also where the client has sent that, and loses what a folded line adds. But it
- * leaves fields where they came in, with a NUL for each CR and LF: behind a value there are `most` of them at most, and
- * then the next field, or the end. */
-static bool ends_line(const char *value_end, const char *next, ptrdiff_t most) {
-    ptrdiff_t between = next - value_end;
-    static const char nuls[4] = {0};
-    return head_has_spaces() || (between > 0 && between <= most && memcmp(value_end, nuls, (size_t)between) == 0);
-}
-
-struct reading {
-    struct head head;
-    const char *value_end; /* Of the field before; NULL: there is none. */
-};
-
-/* Version 1.0 leaves out white space between a name and its colon, which must be refused (RFC 9112 §5.1): it ends the name
- * at the first such byte, and the colon stays. Version 0.9 may keep a value of several lines far behind its name. */
-static bool is_glued(const char *name_end, const char *value) {
-    const char *at = name_end + 1;
-    while (at < value && (*at == ' ' || *at == '\t')) {
-        at++;
-    }
-    return at >= value || *at != ':';
-}
-
-static enum MHD_Result take(void *context, enum MHD_ValueKind kind, const char *name, size_t name_size, const char *value,
-                            size_t value_size) {
-    (void)kind;
-    struct reading *reading = context;
-    struct head *head = &reading->head;
-    head->odd_value = head->odd_value || (value_size > 0 && memchr(value, '\r', value_size) != NULL) ||
-                      (reading->value_end != NULL && !ends_line(reading->value_end, name, 2));
-    reading->value_end = value + value_size;
-    head->odd_name =
-        head->odd_name || name_size == 0 || !text_is_visible(name, name_size) || !is_glued(name + name_size, value);
-    struct head_value *found = head_add_field(head, name, name_size, value, value_size);
-    /* libmicrohttpd has already compared the untrimmed Transfer-Encoding with "chunked". */
-    if (found != NULL && found != &head->transfer_encoding) {
-        found->size = trim(found->text, found->size);
-    }
-    return MHD_YES;
-}
-
 bool head_equals(const struct head_value *value, const char *text) {
     return value->size == strlen(text) && strncasecmp(value->text, text, value->size) == 0;
-}
-
-void head_read(struct MHD_Connection *connection, const char *begin, struct head *out_head) {
-    struct reading reading = {.value_end = NULL};
-    MHD_get_connection_values_n(connection, MHD_HEADER_KIND, take, &reading);
-    struct head head = reading.head;
-    const char *end = begin + MHD_get_connection_info(connection, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
-    head.odd_value = head.odd_value || (reading.value_end != NULL && !ends_line(reading.value_end, end, 4));
-    head_complete(&head);
-    *out_head = head;
 }
 
 const char *head_ambiguity(const struct head *head) {

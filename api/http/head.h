@@ -44,13 +44,6 @@ struct head {
     bool odd_name;  /* A field's name has a byte that names cannot have, such as a space before the colon. */
 };
 
-/* From version 1.0 on the library puts spaces for a NUL in a field's value and for the end of a line that is folded, as RFC
- * 9110 §5.5 and 9112 §5.2 allow. Earlier ones cut the value there. */
-bool head_has_spaces(void);
-
-/* `begin` is where the library has the request's first line. */
-void head_read(struct MHD_Connection *connection, const char *begin, struct head *out_head);
-
 /* Stores a field if the server uses it. Returns where it is stored, or NULL for other fields and for repetitions. */
 struct head_value *head_add_field(struct head *head, const char *name, size_t name_size, const char *value,
                                   size_t value_size);

@@ -1,7 +1,7 @@
 /* The HTTP/1 server: runs libmicrohttpd, and passes its connections and requests on. */
 #include "api/http/http.h"
 
-#include "api/http/connections.h"
+#include "api/http/library.h"
 #include "api/http/revocation.h"
 
 #include "server/base/memory.h"
@@ -112,12 +112,7 @@ static void *on_target(void *context, const char *raw, struct MHD_Connection *mh
     request_target(&connection->request, raw != NULL ? raw : "");
     connections_begin(connection);
     connections_await(connection, CONNECTIONS_HEAD_MS);
-    /* libmicrohttpd would now store each query parameter in the pool, and respond with 414 if there are many. The request
-     * has a copy, so the query is emptied. `raw` points into libmicrohttpd's writable buffer. */
-    char *query = raw != NULL ? (char *)(uintptr_t)strchr(raw, '?') : NULL;
-    if (query != NULL) {
-        query[1] = '\0';
-    }
+    library_drop_query(raw); /* The request has a copy. */
     return connection;
 }
 
@@ -195,6 +190,7 @@ static enum MHD_Result on_data(struct connection *connection, const char *data, 
 
 static enum MHD_Result on_request(void *context, struct MHD_Connection *mhd, const char *url, const char *method,
                                   const char *version, const char *data, size_t *size, void **request_context) {
+    (void)mhd;
     (void)url;
     struct connections *connections = context;
     on_call(connections);
@@ -205,9 +201,7 @@ static enum MHD_Result on_request(void *context, struct MHD_Connection *mhd, con
     struct request *request = &connection->request;
     switch (request->stage) {
     case REQUEST_TARGET:
-        head_read(mhd, method, &request->head);
-        /* The version begins one byte after the target, unless a NUL has truncated the target. */
-        request_check_head(request, method, version == request->target_end + 1, strcmp(version, "HTTP/1.0") != 0);
+        request_check_head(request, method, library_read_head(request, method, version), strcmp(version, "HTTP/1.0") != 0);
         if (request->route != NULL && request->route->changing && request->route->class != ROUTE_CLASS_PEER) {
             connection->write_ms = connections->api->now_ms;
         }
@@ -242,35 +236,25 @@ static void on_completed(void *context, struct MHD_Connection *mhd, void **reque
 
 /* -- The daemon -- */
 
-/* The library rejects a header that exceeds its buffer by itself, and reports that only in its log. */
-static void on_library_log(void *context, const char *format, va_list arguments) {
-    static const char rejection[] = "Error processing request (HTTP response code is %u";
-    const struct connections *connections = context;
-    unsigned status = strncmp(format, rejection, sizeof rejection - 1) == 0 ? va_arg(arguments, unsigned) : 0;
-    if (status == 413 || status == 414 || status == 431) {
-        api_record_limit(connections->api, LIMIT_HEADER_BYTES);
-    }
-}
-
 /* Starts a daemon for at most `limit` connections. Returns NULL on an error. */
 static struct MHD_Daemon *start_daemon(struct connections *connections, enum daemon_kind kind, unsigned limit) {
     bool secured = kind == DAEMON_SECURED;
     const struct MHD_OptionItem more[] = {
         /* request.c rejects a malformed header (spaces in the target, no Host) with a problem. libmicrohttpd 1.0 lets such
          * a header through only in its most lenient mode. */
-        {MHD_OPTION_STRICT_FOR_CLIENT, head_has_spaces() ? -1 : 0, NULL},
+        {MHD_OPTION_STRICT_FOR_CLIENT, library_is_version_1() ? -1 : 0, NULL},
         {secured ? MHD_OPTION_HTTPS_CERT_CALLBACK2 : MHD_OPTION_END, 0, (void *)(uintptr_t)tls_retrieve},
         {MHD_OPTION_HTTPS_PRIORITIES, 0, (void *)(uintptr_t)TLS_PRIORITIES},
         {MHD_OPTION_END, 0, NULL},
     };
     return MHD_start_daemon(MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_NO_LISTEN_SOCKET | MHD_USE_ERROR_LOG |
                                 (secured ? MHD_USE_TLS : 0),
-                            0, NULL, NULL, on_request, connections, MHD_OPTION_EXTERNAL_LOGGER, on_library_log, connections,
-                            MHD_OPTION_NOTIFY_CONNECTION, on_connection, connections, MHD_OPTION_NOTIFY_COMPLETED,
-                            on_completed, connections, MHD_OPTION_URI_LOG_CALLBACK, on_target, connections,
-                            MHD_OPTION_UNESCAPE_CALLBACK, leave_encoded, connections, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
-                            (size_t)HTTP_POOL_BYTES, MHD_OPTION_CONNECTION_LIMIT, limit, MHD_OPTION_CONNECTION_TIMEOUT, 0U,
-                            MHD_OPTION_ARRAY, more, MHD_OPTION_END);
+                            0, NULL, NULL, on_request, connections, MHD_OPTION_EXTERNAL_LOGGER, library_on_log,
+                            connections->api, MHD_OPTION_NOTIFY_CONNECTION, on_connection, connections,
+                            MHD_OPTION_NOTIFY_COMPLETED, on_completed, connections, MHD_OPTION_URI_LOG_CALLBACK, on_target,
+                            connections, MHD_OPTION_UNESCAPE_CALLBACK, leave_encoded, connections,
+                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HTTP_POOL_BYTES, MHD_OPTION_CONNECTION_LIMIT, limit,
+                            MHD_OPTION_CONNECTION_TIMEOUT, 0U, MHD_OPTION_ARRAY, more, MHD_OPTION_END);
 }
 
 /* -- The server -- */
@@ -318,6 +302,7 @@ static void run_library(struct http *http) {
 struct http *http_create(struct api *api) {
     struct http *http = memory_zalloc(sizeof *http);
     http->api = api;
+    library_check_version(api->options.diagnostics);
     /* Idle connections are closed at `most`, and any at twice that. Both must happen below libmicrohttpd's own limit. */
     http->limit = connection_limit();
     unsigned most = (http->limit - 1) / 2;

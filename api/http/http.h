@@ -45,8 +45,6 @@ void http_queue(struct request *request, unsigned status, struct MHD_Response *r
 void http_suspend(struct request *request);
 /* Wakes a suspended connection; one without an answer is closed. */
 void http_resume(struct request *request);
-/* Writes the last bytes that will go out on the connection, past the library. */
-void http_write_last(struct request *request, const char *bytes, size_t size);
 /* A header field that few requests are asked for; NULL: it is absent. */
 const char *http_field(const struct request *request, const char *name, size_t *out_size);
 

@@ -10,22 +10,8 @@
 #include <string.h>
 #include <strings.h>
 #include <sys/ioctl.h>
-#include <sys/socket.h>
 
 enum { STREAM_BLOCK_BYTES = 16 * 1024 };
-
-void http_write_last(struct request *request, const char *bytes, size_t size) {
-    int descriptor = request->connection->descriptor;
-    gnutls_session_t session = connections_session(request->connection);
-    if (session != NULL) {
-        if (gnutls_record_send(session, bytes, size) == (ssize_t)size) {
-            gnutls_bye(session, GNUTLS_SHUT_WR);
-        }
-    } else {
-        (void)send(descriptor, bytes, size, MSG_DONTWAIT | MSG_NOSIGNAL);
-    }
-    shutdown(descriptor, SHUT_WR);
-}
 
 const char *http_field(const struct request *request, const char *name, size_t *out_size) {
     if (request->connection->transport != NULL) {

@@ -149,7 +149,7 @@ static void check_field(struct request *request, const char *name, size_t name_s
 
 static enum MHD_Result on_field(void *context, enum MHD_ValueKind kind, const char *name, size_t name_size,
                                 const char *value, size_t value_size) {
-    size_t size = value != NULL ? strnlen(value, value_size) : 0; /* head_read may have shortened it. */
+    size_t size = value != NULL ? strnlen(value, value_size) : 0; /* library.c may have shortened it. */
     check_field(context, name, name_size, (struct head_value){.text = size > 0 ? value : "", .size = size},
                 kind == MHD_FOOTER_KIND);
     return MHD_YES;
