@@ -29,3 +29,12 @@ bench-smoke: all $(BUILD)/load $(if $(wildcard /usr/include/raft/uv.h),$(BUILD)/
 profile: all $(BUILD)/load ## draw a flame graph of the leader under writes: build/bench/profile.svg
 	@.ci/setup profile || true
 	@tests/bench/profile $(BUILD)/raftd $(BUILD)/load
+
+$(BUILD)/cost/lockstep.so: tests/bench/cost/lockstep.c $(BUILD)/flags
+	@mkdir -p $(@D)
+	$(call say,link)$(CC) $(ALL_CFLAGS) $(TEST_CFLAGS) -fPIC -shared -o $@ $< -ldl
+
+.PHONY: cost
+cost: $(or $(RAFTD),$(BUILD)/raftd) $(BUILD)/cost/lockstep.so ## count the instructions of each operation, beside the previous release
+	@PYTHONPATH=tests/cluster python3 -B tests/bench/cost/main.py $^ $(BUILD)/cost \
+	    $(addprefix --previous ,$(filter-out none,$(COST_PREVIOUS))) $(if $(COST),--rows $(subst $(comma), ,$(COST)))
