@@ -20,8 +20,8 @@
 #include <unistd.h>
 #include <valgrind/callgrind.h>
 
-enum { STEP = 's', TICK = 't', INSTRUMENT = 'i', ZERO = 'z', DUMP = 'd' }; /* Requests, on standard input. */
-enum { IDLE = '0', RAN = '1' };                                            /* Responses, on the same socket. */
+enum { STEP = 's', TICK = 't', INSTRUMENT = 'i', DUMP = 'd' }; /* Requests, on standard input. */
+enum { IDLE = '0', RAN = '1' };                                /* Responses, on the same socket. */
 enum { BOOT_SECONDS = 1000, EPOCH_SECONDS = 1800000000 };
 enum { LOOP_DESCRIPTORS_MIN = 3 }; /* Only the event loop polls so many. */
 
@@ -124,9 +124,9 @@ static void await_step(char response) {
             now_ms++;
         } else if (request == INSTRUMENT) {
             CALLGRIND_START_INSTRUMENTATION;
-        } else if (request == ZERO || request == DUMP) {
-            /* Unlike CALLGRIND_DUMP_STATS, these cover all threads. */
-            (void)VALGRIND_MONITOR_COMMAND(request == ZERO ? "zero" : "dump");
+        } else if (request == DUMP) {
+            /* Unlike CALLGRIND_DUMP_STATS, this covers all threads. */
+            (void)VALGRIND_MONITOR_COMMAND("dump");
         }
     }
 }

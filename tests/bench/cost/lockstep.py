@@ -8,7 +8,7 @@ from pathlib import Path
 
 from harness import free_ports
 
-STEP, TICK, INSTRUMENT, ZERO, DUMP = b"s", b"t", b"i", b"z", b"d"
+STEP, TICK, INSTRUMENT, DUMP = b"s", b"t", b"i", b"d"
 RAN = b"1"
 ROLES = ["leader", "follower"]  # Of the nodes that run under valgrind.
 TIMEOUT_SECONDS = 300
@@ -87,6 +87,11 @@ class Cluster:
     def broadcast(self, request: bytes) -> None:
         for node in self.nodes:
             node.request(request)
+
+    def reset_counts(self) -> None:
+        """Discards a dump, because callgrind's "zero" keeps the counts of system calls."""
+        for node in self.nodes:
+            node.dump(node.directory / "discarded")
 
     def advance(self, milliseconds: int) -> None:
         for node in self.nodes:

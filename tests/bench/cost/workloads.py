@@ -9,7 +9,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from connections import Connection, Grpc, Http
-from lockstep import ZERO, Cluster
+from lockstep import Cluster
 
 KEYS = 512
 BATCH = 100
@@ -146,7 +146,7 @@ def run(cluster: Cluster, workload: Workload) -> int:
     warm_up = 2 if workload.reads else -(-KEYS // per_round)
     for number in range(warm_up + workload.rounds):
         if number == warm_up:
-            cluster.broadcast(ZERO)
+            cluster.reset_counts()
         numbered = enumerate(connections, number * len(connections))
         exchange(cluster, {connection: workload.request(at, workload.size) for at, connection in numbered}, workload.operations)
     for connection in connections:
