@@ -79,8 +79,8 @@ class BackupTest(ClusterTest):
         node, held = cluster.nodes[0], os.path.join(cluster.directory, "held")
         node.backups = os.path.join(cluster.directory, "backups")
         node.arguments += ["--backup-dir", node.backups, "--backup-every", "1s"]
-        node.environment = {"LD_PRELOAD": os.path.join(LIBRARIES, "hold_sync.so"), "RAFTD_HOLD_FILE": held,
-                            "RAFTD_HOLD_IN": node.backups}
+        node.environment = {"LD_PRELOAD": os.path.join(LIBRARIES, "hold_sync.so"), "TEST_HOLD_FILE": held,
+                            "TEST_HOLD_IN": node.backups}
         os.mkdir(node.backups)
         with open(held, "w", encoding="ascii"):
             pass

@@ -24,7 +24,7 @@ class BusyTest(ClusterTest):
         if tokens is not None:
             pathlib.Path(directory.name, "tokens").write_text(tokens, encoding="ascii")
             extra += ["--token-file", os.path.join(directory.name, "tokens")]
-        cluster = self.cluster(count, extra=extra, environment={"RAFTD_GATE": str(self.gate)}).start()
+        cluster = self.cluster(count, extra=extra, environment={"TEST_GATE": str(self.gate)}).start()
         self.addCleanup(self.gate.unlink, missing_ok=True)
         return cluster
 

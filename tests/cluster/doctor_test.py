@@ -240,9 +240,9 @@ class Doctor(ClusterTest):
         os.chmod(other, 0o755)
         asked, drifting, hanging = cluster.nodes
         drifting.program = other
-        drifting.environment = {"LD_PRELOAD": os.path.join(LIBRARIES, "drift_clock.so"), "RAFTD_DRIFT_PERCENT": "110"}
+        drifting.environment = {"LD_PRELOAD": os.path.join(LIBRARIES, "drift_clock.so"), "TEST_DRIFT_PERCENT": "110"}
         hold = os.path.join(cluster.directory, "hold")
-        hanging.environment = {"LD_PRELOAD": os.path.join(LIBRARIES, "hold_sync.so"), "RAFTD_HOLD_FILE": hold}
+        hanging.environment = {"LD_PRELOAD": os.path.join(LIBRARIES, "hold_sync.so"), "TEST_HOLD_FILE": hold}
         cluster.start()
         found = self.expect(asked, ("mixed_versions", None), ("clock_drift", 2))
         self.assertIn(f"node 1 runs {version}, node 2 runs {version[:-1]}x", found["mixed_versions", None]["evidence"])

@@ -15,7 +15,7 @@ class DurabilityTest(ClusterTest):
         cluster = self.cluster(election="1500ms")
         for node in cluster.nodes:
             node.hold_file = os.path.join(cluster.directory, f"hold{node.number}")
-            node.environment = {"LD_PRELOAD": HOLD_LIBRARY, "RAFTD_HOLD_FILE": node.hold_file}
+            node.environment = {"LD_PRELOAD": HOLD_LIBRARY, "TEST_HOLD_FILE": node.hold_file}
         return cluster.start()
 
     @staticmethod

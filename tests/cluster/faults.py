@@ -69,7 +69,7 @@ class World:
             "--id", str(number), "--listen", f"{address}:{network.PORT}", "--advertise", f"http://{address}:{network.PORT}", "--insecure",
             "--data-dir", os.path.join(disk, "data"), "--cluster", listed, "--replace", "--heartbeat", f"{self.options.election // 10}ms",
             "--election-timeout", f"{self.options.election}ms", "--snapshot-entries", str(self.options.snapshot_entries)],
-            {"LD_PRELOAD": os.path.join(LIBRARIES, "hold_sync.so"), "RAFTD_HOLD_FILE": hold}, address, self.network.within(number))
+            {"LD_PRELOAD": os.path.join(LIBRARIES, "hold_sync.so"), "TEST_HOLD_FILE": hold}, address, self.network.within(number))
         node.log_path = os.path.join(self.directory, f"node{number}.log")
         node.disk, node.hold_file, node.url = disk, hold, f"http://{address}:{network.PORT}"
         return node

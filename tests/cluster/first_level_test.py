@@ -1,5 +1,5 @@
 """A new cluster starts at the highest feature level that all founding members support. An upgraded cluster keeps its level.
-If RAFTD_PREVIOUS names an earlier raftd, also tests clusters of both versions, and backups of the earlier one."""
+If PREVIOUS_RAFTD names an earlier raftd, also tests clusters of both versions, and backups of the earlier one."""
 
 import json
 import os
@@ -9,8 +9,8 @@ from harness import RAFTD, ClusterTest, free_ports, wait_for
 from recover_test import recover
 from restore_test import download, restoring
 
-PREVIOUS = os.environ.get("RAFTD_PREVIOUS")
-needs_previous = unittest.skipUnless(PREVIOUS, "RAFTD_PREVIOUS names no earlier raftd (tests/cluster/upgrade/run builds one)")
+PREVIOUS = os.environ.get("PREVIOUS_RAFTD")
+needs_previous = unittest.skipUnless(PREVIOUS, "PREVIOUS_RAFTD names no earlier raftd (tests/cluster/upgrade/run builds one)")
 LEASE_OF_A = "6319093600277820999"  # The ID that follows from the key "a" at level 3.
 
 

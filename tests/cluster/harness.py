@@ -16,11 +16,11 @@ import unittest
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 RAFTD = os.environ.get("RAFTD", os.path.join(ROOT, "build", "raftd"))
-LIBRARIES = os.environ.get("RAFTD_TEST_LIBRARIES", os.path.join(ROOT, "build", "tests", "cluster"))
+LIBRARIES = os.environ.get("TEST_LIBRARIES", os.path.join(ROOT, "build", "tests", "cluster"))
 DEADLINE = 30.0  # Seconds until a condition that must come true counts as failed.
 # The environment of a node whose clock runs ten times slower. Its limit of 5 s for a shutdown then exceeds DEADLINE, so `stop` fails if the
 # node waits for that limit.
-SLOW_CLOCK = {"LD_PRELOAD": os.path.join(LIBRARIES, "drift_clock.so"), "RAFTD_DRIFT_PERCENT": "10"}
+SLOW_CLOCK = {"LD_PRELOAD": os.path.join(LIBRARIES, "drift_clock.so"), "TEST_DRIFT_PERCENT": "10"}
 
 
 PORTS = range(10000, 32000)  # Below those that the kernel gives to whoever connects.
@@ -343,7 +343,7 @@ class ClusterTest(unittest.TestCase):
     def end(self, cluster):
         result = getattr(self._outcome, "result", None)
         failed = result and any(test is self for test, _ in result.failures + result.errors)
-        if failed or os.environ.get("RAFTD_TEST_LOGS"):
+        if failed or os.environ.get("TEST_LOGS"):
             for node in cluster.nodes:
                 if os.path.exists(node.log_path):
                     print(f"--- log of node {node.number} (last lines)\n" + "\n".join(node.log().splitlines()[-40:]))

@@ -1,6 +1,6 @@
-/* Preloaded into raftd by tests: while the file named by RAFTD_HOLD_FILE exists, fdatasync, fsync and fdopendir do not
+/* Preloaded into raftd by tests: while the file named by TEST_HOLD_FILE exists, fdatasync, fsync and fdopendir do not
  * begin. A disk that has taken the bytes and not yet made them last; to list a directory can take as long, since that
- * changes the time of its last use. Where RAFTD_HOLD_IN names a directory, only it and the files right in it are not
+ * changes the time of its last use. Where TEST_HOLD_IN names a directory, only it and the files right in it are not
  * synced. */
 #include <dirent.h>
 #include <dlfcn.h>
@@ -13,14 +13,14 @@
 #include <unistd.h>
 
 static void wait_while_held(void) {
-    const char *file = getenv("RAFTD_HOLD_FILE");
+    const char *file = getenv("TEST_HOLD_FILE");
     while (file != NULL && access(file, F_OK) == 0) {
         nanosleep(&(struct timespec){.tv_nsec = 2000000}, NULL);
     }
 }
 
 static bool is_held(int descriptor) {
-    const char *directory = getenv("RAFTD_HOLD_IN");
+    const char *directory = getenv("TEST_HOLD_IN");
     char link[64];
     char path[PATH_MAX] = "";
     if (directory == NULL) {
@@ -52,7 +52,7 @@ int fsync(int descriptor) {
 DIR *fdopendir(int descriptor) {
     DIR *(*real)(int);
     *(void **)&real = dlsym(RTLD_NEXT, "fdopendir");
-    if (getenv("RAFTD_HOLD_IN") == NULL) {
+    if (getenv("TEST_HOLD_IN") == NULL) {
         wait_while_held();
     }
     return real(descriptor);

@@ -11,7 +11,7 @@ from ctl_test import RAFTCTL, ctl, get, put, url
 from harness import RAFTD, ClusterTest, wait_for
 from lock_test import child_of, handles_signal
 
-HOLD_SYNC = os.path.join(os.environ.get("RAFTD_TEST_LIBRARIES", ""), "hold_sync.so")
+HOLD_SYNC = os.path.join(os.environ.get("TEST_LIBRARIES", ""), "hold_sync.so")
 
 
 def blocks_signal(process, number):
@@ -28,7 +28,7 @@ class InterruptedTest(ClusterTest):
         self.node = cluster.nodes[0]
         self.work_dir = cluster.directory
         self.stall_file = os.path.join(self.work_dir, "held")
-        self.node.environment = self.stall_environment = {"LD_PRELOAD": HOLD_SYNC, "RAFTD_HOLD_FILE": self.stall_file}
+        self.node.environment = self.stall_environment = {"LD_PRELOAD": HOLD_SYNC, "TEST_HOLD_FILE": self.stall_file}
         cluster.start()
         self.addCleanup(self.resume_disk)
         return self.node
@@ -160,8 +160,8 @@ class InterruptedTest(ClusterTest):
         for node in cluster.nodes:
             node.stop()
         self.stall_disk()
-        process = self.spawn(RAFTD, "recover", "--yes", "--data-dir", self.node.directory, LD_PRELOAD=HOLD_SYNC, RAFTD_HOLD_FILE=self.stall_file,
-                             RAFTD_HOLD_IN=os.path.join(self.node.directory, "log.db"))
+        process = self.spawn(RAFTD, "recover", "--yes", "--data-dir", self.node.directory, LD_PRELOAD=HOLD_SYNC, TEST_HOLD_FILE=self.stall_file,
+                             TEST_HOLD_IN=os.path.join(self.node.directory, "log.db"))
         wait_for(lambda: blocks_signal(process, signal.SIGINT), "it has begun")
         process.send_signal(signal.SIGINT)
         self.resume_disk()

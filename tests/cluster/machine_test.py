@@ -38,13 +38,13 @@ class MachineTest(ClusterTest):
         self.assertEqual(node.propose(1).status, 200)
         self.assertEqual(node.ask("POST", "/v1/snapshot").status, 200)
         self.assertEqual(node.stop(), 0)
-        node.environment["RAFTD_FAULT"] = "restore"
+        node.environment["TEST_FAULT"] = "restore"
         node.start()
         self.assertEqual(node.wait_exit(), 1)
         line = node.log().splitlines()[-1]
         self.assertIn("cannot be read by this version of the state machine", line)
         self.assertNotIn("damaged", line)
-        del node.environment["RAFTD_FAULT"]
+        del node.environment["TEST_FAULT"]
         node.start()
         cluster.wait_ready()
 
@@ -70,7 +70,7 @@ class MachineTest(ClusterTest):
         with tempfile.TemporaryDirectory() as directory:
             for path, environment, part in (("./nowhere.so", {}, "No such file"), ("/proc/self/status", {}, "--machine"),
                                             (os.path.join(os.path.dirname(FAULTY), "no_machine.so"), {}, "raftd_machine"),
-                                            (FAULTY, {"RAFTD_FAULT": "version"}, "version 2")):
+                                            (FAULTY, {"TEST_FAULT": "version"}, "version 2")):
                 answer = subprocess.run([RAFTD, "--machine", path, "--data-dir", os.path.join(directory, "data")], capture_output=True,
                                         text=True, timeout=20, check=False, env={**os.environ, **environment})
                 self.assertEqual(answer.returncode, 2, path)

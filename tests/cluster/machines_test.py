@@ -220,7 +220,7 @@ class ProgramTest(ClusterTest):
         self.wait_stopped(cluster)
         # The mended program applies it.
         for node in cluster.nodes:
-            node.environment["RAFTD_FAULT"] = "mended"
+            node.environment["TEST_FAULT"] = "mended"
             node.start()
         cluster.wait_ready()
         for node in cluster.nodes:
@@ -228,7 +228,7 @@ class ProgramTest(ClusterTest):
         self.assertEqual([node.stop() for node in cluster.nodes], [0, 0, 0])
 
     def test_a_program_that_dies_while_it_restores_gets_the_snapshot_again(self):
-        cluster = self.cluster(extra=["--machine", FAULTY, "--snapshot-entries", "20"], environment={"RAFTD_FAULT": "mended"}).start()
+        cluster = self.cluster(extra=["--machine", FAULTY, "--snapshot-entries", "20"], environment={"TEST_FAULT": "mended"}).start()
         sleeper = cluster.followers()[0]
         last = sleeper.status()["last_index"]
         sleeper.kill()
@@ -238,11 +238,11 @@ class ProgramTest(ClusterTest):
         while not all(node.status()["first_index"] > last + 1 for node in awake):
             commands.append(len(commands))
             self.assertEqual(awake[0].propose(commands[-1]).status, 200)
-        sleeper.environment["RAFTD_FAULT"] = "restore"
+        sleeper.environment["TEST_FAULT"] = "restore"
         sleeper.start()
         self.assertEqual(sleeper.wait_exit(), 3)
         self.assertIn("restoring a snapshot, has ended with exit code 7, so this node stops", sleeper.log())
-        sleeper.environment["RAFTD_FAULT"] = "mended"
+        sleeper.environment["TEST_FAULT"] = "mended"
         sleeper.start()
         cluster.wait_ready([sleeper])
         self.assertEqual(sleeper.query(None).json()["result"], commands)
@@ -300,7 +300,7 @@ class ProgramTest(ClusterTest):
                                   ("exec:nowhere -jar m.jar", "", "not in PATH"), ("exec:sh 'a", "", "closing quote"),
                                   ("exec:", "", "names no program"),
                                   (FAULTY, "version", "speaks version 2 of the protocol")):
-            node = self.cluster(count=1, extra=["--machine", path], environment={"RAFTD_FAULT": fault}).nodes[0]
+            node = self.cluster(count=1, extra=["--machine", path], environment={"TEST_FAULT": fault}).nodes[0]
             node.start()
             self.assertEqual(node.wait_exit(), 2)
             self.assertEqual(len(node.log().strip().splitlines()), 1, node.log())

@@ -23,7 +23,7 @@ import time
 
 PORT = 8001
 FIREWALLS = ["-j DROP", "-j REJECT --reject-with tcp-reset", "--syn -j DROP", "--syn -j REJECT --reject-with tcp-reset"]
-INSIDE = "RAFTD_TEST_SANDBOX"
+INSIDE = "TEST_SANDBOX"
 SANDBOX = ["setpriv", "--pdeathsig", "KILL", "unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
 
 

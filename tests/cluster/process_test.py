@@ -155,7 +155,7 @@ class ProcessTest(ClusterTest):
         cluster = self.cluster(count=1)
         node = cluster.nodes[0]
         hold = os.path.join(cluster.directory, "hold")
-        node.environment = {"LD_PRELOAD": os.path.join(LIBRARIES, "hold_sync.so"), "RAFTD_HOLD_FILE": hold}
+        node.environment = {"LD_PRELOAD": os.path.join(LIBRARIES, "hold_sync.so"), "TEST_HOLD_FILE": hold}
         cluster.start()
         return node, hold
 

@@ -144,8 +144,8 @@ class RestoreTest(ClusterTest):
         cluster = restoring(self.cluster(), 1, path)
         one, two, three = cluster.nodes
         held = os.path.join(cluster.directory, "held")
-        one.environment = {"LD_PRELOAD": os.path.join(LIBRARIES, "hold_sync.so"), "RAFTD_HOLD_FILE": held,
-                           "RAFTD_HOLD_IN": one.directory}
+        one.environment = {"LD_PRELOAD": os.path.join(LIBRARIES, "hold_sync.so"), "TEST_HOLD_FILE": held,
+                           "TEST_HOLD_IN": one.directory}
         one.start()
         two.start()
         wait_for(lambda: [missing["id"] for missing in one.status()["waiting_for"]] == [3], "node 3 is missing")

@@ -1,5 +1,5 @@
 """All nodes are restarted one after the other, by SIGTERM and under load: no request fails of a client that retries once on
-503. With RAFTD_PREVIOUS, an earlier raftd, the same as an upgrade, and one node goes back."""
+503. With PREVIOUS_RAFTD, an earlier raftd, the same as an upgrade, and one node goes back."""
 
 import base64
 import http.client
@@ -15,7 +15,7 @@ import unittest
 from ctl_test import FAILED, ctl, url
 from harness import RAFTD, Client, ClusterTest, Node, free_ports, wait_for
 
-PREVIOUS = os.environ.get("RAFTD_PREVIOUS")
+PREVIOUS = os.environ.get("PREVIOUS_RAFTD")
 
 
 class Caller(threading.Thread):
@@ -153,7 +153,7 @@ class RollingTest(ClusterTest):
             caller.join()
         self.assertTrue(cut.empty(), cut.empty() or cut.get())
 
-    @unittest.skipUnless(PREVIOUS, "RAFTD_PREVIOUS names no earlier raftd (tests/cluster/upgrade/run builds one)")
+    @unittest.skipUnless(PREVIOUS, "PREVIOUS_RAFTD names no earlier raftd (tests/cluster/upgrade/run builds one)")
     def test_an_upgrade_is_the_same_and_so_is_going_back(self):
         cluster = self.cluster(heartbeat="50ms", election="1s", extra=["--snapshot-entries", "200"])
         for node in cluster.nodes:
@@ -227,7 +227,7 @@ class RollingTest(ClusterTest):
                     self.assertEqual(node.status()["level"]["reached"], known)
                     self.assertRegex(ctl("status", endpoints=url(node))[0], rf"(?m){re.escape(url(old))} +older raftd$")
 
-    @unittest.skipUnless(PREVIOUS, "RAFTD_PREVIOUS names no earlier raftd (tests/cluster/upgrade/run builds one)")
+    @unittest.skipUnless(PREVIOUS, "PREVIOUS_RAFTD names no earlier raftd (tests/cluster/upgrade/run builds one)")
     def test_going_back_after_all_were_killed_loses_nothing(self):
         cluster = self.cluster(heartbeat="50ms", election="1s")
         for node in cluster.nodes:
@@ -251,7 +251,7 @@ class RollingTest(ClusterTest):
                 self.assertEqual(leader.propose({"op": "put", "key": f"key-{written}", "value": written}).status, 200)
             written += 1
 
-    @unittest.skipUnless(PREVIOUS, "RAFTD_PREVIOUS names no earlier raftd (tests/cluster/upgrade/run builds one)")
+    @unittest.skipUnless(PREVIOUS, "PREVIOUS_RAFTD names no earlier raftd (tests/cluster/upgrade/run builds one)")
     def test_what_is_new_waits_until_every_member_knows_it(self):
         cluster = self.cluster(heartbeat="50ms", election="1s", extra=["--snapshot-entries", "200"])
         for node in cluster.nodes:

@@ -1,4 +1,4 @@
-/* Preloaded into raftd by tests to simulate a disk that writes RAFTD_DISK_RATE bytes per second. Writes to files return
+/* Preloaded into raftd by tests to simulate a disk that writes TEST_DISK_RATE bytes per second. Writes to files return
  * immediately, as with a page cache. A sync blocks until the simulated disk has stored all earlier writes. */
 #include <dlfcn.h>
 #include <pthread.h>
@@ -19,7 +19,7 @@ static uint64_t now_us(void) {
 
 /* Queues bytes for the disk. Returns the time at which the queue will be empty. */
 static uint64_t queue_bytes(uint64_t bytes) {
-    const char *rate = getenv("RAFTD_DISK_RATE");
+    const char *rate = getenv("TEST_DISK_RATE");
     pthread_mutex_lock(&mutex);
     uint64_t now = now_us();
     busy_until_us = busy_until_us > now ? busy_until_us : now;

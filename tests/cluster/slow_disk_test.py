@@ -16,7 +16,7 @@ class SlowDiskTest(ClusterTest):
         cluster = self.cluster(count, heartbeat="50ms", election="500ms")
         for node in cluster.nodes:
             node.hold_file = os.path.join(cluster.directory, f"hold{node.number}")
-            node.environment = {"LD_PRELOAD": HOLD_LIBRARY, "RAFTD_HOLD_FILE": node.hold_file}
+            node.environment = {"LD_PRELOAD": HOLD_LIBRARY, "TEST_HOLD_FILE": node.hold_file}
         return cluster.start()
 
     @staticmethod
@@ -114,7 +114,7 @@ class SlowDiskTest(ClusterTest):
 
         With half as much more LevelDB would stop all writes until it has merged a dozen tables."""
         cluster = self.cluster(3, heartbeat="100ms", election="2s",
-                               environment={"LD_PRELOAD": os.path.join(LIBRARIES, "slow_disk.so"), "RAFTD_DISK_RATE": "15000000"}).start()
+                               environment={"LD_PRELOAD": os.path.join(LIBRARIES, "slow_disk.so"), "TEST_DISK_RATE": "15000000"}).start()
         leader = cluster.leader()
         term = leader.status()["term"]
         for number, node in enumerate([leader, cluster.followers()[0]]):

@@ -1,6 +1,6 @@
-/* Preloaded into raftd by tests to slow down selected files. While the file named by RAFTD_SLOW_WHEN exists, calls that
+/* Preloaded into raftd by tests to slow down selected files. While the file named by TEST_SLOW_WHEN exists, calls that
  * open, stat, read, write, close, rename or unlink a file are delayed by three seconds if its path contains one of the
- * colon-separated strings in RAFTD_SLOW_WORDS. */
+ * colon-separated strings in TEST_SLOW_WORDS. */
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -19,8 +19,8 @@ static void *next_symbol(const char *name) {
 }
 
 static bool is_slow(const char *path) {
-    const char *words = getenv("RAFTD_SLOW_WORDS");
-    const char *trigger = getenv("RAFTD_SLOW_WHEN");
+    const char *words = getenv("TEST_SLOW_WORDS");
+    const char *trigger = getenv("TEST_SLOW_WHEN");
     char copy[1024];
     int (*real_access)(const char *, int);
     *(void **)&real_access = next_symbol("access");

@@ -23,8 +23,8 @@ class SlowFilesTest(ClusterTest):
             node.arguments += ["--token-file", base + "/tokens", "--audit-log", base + "/audit", "--backup-dir", base + "/backups",
                                "--backup-every", "1s"]
             node.headers = {"Authorization": "Bearer a"}
-            node.environment = {"LD_PRELOAD": os.path.join(LIBRARIES, "slow_files.so"), "RAFTD_SLOW_WHEN": trigger_file,
-                                "RAFTD_SLOW_WORDS": SLOW_PATH_PARTS}
+            node.environment = {"LD_PRELOAD": os.path.join(LIBRARIES, "slow_files.so"), "TEST_SLOW_WHEN": trigger_file,
+                                "TEST_SLOW_WORDS": SLOW_PATH_PARTS}
         cluster.start()
         leader = cluster.leader()
         term = leader.status()["term"]

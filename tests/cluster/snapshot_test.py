@@ -205,7 +205,7 @@ class SnapshotTest(ClusterTest):
         cluster = self.cluster(1)
         node = cluster.nodes[0]
         hold = os.path.join(cluster.directory, "hold")
-        node.environment = {"LD_PRELOAD": HOLD_LIBRARY, "RAFTD_HOLD_FILE": hold}
+        node.environment = {"LD_PRELOAD": HOLD_LIBRARY, "TEST_HOLD_FILE": hold}
         cluster.start()
         put_many(node, 0, 300)
         first = node.ask("POST", "/v1/snapshot").json()

@@ -12,7 +12,7 @@ $(counted_raftd): $(growth_meter)
 	@$(MAKE) --no-print-directory BUILD=$(@D) OPTIMIZE=-O1 CFLAGS='-fsanitize-coverage=trace-pc -fno-plt' LDFLAGS='-Wl,--no-as-needed $<' $@
 
 growth_tools := $(growth_meter) $(permission_tables) $(BUILD)/tests/cluster/drift_clock.so
-run_growth = RAFTD=$(1) RAFTD_TEST_LIBRARIES=$(BUILD)/tests/cluster python3 -B tests/cluster/growth_test.py
+run_growth = RAFTD=$(1) TEST_LIBRARIES=$(BUILD)/tests/cluster python3 -B tests/cluster/growth_test.py
 .PHONY: growth
 growth: $(counted_raftd) $(growth_tools) ## raise each size of each call to its limit, and count the work and the memory
 	GROWTH_LONG=1 $(call run_growth,$<)

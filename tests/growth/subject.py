@@ -76,7 +76,7 @@ class Subject:
             self.figures = memoryview(mmap.mmap(file.fileno(), 0)).cast("q")
         self.node = cluster.nodes[0]
         self.node.environment = {"LD_PRELOAD": PRELOADS, "GROWTH_METER": path, "GROWTH_MEMORY": str(memory_bytes),
-                                 "RAFTD_DRIFT_PERCENT": str(clock_percent)}
+                                 "TEST_DRIFT_PERCENT": str(clock_percent)}
         cluster.start()
         self.client = Client(self.node.port)
         test.addCleanup(self.client.close)

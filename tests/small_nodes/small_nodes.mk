@@ -1,5 +1,5 @@
 # Real workloads on nodes with little memory (tests/small_nodes/README.md).
-small_nodes = RAFTD=$(abspath $(or $(RAFTD),$(BUILD)/raftd)) RAFTD_TEST_LIBRARIES=$(abspath $(BUILD)/tests/cluster) tests/small_nodes/run
+small_nodes = RAFTD=$(abspath $(or $(RAFTD),$(BUILD)/raftd)) TEST_LIBRARIES=$(abspath $(BUILD)/tests/cluster) tests/small_nodes/run
 
 .PHONY: small-nodes small-nodes-short
 small-nodes: all $(BUILD)/tests/cluster/small_cgroup.so ## run workloads on nodes of 128 to 512 MiB, also with each release: ONLY='--size 128'

@@ -5,7 +5,7 @@ $(BUILD)/tests/soak/%.so: tests/soak/%.c $(BUILD)/flags | $(SETUP)-test
 	$(call say,link)$(CC) $(ALL_CFLAGS) $(TEST_CFLAGS) -fPIC -shared -o $@ $< -ldl
 objects: $(soak_libraries)
 
-soak_python = RAFTD=$(abspath $(or $(RAFTD),$(BUILD)/raftd)) LOAD=$(abspath $(BUILD)/load) RAFTD_TEST_LIBRARIES=$(abspath $(BUILD)/tests/cluster) \
+soak_python = RAFTD=$(abspath $(or $(RAFTD),$(BUILD)/raftd)) LOAD=$(abspath $(BUILD)/load) TEST_LIBRARIES=$(abspath $(BUILD)/tests/cluster) \
     PYTHONPATH=tests/cluster:tests/bench python3 -B
 
 .PHONY: soak-programs soak-cluster soak-leaks

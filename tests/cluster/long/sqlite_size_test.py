@@ -6,7 +6,7 @@ import sys
 import unittest
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-os.environ.setdefault("RAFTD_TEST_LIBRARIES", os.path.join(os.path.dirname(os.environ.get("RAFTD", "build/raftd")), "tests", "cluster"))
+os.environ.setdefault("TEST_LIBRARIES", os.path.join(os.path.dirname(os.environ.get("RAFTD", "build/raftd")), "tests", "cluster"))
 from harness import ClusterTest, wait_for
 from machines_test import Sqlite
 

@@ -8,5 +8,5 @@ objects: $(permission_tables).o
 # The test as a program that runs from the root of the tree, for the mutants.
 $(BUILD)/tests/cluster/permissions_test: $(BUILD)/raftd $(permission_tables) $(BUILD)/machines/sqlite.so
 	@rm -f $@
-	@printf '#!/bin/sh\nRAFTD=%s RAFTD_TEST_LIBRARIES=%s exec python3 -B tests/cluster/permissions_test.py --failfast\n' $< $(@D) >$@
+	@printf '#!/bin/sh\nRAFTD=%s TEST_LIBRARIES=%s exec python3 -B tests/cluster/permissions_test.py --failfast\n' $< $(@D) >$@
 	@chmod +x $@

@@ -1,4 +1,4 @@
-"""Requests that worked with the release RAFTD_PREVIOUS still work. Each test first sends them to that release, unless it is 0.3.0,
+"""Requests that worked with the release PREVIOUS_RAFTD still work. Each test first sends them to that release, unless it is 0.3.0,
 which broke them. The script `run` beside this file sets the environment."""
 
 import contextlib

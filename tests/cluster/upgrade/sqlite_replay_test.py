@@ -1,11 +1,11 @@
-"""Below feature level 4, the SQLite state machine gives the results and errors of the raftd that RAFTD_PREVIOUS names."""
+"""Below feature level 4, the SQLite state machine gives the results and errors of the raftd that PREVIOUS_RAFTD names."""
 
 import os
 import unittest
 
 from harness import RAFTD, ClusterTest
 
-PREVIOUS = os.environ.get("RAFTD_PREVIOUS", "")
+PREVIOUS = os.environ.get("PREVIOUS_RAFTD", "")
 COUNT = "WITH RECURSIVE c(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c WHERE n < {}) "
 STATEMENTS = [
     "CREATE TABLE t (a UNIQUE, b DEFAULT CURRENT_TIMESTAMP CHECK (b\n!= 7))", "INSERT INTO t VALUES (1, date(2451545))",

@@ -1,4 +1,4 @@
-/* A machine for tests, faulty in the way that the variable RAFTD_FAULT names; without it, it answers every command and
+/* A machine for tests, faulty in the way that the variable TEST_FAULT names; without it, it answers every command and
  * query with what it was sent. */
 #include <raftd/machine.h>
 
@@ -9,7 +9,7 @@
 #include <time.h>
 
 static bool is_fault(const char *name) {
-    const char *fault = getenv("RAFTD_FAULT");
+    const char *fault = getenv("TEST_FAULT");
     return fault != NULL && strcmp(fault, name) == 0;
 }
 
@@ -30,9 +30,9 @@ static void abort_if_at_gate(void) {
     }
 }
 
-/* Blocks while the file that RAFTD_GATE names exists. */
+/* Blocks while the file that TEST_GATE names exists. */
 static void wait_at_gate(void) {
-    const char *gate = getenv("RAFTD_GATE");
+    const char *gate = getenv("TEST_GATE");
     struct stat status;
     while (gate != NULL && stat(gate, &status) == 0) {
         is_at_gate = true;

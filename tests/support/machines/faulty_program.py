@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A machine for tests that runs as a program; faulty in the way that RAFTD_FAULT names, or that a command asks for unless RAFTD_FAULT is mended.
+"""A machine for tests that runs as a program; faulty in the way that TEST_FAULT names, or that a command asks for unless TEST_FAULT is mended.
 Its state is the list of its commands, its query gives it."""
 
 import json
@@ -8,7 +8,7 @@ import signal
 import sys
 import time
 
-FAULT = os.environ.get("RAFTD_FAULT", "")
+FAULT = os.environ.get("TEST_FAULT", "")
 HELLO = {
     "": {"name": "faulty.program", "version": 1, "deadline_ms": 8000},
     "hasty": {"name": "faulty.program", "version": 1, "deadline_ms": 200},

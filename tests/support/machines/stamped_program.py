@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A state machine that keeps the stamps of its commands. The request "wait" blocks while the file RAFTD_GATE exists."""
+"""A state machine that keeps the stamps of its commands. The request "wait" blocks while the file TEST_GATE exists."""
 
 import json
 import os
@@ -9,7 +9,7 @@ import time
 stamps = []
 while line := sys.stdin.buffer.readline():
     request = json.loads(sys.stdin.buffer.read(int(line) + 1))
-    while request.get("command", request.get("query")) == "wait" and os.path.exists(os.environ["RAFTD_GATE"]):
+    while request.get("command", request.get("query")) == "wait" and os.path.exists(os.environ["TEST_GATE"]):
         time.sleep(0.01)
     if request["do"] == "apply":
         stamps.append([request["utc_ms"], request["seed"]])

@@ -49,7 +49,7 @@ START_TEST(a_greeting_that_does_not_fit_is_refused) {
         {"deadline", "reports a deadline_ms outside 10 to 60000"},
         {"deadline_max", "reports a deadline_ms outside 10 to 60000"},
     };
-    setenv("RAFTD_FAULT", faults[_i][0], 1);
+    setenv("TEST_FAULT", faults[_i][0], 1);
     refused(FAULTY, faults[_i][1]);
 }
 END_TEST
@@ -92,7 +92,7 @@ START_TEST(commands_and_queries_are_passed_on) {
 END_TEST
 
 START_TEST(a_program_that_wants_time_is_told_it) {
-    setenv("RAFTD_FAULT", "time", 1);
+    setenv("TEST_FAULT", "time", 1);
     const struct machine *machine = opened(FAULTY);
     void *state = machine->create();
     struct bytes sink = bytes_empty();
@@ -143,7 +143,7 @@ static const char *const ends[] = {"\"exit\"", "\"die\"", "\"hang\"", "\"junk\""
 enum { ENDS = sizeof ends / sizeof ends[0] };
 
 START_TEST(a_program_that_fails_ends_the_node) {
-    setenv("RAFTD_FAULT", strcmp(ends[_i % ENDS], "\"hang\"") == 0 ? "hasty" : "", 1);
+    setenv("TEST_FAULT", strcmp(ends[_i % ENDS], "\"hang\"") == 0 ? "hasty" : "", 1);
     const struct machine *machine = opened(FAULTY);
     struct bytes sink = bytes_empty();
     tell(machine, machine->create(), _i < ENDS, ends[_i % ENDS], &sink);
@@ -161,7 +161,7 @@ START_TEST(a_program_that_hangs_does_not_outlive_its_node) {
         dup2(said[1], STDERR_FILENO);
         close(said[0]);
         close(said[1]);
-        setenv("RAFTD_FAULT", "hasty", 1);
+        setenv("TEST_FAULT", "hasty", 1);
         const struct machine *machine = opened(FAULTY);
         struct bytes sink = bytes_empty();
         tell(machine, machine->create(), true, "\"hang\"", &sink);
@@ -181,7 +181,7 @@ START_TEST(a_program_that_hangs_does_not_outlive_its_node) {
 END_TEST
 
 START_TEST(a_program_without_a_snapshot_ends_the_node) {
-    setenv("RAFTD_FAULT", "snapshot", 1);
+    setenv("TEST_FAULT", "snapshot", 1);
     const struct machine *machine = opened(FAULTY);
     machine->freeze(machine->create());
 }
@@ -189,7 +189,7 @@ END_TEST
 
 START_TEST(a_program_that_calls_itself_otherwise_ends_the_node) {
     const struct machine *machine = opened(FAULTY);
-    setenv("RAFTD_FAULT", "name", 1);
+    setenv("TEST_FAULT", "name", 1);
     machine->create();
 }
 END_TEST
@@ -236,7 +236,7 @@ static const char *const bad_snapshots[][2] = {
 };
 
 START_TEST(a_snapshot_that_cannot_be_restored_is_refused_with_its_reason) {
-    setenv("RAFTD_FAULT", "restore", 1);
+    setenv("TEST_FAULT", "restore", 1);
     const struct machine *machine = opened(FAULTY);
     void *state = machine->create();
     struct source source = {bad_snapshots[_i][0], strlen(bad_snapshots[_i][0]), 0, 100};
@@ -250,7 +250,7 @@ END_TEST
 
 START_TEST(a_program_that_fails_to_restore_is_no_verdict_on_the_snapshot) {
     static const char *const snapshots[] = {"[\"exit\"]", "[\"mute\"]"};
-    setenv("RAFTD_FAULT", "restore", 1);
+    setenv("TEST_FAULT", "restore", 1);
     const struct machine *machine = opened(FAULTY);
     struct source source = {snapshots[_i], strlen(snapshots[_i]), 0, 100};
     struct bytes sink = bytes_empty();

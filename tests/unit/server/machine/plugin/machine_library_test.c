@@ -61,7 +61,7 @@ START_TEST(a_table_that_does_not_fit_is_refused) {
         {"time", "has only some of advance, due and expire"},
         {"table", "returned NULL"},
     };
-    setenv("RAFTD_FAULT", faults[_i][0], 1);
+    setenv("TEST_FAULT", faults[_i][0], 1);
     refused(library("faulty"), faults[_i][1]);
 }
 END_TEST
@@ -75,13 +75,13 @@ START_TEST(a_process_runs_one_machine) {
 END_TEST
 
 START_TEST(a_table_of_a_later_version_may_be_longer) {
-    setenv("RAFTD_FAULT", "longer", 1);
+    setenv("TEST_FAULT", "longer", 1);
     ck_assert_str_eq(opened("faulty")->name, "faulty");
 }
 END_TEST
 
 START_TEST(a_table_of_an_earlier_version_may_be_shorter) {
-    setenv("RAFTD_FAULT", "short", 1);
+    setenv("TEST_FAULT", "short", 1);
     const struct machine *machine = opened("faulty");
     ck_assert_str_eq(machine->name, "faulty");
     ck_assert(machine->restore != NULL);
@@ -95,7 +95,7 @@ static void count_written_keys(void *context, const struct machine_keys *keys) {
 }
 
 START_TEST(keys_is_used_only_if_the_table_includes_it) {
-    setenv("RAFTD_FAULT", _i == 0 ? "keyless" : "", 1);
+    setenv("TEST_FAULT", _i == 0 ? "keyless" : "", 1);
     const struct machine *machine = opened("faulty");
     size_t count = 0;
     ck_assert(_i == 0 ? machine->keys == NULL
@@ -119,7 +119,7 @@ START_TEST(what_expires_answers_json) {
 END_TEST
 
 START_TEST(check_may_be_left_out) {
-    setenv("RAFTD_FAULT", "check", 1);
+    setenv("TEST_FAULT", "check", 1);
     ck_assert(opened("faulty")->check == NULL);
 }
 END_TEST
@@ -186,7 +186,7 @@ START_TEST(a_file_that_takes_no_more_is_no_fault_of_the_machine) {
 END_TEST
 
 START_TEST(a_snapshot_that_is_not_finished_ends_the_process) {
-    setenv("RAFTD_FAULT", "write", 1);
+    setenv("TEST_FAULT", "write", 1);
     const struct machine *machine = opened("faulty");
     struct bytes sink = bytes_empty();
     machine->write(machine, bytes_output(&sink));
@@ -201,7 +201,7 @@ static size_t nothing(void *context, void *bytes, size_t capacity) {
 }
 
 START_TEST(a_snapshot_refused_without_a_word_gets_one) {
-    setenv("RAFTD_FAULT", "restore", 1);
+    setenv("TEST_FAULT", "restore", 1);
     const struct machine *machine = opened("faulty");
     void *state = machine->create();
     struct bytes sink = bytes_empty();
