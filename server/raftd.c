@@ -369,6 +369,9 @@ static enum raftd_end begin(struct raftd *node, const struct raftd_options *opti
     end = end == RAFTD_ENDED ? find_self(node) : end;
     if (end == RAFTD_ENDED) {
         diagnostics_open(&node->diagnostics);
+        for (char **warning = node->options.warnings; warning != NULL && *warning != NULL; warning++) {
+            diagnostics_write(&node->diagnostics, DIAGNOSTICS_WARNING, "options", "%s", *warning);
+        }
     }
     end = end == RAFTD_ENDED ? open_machine(node, given.machine) : end;
     for (size_t i = 0; i < sizeof steps / sizeof steps[0] && end == RAFTD_ENDED; i++) {

@@ -287,6 +287,7 @@ static bool start_api(struct reactor *reactor, uint64_t now_ms, struct storage_m
         .client_url = options->client_url,
         .allow_hosts = (const char *const *)options->allow_hosts,
         .allow_origins = (const char *const *)options->allow_origins,
+        .option_warnings = (const char *const *)options->warnings,
         .tokens = reactor->tokens,
         .tls = reactor->certificates->list[TLS_MAIN],
         .peer_tls = reactor->certificates->list[TLS_PEER],

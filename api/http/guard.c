@@ -190,6 +190,17 @@ static bool is_own(bool tls, const struct head_value *origin, const struct head_
     return same(left, right);
 }
 
+/* Returns true if `origin` is the URL as it stands, or as a browser sends it: without a final slash and a default port. */
+static bool is_origin_of(const char *url, struct name origin) {
+    if (strlen(url) < origin.size || strncasecmp(url, origin.text, origin.size) != 0) {
+        return false;
+    }
+    const char *port = strncasecmp(url, "https:", 6) == 0 ? ":443" : strncasecmp(url, "http:", 5) == 0 ? ":80" : "";
+    const char *rest = url + origin.size;
+    rest += strncmp(rest, port, strlen(port)) == 0 ? strlen(port) : 0;
+    return rest[0] == '\0' || strcmp(rest, "/") == 0;
+}
+
 enum guard_origin guard_origin(const struct guard *guard, const struct head *head, bool host_allowed) {
     const struct head_value *origin = &head->origin;
     if (origin->count == 0) {
@@ -201,12 +212,12 @@ enum guard_origin guard_origin(const struct guard *guard, const struct head *hea
     struct name name = {origin->text, origin->size};
     /* Between us and the page may stand who speaks https for us, or gives us another Host: then our clients' URL tells, or
      * the browser. */
-    if (host_allowed && (is_own(guard->tls, origin, &head->host) || head_is_same_origin(head) ||
-                         same((struct name){guard->client_url, strlen(guard->client_url)}, name))) {
+    if (host_allowed &&
+        (is_own(guard->tls, origin, &head->host) || head_is_same_origin(head) || is_origin_of(guard->client_url, name))) {
         return GUARD_OWN;
     }
     for (const char *const *at = guard->allow_origins; at != NULL && *at != NULL; at++) {
-        if (same((struct name){*at, strlen(*at)}, name)) {
+        if (is_origin_of(*at, name)) {
             return GUARD_LISTED;
         }
     }

@@ -381,8 +381,6 @@ void options_print_help(FILE *file, enum options_command command, bool is_brief)
 
 /* -- Suggestions: what a user probably meant, by its name in etcdctl or Consul, or by a near spelling -- */
 
-enum { WORD_MAX = 24 };
-
 struct synonym {
     const char *foreign;
     const char *ours;
@@ -431,42 +429,8 @@ static const struct synonym option_synonyms[] = {
     {NULL, NULL},
 };
 
-static size_t min_size(size_t left, size_t right) {
-    return left < right ? left : right;
-}
-
-/* Returns the number of insertions, deletions, replacements and swaps of neighbours that turn `word` into `name`. */
-static size_t count_edits(const char *word, size_t word_size, const char *name, size_t name_size) {
-    size_t edits[WORD_MAX + 1][WORD_MAX + 1];
-    for (size_t i = 0; i <= word_size; i++) {
-        for (size_t j = 0; j <= name_size; j++) {
-            if (i == 0 || j == 0) {
-                edits[i][j] = i + j;
-                continue;
-            }
-            bool is_same = tolower((unsigned char)word[i - 1]) == name[j - 1];
-            edits[i][j] = min_size(edits[i - 1][j - 1] + !is_same, min_size(edits[i - 1][j], edits[i][j - 1]) + 1);
-            if (i > 1 && j > 1 && word[i - 1] == name[j - 2] && word[i - 2] == name[j - 1]) {
-                edits[i][j] = min_size(edits[i][j], edits[i - 2][j - 2] + 1);
-            }
-        }
-    }
-    return edits[word_size][name_size];
-}
-
 static const char *find_nearest(const char *word, size_t size, const char *const *names, size_t count) {
-    const char *nearest = NULL;
-    size_t fewest = size <= 4 ? 2 : 3;
-    for (size_t i = 0; size > 1 && size <= WORD_MAX && i < count; i++) {
-        bool is_abbreviation = size >= 3 && strncmp(word, names[i], size) == 0;
-        size_t edits = count_edits(word, size, names[i], strnlen(names[i], WORD_MAX));
-        edits = is_abbreviation ? min_size(edits, 1) : edits;
-        if (edits < fewest) {
-            nearest = names[i];
-            fewest = edits;
-        }
-    }
-    return nearest;
+    return command_line_nearest(word, size, names, count, size <= 4 ? 1 : 2);
 }
 
 static const char *find_synonym(const char *word, size_t size, const struct synonym *synonyms) {

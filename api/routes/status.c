@@ -233,6 +233,16 @@ static void write_open_urls(const struct api *api, struct json_writer *writer) {
     json_write_array_end(writer);
 }
 
+static void write_option_warnings(const char *const *warnings, struct json_writer *writer) {
+    if (warnings != NULL) {
+        json_write_member_array_begin(writer, "option_warnings");
+        while (*warnings != NULL) {
+            json_write_text(writer, *warnings++);
+        }
+        json_write_array_end(writer);
+    }
+}
+
 static void write_token_warnings(const struct tokens *tokens, struct json_writer *writer) {
     json_write_member_object_begin(writer, "token_warnings");
     for (enum token_warning_kind kind = 0; tokens != NULL && kind < TOKEN_WARNING_KINDS; kind++) {
@@ -310,6 +320,7 @@ static void write_members(const struct api *api, const struct node_status *statu
     samples_write_newest(&api->samples, api->now_ms, writer);
     write_times(api, writer);
     write_open_urls(api, writer);
+    write_option_warnings(api->options.option_warnings, writer);
     if (node_url_problem(api->node)[0] != '\0') {
         json_write_member_text(writer, "url_problem", node_url_problem(api->node));
     }

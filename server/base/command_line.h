@@ -27,6 +27,9 @@ struct command_line_option {
 const char *command_line_read(const char *const *arguments, const struct command_line_option *options, size_t count,
                               const char **out_word);
 bool command_line_is_help(const char *argument);
+/* Returns the one of `names` that is most like `word`, or NULL if each is more than `edits_max` edits away. An abbreviation
+ * counts as one edit, and a word that contains the name as at most three. */
+const char *command_line_nearest(const char *word, size_t size, const char *const *names, size_t count, size_t edits_max);
 
 /* Formats the name of an option's environment variable: RAFTD and data-dir give RAFTD_DATA_DIR. */
 void command_line_variable(const char *prefix, const char *option, char out_name[COMMAND_LINE_VARIABLE_SIZE]);

@@ -51,6 +51,8 @@ static const struct finding_kind finding_removed = {"removed", CHECKUP_WARNING};
 static const struct finding_kind finding_forgot_entries = {"forgot_entries", CHECKUP_PROBLEM};
 /* A member was added, and its process has not started. */
 static const struct finding_kind finding_member_unstarted = {"member_unstarted", CHECKUP_HINT};
+/* A new node was started with a longer `--cluster` list, so it stays outside. It needs `--join` instead. */
+static const struct finding_kind finding_not_added = {"not_added", CHECKUP_HINT};
 /* A voter lags, and has made no progress within one second. */
 static const struct finding_kind finding_voter_stuck = {"voter_stuck", CHECKUP_WARNING};
 /* A learner lags, and has made no progress within one second. */
@@ -98,8 +100,10 @@ static const struct finding_kind finding_tls_optional = {"tls_optional", CHECKUP
 /* A node with etcd's options has a port that other machines can use without a token or certificate. */
 static const struct finding_kind finding_open_port = {"open_port", CHECKUP_WARNING};
 
-/* -- Versions -- */
+/* -- Options and versions -- */
 
+/* A node has a [setting that cannot work](options.md#settings-that-cannot-work). */
+static const struct finding_kind finding_bad_setting = {"bad_setting", CHECKUP_HINT};
 /* Nodes run different versions: an upgrade is not finished. */
 static const struct finding_kind finding_mixed_versions = {"mixed_versions", CHECKUP_WARNING};
 /* A node runs an older version than others, so an upgrade cannot be finished. */

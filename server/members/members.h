@@ -131,4 +131,7 @@ bool members_url_valid(const char *url, size_t size);
 /* The same as people write it: with one slash at the end, which is left out. False: it is none. */
 bool members_url_read(const char *text, size_t size, char out_url[MEMBERS_URL_SIZE]);
 
+/* The advice for a new node that was given a list. The arguments are its ID and the URL of a member. */
+#define MEMBERS_JOIN_ADVICE "start node %" PRIu64 " with --join %.80s instead of --cluster"
+
 #endif

@@ -501,6 +501,9 @@ const char *node_announced_url(const struct node *node, raft_node_id id);
 const char *node_secure_url(const struct node *node, raft_node_id id, const char *url, char buffer[MEMBERS_URL_SIZE]);
 /* Returns why the leader cannot call the URL to which this node has moved, or "". Borrowed. */
 const char *node_url_problem(const struct node *node);
+/* Returns the ID of a node that is no member, and waits to create a cluster with this member. Returns 0 if there is none.
+ */
+raft_node_id node_outsider(const struct node *node);
 /* Returns the current configuration. Borrowed until the next turn. */
 const struct members *node_members(const struct node *node);
 /* Returns members_label of a node, also of one that only --cluster lists. */

@@ -9,6 +9,7 @@
 #include "server/options/memory_limit.h"
 #include "server/options/option_value.h"
 #include "server/options/options_table.h"
+#include "server/options/warnings.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -268,7 +269,10 @@ static bool settle_advertise(const struct given *given, struct options *options,
         }
         const struct members_member *self = members_find(&options->cluster, options->id);
         if (self == NULL) {
-            return fail(out_message, "--id %" PRIu64 " is not in the list of --cluster", options->id);
+            return fail(out_message,
+                        "--id %" PRIu64
+                        " is not in the list of --cluster; a new node of a running cluster needs --join instead",
+                        options->id);
         }
         if (options->advertise_url[0] != '\0' && strcmp(options->advertise_url, self->url) != 0) {
             return fail(out_message, "--advertise %s is not what --cluster lists for node %" PRIu64 ", %s",
@@ -479,6 +483,11 @@ static bool read_all(const struct given *given, struct options *options, struct 
                                    !read_value(&options_table[i], &value, options, out_message))) {
             return false;
         }
+        if (given[i].text != NULL) {
+            char name[COMMAND_LINE_VARIABLE_SIZE];
+            name_option(&options_table[i], &value, name);
+            options_check_value(options, &options_table[i], name);
+        }
     }
     return settle(given, options, out_message);
 }
@@ -496,6 +505,9 @@ enum options_end options_read_onto(struct options *preset, const char *const *ar
         gather_environment(environment, given);
         struct options options = *preset;
         *preset = (struct options){0};
+        for (const char *const *line = environment; line != NULL && *line != NULL; line++) {
+            options_check_variable(&options, *line);
+        }
         if (read_all(given, &options, out_message)) {
             *out_options = options;
         } else {
@@ -529,6 +541,7 @@ void options_clear(struct options *options) {
     free(options->member.initial_cluster);
     free(options->member.cluster_token);
     free(options->machine_path);
+    option_value_free_list(options->warnings);
     for (size_t i = 0; i < options_count; i++) {
         void *field = (char *)options + options_table[i].offset;
         if (options_table[i].kind == OPTION_PATH) {

@@ -106,6 +106,7 @@ struct options {
     bool insecure;
     char **allow_hosts;   /* Owned, NULL-terminated; so is each text. */
     char **allow_origins; /* The same. */
+    char **warnings;      /* The same; NULL: none. See server/options/warnings.h. */
     struct limits limits;
     uint64_t cache_bytes;
     uint64_t snapshot_entries;

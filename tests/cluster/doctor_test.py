@@ -8,7 +8,7 @@ import unittest
 
 from ctl_test import ctl, url
 from full_disk_test import DISK_BYTES, can_mount
-from harness import LIBRARIES, RAFTD, ClusterTest, Node, wait_for
+from harness import LIBRARIES, RAFTD, ClusterTest, Node, free_ports, wait_for
 from recover_test import recover
 from restore_test import download, restoring
 from tls_test import SecureClient, context_with, make_certs
@@ -280,6 +280,39 @@ class Doctor(ClusterTest):
         node.start()
         wait_for(lambda: "no other machine can reach this node" in node.log(), "the node warns")
         wait_for(lambda: ("loopback_name", 1) in self.findings(node), "the doctor has the hint")
+
+    def test_settings_that_cannot_work(self):
+        cluster = self.cluster()
+        first, node = cluster.nodes[:2]
+        node.environment.update(RAFTD_TOKENS_FILE="a-secret", RAFTD_ALLOW_ORIGIN="*,http://a/,https://b:443/,http://c:8080,http://d:443,\udcff")
+        cluster.start()
+        self.expect(first, ("bad_setting", 2))
+        findings = [finding for finding in first.ask("GET", "/v1/doctor").json()["findings"] if finding["code"] == "bad_setting"]
+        self.assertEqual([finding["severity"] for finding in findings], ["hint"] * 3)
+        for text in (node.log(), str(findings)):
+            self.assertIn("the nearest one is RAFTD_TOKEN_FILE", text)
+            self.assertIn("'*' never matches", text)
+            self.assertNotIn("a-secret", text)
+        origins = ["http://a", "https://b", "http://c:8080", "https://a", "http://b", "http://c", "http://c:80", "http://d", "http://other"]
+        self.assertEqual([origin for origin in origins if node.ask("GET", "/v1/status", headers={"Origin": origin}).status == 200], origins[:3])
+
+    def test_a_new_node_with_a_longer_list(self):
+        cluster = self.cluster().start()
+        first, port, data = cluster.nodes[0], free_ports(1)[0], os.path.join(cluster.directory, "data4")
+        node = Node(4, port, data, ["--id", "4", "--listen", f"127.0.0.1:{port}", "--data-dir", data,
+                                    "--cluster", f"{cluster.list},4=http://127.0.0.1:{port}"])
+        cluster.nodes.append(node.start())
+        advice = r"start node 4 with --join http://127\.0\.0\.1:\d+ instead of --cluster"
+        command = self.expect(first, ("not_added", None))["not_added", None]["command"]
+        self.assertRegex(command, advice)
+        self.assertRegex(self.findings(node)["waiting", 4]["evidence"], advice)
+        self.assertRegex(node.log(), advice)
+        self.assertRegex(first.ask("POST", "/v1/members", json.dumps({"id": 4, "url": url(node)})).json()["detail"], advice)
+        node.stop()
+        self.expect(first)
+        node.arguments[-2:] = command.split()[4:6]
+        node.start()
+        self.expect(first, ("even_voters", None))
 
     def test_a_certificate_that_expires(self):
         cluster = self.cluster(urls=lambda ports: [f"https://127.0.0.1:{port}" for port in ports])

@@ -26,6 +26,7 @@ enum {
     CHECKUP_APART_MS = 1000,
     CHECKUP_FINDINGS_MAX = 256,
     CHECKUP_TEXT_SIZE = 512,
+    CHECKUP_OPTION_WARNINGS_MAX = 8, /* For one node. Its log has all. */
     /* What counts as too much or too little. */
     CHECKUP_SILENT_MS = 10000,              /* Since the leader heard a member. */
     CHECKUP_LOST_MS = 5 * 60 * 1000,        /* Silence after which the advice includes giving a member up. */
@@ -137,6 +138,7 @@ struct checkup_node {
     struct checkup_limit limits[LIMIT_COUNT];
     /* The lines of its token file with each kind of warning; empty: none. */
     char token_warnings[TOKEN_WARNING_KINDS][TOKEN_WARNING_TEXT_SIZE];
+    char option_warnings[CHECKUP_OPTION_WARNINGS_MAX][CHECKUP_TEXT_SIZE]; /* Unused ones are empty. */
 };
 
 enum checkup_reach {
@@ -177,6 +179,7 @@ struct checkup {
     char leader_changed_at[CHECKUP_TEXT_SIZE / 2]; /* and when: "15:04:05, 15:06:10". */
     bool disk_stalled;                             /* Somebody's, lately: its node then hands over unasked. */
     uint64_t leaderless_ms; /* Time since this node lost its leader, or started. Only valid without a leader. */
+    raft_node_id outsider;  /* See node_outsider. */
     size_t unstarted_count;
     struct checkup_unstarted unstarted[RAFT_MEMBERS_MAX]; /* These are not in `nodes`. */
     size_t count;

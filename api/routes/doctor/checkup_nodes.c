@@ -56,7 +56,7 @@ static void look_at_place(const struct checkup *checkup, const struct checkup_no
         found = checkup_add(findings, &finding_waiting, node->id);
         checkup_say(found->problem, "node %s is in no cluster yet", node->label.text);
         checkup_say(found->evidence, "it waits for %s", node->waits_for[0] != '\0' ? node->waits_for : "others");
-        checkup_say(found->command, "start the nodes that do not respond; for the others, the evidence says what to do");
+        checkup_say(found->command, "follow the advice in the evidence, and start any node that does not respond");
     } else if (strcmp(node->role, "removed") == 0) {
         checkup_removed(checkup, node, findings);
     } else if (node->waits_for[0] != '\0') {
@@ -70,6 +70,20 @@ static void look_at_place(const struct checkup *checkup, const struct checkup_no
                     "start those that are empty with the same %s; if one has data, inspect that first: it "
                     "may be newer",
                     list);
+    }
+}
+
+static void check_outsider(const struct checkup *checkup, struct checkup_findings *findings) {
+    if (checkup->outsider != 0) {
+        struct checkup_finding *found = checkup_add(findings, &finding_not_added, 0);
+        checkup_say(found->problem, "node %" PRIu64 " runs, but is not a member", checkup->outsider);
+        checkup_say(found->evidence, "it was started with a list in %s, which only creates a new cluster",
+                    checkup_name_flag(checkup, "cluster").text);
+        checkup_say(found->command, MEMBERS_JOIN_ADVICE, checkup->outsider, checkup_join_url(checkup, 0));
+        if (checkup->has_etcd_options) {
+            checkup_say(found->command,
+                        "etcdctl member add NAME --peer-urls URL   # then start it with the printed options");
+        }
     }
 }
 
@@ -288,6 +302,15 @@ static void check_open_ports(const struct checkup_node *node, struct checkup_fin
     }
 }
 
+static void check_options(const struct checkup_node *node, struct checkup_findings *findings) {
+    for (size_t i = 0; i < CHECKUP_OPTION_WARNINGS_MAX && node->option_warnings[i][0] != '\0'; i++) {
+        struct checkup_finding *found = checkup_add(findings, &finding_bad_setting, node->id);
+        checkup_say(found->problem, "node %s has a setting that cannot work", node->label.text);
+        checkup_say(found->evidence, "%s", node->option_warnings[i]);
+        checkup_say(found->command, "correct or remove the setting, and start the node again");
+    }
+}
+
 /* -- Progress -- */
 
 /* Within a term the log of a follower loses nothing that the leader counts on, and the leader does not ask again for what
@@ -372,12 +395,14 @@ void checkup_nodes(const struct checkup *checkup, struct checkup_findings *findi
         check_token_file(checkup, node, findings);
         look_at_tls(checkup, node, findings);
         check_open_ports(node, findings);
+        check_options(node, findings);
         if (has_forgotten(checkup, node)) {
             tell_forgotten(checkup, node, findings);
         } else {
             look_at_progress(checkup, node, findings);
         }
     }
+    check_outsider(checkup, findings);
     check_quota(checkup, findings);
     check_extended_quota(checkup, findings);
 }

@@ -90,11 +90,15 @@ static void read_waiting(const struct checkup *checkup, const cJSON *status, str
     }
 }
 
-static void read_token_warnings(const cJSON *status, struct checkup_node *node) {
+static void read_warnings(const cJSON *status, struct checkup_node *node) {
     for (enum token_warning_kind kind = 0; kind < TOKEN_WARNING_KINDS; kind++) {
         node->token_warnings[kind][0] = '\0';
         read_text(response_json_object(status, "token_warnings"), token_warning_finding(kind)->code,
                   node->token_warnings[kind], sizeof node->token_warnings[kind]);
+    }
+    for (int i = 0; i < CHECKUP_OPTION_WARNINGS_MAX; i++) {
+        const char *text = cJSON_GetStringValue(cJSON_GetArrayItem(response_json_array(status, "option_warnings"), i));
+        checkup_say(node->option_warnings[i], "%s", text != NULL ? text : "");
     }
 }
 
@@ -188,7 +192,7 @@ bool checkup_take_status(struct checkup *checkup, size_t place, size_t time, con
     node->drops_keys = response_json_number(status, "idempotency_key_retention_ms", &node->key_retention_ms);
     read_disk(status, node);
     read_waiting(checkup, status, node);
-    read_token_warnings(status, node);
+    read_warnings(status, node);
     read_open_urls(status, node);
     read_limits(status, node);
     read_clients(response_json_object(status, "clients"), &node->clients);

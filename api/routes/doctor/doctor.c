@@ -254,6 +254,7 @@ static void list(struct checkup *checkup, const struct request *request, const s
     checkup->service = service_detect();
     checkup->has_etcd_options = api->options.listener_count > 0;
     (void)ports_find_local_url(api->listeners, api->listener_count, checkup->local_url);
+    checkup->outsider = node_outsider(api->node);
     checkup->leader = status->raft.leader;
     checkup->term = status->raft.hard_state.term;
     checkup->now_s = now_us(CLOCK_REALTIME) / 1000000;

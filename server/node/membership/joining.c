@@ -2,6 +2,7 @@
 
 #include "server/members/urls.h"
 #include "server/node/contacts.h"
+#include "server/node/membership/admission.h"
 #include "server/node/membership/discovery.h"
 #include "server/node/membership/formation.h"
 #include "server/node/membership/member_requests.h"
@@ -164,7 +165,21 @@ void joining_turn(struct node *node) {
     }
 }
 
+raft_node_id node_outsider(const struct node *node) {
+    const struct joining *joining = node->joining;
+    const bool is_recent = node->now_ms - joining->outsider_ms <= JOINING_PAUSE_MAX_MS;
+    return is_recent && members_find(node_members(node), joining->outsider) == NULL ? joining->outsider : 0;
+}
+
 void joining_receive_probe(struct node *node, const struct message_request *request, uint64_t ticket) {
+    const raft_node_id sender = request->address.from;
+    const bool is_founder = request->address.cluster_id[0] == '\0' && members_find(&request->probe.list, sender) != NULL;
+    /* With --discover, and after a restore, such a node goes on to join. */
+    if (is_founder && node->core != NULL && node->options.expect == 0 && !admission_is_open(node) &&
+        members_find(node_members(node), sender) == NULL && (node_outsider(node) == 0 || node_outsider(node) == sender)) {
+        node->joining->outsider = sender;
+        node->joining->outsider_ms = node->now_ms;
+    }
     if (joining_is_wanted(node) && node->joining->is_cut_off && request->address.from != node->options.id) {
         struct problem problem;
         problem_set(&problem, PROBLEM_NOT_READY, false, "it %s", node->joining->why);

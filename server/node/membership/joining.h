@@ -24,6 +24,9 @@ struct joining {
     char why[PROBLEM_DETAIL_SIZE];
     bool refused;    /* The last request failed. Its reason stays while it is repeated. */
     bool is_cut_off; /* The last attempt ended because this node could not call the leader. */
+
+    raft_node_id outsider; /* On a member: see node_outsider. */
+    uint64_t outsider_ms;  /* The time of its last probe. */
 };
 
 /* True: a blank node that asks to be taken in, unasked by anybody. */

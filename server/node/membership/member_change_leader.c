@@ -391,7 +391,7 @@ static bool is_suitable(const struct node *node, const struct members_member *me
     } else if (member->incarnation[0] != '\0' && strcmp(member->incarnation, peer->incarnation) != 0) {
         snprintf(text, sizeof text, "its data directory differs from that of the node that asked");
     } else if (probe->state == MESSAGE_BLANK && !probe->joins) {
-        snprintf(text, sizeof text, "its data directory is empty, but it was not started with --join");
+        snprintf(text, sizeof text, MEMBERS_JOIN_ADVICE, member->id, node->options.url);
     } else if (probe->state != MESSAGE_BLANK && strcmp(probe->cluster_id, node->identity.cluster_id) != 0) {
         snprintf(text, sizeof text, "it belongs to another cluster, %s", probe->cluster_id);
     } else {

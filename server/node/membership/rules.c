@@ -55,14 +55,18 @@ static const char *find_remedy_by_url(const struct rules_own *own, const struct 
 
 /* Classifies a peer whose cluster does not include this disk. The message starts with the remedy, because its end may be
  * truncated. */
-static enum rules_founder classify_exclusion(const struct rules_own *own, const struct message_probe_answer *response,
+static enum rules_founder classify_exclusion(const struct rules_own *own, const char *url,
+                                             const struct message_probe_answer *response,
                                              char out_own_why[PROBLEM_DETAIL_SIZE]) {
     bool taken = members_find(&response->members, own->id) != NULL;
     const char *remedy = taken ? rules_lost_disk_remedy(own->is_named) : find_remedy_by_url(own, response);
     const bool has_url = !taken && remedy != NULL;
+    char advice[150];
     if (remedy == NULL) {
-        remedy = own->is_named ? "add this member, and start it with the state existing"
-                               : "start this node with --replace to add it";
+        snprintf(advice, sizeof advice, MEMBERS_JOIN_ADVICE, own->id, url);
+        remedy = own->is_named                                  ? "add this member, and start it with the state existing"
+                 : rules_is_new_id(&response->members, own->id) ? advice
+                                                                : "start this node with --replace to add it again";
     }
     if (response->state != MESSAGE_FORMED) {
         remedy = "bring its old data directory back, or, if none of the listed nodes has ever served, "
@@ -70,12 +74,14 @@ static enum rules_founder classify_exclusion(const struct rules_own *own, const 
     } else if (own->replaces && (taken || !own->is_named)) {
         remedy = "asking to be added (--replace)";
     }
-    snprintf(out_own_why, PROBLEM_DETAIL_SIZE,
+    char why[2 * PROBLEM_DETAIL_SIZE];
+    snprintf(why, sizeof why,
              taken ? "%s: cluster %s knows node %" PRIu64
                      " with another data directory; an empty one must not vote in its place"
              : has_url ? "%s: cluster %s has the peer URL of node %" PRIu64 " under another ID"
                        : "%s: cluster %s does not have node %" PRIu64 " as a member",
              remedy, response->cluster_id, own->id);
+    snprintf(out_own_why, PROBLEM_DETAIL_SIZE, "%.*s", PROBLEM_DETAIL_SIZE - 1, why);
     if (response->state != MESSAGE_FORMED) {
         return RULES_LOST;
     }
@@ -83,8 +89,9 @@ static enum rules_founder classify_exclusion(const struct rules_own *own, const 
 }
 
 /* Classifies a peer that is not blank, for a node that is. */
-static enum rules_founder classify_member(const struct rules_own *own, const struct message_probe_answer *response,
-                                          char out_why[PROBLEM_DETAIL_SIZE], char out_own_why[PROBLEM_DETAIL_SIZE]) {
+static enum rules_founder classify_member(const struct rules_own *own, const char *url,
+                                          const struct message_probe_answer *response, char out_why[PROBLEM_DETAIL_SIZE],
+                                          char out_own_why[PROBLEM_DETAIL_SIZE]) {
     const struct members_member *self = members_find(&response->members, own->id);
     if (self == NULL && response->restored) {
         snprintf(out_why, PROBLEM_DETAIL_SIZE, "created the new cluster %s: asked it to add this node",
@@ -99,7 +106,7 @@ static enum rules_founder classify_member(const struct rules_own *own, const str
     }
     if (!is_disk(self, own->incarnation)) {
         set_reason(out_why, "belongs to a cluster already");
-        return classify_exclusion(own, response, out_own_why);
+        return classify_exclusion(own, url, response, out_own_why);
     }
     if (response->state == MESSAGE_FORMED) {
         /* The peer's configuration may no longer be the first one. The leader will send the log, including the first
@@ -153,7 +160,7 @@ enum rules_founder rules_founder(const struct rules_own *own, const struct membe
     } else if (own->founding != NULL) {
         return classify_founder(own, peer, out_why);
     } else if (response->state != MESSAGE_BLANK) {
-        return classify_member(own, response, out_why, out_own_why);
+        return classify_member(own, listed->url, response, out_why, out_own_why);
     } else if (!members_same_list(&response->list, own->list)) {
         set_reason(out_why, own->discovers ? "does not see the same nodes as this one yet, or expects another number"
                             : own->is_named

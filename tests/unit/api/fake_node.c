@@ -625,6 +625,11 @@ const char *node_secure_url(const struct node *node, raft_node_id id, const char
     return buffer;
 }
 
+raft_node_id node_outsider(const struct node *node) {
+    (void)node;
+    return 0;
+}
+
 const char *node_url_problem(const struct node *node) {
     (void)node;
     return "";

@@ -52,6 +52,48 @@ static void wrong(const char *arguments, const char *environment, const char *pa
     ck_assert_uint_eq(options.id, UINT64_C(0x5A5A5A5A5A5A5A5A));
 }
 
+static const struct {
+    const char *arguments;
+    const char *environment;
+    const char *warning; /* NULL: none. */
+} settings[] = {
+    {"", "RAFTD_DATADIR=secret", "RAFTD_DATADIR is not an option, and is ignored; the nearest one is RAFTD_DATA_DIR"},
+    {"", "RAFTD_BACKUP_DIRECTORY=secret", "is RAFTD_BACKUP_DIR"},
+    {"", "RAFTD_TOKENS_FILE=secret", "is RAFTD_TOKEN_FILE"},
+    {"", "RAFTD_NODE_ID=2", "is RAFTD_ID"},
+    {"", "RAFTD_data_dir=a", "is RAFTD_DATA_DIR"},
+    {"", "RAFTD_PORT=8002", "see raftd --help"},
+    {"", "RAFTD_=secret", "see raftd --help"},
+    {"", "RAFTD_DATA_DIR=\"/a\"", "RAFTD_DATA_DIR: the path \"/a\" begins with a literal \""},
+    {"--backup-dir=~/a", "", "--backup-dir: the path ~/a"},
+    {"", "RAFTD_AUDIT_LOG=$HOME/a", "literal $"},
+    {"--allow-origin http://a,*", "", "'*' never matches"},
+    {"--allow-origin app:3000", "", "SCHEME://"},
+    {"--allow-origin http://app/page", "", "never matches"},
+    {"--allow-origin https://*.a.test", "", "never matches"},
+    {"", "RAFTD_ALLOW_HOST=.a.test", "RAFTD_ALLOW_HOST: '.a.test' never matches"},
+    {"--allow-host a;b", "", "never matches"},
+    {"--allow-origin HTTP://a/,https://b:443,http://[::1]:3000,tauri://localhost,null", "", NULL},
+    {"--allow-host a_b,a.test.,a:80,https://a/b,::1 --data-dir a~", "RAFTD_DATA_DIR=~", NULL},
+    {"", "RAFTD=a RAFTD_EMPTY= RAFTD_TOKEN=a RAFTD_URLS=a RAFTD_LOG_LEVEL=info", NULL},
+    {"", "RAFTD_SERVICE_HOST=a RAFTD_PEERS_SERVICE_PORT_HTTP=1 RAFTD_PORT=tcp://a:1 RAFTD_0_PORT_8001_TCP_ADDR=a", NULL},
+    {"", "RAFTD_1_NAME=/app/raftd RAFTD_ENV_RAFTD_ID=1", NULL},
+};
+
+START_TEST(settings_that_cannot_work_cause_a_warning) {
+    struct options options = good(settings[_i].arguments, settings[_i].environment);
+    if (settings[_i].warning == NULL) {
+        ck_assert_ptr_null(options.warnings);
+    } else {
+        ck_assert_ptr_nonnull(options.warnings);
+        ck_assert_msg(strstr(options.warnings[0], settings[_i].warning) != NULL, "%s", options.warnings[0]);
+        ck_assert_ptr_null(strstr(options.warnings[0], "secret"));
+        ck_assert_ptr_null(options.warnings[1]);
+    }
+    options_clear(&options);
+}
+END_TEST
+
 START_TEST(without_an_argument_it_is_a_cluster_of_one_on_loopback) {
     struct options options = good("", "");
     ck_assert_uint_eq(options.id, 1);
@@ -520,6 +562,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, listening_beyond_loopback_needs_tokens_or_insecure);
     tcase_add_test(tcase, a_command_must_fit_where_commands_go);
     tcase_add_test(tcase, a_node_that_joins_lists_nobody);
+    tcase_add_loop_test(tcase, settings_that_cannot_work_cause_a_warning, 0, sizeof settings / sizeof *settings);
     tcase_add_test(tcase, help_names_every_option);
 }
 

@@ -112,7 +112,7 @@ static const struct founder_case {
 
     /* The peer's cluster is formed. */
     {"with this disk", NULL, PLAIN, FORMED("1a 2b"), .means = RULES_BLOCKS, "waiting for its leader"},
-    {"without this node", NULL, PLAIN, FORMED("2b 3c"), .means = RULES_LEFT_OUT, "belongs", "--replace to add it"},
+    {"without this node", NULL, PLAIN, FORMED("2b 3c"), .means = RULES_LEFT_OUT, "belongs", "instead of --cluster"},
     {"with its old disk", NULL, PLAIN, FORMED("1x 2b", .leader = 2), .means = RULES_REPLACED, "belongs", "--replace, or"},
     {"the same, but not led", NULL, REPLACE, FORMED("1x 2b"), .means = RULES_LEFT_OUT, "belongs to", "asking to be added"},
     {"from a backup", NULL, PLAIN, FORMED("2b", .restored = true), .means = RULES_ADMITS, "asked it to add"},
