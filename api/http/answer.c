@@ -4,7 +4,6 @@
 #include "api/http/http.h"
 #include "api/http/library.h"
 #include "api/http/misdirected.h"
-#include "api/http/response_cache.h"
 #include "api/http/extension_api.h"
 
 #include "server/base/fatal_message.h"
@@ -34,16 +33,19 @@ static void add(struct fields *fields, const char *name, const char *value) {
     }
 }
 
-static void add_number(struct fields *fields, const char *name, uint64_t number) {
-    assert(fields->number_count < FIELD_NUMBERS_MAX);
-    char *text = fields->numbers[fields->number_count++];
-    char *at = text + FIELD_NUMBER_SIZE - 1;
+const char *answer_format_number(uint64_t number, char buffer[FIELD_NUMBER_SIZE]) {
+    char *at = buffer + FIELD_NUMBER_SIZE - 1;
     *at = '\0';
     do {
         *--at = (char)('0' + number % 10);
         number /= 10;
     } while (number > 0);
-    add(fields, name, at);
+    return at;
+}
+
+static void add_number(struct fields *fields, const char *name, uint64_t number) {
+    assert(fields->number_count < FIELD_NUMBERS_MAX);
+    add(fields, name, answer_format_number(number, fields->numbers[fields->number_count++]));
 }
 
 static void add_raft_fields(struct fields *fields, const struct request *request, const struct answer *answer) {
@@ -165,22 +167,25 @@ static struct MHD_Response *respond(struct request *request, const struct answer
     return response;
 }
 
-/* To those who send many requests whose answers are alike: clients with commands, and other nodes. */
-static struct MHD_Response *respond_alike(struct request *request, const struct answer *answer,
-                                          const struct fields *fields) {
-    struct response_cache *kept = &request->connection->kept_answer;
-    struct MHD_Response *response = response_cache_reuse(kept, fields, answer->body, answer->size);
+/* Reuses the connection's previous response for writes, peers and reads. A small node keeps none for reads, because its
+ * memory limits the number of connections. */
+static struct MHD_Response *respond_cached(struct request *request, const struct answer *answer,
+                                           const struct fields *fields) {
+    const struct route *route = request->route;
+    if (answer->body == NULL || request->connection->stream != NULL || route == NULL) {
+        return respond(request, answer, fields);
+    }
+    enum response_kind kind = route->changing || route->class == ROUTE_CLASS_PEER ? RESPONSE_WRITE : RESPONSE_READ;
+    struct response_cache *cache = &request->connection->kept_answer;
+    if (kind == RESPONSE_READ && (route->class != ROUTE_CLASS_QUERY || request->api->account.size < API_AMPLE_BYTES)) {
+        return respond(request, answer, fields);
+    }
+    struct MHD_Response *response = response_cache_reuse(cache, kind, fields, answer->body, answer->size);
     if (response == NULL) {
         response = respond(request, answer, fields);
-        response_cache_store(kept, response, fields, answer->body, answer->size);
+        response_cache_store(cache, kind, response, fields, answer->body, answer->size);
     }
     return response;
-}
-
-static bool is_alike(const struct request *request, const struct answer *answer) {
-    const struct route *route = request->route;
-    return answer->body != NULL && request->connection->stream == NULL && route != NULL &&
-           (route->changing || route->class == ROUTE_CLASS_PEER);
 }
 
 /* Whether it was meant to change something: where nothing takes it, its method tells. */
@@ -256,9 +261,7 @@ void answer_send(struct request *request, const struct answer *answer) {
         transport->respond(transport->context, request, answer, &fields);
         return;
     }
-    struct MHD_Response *response =
-        is_alike(request, answer) ? respond_alike(request, answer, &fields) : respond(request, answer, &fields);
-    http_queue(request, answer->status, response, answer->size, waiting);
+    http_queue(request, answer->status, respond_cached(request, answer, &fields), answer->size, waiting);
 }
 
 void answer_written(struct request *request, const struct answer *answer, struct json_writer *writer) {

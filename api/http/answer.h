@@ -3,6 +3,7 @@
 #define RAFTD_API_ANSWER_H
 
 #include "api/http/request.h"
+#include "api/http/response_cache.h"
 
 #include <sys/types.h>
 
@@ -47,6 +48,9 @@ struct answer {
     bool retry;         /* Retry-After: 1. */
     bool preflight;     /* What a page of a listed origin may do at this path. */
 };
+
+/* Returns the decimal digits of a number for a header field. They lie at the end of `buffer`. */
+const char *answer_format_number(uint64_t number, char buffer[FIELD_NUMBER_SIZE]);
 
 /* Reserves space for the response in the account. Returns false if there is none. answer_send then rejects a read with
  * 429; a caller that has changed the state must shorten its response. */

@@ -1,88 +1,103 @@
 #include "api/http/response_cache.h"
 
+#include "server/base/memory.h"
+
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* Writes the NUL-terminated names and values of all fields except the varying ones. Returns their size, or 0 if some
- * field does not fit. */
-static size_t join_fields(const struct fields *fields, char out_text[RESPONSE_CACHE_TEXT_SIZE]) {
-    size_t size = 0;
+enum { WRITE_BODY_MAX = 1024, READ_BODY_MAX = 8192, VARYING_VALUE_SIZE = 40 /* Fits the ETag of a query. */ };
+
+struct cached_response {
+    struct MHD_Response *response; /* One reference is owned. */
+    char *body;                    /* Owned by libmicrohttpd, which reads it only while sending. */
+    size_t size;
+    size_t count;
+    struct {
+        const char *name;
+        char *value; /* Lies after this array, in the same allocation. */
+    } fields[];
+};
+
+static bool may_vary(const struct fields *fields, size_t i) {
+    return i == fields->varying[VARYING_INDEX] || i == fields->varying[VARYING_ETAG];
+}
+
+/* Returns false if the response cannot get these fields. It is then unusable. */
+static bool update_fields(struct cached_response *entry, const struct fields *fields, bool keeps_order) {
+    bool moves = false; /* The library can only delete a field, and append one. */
     for (size_t i = 0; i < fields->count; i++) {
-        size_t name = strlen(fields->names[i]) + 1;
-        size_t value = strlen(fields->values[i]) + 1;
-        if (i == fields->varying[VARYING_INDEX] || i == fields->varying[VARYING_ETAG]) {
-            if (value > VARYING_VALUE_SIZE) {
-                return 0;
-            }
-            continue;
+        const char *name = fields->names[i];
+        const char *value = fields->values[i];
+        char *cached = entry->fields[i].value;
+        const bool differs = strcmp(cached, value) != 0;
+        if (name != entry->fields[i].name || (differs && (!may_vary(fields, i) || strlen(value) >= VARYING_VALUE_SIZE))) {
+            return false;
         }
-        if (name + value > RESPONSE_CACHE_TEXT_SIZE - size) {
-            return 0;
+        moves = differs || (moves && keeps_order);
+        if (moves && (MHD_del_response_header(entry->response, name, cached) != MHD_YES ||
+                      MHD_add_response_header(entry->response, name, strcpy(cached, value)) != MHD_YES)) {
+            return false;
         }
-        memcpy(out_text + size, fields->names[i], name);
-        memcpy(out_text + size + name, fields->values[i], value);
-        size += name + value;
     }
-    return size;
+    return true;
 }
 
-static const char *varying_value(const struct fields *fields, size_t field) {
-    return fields->varying[field] < fields->count ? fields->values[fields->varying[field]] : "";
+static void drop_entry(struct response_cache *cache, enum response_kind kind) {
+    if (cache->entries[kind] != NULL) {
+        MHD_destroy_response(cache->entries[kind]->response);
+        free(cache->entries[kind]);
+        cache->entries[kind] = NULL;
+    }
 }
 
-static bool set_varying(struct response_cache *cache, const struct fields *fields, size_t field) {
-    const char *value = varying_value(fields, field);
-    char *cached = cache->varying[field];
-    if (strcmp(cached, value) == 0) {
-        return true;
-    }
-    if (cached[0] == '\0' || value[0] == '\0') {
-        return false;
-    }
-    const char *name = fields->names[fields->varying[field]];
-    bool set = MHD_del_response_header(cache->response, name, cached) == MHD_YES &&
-               MHD_add_response_header(cache->response, name, value) == MHD_YES;
-    strcpy(cached, value);
-    return set;
-}
-
-struct MHD_Response *response_cache_reuse(struct response_cache *cache, const struct fields *fields, char *body,
-                                          size_t size) {
-    char text[RESPONSE_CACHE_TEXT_SIZE];
-    if (cache->response == NULL || size != cache->size || join_fields(fields, text) != cache->text_size ||
-        memcmp(text, cache->text, cache->text_size) != 0 || !set_varying(cache, fields, VARYING_INDEX) ||
-        !set_varying(cache, fields, VARYING_ETAG)) {
+struct MHD_Response *response_cache_reuse(struct response_cache *cache, enum response_kind kind,
+                                          const struct fields *fields, char *body, size_t size) {
+    struct cached_response *entry = cache->entries[kind];
+    if (entry == NULL || size != entry->size || fields->count != entry->count ||
+        !update_fields(entry, fields, kind == RESPONSE_READ)) {
+        drop_entry(cache, kind); /* Before its successor is built, because malloc is fastest with blocks just freed. */
         return NULL;
     }
-    memcpy(cache->body, body, size);
+    memcpy(entry->body, body, size);
     free(body);
-    return cache->response;
+    return entry->response;
 }
 
-void response_cache_store(struct response_cache *cache, struct MHD_Response *response, const struct fields *fields,
-                          char *body, size_t size) {
-    response_cache_clear(cache);
-    cache->text_size = size <= RESPONSE_CACHE_BODY_MAX ? join_fields(fields, cache->text) : 0;
-    if (cache->text_size > 0) {
-        cache->response = response;
-        cache->body = body;
-        cache->size = size;
-        for (size_t field = 0; field < VARYING_FIELDS; field++) {
-            strcpy(cache->varying[field], varying_value(fields, field));
-        }
+void response_cache_store(struct response_cache *cache, enum response_kind kind, struct MHD_Response *response,
+                          const struct fields *fields, char *body, size_t size) {
+    enum { TEXT_MAX = 480 };
+    if (size > (kind == RESPONSE_READ ? READ_BODY_MAX : WRITE_BODY_MAX)) {
+        return;
     }
+    size_t offsets[FIELDS_MAX];
+    size_t text_size = 0;
+    for (size_t i = 0; i < fields->count; i++) {
+        offsets[i] = text_size;
+        text_size += strlen(fields->values[i]) + (may_vary(fields, i) ? VARYING_VALUE_SIZE : 1);
+    }
+    if (text_size > TEXT_MAX) {
+        return;
+    }
+    struct cached_response *entry = memory_alloc(sizeof *entry + fields->count * sizeof entry->fields[0] + text_size);
+    *entry = (struct cached_response){.response = response, .body = body, .size = size, .count = fields->count};
+    for (size_t i = 0; i < fields->count; i++) {
+        entry->fields[i].name = fields->names[i];
+        entry->fields[i].value = strcpy((char *)&entry->fields[fields->count] + offsets[i], fields->values[i]);
+    }
+    cache->entries[kind] = entry;
 }
 
 void response_cache_release(const struct response_cache *cache, struct MHD_Response *response) {
-    if (response != cache->response) {
-        MHD_destroy_response(response);
+    for (size_t kind = 0; kind < RESPONSE_KINDS; kind++) {
+        if (cache->entries[kind] != NULL && cache->entries[kind]->response == response) {
+            return;
+        }
     }
+    MHD_destroy_response(response);
 }
 
 void response_cache_clear(struct response_cache *cache) {
-    if (cache->response != NULL) {
-        MHD_destroy_response(cache->response);
-        cache->response = NULL;
-    }
+    drop_entry(cache, RESPONSE_WRITE);
+    drop_entry(cache, RESPONSE_READ);
 }
