@@ -34,6 +34,7 @@ static struct head_value *field(struct head *head, const char *name, size_t size
         FIELD("raft-cluster", cluster),
     };
 #undef FIELD
+#pragma GCC unroll 32 /* The sizes become constants. */
     for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
         if (known[i].size == size && strncasecmp(known[i].name, name, size) == 0) {
             return (struct head_value *)(void *)((char *)head + known[i].offset);

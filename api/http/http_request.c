@@ -45,6 +45,9 @@ bool http_has_room(const struct request *request, size_t size) {
     }
     struct MHD_Connection *mhd = request->connection->mhd;
     size_t text = MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
+    if (!request->head.chunked && text * (2 + HTTP_FIELD_BYTES) + HTTP_HEAD_BYTES + size <= HTTP_POOL_BYTES) {
+        return true; /* Even if each byte is a cookie. */
+    }
     size_t fields = (size_t)MHD_get_connection_values(mhd, MHD_HEADER_KIND, NULL, NULL);
     fields += (size_t)MHD_get_connection_values_n(mhd, MHD_FOOTER_KIND, add_trailer, &text);
     size_t cookies = 0; /* libmicrohttpd copies the cookies and splits them into separate fields. */

@@ -37,9 +37,11 @@ static void trim_value(struct head_value *value) {
 /* Returns true if only 1 to `most` NULs, the former CRs and LFs, lie between a value and `next`. Version 0.9 truncates a
  * value at a NUL that the client has sent, and loses a folded line. Version 1.0 replaces both with spaces. */
 static bool ends_line(const char *value_end, const char *next, ptrdiff_t most) {
-    ptrdiff_t between = next - value_end;
-    static const char nuls[4] = {0};
-    return library_is_version_1() || (between > 0 && between <= most && memcmp(value_end, nuls, (size_t)between) == 0);
+    bool ends = next > value_end && next - value_end <= most;
+    for (const char *at = value_end; ends && at < next; at++) {
+        ends = *at == '\0';
+    }
+    return ends || library_is_version_1();
 }
 
 /* Returns false for white space between a name and its colon (RFC 9112 §5.1). Version 1.0 ends the name at the first such
@@ -65,9 +67,9 @@ static enum MHD_Result on_field(void *context, enum MHD_ValueKind kind, const ch
     head->odd_value = head->odd_value || (value_size > 0 && memchr(value, '\r', value_size) != NULL) ||
                       (reading->value_end != NULL && !ends_line(reading->value_end, name, 2));
     reading->value_end = value + value_size;
-    head->odd_name =
-        head->odd_name || name_size == 0 || !text_is_visible(name, name_size) || !is_glued(name + name_size, value);
     struct head_value *found = head_add_field(head, name, name_size, value, value_size);
+    head->odd_name = head->odd_name || (found == NULL && (name_size == 0 || !text_is_visible(name, name_size))) ||
+                     !is_glued(name + name_size, value);
     /* libmicrohttpd has already compared the untrimmed Transfer-Encoding with "chunked". */
     if (found != NULL && found != &head->transfer_encoding) {
         trim_value(found);

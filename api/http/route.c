@@ -10,8 +10,8 @@
 /* Returns the part of `path` that matches the route's "{id}": digits, or for a member any segment. It is empty if the path
  * differs, or the route has no ID. */
 static struct json_span find_id(const struct route *route, const char *path, size_t size) {
-    const char *placeholder = strstr(route->path, ID);
-    if (placeholder == NULL) {
+    const char *placeholder = strchr(route->path, '{');
+    if (placeholder == NULL || strncmp(placeholder, ID, strlen(ID)) != 0) {
         return (struct json_span){0};
     }
     size_t begin = (size_t)(placeholder - route->path);
@@ -55,20 +55,19 @@ static void add_allowed_method(char *list, const char *method) {
 const struct route *route_search(const struct route *table, size_t count, const char *method, const char *path, size_t size,
                                  char out_allow[ROUTE_ALLOW_SIZE]) {
     const char *wanted = strcmp(method, "HEAD") == 0 ? "GET" : method;
-    char list[ROUTE_ALLOW_SIZE] = "";
-    if (size > 0 && memchr(path, '\0', size) == NULL) {
-        for (size_t i = 0; i < count; i++) {
-            if (!matches_path(&table[i], path, size)) {
-                continue;
-            }
-            if (strcmp(table[i].method, wanted) == 0) {
-                return &table[i];
-            }
-            assert(strlen(list) + sizeof ", GET, HEAD" < sizeof list);
-            add_allowed_method(list, table[i].method);
+    count = size > 0 && memchr(path, '\0', size) == NULL ? count : 0;
+    for (const struct route *route = table; route < table + count; route++) {
+        if (strcmp(route->method, wanted) == 0 && matches_path(route, path, size)) {
+            return route;
         }
     }
-    memcpy(out_allow, list, sizeof list);
+    out_allow[0] = '\0';
+    for (const struct route *route = table; route < table + count; route++) {
+        if (matches_path(route, path, size)) {
+            assert(strlen(out_allow) + sizeof ", GET, HEAD" < ROUTE_ALLOW_SIZE);
+            add_allowed_method(out_allow, route->method);
+        }
+    }
     return NULL;
 }
 

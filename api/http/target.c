@@ -5,7 +5,7 @@
 #include <string.h>
 
 /* The byte that the three characters from a percent sign on stand for; -1 when they stand for none. */
-static int escaped_byte(const char *at, const char *end) {
+static inline int escaped_byte(const char *at, const char *end) {
     if (end - at < 3) {
         return -1;
     }
@@ -34,8 +34,6 @@ static const char *after_authority(const char *raw, const char *end, struct targ
     } else if (size >= 8 && strncasecmp(raw, "https://", 8) == 0) {
         scheme = 8;
     }
-    target->authority = NULL;
-    target->authority_size = 0;
     if (scheme == 0) {
         return raw;
     }
@@ -50,8 +48,9 @@ static const char *after_authority(const char *raw, const char *end, struct targ
 
 static void decode_path(const char *raw, size_t size, char *scratch, struct target *target) {
     const char *end = raw + size;
-    size_t length = 0;
-    for (const char *at = raw; at < end; at++) {
+    size_t length = memchr(raw, '%', size) == NULL ? size : 0;
+    memcpy(scratch, raw, length);
+    for (const char *at = raw + length; at < end; at++) {
         int byte = *at == '%' ? escaped_byte(at, end) : -1;
         if (byte < 0) {
             scratch[length++] = *at;
@@ -79,7 +78,7 @@ static void decode_key(char *scratch, struct target *target) {
 bool target_parse(const char *raw, size_t size, char *scratch, struct target *out_target) {
     const char *end = raw + size;
     struct target target = {0};
-    const char *path = after_authority(raw, end, &target);
+    const char *path = size > 0 && raw[0] == '/' ? raw : after_authority(raw, end, &target);
     const char *question = memchr(path, '?', (size_t)(end - path));
     const char *path_end = question != NULL ? question : end;
     target.raw_path = path == path_end && target.authority != NULL ? "/" : path;

@@ -133,8 +133,9 @@ static const struct field {
     FIELD("Raft-Cluster", NULL),
 };
 
-static void check_field(struct request *request, const char *name, size_t name_size, struct head_value value,
+static void check_field(struct request *request, const char *name, size_t name_size, const char *text, size_t size,
                         bool is_trailer) {
+#pragma GCC unroll 16 /* The sizes become constants. */
     for (const struct field *field = fields; field < fields + sizeof fields / sizeof fields[0]; field++) {
         if (field->name_size != name_size || strncasecmp(field->name, name, name_size) != 0) {
             continue;
@@ -142,16 +143,15 @@ static void check_field(struct request *request, const char *name, size_t name_s
         if (is_trailer) { /* Section 6.5.1. */
             reject(request, PROBLEM_BAD_REQUEST, field->name, "is not allowed in a trailer; send it as a header");
         } else if (field->check != NULL) {
-            field->check(request, field->name, head_take_item(&value, '\n')); /* Without white space around it. */
+            struct head_value value = {.text = text, .size = strnlen(text, size)}; /* library.c may have shortened it. */
+            field->check(request, field->name, head_take_item(&value, '\n'));      /* Without white space around it. */
         }
     }
 }
 
 static enum MHD_Result on_field(void *context, enum MHD_ValueKind kind, const char *name, size_t name_size,
                                 const char *value, size_t value_size) {
-    size_t size = value != NULL ? strnlen(value, value_size) : 0; /* library.c may have shortened it. */
-    check_field(context, name, name_size, (struct head_value){.text = size > 0 ? value : "", .size = size},
-                kind == MHD_FOOTER_KIND);
+    check_field(context, name, name_size, value != NULL ? value : "", value_size, kind == MHD_FOOTER_KIND);
     return MHD_YES;
 }
 
@@ -159,7 +159,7 @@ static void check_list(struct request *request, const struct header_list *list, 
     for (size_t offset = 0; offset < list->size;) {
         const char *name = header_list_next_text(list, &offset);
         const char *value = header_list_next_text(list, &offset);
-        check_field(request, name, strlen(name), (struct head_value){.text = value, .size = strlen(value)}, is_trailer);
+        check_field(request, name, strlen(name), value, strlen(value), is_trailer);
     }
 }
 

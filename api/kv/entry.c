@@ -1,12 +1,14 @@
 #include "api/kv/entry.h"
 
+#include "api/http/answer.h"
 #include "api/permission/key_text.h"
 
-#include <inttypes.h>
-#include <stdio.h>
+#include <string.h>
 
 void kv_write_etag(uint64_t modified, char out_etag[KV_ETAG_SIZE]) {
-    snprintf(out_etag, KV_ETAG_SIZE, "\"%" PRIu64 "\"", modified);
+    char buffer[FIELD_NUMBER_SIZE];
+    out_etag[0] = '"';
+    strcpy(stpcpy(out_etag + 1, answer_format_number(modified, buffer)), "\"");
 }
 
 void kv_write_key(struct json_writer *writer, struct json_span key, bool is_json) {

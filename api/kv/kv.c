@@ -202,6 +202,12 @@ static void read_keys(struct request *request, const struct kv_dialect *dialect,
     static const struct query_format state_format = {
         .describe = describe_key, .respond = respond_with_key, .reads_state = true};
     static const struct query_format list_format = {.describe = describe_list, .respond = respond_with_list};
+    bool reads_state = request->api->options.key_source != NULL && !query_waits(request);
+    const struct query_format *format = call->prefix ? &list_format : reads_state ? &state_format : &key_format;
+    if (format->reads_state && request->who.prefixes == NULL) { /* Only the check of prefixes would use the query. */
+        query_run(request, NULL, (struct json_span){0}, format);
+        return;
+    }
     struct json_writer writer = {0};
     if (call->prefix) {
         dialect->write_list(call, request->parameters.limit, &writer);
@@ -209,8 +215,6 @@ static void read_keys(struct request *request, const struct kv_dialect *dialect,
         dialect->write_get(call->key, &writer);
     }
     struct buffer *body = api_take_body(&writer);
-    bool reads_state = request->api->options.key_source != NULL && !query_waits(request);
-    const struct query_format *format = call->prefix ? &list_format : reads_state ? &state_format : &key_format;
     query_run(request, body, (struct json_span){body->data, body->size}, format);
 }
 

@@ -11,8 +11,6 @@
 #include "server/machine/registry.h"
 
 #include <assert.h>
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -33,7 +31,12 @@ const char *query_consistency_name(enum node_consistency consistency) {
 
 /* The ETag is weak, because the index and term in the body may change while the result stays the same. */
 static void write_etag(struct sessions_hash hash, char out_etag[QUERY_ETAG_SIZE]) {
-    snprintf(out_etag, QUERY_ETAG_SIZE, "W/\"%016" PRIx64 "%016" PRIx64 "\"", hash.high, hash.low);
+    char *digits = stpcpy(out_etag, "W/\"");
+    for (int i = 15; i >= 0; i--, hash.high >>= 4, hash.low >>= 4) {
+        digits[i] = "0123456789abcdef"[hash.high & 15];
+        digits[16 + i] = "0123456789abcdef"[hash.low & 15];
+    }
+    strcpy(digits + 32, "\"");
 }
 
 void query_write_etag(struct json_span bytes, char out_etag[QUERY_ETAG_SIZE]) {
