@@ -62,7 +62,7 @@ const char *json_decode_number_escape(const char *at, const char *end, char out[
 }
 
 size_t json_string_decode(struct json_span string, char *out) {
-    assert(json_type(string) == JSON_STRING);
+    assert(string.size >= 2 && string.data[0] == '"');
     struct json_span inside = json_string_inside(string);
     const char *at = inside.data;
     const char *end = inside.data + inside.size;
@@ -96,20 +96,8 @@ static bool take_bytes(const char **io_text, size_t *io_left, const char *bytes,
     return true;
 }
 
-bool json_string_is(struct json_span string, const char *text) {
-    if (json_type(string) != JSON_STRING)
-        return false;
-    struct json_span inside = json_string_inside(string);
-    const char *at = inside.data;
-    const char *end = inside.data + inside.size;
-    /* Most strings are short names that differ in their first byte. A string has no raw NUL, so this stops at the text's.
-     */
-    for (; at < end && *at != '\\'; at++, text++) {
-        if (*at != *text)
-            return false;
-    }
-    if (at == end)
-        return *text == '\0';
+/* Compares the rest of a string. Not inlined, so that a string without escapes needs no stack frame. */
+__attribute__((noinline)) static bool decodes_to(const char *at, const char *end, const char *text) {
     size_t left = strlen(text);
     while (at < end) {
         const char *escape = memchr(at, '\\', (size_t)(end - at));
@@ -126,6 +114,17 @@ bool json_string_is(struct json_span string, const char *text) {
         }
     }
     return left == 0;
+}
+
+bool json_string_is(struct json_span string, const char *text) {
+    assert(string.size > 0);
+    if (string.data[0] != '"')
+        return false;
+    const char *at = string.data + 1;
+    /* A string has no raw NUL, so this stops at the text's. */
+    for (; *at == *text && *at != '\\' && *at != '"'; at++)
+        text++;
+    return *at == '\\' ? decodes_to(at, string.data + string.size - 1, text) : *at == '"' && *text == '\0';
 }
 
 size_t json_member_text(struct json_span object, const char *name, char *out, size_t capacity) {

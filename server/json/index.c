@@ -23,7 +23,7 @@ static void end_value(struct json_index *index, size_t position, const char *end
     }
 }
 
-struct json_index json_index_build(struct json_span text, unsigned levels) {
+__attribute__((flatten)) struct json_index json_index_build(struct json_span text, unsigned levels) {
     assert(levels <= JSON_INDEX_LEVELS_MAX);
     struct json_index index = {0};
     if (text.size < JSON_INDEX_TEXT_MIN) {
@@ -34,6 +34,9 @@ struct json_index json_index_build(struct json_span text, unsigned levels) {
     const char *end = text.data + text.size;
     for (const char *at = text.data; at < end;) {
         const char *begin = at++;
+        if (*begin < '[' && *begin != '"') {
+            continue;
+        }
         bool opens = *begin == '[' || *begin == '{';
         if (opens && depth < levels) {
             open[depth++] = index.count;
@@ -67,20 +70,23 @@ static const struct json_span *find_value(const struct json_index *index, const 
 
 /* Returns the value that begins at `at`, and moves the cursor behind it. */
 static struct json_span take_value(const struct json_index *index, struct json_cursor *cursor, const char *at) {
-    const struct json_span *found = *at == '"' || *at == '[' || *at == '{' ? find_value(index, at) : NULL;
+    bool may_be_long = *at == '"' ? cursor->end - at > JSON_STEP + 1 && at[1 + json_count_step(at + 1, INT8_MIN)] != '"'
+                                  : *at == '[' || *at == '{';
+    const struct json_span *found = may_be_long ? find_value(index, at) : NULL;
     cursor->at = found != NULL ? at + found->size : json_skip_value(at, cursor->end);
     return (struct json_span){at, (size_t)(cursor->at - at)};
 }
 
-bool json_index_next_member(const struct json_index *index, struct json_cursor *cursor, struct json_span *out_name,
-                            struct json_span *out_value) {
+__attribute__((flatten)) bool json_index_next_member(const struct json_index *index, struct json_cursor *cursor,
+                                                     struct json_span *out_name, struct json_span *out_value) {
     if (index == NULL || index->count == 0) {
         return json_next_member(cursor, out_name, out_value);
     }
-    if (!json_next_element(cursor, out_name)) {
+    const char *value = json_find_next_value(*cursor, out_name);
+    if (value == NULL) {
         return false;
     }
-    *out_value = take_value(index, cursor, json_skip_mark(cursor->at, cursor->end, ':'));
+    *out_value = take_value(index, cursor, value);
     return true;
 }
 

@@ -135,14 +135,11 @@ bool json_number_equal(struct json_span left, struct json_span right) {
 bool json_number_uint64(struct json_span number, uint64_t maximum, uint64_t *out_number) {
     uint64_t value = 0;
     for (size_t i = 0; i < number.size; i++) {
-        if (!json_is_digit(number.data[i]))
+        unsigned digit = (unsigned)number.data[i] - '0';
+        if (digit > 9 || __builtin_mul_overflow(value, 10, &value) || __builtin_add_overflow(value, digit, &value))
             return false;
-        uint64_t digit = (uint64_t)(number.data[i] - '0');
-        if (digit > maximum || value > (maximum - digit) / 10)
-            return false;
-        value = value * 10 + digit;
     }
-    if (number.size == 0)
+    if (number.size == 0 || value > maximum)
         return false;
     *out_number = value;
     return true;

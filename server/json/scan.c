@@ -11,7 +11,7 @@ struct scanner {
     const char *end;
     unsigned depth;
     unsigned depth_max;
-    char closers[JSON_DEPTH_MAX + JSON_FRAME_DEPTH]; /* The bracket that each open level waits for. */
+    char *closers; /* The bracket that each open level waits for. */
 };
 
 enum step { STEP_FAILED, STEP_VALUE_COMES, STEP_VALUE_ENDED };
@@ -25,6 +25,14 @@ static bool take_byte(struct scanner *scanner, char byte) {
 
 static void skip_white(struct scanner *scanner) {
     scanner->at = json_skip_white(scanner->at, scanner->end);
+}
+
+/* Like take_byte, after any white space. */
+static bool take_token(struct scanner *scanner, char byte) {
+    if (take_byte(scanner, byte))
+        return true;
+    skip_white(scanner);
+    return take_byte(scanner, byte);
 }
 
 static bool is_hex_digit(char byte) {
@@ -80,6 +88,8 @@ static bool scan_wide_characters(struct scanner *scanner) {
 __attribute__((noinline)) static bool scan_characters(struct scanner *scanner) {
     if (VECTOR_ENABLED && scanner->end - scanner->at >= VECTOR_BLOCK)
         scanner->at = vector_scan_string(scanner->at, scanner->end);
+    if (take_byte(scanner, '"'))
+        return true;
     for (;;) {
         scanner->at = json_skip_plain(scanner->at, scanner->end);
         if (scanner->at == scanner->end)
@@ -100,9 +110,14 @@ __attribute__((noinline)) static bool scan_characters(struct scanner *scanner) {
 
 /* Goes past a string; `at` is behind its opening quote. */
 static inline bool scan_string(struct scanner *scanner) {
-    if (scanner->end - scanner->at >= VECTOR_SHORT_STRING)
-        scanner->at = json_skip_plain(scanner->at, scanner->at + VECTOR_SHORT_STRING);
-    return take_byte(scanner, '"') || scan_characters(scanner);
+    if (scanner->end - scanner->at >= JSON_STEP)
+        scanner->at += json_count_step(scanner->at, ' ');
+    if (take_byte(scanner, '"'))
+        return true;
+    struct scanner rest = {.at = scanner->at, .end = scanner->end}; /* A copy, so that `scanner` can stay in registers. */
+    bool is_valid = scan_characters(&rest);
+    scanner->at = rest.at;
+    return is_valid;
 }
 
 static bool scan_digits(struct scanner *scanner) {
@@ -136,11 +151,7 @@ static enum step scan_word(struct scanner *scanner, const char *word) {
 
 /* Goes past a member's name and colon, so that its value comes. */
 static enum step scan_name(struct scanner *scanner) {
-    skip_white(scanner);
-    if (!take_byte(scanner, '"') || !scan_string(scanner))
-        return STEP_FAILED;
-    skip_white(scanner);
-    return take_byte(scanner, ':') ? STEP_VALUE_COMES : STEP_FAILED;
+    return take_token(scanner, '"') && scan_string(scanner) && take_token(scanner, ':') ? STEP_VALUE_COMES : STEP_FAILED;
 }
 
 /* Enters an array or object; `at` is on its bracket. */
@@ -148,8 +159,7 @@ static enum step scan_open(struct scanner *scanner, char closer) {
     if (scanner->depth == scanner->depth_max)
         return STEP_FAILED;
     scanner->at++;
-    skip_white(scanner);
-    if (take_byte(scanner, closer))
+    if (take_token(scanner, closer))
         return STEP_VALUE_ENDED;
     scanner->closers[scanner->depth++] = closer;
     return closer == '}' ? scan_name(scanner) : STEP_VALUE_COMES;
@@ -195,8 +205,7 @@ static enum step scan_value(struct scanner *scanner) {
 static enum step scan_after_value(struct scanner *scanner) {
     while (scanner->depth > 0) {
         char closer = scanner->closers[scanner->depth - 1];
-        skip_white(scanner);
-        if (take_byte(scanner, ','))
+        if (take_token(scanner, ','))
             return closer == '}' ? scan_name(scanner) : STEP_VALUE_COMES;
         if (!take_byte(scanner, closer))
             return STEP_FAILED;
@@ -211,15 +220,14 @@ static bool fail_at(size_t offset, size_t *out_offset) {
     return false;
 }
 
-static bool scan(const char *data, size_t size, unsigned depth_max, struct json_span *out_value, size_t *out_offset) {
+__attribute__((flatten)) static bool scan(const char *data, size_t size, unsigned depth_max, struct json_span *out_value,
+                                          size_t *out_offset) {
     if (size == 0) {
         return fail_at(0, out_offset);
     }
-    struct scanner scanner;
-    scanner.end = data + size;
-    scanner.at = json_skip_white(data, scanner.end);
-    scanner.depth = 0;
-    scanner.depth_max = depth_max;
+    char closers[JSON_DEPTH_MAX + JSON_FRAME_DEPTH];
+    struct scanner scanner = {.at = data, .end = data + size, .depth_max = depth_max, .closers = closers};
+    skip_white(&scanner);
     const char *begin = scanner.at;
     enum step step = STEP_VALUE_COMES;
     while (step == STEP_VALUE_COMES) {

@@ -30,7 +30,7 @@ enum json_type json_type(struct json_span value) {
 /* Returns the end of a string. `at` is not inside of an escape. */
 static const char *skip_characters(const char *at, const char *end) {
     for (;;) {
-        at = json_find_quote_or_backslash(at, end);
+        at = json_find_stop(at, end, INT8_MIN);
         assert(at < end);
         if (*at == '"')
             return at + 1;
@@ -39,7 +39,7 @@ static const char *skip_characters(const char *at, const char *end) {
 }
 
 /* Same as skip_characters, but faster for a long string. Usually the first quote ends it. */
-__attribute__((noinline)) static const char *skip_long_string(const char *at, const char *end) {
+__attribute__((noinline)) const char *json_skip_long_string(const char *at, const char *end) {
     const char *quote = memchr(at, '"', (size_t)(end - at));
     assert(quote != NULL);
     const char *backslashes = quote;
@@ -50,54 +50,19 @@ __attribute__((noinline)) static const char *skip_long_string(const char *at, co
     return skip_characters(VECTOR_ENABLED ? vector_skip_string(backslashes, end) : backslashes, end);
 }
 
-/* The end of the string whose opening quote is at `at`. */
-static inline const char *skip_string(const char *at, const char *end) {
-    assert(at < end && *at == '"');
-    at++;
-    at = json_find_quote_or_backslash(at, end - at > VECTOR_SHORT_STRING ? at + VECTOR_SHORT_STRING : end);
-    assert(at < end);
-    return *at == '"' ? at + 1 : skip_long_string(at, end);
-}
-
-static bool ends_scalar(char byte) {
-    return byte == ',' || byte == ']' || byte == '}' || json_is_white(byte);
-}
-
-const char *json_skip_scalar(const char *at, const char *end) {
-    assert(at < end);
-    if (*at == '"')
-        return skip_string(at, end);
-    while (at < end && !ends_scalar(*at))
-        at++;
-    return at;
-}
-
-const char *json_skip_value(const char *at, const char *end) {
-    assert(at < end);
-    if (*at != '[' && *at != '{')
-        return json_skip_scalar(at, end);
+const char *json_skip_container(const char *at, const char *end) {
     /* Scanned text is balanced: which kind of bracket closes need not be looked at. */
-    size_t depth = 0;
-    do {
+    for (size_t depth = 0;;) {
         assert(at < end);
-        switch (*at) {
-        case '"':
-            at = skip_string(at, end);
+        char byte = *at;
+        at = byte == '"' ? json_skip_string(at, end) : at + 1;
+        if (byte < '[')
             continue;
-        case '[':
-        case '{':
+        if (byte == '[' || byte == '{')
             depth++;
-            break;
-        case ']':
-        case '}':
-            depth--;
-            break;
-        default:
-            break;
-        }
-        at++;
-    } while (depth > 0);
-    return at;
+        else if ((byte == ']' || byte == '}') && --depth == 0)
+            return at;
+    }
 }
 
 struct json_cursor json_open(struct json_span array_or_object) {
@@ -117,15 +82,12 @@ bool json_next_element(struct json_cursor *cursor, struct json_span *out_value) 
     return true;
 }
 
-bool json_next_member(struct json_cursor *cursor, struct json_span *out_name, struct json_span *out_value) {
-    const char *name = json_skip_mark(cursor->at, cursor->end, ',');
-    cursor->at = name;
-    if (name == cursor->end)
+__attribute__((flatten)) bool json_next_member(struct json_cursor *cursor, struct json_span *out_name,
+                                               struct json_span *out_value) {
+    const char *value = json_find_next_value(*cursor, out_name);
+    if (value == NULL)
         return false;
-    const char *behind_name = skip_string(name, cursor->end);
-    const char *value = json_skip_mark(behind_name, cursor->end, ':');
     cursor->at = json_skip_value(value, cursor->end);
-    *out_name = (struct json_span){name, (size_t)(behind_name - name)};
     *out_value = (struct json_span){value, (size_t)(cursor->at - value)};
     return true;
 }

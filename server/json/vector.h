@@ -25,7 +25,6 @@ extern bool vector_enabled;
 #endif
 
 enum {
-    VECTOR_SHORT_STRING = 16,              /* Bytes that the scalar code examines first: most strings end within them. */
     VECTOR_BASE64_MIN = 32,                /* Shorter input is not worth a call. */
     VECTOR_BLOCK = 64,                     /* Bytes in one step: one for each bit of a mask. */
     VECTOR_COPY_MIN = 2 * VECTOR_BLOCK,    /* Input that a copying step needs: it reads up to a block ahead. */

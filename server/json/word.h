@@ -1,7 +1,5 @@
-/* Eight bytes of text at a time: the characters of strings are most of what a scanner reads, and few of them matter.
- *
- * A mask has the highest bit of a byte set where that byte matters. Borrows of the subtractions can set bits above a byte
- * that matters, never below the first one, so only the first is taken. */
+/* Several bytes of text at a time: the characters of strings are most of what a scanner reads, and few of them matter.
+ * The compiler turns the vectors here into SSE2 or NEON, which need no detection, and elsewhere into scalar code. */
 #ifndef RAFTD_JSON_WORD_H
 #define RAFTD_JSON_WORD_H
 
@@ -10,7 +8,6 @@
 #include <stdint.h>
 #include <string.h>
 
-#define JSON_WORD_ONES  UINT64_C(0x0101010101010101)
 #define JSON_WORD_HIGHS UINT64_C(0x8080808080808080)
 
 /* The first byte in memory is the lowest one of the word, on every machine. */
@@ -20,52 +17,34 @@ static inline uint64_t json_word_load(const char *at) {
     return le64toh(word);
 }
 
-/* Bytes below `limit`, which is at most 0x80. */
-static inline uint64_t json_word_below(uint64_t word, unsigned char limit) {
-    return (word - JSON_WORD_ONES * limit) & ~word & JSON_WORD_HIGHS;
+enum { JSON_STEP = 16 }; /* Bytes. Most strings end within one step. */
+
+/* Counts the bytes of one step before the first quote, backslash, or byte whose signed value is below `lowest`. */
+static inline unsigned json_count_step(const char *at, int8_t lowest) {
+    int8_t bytes __attribute__((vector_size(JSON_STEP)));
+    uint64_t stops __attribute__((vector_size(JSON_STEP)));
+    memcpy(&bytes, at, sizeof bytes);
+    stops = (__typeof__(stops))((bytes == '"') | (bytes == '\\') | (bytes < lowest));
+    if (stops[0] != 0)
+        return (unsigned)__builtin_ctzll(le64toh(stops[0])) / 8;
+    return stops[1] != 0 ? 8 + (unsigned)__builtin_ctzll(le64toh(stops[1])) / 8 : JSON_STEP;
 }
 
-static inline uint64_t json_word_equal(uint64_t word, char byte) {
-    return json_word_below(word ^ (JSON_WORD_ONES * (unsigned char)byte), 1);
+/* Returns the first byte that json_count_step stops at, or `end`. */
+static inline const char *json_find_stop(const char *at, const char *end, int8_t lowest) {
+    for (; end - at >= JSON_STEP; at += JSON_STEP) {
+        unsigned count = json_count_step(at, lowest);
+        if (count < JSON_STEP)
+            return at + count;
+    }
+    while (at < end && *at != '"' && *at != '\\' && (int8_t)*at >= lowest)
+        at++;
+    return at;
 }
 
-static inline unsigned json_word_first(uint64_t mask) {
-    return (unsigned)__builtin_ctzll(mask) / 8;
-}
-
-/* A character that stands for itself in a string and is a single byte. */
-static inline bool json_is_plain(char byte) {
-    unsigned char code = (unsigned char)byte;
-    return code >= 0x20 && code < 0x80 && byte != '"' && byte != '\\';
-}
-
-/* The first byte that is not plain, or `end`. */
+/* Skips the ASCII characters that need no escape. */
 static inline const char *json_skip_plain(const char *at, const char *end) {
-    while (end - at >= 8) {
-        uint64_t word = json_word_load(at);
-        uint64_t mask = json_word_below(word, 0x20) | json_word_equal(word, '"') | json_word_equal(word, '\\') |
-                        (word & JSON_WORD_HIGHS);
-        if (mask != 0)
-            return at + json_word_first(mask);
-        at += 8;
-    }
-    while (at < end && json_is_plain(*at))
-        at++;
-    return at;
-}
-
-/* The first quote or backslash, or `end`. */
-static inline const char *json_find_quote_or_backslash(const char *at, const char *end) {
-    while (end - at >= 8) {
-        uint64_t word = json_word_load(at);
-        uint64_t mask = json_word_equal(word, '"') | json_word_equal(word, '\\');
-        if (mask != 0)
-            return at + json_word_first(mask);
-        at += 8;
-    }
-    while (at < end && *at != '"' && *at != '\\')
-        at++;
-    return at;
+    return json_find_stop(at, end, ' ');
 }
 
 static inline bool json_is_white(char byte) {
@@ -73,7 +52,7 @@ static inline bool json_is_white(char byte) {
 }
 
 static inline const char *json_skip_white(const char *at, const char *end) {
-    while (at < end && json_is_white(*at))
+    while (at < end && __builtin_expect(*at <= ' ', 0) && json_is_white(*at))
         at++;
     return at;
 }

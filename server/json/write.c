@@ -8,25 +8,21 @@
 #include <string.h>
 
 #include "server/base/memory.h"
+#include "server/json/word.h"
 #include "server/json/write.h"
 
 enum {
     DECIMALS_MAX = 17,          /* More say nothing about a double. */
     DOUBLE_SIZE_MAX = 309 + 32, /* Digits before the point of the largest double; sign, point, decimals, NUL. */
-    UINT64_SIZE_MAX = 20,
     TAKEN_SPARE_MAX = 8192,
     FIRST_CAPACITY = 256,    /* Most answers fit. */
     LARGE_CAPACITY = 1 << 20 /* From here on half as much is spare: malloc keeps no more than 32 MiB at hand. */
 };
 
-char *json_write_room(struct json_writer *writer, size_t size) {
-    size_t needed = writer->size + size;
-    if (needed > writer->capacity || writer->data == NULL) {
-        size_t capacity = needed + (needed < LARGE_CAPACITY ? needed : needed / 2);
-        writer->capacity = capacity > FIRST_CAPACITY ? capacity : FIRST_CAPACITY;
-        writer->data = memory_realloc(writer->data, writer->capacity);
-    }
-    return writer->data + writer->size;
+__attribute__((noinline)) void json_writer_grow(struct json_writer *writer, size_t needed) {
+    size_t capacity = needed + (needed < LARGE_CAPACITY ? needed : needed / 2);
+    writer->capacity = capacity > FIRST_CAPACITY ? capacity : FIRST_CAPACITY;
+    writer->data = memory_realloc(writer->data, writer->capacity);
 }
 
 void json_writer_reserve(struct json_writer *writer, size_t size) {
@@ -40,28 +36,16 @@ void json_write_bytes(struct json_writer *writer, const char *bytes, size_t size
     writer->size += size;
 }
 
-static void write_byte(struct json_writer *writer, char byte) {
-    *json_write_room(writer, 1) = byte;
-    writer->size++;
-}
-
-void json_write_comma(struct json_writer *writer) {
-    if (writer->need_comma)
-        write_byte(writer, ',');
-    /* Outside of arrays and objects values stand by themselves, as in NDJSON. */
-    writer->need_comma = writer->depth > 0;
-}
-
 static void write_begin(struct json_writer *writer, char opener) {
     json_write_comma(writer);
-    write_byte(writer, opener);
+    json_write_byte(writer, opener);
     writer->depth++;
     writer->need_comma = false;
 }
 
 static void write_end(struct json_writer *writer, char closer) {
     assert(writer->depth > 0);
-    write_byte(writer, closer);
+    json_write_byte(writer, closer);
     writer->depth--;
     writer->need_comma = writer->depth > 0;
 }
@@ -85,24 +69,27 @@ void json_write_array_end(struct json_writer *writer) {
 void json_write_name(struct json_writer *writer, const char *name) {
     assert(writer->depth > 0);
     size_t size = strlen(name);
-    for (size_t i = 0; i < size; i++)
-        assert(name[i] >= 0x20 && name[i] < 0x7F && name[i] != '"' && name[i] != '\\');
-    json_write_comma(writer);
-    write_byte(writer, '"');
-    json_write_bytes(writer, name, size);
-    json_write_bytes(writer, "\":", 2);
+#ifdef __SANITIZE_ADDRESS__ /* Names never come from clients, and the check costs more than the rest. */
+    assert(json_skip_plain(name, name + size) == name + size);
+#endif
+    char *at = json_write_room(writer, size + strlen(",\"\":"));
+    if (writer->need_comma)
+        *at++ = ',';
     writer->need_comma = false;
+    writer->size = (size_t)(at - writer->data) + size + strlen("\"\":");
+    at[0] = at[size + 1] = '"';
+    at[size + 2] = ':';
+    memcpy(at + 1, name, size);
 }
 
 void json_write_uint64(struct json_writer *writer, uint64_t number) {
-    char digits[UINT64_SIZE_MAX];
-    size_t first = sizeof digits;
-    do {
-        digits[--first] = (char)('0' + number % 10);
-        number /= 10;
-    } while (number > 0);
+    size_t size = 1;
+    for (uint64_t power = 1; power <= number / 10; power *= 10)
+        size++;
     json_write_comma(writer);
-    json_write_bytes(writer, digits + first, sizeof digits - first);
+    char *digits = json_write_room(writer, size);
+    for (writer->size += size; size > 0; number /= 10)
+        digits[--size] = (char)('0' + number % 10);
 }
 
 void json_write_double(struct json_writer *writer, double number, int decimals) {

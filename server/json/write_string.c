@@ -68,7 +68,7 @@ static const char *write_blocks(struct json_writer *writer, const char *at, cons
 
 static void write_string(struct json_writer *writer, const char *bytes, size_t size, bool is_utf8) {
     json_write_comma(writer);
-    json_write_bytes(writer, "\"", 1);
+    json_write_byte(writer, '"');
     const char *at = bytes;
     const char *end = size > 0 ? bytes + size : bytes;
     if (VECTOR_ENABLED && size >= VECTOR_COPY_MIN + VECTOR_BLOCK)
@@ -84,7 +84,7 @@ static void write_string(struct json_writer *writer, const char *bytes, size_t s
         else
             write_escape(writer, *at++);
     }
-    json_write_bytes(writer, "\"", 1);
+    json_write_byte(writer, '"');
 }
 
 void json_write_string(struct json_writer *writer, const char *bytes, size_t size) {

@@ -29,7 +29,8 @@ static const char *const member_names[OPERATION_MEMBERS] = {
 
 enum operation_member operation_find_member(struct json_span name) {
     enum operation_member member = OPERATION_OP;
-    while (member < OPERATION_MEMBERS && !json_string_is(name, member_names[member])) {
+    while (member < OPERATION_MEMBERS &&
+           !(json_string_may_be(name, member_names[member]) && json_string_is(name, member_names[member]))) {
         member++;
     }
     return member;

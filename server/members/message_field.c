@@ -1,6 +1,7 @@
 #include "server/members/message_field.h"
 
 #include "server/base/memory.h"
+#include "server/json/span.h"
 #include "server/raft/raft.h"
 
 #include <assert.h>
@@ -32,9 +33,9 @@ static bool is_name(struct json_span written, const char *name) {
 
 /* Members mostly come in the order of the table: the search begins behind the field found last. */
 static struct message_field *find(struct message_field *fields, size_t count, size_t *io_next, struct json_span name) {
-    for (size_t i = 0; i < count; i++) {
-        size_t at = (*io_next + i) % count;
-        if (is_name(name, fields[at].name)) {
+    for (size_t i = *io_next; i < *io_next + count; i++) {
+        size_t at = i < count ? i : i - count;
+        if (json_string_may_be(name, fields[at].name) && is_name(name, fields[at].name)) {
             *io_next = at + 1;
             return &fields[at];
         }
@@ -43,14 +44,13 @@ static struct message_field *find(struct message_field *fields, size_t count, si
 }
 
 bool message_field_parse_digits(struct json_span text, char *out) {
-    if (text.size != MESSAGE_FIELD_DIGITS_SIZE) {
-        return false;
+    unsigned char count = 0;
+    for (size_t i = 0; text.size == MESSAGE_FIELD_DIGITS_SIZE && i < MESSAGE_FIELD_DIGITS_SIZE; i++) {
+        count +=
+            (unsigned char)(json_is_digit(text.data[i]) || (text.data[i] >= 'a' && text.data[i] <= 'f')); /* Vectorized. */
     }
-    for (size_t i = 0; i < text.size; i++) {
-        char digit = text.data[i];
-        if (!((digit >= '0' && digit <= '9') || (digit >= 'a' && digit <= 'f'))) {
-            return false;
-        }
+    if (count != MESSAGE_FIELD_DIGITS_SIZE) {
+        return false;
     }
     memcpy(out, text.data, text.size);
     out[text.size] = '\0';
@@ -73,7 +73,7 @@ static bool read_bool(struct json_span value, bool *out) {
 
 static bool read_number(struct json_span value, uint64_t minimum, uint64_t *out) {
     uint64_t number;
-    if (json_type(value) != JSON_NUMBER || !json_number_uint64(value, RAFT_NUMBER_MAX, &number) || number < minimum) {
+    if (!json_number_uint64(value, RAFT_NUMBER_MAX, &number) || number < minimum) {
         return false;
     }
     *out = number;
@@ -125,8 +125,7 @@ static bool is_left_out(const struct message_field *field) {
     if (!field->optional || field->type == MESSAGE_FIELD_VALUE) {
         return false;
     }
-    return json_type(field->value) == JSON_NULL ||
-           (field->type == MESSAGE_FIELD_DIGITS && json_string_is(field->value, ""));
+    return json_span_is(field->value, "null") || (field->type == MESSAGE_FIELD_DIGITS && json_string_is(field->value, ""));
 }
 
 bool message_field_read(struct json_span object, struct message_field *fields, size_t count, struct message_place place,

@@ -102,7 +102,7 @@ START_TEST(indexed_value_is_not_read_again) {
     text[1] = text[sizeof text - 2] = '"';
     text[sizeof text - 1] = ']';
     struct json_index index = json_index_build((struct json_span){text, sizeof text}, 1);
-    text[5] = '"'; /* A walk that read the string would end it here. */
+    text[sizeof text / 2] = '"'; /* A walk that read the string would end it here. */
     struct json_cursor cursor = json_open((struct json_span){text, sizeof text});
     struct json_span element;
     ck_assert(json_index_next_element(&index, &cursor, &element));
