@@ -3,7 +3,9 @@
 #ifndef RAFTD_BYTES_H
 #define RAFTD_BYTES_H
 
+#include <endian.h>
 #include <stdint.h>
+#include <string.h>
 
 static inline void bytes_put_u16(void *to, uint16_t value) {
     uint8_t *at = to;
@@ -12,17 +14,11 @@ static inline void bytes_put_u16(void *to, uint16_t value) {
 }
 
 static inline void bytes_put_u32(void *to, uint32_t value) {
-    uint8_t *at = to;
-    for (int i = 0; i < 4; i++) {
-        at[i] = (uint8_t)(value >> (24 - 8 * i));
-    }
+    memcpy(to, &(uint32_t){htobe32(value)}, sizeof value);
 }
 
 static inline void bytes_put_u64(void *to, uint64_t value) {
-    uint8_t *at = to;
-    for (int i = 0; i < 8; i++) {
-        at[i] = (uint8_t)(value >> (56 - 8 * i));
-    }
+    memcpy(to, &(uint64_t){htobe64(value)}, sizeof value);
 }
 
 static inline uint16_t bytes_get_u16(const void *from) {

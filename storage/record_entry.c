@@ -36,12 +36,8 @@ static unsigned entry_flags(const struct raft_entry *entry) {
 }
 
 size_t record_entry_size(const struct raft_entry *entry) {
-    unsigned flags = entry_flags(entry);
-    size_t origin = 0;
-    for (unsigned flag = ENTRY_TIME; flag <= ENTRY_SEQUENCE; flag <<= 1) {
-        origin += (flags & flag) != 0 ? 8 : 0;
-    }
-    origin += (flags & ENTRY_KEY) != 0 ? ENTRY_KEY_WIDTH + (size_t)entry->key_size : 0;
+    size_t origin = 8 * (size_t)((entry->time_ms != 0) + (entry->session != 0) + (entry->sequence != 0));
+    origin += entry->key_size != 0 ? ENTRY_KEY_WIDTH + (size_t)entry->key_size : 0;
     return ENTRY_HEAD + origin + entry->size + RECORD_CHECKSUM_SIZE;
 }
 

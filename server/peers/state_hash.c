@@ -3,9 +3,9 @@
  * in little-endian order wherever they lie, so that all machines agree. */
 #include "server/peers/state_hash.h"
 
+#include "server/json/word.h"
+
 #include <assert.h>
-#include <endian.h>
-#include <string.h>
 
 /* Odd, with bits all over: behind the point of the golden ratio and of the root of 2. */
 static const uint64_t golden = UINT64_C(0x9e3779b97f4a7c15);
@@ -18,19 +18,15 @@ static uint64_t take_word(uint64_t chain, uint64_t word) {
 
 /* The size went in before: what zeros stand for behind the end is told by it. */
 static uint64_t take_bytes(uint64_t chain, struct json_span bytes) {
-    const char *at = bytes.data;
-    size_t left = bytes.size;
-    uint64_t word;
-    for (; left >= sizeof word; at += sizeof word, left -= sizeof word) {
-        memcpy(&word, at, sizeof word);
-        chain = take_word(chain, le64toh(word));
+    const size_t whole = bytes.size - bytes.size % sizeof(uint64_t);
+    for (size_t at = 0; at < whole; at += sizeof(uint64_t)) {
+        chain = take_word(chain, json_word_load(bytes.data + at));
     }
-    if (left > 0) {
-        word = 0;
-        memcpy(&word, at, left);
-        chain = take_word(chain, le64toh(word));
+    uint64_t rest = 0;
+    for (size_t at = bytes.size; at > whole; at--) {
+        rest = rest << 8 | (unsigned char)bytes.data[at - 1];
     }
-    return chain;
+    return whole < bytes.size ? take_word(chain, rest) : chain;
 }
 
 enum { LANES = 8, LANES_BYTES = LANES * sizeof(uint64_t), LANES_SIZE_MIN = 256 };
@@ -41,9 +37,7 @@ static uint64_t take_lanes(uint64_t chain, struct json_span bytes) {
     for (; bytes.size >= LANES_BYTES; bytes.data += LANES_BYTES, bytes.size -= LANES_BYTES) {
 #pragma GCC unroll 8
         for (size_t i = 0; i < LANES; i++) {
-            uint64_t word;
-            memcpy(&word, bytes.data + i * sizeof word, sizeof word);
-            lanes[i] = take_word(lanes[i], le64toh(word));
+            lanes[i] = take_word(lanes[i], json_word_load(bytes.data + i * sizeof(uint64_t)));
         }
     }
     for (size_t i = 0; i < LANES; i++) {

@@ -2,6 +2,7 @@
 
 #include "server/base/buffer.h"
 #include "server/base/memory.h"
+#include "server/json/word.h"
 #include "server/sessions/sessions_hash.h"
 #include "server/sessions/stamp.h"
 
@@ -74,9 +75,11 @@ bool origin_is_key(const char *bytes, size_t size) {
 struct origin_key origin_write_key(const char *bytes, size_t size) {
     assert(origin_is_key(bytes, size));
     struct origin_key key;
-    key.size = 0;
-    key.bytes[key.size++] = '"';
-    for (size_t i = 0; i < size; i++) {
+    size_t plain = (size_t)(json_skip_plain(bytes, bytes + size) - bytes);
+    key.bytes[0] = '"';
+    memcpy(key.bytes + 1, bytes, plain);
+    key.size = 1 + plain;
+    for (size_t i = plain; i < size; i++) {
         if (bytes[i] == '"' || bytes[i] == '\\') {
             key.bytes[key.size++] = '\\';
         }

@@ -1,6 +1,6 @@
 #include "server/sessions/sessions_record.h"
 
-#include "server/machine/btree/cow_cursor.h"
+#include "server/machine/btree/cow_node.h"
 
 #include <assert.h>
 #include <endian.h>
@@ -27,8 +27,11 @@ void sessions_record_remove(struct cow_tree *tree, const char *key, size_t key_s
 }
 
 const struct pair *sessions_record_first(const struct cow_tree *tree) {
-    struct cow_cursor cursor = cow_cursor_seek(tree, "", 0, false);
-    return cow_cursor_next(&cursor);
+    const struct cow_node *node = tree->root;
+    while (node != NULL && !node->leaf) {
+        node = node->children[0];
+    }
+    return node != NULL && node->count > 0 ? node->pairs[0] : NULL;
 }
 
 bool sessions_record_is_over(uint64_t since_ms, uint64_t now_ms) {

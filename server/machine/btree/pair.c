@@ -71,12 +71,3 @@ void pair_release(struct pair *pair) {
 struct json_span pair_value(const struct pair *pair) {
     return (struct json_span){.data = pair->bytes + pair->key_size, .size = pair->value_size};
 }
-
-int pair_compare(const char *key, size_t key_size, const struct pair *pair) {
-    size_t shorter = key_size < pair->key_size ? key_size : pair->key_size;
-    int order = shorter > 0 ? memcmp(key, pair->bytes, shorter) : 0; /* An empty key may be NULL. */
-    if (order != 0) {
-        return order;
-    }
-    return (key_size > pair->key_size) - (key_size < pair->key_size);
-}

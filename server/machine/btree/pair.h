@@ -41,6 +41,13 @@ void pair_release(struct pair *pair);
 struct json_span pair_value(const struct pair *pair);
 
 /* Byte order of `key` against the pair's key: below, equal to or above 0. A key comes after its own beginnings. */
-int pair_compare(const char *key, size_t key_size, const struct pair *pair);
+static inline int pair_compare(const char *key, size_t key_size, const struct pair *pair) {
+    size_t shorter = key_size < pair->key_size ? key_size : pair->key_size;
+    int order = shorter > 0 ? memcmp(key, pair->bytes, shorter) : 0; /* An empty key may be NULL. */
+    if (order != 0) {
+        return order;
+    }
+    return (key_size > pair->key_size) - (key_size < pair->key_size);
+}
 
 #endif

@@ -110,9 +110,9 @@ static uint32_t find_level(const struct node *node, const struct proposal *propo
 struct proposal *proposal_create(struct node *node, const struct node_proposal *content) {
     size_t count = content->count;
     assert(count > 0);
-    struct proposal *proposal = memory_zalloc(sizeof *proposal);
-    proposal->ticket = node_new_number(node);
-    proposal->commands = memory_copy(content->commands, count * sizeof *content->commands);
+    struct proposal *proposal = memory_alloc(sizeof *proposal + count * sizeof *content->commands);
+    *proposal = (struct proposal){.ticket = node_new_number(node)};
+    proposal->commands = memcpy(proposal + 1, content->commands, count * sizeof *content->commands);
     if (content->origins != NULL) {
         proposal->origins = memory_copy(content->origins, count * sizeof *content->origins);
     }
@@ -140,7 +140,6 @@ void proposal_destroy(struct proposal *proposal) {
     proposal_notify(proposal, NULL, 0);
     buffer_release(proposal->body);
     json_writer_discard(&proposal->results);
-    free(proposal->commands);
     free(proposal->origins);
     free(proposal->starts);
     free(proposal->outcomes);

@@ -245,12 +245,12 @@ static bool needs_stamp(const struct node *node, const struct raft_entry *entry)
 
 /* Appends the proposal's next `count` commands. Returns false if this leader accepts no more proposals. */
 static bool append_chunk(struct node *node, struct proposal *proposal, size_t count, uint64_t time_ms) {
-    struct raft_entry *entries = memory_zalloc(count * sizeof *entries);
+    struct raft_entry *entries = memory_alloc(count * sizeof *entries);
     for (size_t i = 0; i < count; i++) {
         size_t line = proposal->resolved + i;
         struct origin plain = origin_plain();
+        entries[i] = (struct raft_entry){.time_ms = time_ms};
         origin_to_entry(proposal->origins == NULL ? &plain : &proposal->origins[line], &entries[i]);
-        entries[i].time_ms = time_ms;
         entries[i].size = (uint32_t)proposal->commands[line].size;
         entries[i].data = entries[i].size == 0 ? NULL : proposal->commands[line].data;
         entries[i].buffer = entries[i].size + entries[i].key_size == 0 ? NULL : proposal->body;

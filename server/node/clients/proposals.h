@@ -42,7 +42,7 @@ struct proposal {
     raft_term doubt_term;       /* The latest term in which an earlier forwarding may have taken effect; 0 if none. */
     raft_index doubt_index;     /* The lowest index at which an earlier forwarding may have taken effect. */
     struct buffer *body;        /* One reference. */
-    struct json_span *commands; /* Owned; spans into the body. */
+    struct json_span *commands; /* Allocated with the proposal; spans into the body. */
     struct origin *origins;     /* Owned; NULL: all are plain. */
     bool *starts;               /* Owned; as in struct node_proposal. */
     bool waits_for_quota;       /* Its next command would grow the state (state_quota.h). */
