@@ -95,11 +95,12 @@ static void log_certificate(const struct grpc_stream *stream) {
 
 /* Returns true if a page of another site has sent the call, as it can through a proxy after DNS rebinding. Browsers send an
  * Origin with every POST. Other clients name any host they like. */
-static bool is_from_foreign_page(const struct grpc_connection *connection) {
+static bool is_from_foreign_page(struct grpc_connection *connection) {
     if (!connection->headers.has_origin) {
         return false;
     }
     struct head head;
+    header_list_validate(&connection->fields);
     header_list_read_head(&connection->fields, &head);
     struct guard guard = connection->grpc->api->guard;
     guard.tls = connection->channel.session != NULL;

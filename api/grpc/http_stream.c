@@ -228,6 +228,7 @@ static void count_authenticated(struct grpc_stream *stream, struct request *requ
 
 void grpc_http_stream_begin(struct grpc_stream *stream, bool has_body) {
     struct grpc_connection *connection = stream->connection;
+    header_list_validate(&connection->fields);
     if (!charge_try(&stream->charge, request_footprint(&connection->fields))) {
         reject_unread(stream);
         return;
@@ -269,6 +270,7 @@ void grpc_http_stream_receive(struct grpc_stream *stream, const char *bytes, siz
 
 void grpc_http_stream_receive_trailer(const struct grpc_stream *stream) {
     if (is_accepted(stream->http->request)) {
+        header_list_validate(&stream->connection->fields);
         write_fields_check_trailer(stream->http->request, &stream->connection->fields);
     }
 }

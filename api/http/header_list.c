@@ -16,27 +16,34 @@ static bool is_valid_name(const char *name, size_t size) {
     return size > 0;
 }
 
-static bool is_valid_value(const char *value, size_t size) {
-    return memchr(value, '\0', size) == NULL && memchr(value, '\r', size) == NULL && memchr(value, '\n', size) == NULL;
-}
-
-static void append_text(struct header_list *list, const char *text, size_t size) {
-    list->text = memory_grow(list->text, &list->capacity, list->size + size + 1, 1);
-    memcpy(list->text + list->size, text, size);
-    list->text[list->size + size] = '\0';
-    list->size += size + 1;
-}
-
 void header_list_add(struct header_list *list, const char *name, size_t name_size, const char *value, size_t value_size) {
-    if (!is_valid_name(name, name_size) || !is_valid_value(value, value_size)) {
-        list->malformed = true;
-        return;
+    size_t size = list->size + name_size + value_size + 2;
+    if (size > list->capacity) {
+        list->text = memory_grow(list->text, &list->capacity, size, 1);
     }
-    while (value_size > 0 && (value[value_size - 1] == ' ' || value[value_size - 1] == '\t')) {
-        value_size--;
+    bool has_nul = stpcpy(stpcpy(list->text + list->size, name) + 1, value) + 1 != list->text + size;
+    list->malformed |= has_nul;
+    list->size = has_nul ? list->size : size;
+}
+
+void header_list_validate(struct header_list *list) {
+    size_t kept = 0;
+    for (size_t offset = 0; offset < list->size;) {
+        const char *name = header_list_next_text(list, &offset);
+        const char *value = header_list_next_text(list, &offset);
+        const char *end = list->text + offset - 1;
+        if (!is_valid_name(name, (size_t)(value - name) - 1) || strpbrk(value, "\r\n") != NULL) {
+            list->malformed = true;
+            continue;
+        }
+        while (end > value && (end[-1] == ' ' || end[-1] == '\t')) {
+            end--;
+        }
+        memmove(list->text + kept, name, (size_t)(end - name));
+        kept += (size_t)(end - name);
+        list->text[kept++] = '\0';
     }
-    append_text(list, name, name_size);
-    append_text(list, value, value_size);
+    list->size = kept;
 }
 
 void header_list_reset(struct header_list *list) {

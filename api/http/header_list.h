@@ -14,7 +14,10 @@ struct header_list {
     bool malformed; /* A field was left out, because it has a byte that RFC 9113 §8.2.1 forbids. */
 };
 
+/* Copies a field. A NUL must follow `name` and `value`, as nghttp2 guarantees. */
 void header_list_add(struct header_list *list, const char *name, size_t name_size, const char *value, size_t value_size);
+/* Removes malformed fields and trailing whitespace. Call it before reading the list, which most gRPC calls never do. */
+void header_list_validate(struct header_list *list);
 /* Removes all fields, and keeps the memory for the next request if it is small. */
 void header_list_reset(struct header_list *list);
 
