@@ -10,7 +10,6 @@
 #include "api/grpc/internal.h"
 
 #include "api/grpc/outcome.h"
-#include "server/base/fnv.h"
 
 #include <string.h>
 
@@ -108,9 +107,14 @@ void grpc_connection_reset_refused(struct grpc_connection *connection) {
 /* -- Repetitions of refused calls -- */
 
 static uint64_t make_fingerprint(const struct grpc_method *method, const char *bytes, size_t size) {
+    uint64_t words[2 * FINGERPRINT_BYTES / sizeof(uint64_t)] = {0};
     size_t part = size < FINGERPRINT_BYTES ? size : FINGERPRINT_BYTES;
-    uint64_t hash = fnv_add((uintptr_t)method ^ size << 32, bytes, part);
-    return size > part ? fnv_add(hash, bytes + size - part, part) : hash;
+    memcpy(mempcpy(words, bytes, part), bytes + size - part, part);
+    uint64_t hash = (uintptr_t)method ^ size << 32;
+    for (size_t i = 0; i * sizeof *words < 2 * part; i++) {
+        hash = (hash ^ hash >> 29 ^ words[i]) * UINT64_C(0x9E3779B97F4A7C15);
+    }
+    return hash;
 }
 
 /* Returns true if the call repeats the refused one. A new call with the same request has a later deadline, because its
