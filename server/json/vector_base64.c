@@ -36,12 +36,12 @@ VECTOR_INLINE bytes_t decode_letters(bytes_t letters) {
 
 /* Returns the letter for each value below 64. */
 VECTOR_INLINE bytes_t encode_letters(bytes_t values) {
-    /* Index 0 is for the values 26 to 51, 1 to 12 for 52 to 63, and 13 for 0 to 25. */
+    /* Index 0 is for the values 0 to 25, 1 for 26 to 51, and 2 to 13 for 52 to 63. */
     enum { DIGIT = (uint8_t)('0' - 52), PLUS = (uint8_t)('+' - 62), SLASH = (uint8_t)('/' - 63) };
-    static const uint8_t offsets[16] = {'a' - 26, DIGIT, DIGIT, DIGIT, DIGIT, DIGIT, DIGIT,
-                                        DIGIT,    DIGIT, DIGIT, DIGIT, PLUS,  SLASH, 'A'};
-    bytes_t is_upper = (bytes_t)(bytes_subtract(values, 25) == 0);
-    return values + bytes_look_up(offsets, bytes_subtract(values, 51) | (is_upper & 13));
+    static const uint8_t offsets[16] = {'A',   'a' - 26, DIGIT, DIGIT, DIGIT, DIGIT, DIGIT,
+                                        DIGIT, DIGIT,    DIGIT, DIGIT, DIGIT, PLUS,  SLASH};
+    typedef int8_t signed_t __attribute__((vector_size(sizeof(bytes_t)))); /* AVX2 compares only signed bytes. */
+    return values + bytes_look_up(offsets, bytes_subtract(values, 51) - (bytes_t)((signed_t)values > 25));
 }
 
 #endif
@@ -54,7 +54,9 @@ VECTOR_TARGET size_t vector_encode_base64(const char *bytes, size_t size, char *
     /* Spreads the bytes a, b, c of each group over two 16-bit numbers: ab and bc. */
     const __m256i spread = _mm256_broadcastsi128_si256(_mm_setr_epi8(1, 0, 2, 1, 4, 3, 5, 4, 7, 6, 8, 7, 10, 9, 11, 10));
     size_t count = 0;
-    for (; (count + STEP) * 3 + 4 <= size; count += STEP) { /* Each half loads 16 bytes, and uses 12. */
+#pragma GCC unroll 4
+    for (size_t left = size < 4 ? 0 : (size - 4) / 3 / STEP; left > 0;
+         left--, count += STEP) { /* Each half loads 16 bytes, and uses 12. */
         const char *at = bytes + count * 3;
         __m256i pairs = _mm256_shuffle_epi8(_mm256_loadu2_m128i((const void *)(at + 12), (const void *)at), spread);
         /* The multiplications shift the two numbers by different amounts. */
@@ -69,7 +71,8 @@ VECTOR_TARGET size_t vector_decode_base64(const char *text, size_t size, char *o
     const __m256i gather =
         _mm256_broadcastsi128_si256(_mm_setr_epi8(2, 1, 0, 6, 5, 4, 10, 9, 8, 14, 13, 12, -1, -1, -1, -1));
     size_t count = 0;
-    for (; (count + STEP) * 4 <= size; count += STEP) {
+#pragma GCC unroll 4
+    for (size_t left = size / 4 / STEP; left > 0; left--, count += STEP) {
         bytes_t letters = bytes_load(text + count * 4);
         if (bytes_have_high_bit(mark_invalid(letters))) {
             break;
