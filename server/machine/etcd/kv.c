@@ -1,27 +1,12 @@
 #include "server/machine/etcd/kv.h"
 
-#include <assert.h>
-#include <string.h>
-
-enum { NUMBERS = 4, NUMBERS_SIZE = NUMBERS * sizeof(int64_t) };
-
 struct pair *kv_pair(const struct kv *kv) {
-    const int64_t numbers[NUMBERS] = {kv->create_revision, kv->mod_revision, kv->version, kv->lease};
-    return pair_create_joined(kv->key.data, kv->key.size, (struct json_span){(const char *)numbers, NUMBERS_SIZE},
+    const int64_t numbers[KV_NUMBERS] = {kv->create_revision, kv->mod_revision, kv->version, kv->lease};
+    return pair_create_joined(kv->key.data, kv->key.size, (struct json_span){(const char *)numbers, sizeof numbers},
                               kv->value);
 }
 
-struct kv kv_of(const struct pair *pair) {
-    struct json_span all = pair_value(pair);
-    int64_t numbers[NUMBERS];
-    assert(all.size >= NUMBERS_SIZE);
-    memcpy(numbers, all.data, NUMBERS_SIZE);
-    return (struct kv){
-        .create_revision = numbers[0],
-        .mod_revision = numbers[1],
-        .version = numbers[2],
-        .lease = numbers[3],
-        .key = kv_key(pair),
-        .value = {.data = all.data + NUMBERS_SIZE, .size = all.size - NUMBERS_SIZE},
-    };
+void kv_inherit(struct pair *pair, const struct pair *previous) {
+    const int64_t numbers[] = {kv_of(previous).create_revision, kv_of(pair).mod_revision, kv_of(previous).version + 1};
+    memcpy(pair->bytes + pair->key_size, numbers, sizeof numbers);
 }

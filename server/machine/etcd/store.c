@@ -88,19 +88,16 @@ static struct pair *replace_pair(struct store *store, struct json_span key, stru
 }
 
 const struct pair *store_put(struct store *store, struct json_span key, struct json_span value, int64_t lease) {
-    const struct pair *before = store_get(store, key);
     int64_t revision = store->revision + 1;
     struct kv kv = {
         .create_revision = revision, .mod_revision = revision, .version = 1, .lease = lease, .key = key, .value = value};
-    if (before != NULL) {
-        struct kv old = kv_of(before);
-        kv.create_revision = old.create_revision;
-        kv.version = old.version + 1;
-    }
     struct pair *pair = kv_pair(&kv);
     /* The quota no longer counts garbage, so a put frees at least as much of it as it allocates. */
     cow_garbage_collect(&store->garbage, 1 + (kv_size(pair) / sizeof(struct cow_node)));
     struct pair *previous = replace_pair(store, key, pair);
+    if (previous != NULL) {
+        kv_inherit(pair, previous);
+    }
     history_add(&store->history,
                 (struct etcd_change){.revision = revision, .pair = pair_retain(pair), .previous = previous});
     return previous;

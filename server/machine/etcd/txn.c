@@ -168,7 +168,7 @@ check_operations(const struct store *store, const struct etcd_txn *txn,
 /* -- Execution -- */
 
 static void put_key(struct store *store, const struct etcd_put *put, struct json_writer *writer) {
-    const struct pair *before = store_get(store, put->key);
+    const struct pair *before = put->ignore_value || put->ignore_lease ? store_get(store, put->key) : NULL;
     struct json_span value = put->value;
     int64_t lease = put->lease;
     if (before != NULL && put->ignore_value) {
