@@ -21,17 +21,8 @@ bool lease_id_lacks_secret(const void *state) {
 }
 
 bool lease_id_needs_secret(struct json_span command) {
-    if (command.size == 0 || json_type(command) != JSON_OBJECT) {
-        return false;
-    }
-    struct json_cursor cursor = json_open(command);
-    for (struct json_span name, body; json_next_member(&cursor, &name, &body);) {
-        if (json_string_is(name, etcd_call_name(ETCD_CALL_GRANT)) ||
-            json_string_is(name, etcd_call_name(ETCD_CALL_PUT_EXPIRING))) {
-            return true;
-        }
-    }
-    return false;
+    enum etcd_call call = etcd_request_find_call(command, true);
+    return call == ETCD_CALL_GRANT || call == ETCD_CALL_PUT_EXPIRING;
 }
 
 void lease_id_write_secret(const char random[MACHINE_SECRET_RANDOM_BYTES], struct json_writer *writer) {

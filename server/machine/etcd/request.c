@@ -195,15 +195,24 @@ static bool find_call(struct json_span name, enum etcd_call *out_call) {
     return false;
 }
 
-bool etcd_request_has_late_call(struct json_span text) {
+/* Reads the name of the next member, but not its value, which may be long. Returns false if there is none. */
+static bool peek_name(struct json_cursor cursor, struct json_span *out_name) {
+    return json_next_element(&cursor, out_name);
+}
+
+enum etcd_call etcd_request_find_call(struct json_span text, bool skips_scope) {
     struct json_span name;
-    struct json_span body;
-    enum etcd_call call;
-    if (json_type(text) != JSON_OBJECT) {
-        return false;
+    enum etcd_call call = ETCD_CALLS;
+    struct json_cursor cursor = json_open(text.size > 0 && json_type(text) == JSON_OBJECT ? text : json_span_of("{}"));
+    while (peek_name(cursor, &name) && !find_call(name, &call) && skips_scope && json_string_is(name, "within")) {
+        (void)json_next_member(&cursor, &name, &(struct json_span){0});
     }
-    struct json_cursor cursor = json_open(text);
-    return json_next_member(&cursor, &name, &body) && find_call(name, &call) && calls[call].is_late;
+    return call;
+}
+
+bool etcd_request_has_late_call(struct json_span text) {
+    enum etcd_call call = etcd_request_find_call(text, false);
+    return call != ETCD_CALLS && calls[call].is_late;
 }
 
 static const char *validate_expiring_put(const struct etcd_expiring_put *put) {
@@ -297,13 +306,12 @@ static bool check_single_call(struct json_cursor *cursor, enum etcd_call first, 
 /* Reads the member "within" if it is the next one. Returns false if it is malformed. */
 static bool read_scope(struct json_cursor *cursor, struct etcd_request *out_request, struct etcd_arena *arena,
                        struct etcd_why *out_why) {
-    struct json_cursor rest = *cursor;
     struct json_span name;
     struct json_span body;
-    if (!json_index_next_member(arena->index, &rest, &name, &body) || !json_string_is(name, "within")) {
+    if (!peek_name(*cursor, &name) || !json_string_is(name, "within")) {
         return true;
     }
-    *cursor = rest;
+    (void)json_index_next_member(arena->index, cursor, &name, &body);
     out_request->scope = etcd_arena_alloc(arena, sizeof *out_request->scope);
     return etcd_message_read(&scope_message, body, out_request->scope, arena, out_why);
 }

@@ -206,6 +206,8 @@ bool etcd_request_read_at(uint32_t level, const char *text, size_t size, struct 
 
 /* Returns true if the request's first member names a call that exists only from MACHINE_LEVEL_EVENTS on. */
 bool etcd_request_has_late_call(struct json_span text);
+/* Returns the call that the first member names, or ETCD_CALLS. With `skips_scope`, "within" does not count. */
+enum etcd_call etcd_request_find_call(struct json_span text, bool skips_scope);
 
 /* The functions below turn a request that arrives in another encoding into a command or query. */
 
