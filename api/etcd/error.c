@@ -9,6 +9,7 @@
 #define PERMISSION_DENIED "etcdserver: permission denied"
 
 const struct gateway_error gateway_response_dropped = {.code = GRPC_UNKNOWN, .text = GRPC_RESPONSE_DROPPED};
+const struct gateway_error gateway_malformed_result = {.code = GRPC_UNKNOWN, .text = "the leader's result is malformed"};
 const struct gateway_error gateway_no_watch_memory = {.code = GRPC_UNAVAILABLE,
                                                       .text = "etcdserver: too many watches are open at once",
                                                       .name = "overloaded",
@@ -22,8 +23,8 @@ struct gateway_error gateway_error_of_machine(const struct etcd_error *error) {
 bool gateway_read_error(struct json_span result, char text[PROBLEM_DETAIL_SIZE], struct gateway_error *out_error) {
     struct json_span message;
     uint64_t code;
-    if (!reply_is_error(result) || !json_member(result, "error", &message) || message.size >= PROBLEM_DETAIL_SIZE ||
-        !json_member_uint64(result, "code", 16, &code)) {
+    if (!reply_is_error(result) || !json_member(result, "error", &message) || json_type(message) != JSON_STRING ||
+        message.size >= PROBLEM_DETAIL_SIZE || !json_member_uint64(result, "code", 16, &code)) {
         return false;
     }
     text[json_string_decode(message, text)] = '\0';

@@ -65,8 +65,8 @@ struct gateway_transport {
     void (*fail)(struct gateway_call *call, const struct gateway_error *error);
     /* Streams only: sends one message, whose header the caller has set. */
     void (*send)(struct gateway_call *call, const struct etcd_message *schema, const void *message);
-    /* LeaseKeepAlive only: sends a result of the state machine as one message. */
-    void (*send_result)(struct gateway_call *call, struct json_span result);
+    /* LeaseKeepAlive only: sends a result of the state machine as one message. Returns false if it is malformed. */
+    bool (*send_result)(struct gateway_call *call, struct json_span result);
     /* Streams only: returns true if the send buffer has space for another message. */
     bool (*has_space)(struct gateway_call *call);
     /* Streams and gRPC only: ends the call without an error. */
@@ -209,6 +209,8 @@ void gateway_read(struct gateway_call *call, struct api_read read, void (*on_rea
 /* -- error.c -- */
 
 extern const struct gateway_error gateway_response_dropped;
+/* The error for a result that is no response to its call. The command may have taken effect. */
+extern const struct gateway_error gateway_malformed_result;
 /* The error for a watch or an observer that the account of memory rejects. etcd's clients resume after it. */
 extern const struct gateway_error gateway_no_watch_memory;
 struct gateway_error gateway_error_of_machine(const struct etcd_error *error);

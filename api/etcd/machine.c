@@ -40,6 +40,8 @@ static void respond_result(struct gateway_call *call, struct json_span result) {
             error.name = problem_name(PROBLEM_KEY_NOT_FOUND); /* The lease is gone, as requested, so the call is served. */
         }
         call->transport->fail(call, &error);
+    } else if (!reply_has_header(result)) {
+        call->transport->fail(call, &gateway_malformed_result);
     } else {
         call->transport->respond_result(call, result);
     }

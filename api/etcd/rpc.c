@@ -5,6 +5,7 @@
 
 #include <assert.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 enum {
     TIMEOUT_MS = 7000,            /* etcd's request timeout, after which its clients expect an error. */
@@ -14,16 +15,16 @@ enum {
 
 /* -- Responses -- */
 
-static void write_and_send(struct gateway_call *call, const struct etcd_message *schema, const void *message,
-                           struct protobuf_writer writer) {
-    protobuf_write(schema, message, &writer);
+static void send_output(struct gateway_call *call, struct protobuf_writer *writer) {
     size_t size;
-    char *bytes = protobuf_take(&writer, &size);
+    char *bytes = protobuf_take(writer, &size);
     grpc_send(call->rpc, bytes, size);
 }
 
 static void send_message(struct gateway_call *call, const struct etcd_message *schema, const void *message) {
-    write_and_send(call, schema, message, (struct protobuf_writer){0});
+    struct protobuf_writer writer = {0};
+    protobuf_write(schema, message, &writer);
+    send_output(call, &writer);
 }
 
 static void end_call(struct gateway_call *call, enum grpc_code code, const char *text) {
@@ -38,28 +39,40 @@ static void respond_message(struct gateway_call *call, const struct etcd_message
 }
 
 /* Converts the state machine's JSON to protobuf, by parsing it with the schema that wrote it. */
-static void send_result(struct gateway_call *call, struct json_span result) {
+static bool send_result(struct gateway_call *call, struct json_span result) {
     const struct etcd_message *schema = etcd_response_schema(call->method->machine_call);
     struct etcd_arena arena = {.keeps_base64 = true};
     struct etcd_why why;
     void *message = etcd_arena_alloc(&arena, schema->size);
-    bool parsed = etcd_message_read(schema, result, message, &arena, &why);
-    assert(parsed);
-    (void)parsed;
     struct etcd_header **header = message; /* The header is the first member of every response. */
-    struct etcd_header full_header = gateway_header(call->api, *header != NULL ? (uint64_t)(*header)->revision : 0);
-    *header = &full_header;
     struct protobuf_writer writer = {.decodes_base64 = true};
-    if (result.size > MEASURED_BYTES_MIN) { /* A buffer that grows would take up to twice the size. */
-        protobuf_reserve(schema, message, &writer);
+    writer.failed = !etcd_message_read(schema, result, message, &arena, &why) || *header == NULL;
+    if (!writer.failed) {
+        **header = gateway_header(call->api, (uint64_t)(*header)->revision);
+        if (result.size > MEASURED_BYTES_MIN) { /* A buffer that grows would take up to twice the size. */
+            protobuf_reserve(schema, message, &writer);
+        }
+        protobuf_write(schema, message, &writer);
     }
-    write_and_send(call, schema, message, writer);
     etcd_arena_free(&arena);
+    if (writer.failed) {
+        free(writer.data);
+        return false;
+    }
+    send_output(call, &writer);
+    return true;
 }
 
 static void respond_result(struct gateway_call *call, struct json_span result) {
-    send_result(call, result);
-    end_call(call, GRPC_OK, NULL);
+    uint64_t revision;
+    if (reply_read_bare(result, &revision)) {
+        struct etcd_header header = gateway_header(call->api, revision);
+        respond_message(call, &etcd_header_response, &(struct etcd_response){.header = &header});
+    } else if (send_result(call, result)) {
+        end_call(call, GRPC_OK, NULL);
+    } else {
+        call->transport->fail(call, &gateway_malformed_result);
+    }
 }
 
 static void fail_call(struct gateway_call *call, const struct gateway_error *error) {
@@ -174,7 +187,8 @@ void gateway_rpc_message(struct grpc_call *rpc, const char *bytes, size_t size) 
     struct etcd_arena arena = {0};
     struct etcd_why why;
     const struct etcd_message *schema = gateway_request_schema(method);
-    void *message = etcd_arena_alloc(&arena, schema->size);
+    struct etcd_request request; /* Its union holds any request to the state machine. */
+    void *message = method->request == NULL ? &request.range : etcd_arena_alloc(&arena, schema->size);
     if (!protobuf_read(schema, (struct json_span){bytes, size}, message, &arena, &why)) {
         grpc_end(rpc, GRPC_INTERNAL, why.text);
     } else {

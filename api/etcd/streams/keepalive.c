@@ -79,12 +79,12 @@ static void on_renewed(void *context, const struct message_outcome *outcomes, si
             fail_with_problem(call, &outcomes[i].problem);
             return;
         }
-        if (outcomes[i].omitted) {
+        if (outcomes[i].omitted || !reply_has_header(outcomes[i].result) ||
+            !call->transport->send_result(call, outcomes[i].result)) {
             call->may_take_effect = true;
-            fail_call(call, gateway_response_dropped);
+            fail_call(call, outcomes[i].omitted ? gateway_response_dropped : gateway_malformed_result);
             return;
         }
-        call->transport->send_result(call, outcomes[i].result);
     }
     end_if_finished(call);
 }
@@ -149,7 +149,7 @@ void gateway_keepalive_half_closed(struct grpc_call *rpc) {
 
 /* -- JSON. As in etcd, a malformed message ends the stream silently, unless it is the first. -- */
 
-static void write_line(struct gateway_call *call, struct json_span result) {
+static bool write_line(struct gateway_call *call, struct json_span result) {
     struct json_writer *lines = &((struct renewals *)call->state)->lines;
     json_write_object_begin(lines);
     json_write_name(lines, "result");
@@ -157,6 +157,7 @@ static void write_line(struct gateway_call *call, struct json_span result) {
     json_write_object_end(lines);
     json_write_bytes(lines, "\n", 1);
     lines->need_comma = false;
+    return true;
 }
 
 static void send_lines(struct gateway_call *call) {

@@ -91,6 +91,19 @@ void reply_error(struct json_writer *writer, const struct etcd_error *error) {
     json_write_object_end(writer);
 }
 
+bool reply_has_header(struct json_span result) {
+    static const char prefix[] = "{\"header\":{";
+    return result.size >= sizeof prefix && memcmp(result.data, prefix, sizeof prefix - 1) == 0;
+}
+
+bool reply_read_bare(struct json_span result, uint64_t *out_revision) {
+    static const char prefix[] = "{\"header\":{\"revision\":\"";
+    const size_t others = strlen(prefix) + strlen("\"}}");
+    return result.size > others && memcmp(result.data, prefix, strlen(prefix)) == 0 &&
+           json_number_uint64((struct json_span){result.data + strlen(prefix), result.size - others}, INT64_MAX,
+                              out_revision);
+}
+
 bool reply_is_error(struct json_span result) {
     static const char prefix[] = "{\"error\":";
     return result.size >= sizeof prefix && memcmp(result.data, prefix, sizeof prefix - 1) == 0;

@@ -40,6 +40,10 @@ void reply_kv_member(struct json_writer *writer, const char *name, const struct 
 void reply_error(struct json_writer *writer, const struct etcd_error *error);
 /* Returns true if reply_error has written the result. */
 bool reply_is_error(struct json_span result);
+/* Returns true if the result begins with a header, as all do that are no errors. */
+bool reply_has_header(struct json_span result);
+/* Returns true if the result, which must be valid JSON, has nothing but the revision, like that of most puts. */
+bool reply_read_bare(struct json_span result, uint64_t *out_revision);
 /* Decodes the TEXT of such a result, which the state hash fixes and sessions store. Returns the error above if it reports a
  * limit, and otherwise NULL. */
 const struct etcd_error *reply_find_limit_error(const char *text);

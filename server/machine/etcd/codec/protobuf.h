@@ -25,6 +25,7 @@ struct protobuf_writer {
     size_t capacity;
     bool count_only;     /* Store no bytes, and only add up `size`. */
     bool decodes_base64; /* The messages hold their bytes as base64_write encodes them (`keeps_base64` of the arena). */
+    bool failed;         /* Some base64 was malformed, so the output must not be used. */
 };
 
 /* Allocates exactly the space for a message. The writer must have no buffer yet. */

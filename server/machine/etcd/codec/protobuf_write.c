@@ -3,7 +3,6 @@
 #include "server/base/memory.h"
 #include "server/machine/etcd/codec/base64.h"
 
-#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -46,35 +45,35 @@ static void put_decoded(struct protobuf_writer *writer, struct json_span text) {
     size_t size = letters * 3 / 4;
     char *space = size > 0 ? reserve_front(writer, size) : NULL;
     bool decoded = space == NULL || base64_decode(text, space, &size, &(size_t){0});
-    assert(decoded && size == letters * 3 / 4);
+    writer->failed |= !decoded || size != letters * 3 / 4;
 }
 
-static void put_varint(struct protobuf_writer *writer, uint64_t number) {
-    if (number < 0x80) { /* The common case: tags, sizes and versions. */
-        char *space = reserve_front(writer, 1);
-        if (space != NULL) {
-            *space = (char)number;
-        }
-        return;
+static size_t measure_varint(uint64_t number) {
+    return number < 0x80 ? 1 : (70 - (unsigned)__builtin_clzll(number)) / 7;
+}
+
+/* Returns the end of the output. */
+static char *encode_varint(char *at, uint64_t number) {
+    for (; number >= 0x80; number >>= 7) {
+        *at++ = (char)(number | 0x80);
     }
-    size_t size = 1;
-    for (uint64_t rest = number >> 7; rest > 0; rest >>= 7) {
-        size++;
-    }
-    char *space = reserve_front(writer, size);
-    for (size_t i = 0; space != NULL && i < size; i++, number >>= 7) {
-        space[i] = (char)((number & 0x7F) | (i + 1 < size ? 0x80 : 0));
+    *at = (char)number;
+    return at + 1;
+}
+
+/* Prepends a field's tag and the number that follows it: the value, or its size. */
+static inline void put_tagged(struct protobuf_writer *writer, const struct etcd_field *field, unsigned wire,
+                              uint64_t number) {
+    unsigned tag = field->number << 3 | wire;
+    char *space = reserve_front(writer, measure_varint(tag) + measure_varint(number));
+    if (space != NULL) {
+        (void)encode_varint(encode_varint(space, tag), number);
     }
 }
 
-static void put_tag(struct protobuf_writer *writer, const struct etcd_field *field, unsigned wire) {
-    put_varint(writer, (uint64_t)field->number << 3 | wire);
-}
-
-static void put_number(struct protobuf_writer *writer, const struct etcd_field *field, uint64_t number) {
+static inline void put_number(struct protobuf_writer *writer, const struct etcd_field *field, uint64_t number) {
     if (number != 0) {
-        put_varint(writer, number);
-        put_tag(writer, field, VARINT);
+        put_tagged(writer, field, VARINT, number);
     }
 }
 
@@ -85,15 +84,13 @@ static void put_span(struct protobuf_writer *writer, const struct etcd_field *fi
     } else {
         put_bytes(writer, bytes.data, bytes.size);
     }
-    put_varint(writer, writer->size - before);
-    put_tag(writer, field, SIZED);
+    put_tagged(writer, field, SIZED, writer->size - before);
 }
 
 static void put_message(struct protobuf_writer *writer, const struct etcd_field *field, const void *message) {
     size_t before = writer->size;
     protobuf_write(field->schema, message, writer);
-    put_varint(writer, writer->size - before);
-    put_tag(writer, field, SIZED);
+    put_tagged(writer, field, SIZED, writer->size - before);
 }
 
 static void put_list(struct protobuf_writer *writer, const struct etcd_field *field, const struct etcd_list *list) {
@@ -109,13 +106,13 @@ static void put_list(struct protobuf_writer *writer, const struct etcd_field *fi
 static void put_enums(struct protobuf_writer *writer, const struct etcd_field *field, uint32_t bits) {
     for (int32_t i = field->names->count; i-- > 0;) {
         if ((bits & UINT32_C(1) << i) != 0) {
-            put_varint(writer, (uint64_t)i);
-            put_tag(writer, field, VARINT);
+            put_tagged(writer, field, VARINT, (uint64_t)i);
         }
     }
 }
 
-static void put_field(struct protobuf_writer *writer, const struct etcd_field *field, const void *place) {
+__attribute__((always_inline)) static inline void put_field(struct protobuf_writer *writer, const struct etcd_field *field,
+                                                            const void *place) {
     switch (field->kind) {
     case ETCD_BYTES:
     case ETCD_TEXT:

@@ -97,6 +97,60 @@ START_TEST(keys_and_leases_mean_the_same_as_in_json) {
 }
 END_TEST
 
+static const struct {
+    const char *result;
+    bool has_header; /* The JSON transport passes such a result on without reading it. */
+} malformed_results[] = {
+    {"7", false},
+    {"{}", false},
+    {"{\"error\":1,\"code\":3}", false},
+    {"{\"header\":{},\"header\":null}", true},
+    {"{\"header\":{\"revision\":\"x\"}}", true},
+    {"{\"header\":{},\"ID\":[],\"prev_kv\":{\"key\":\"Y!==\"}}", true},
+    {"{\"header\":{},\"ID\":[],\"prev_kv\":{\"key\":\"YWJjZ\"}}", true},
+};
+
+static const char *leader_result;
+
+static enum machine_verdict apply_malformed(void *state, uint64_t index, const char *command, size_t size,
+                                            struct machine_output result) {
+    (void)state;
+    (void)index;
+    (void)command;
+    (void)size;
+    result.append(result.context, leader_result, strlen(leader_result));
+    return MACHINE_DONE;
+}
+
+START_TEST(malformed_result_fails_only_its_call) {
+    static const char why[] = "the leader's result is malformed";
+    static const char request[] = "{\"key\":\"YQ==\",\"ID\":9}";
+    struct harness *harness = gateway_begin();
+    struct caller *caller = caller_open(harness);
+    put(caller, request);
+    struct machine broken = *machine_etcd();
+    broken.apply = apply_malformed;
+    harness->node->machine = &broken;
+    leader_result = malformed_results[_i].result;
+    check_failure(caller, "/etcdserverpb.KV/Put", etcd_request_schema(ETCD_CALL_PUT), request, "2", why);
+    check_failure(caller, "/etcdserverpb.Lease/LeaseKeepAlive", etcd_request_schema(ETCD_CALL_KEEPALIVE), request, "2",
+                  why);
+    if (!malformed_results[_i].has_header) {
+        char error[256];
+        snprintf(error, sizeof error, "{\"error\":\"%s\",\"message\":\"%s\",\"code\":2}", why, why);
+        check_post(harness, "/v3/kv/put", request, 500, error);
+        snprintf(error, sizeof error,
+                 "{\"error\":{\"grpc_code\":2,\"code\":2,\"http_code\":500,\"message\":\"%s\",\"http_status\":\"%s\"}}",
+                 why, "Internal Server Error");
+        check_post(harness, "/v3/lease/keepalive", request, 500, error);
+    }
+    harness->node->machine = machine_etcd();
+    put(caller, request);
+    caller_close(caller);
+    gateway_end(harness);
+}
+END_TEST
+
 START_TEST(write_size_limit_and_its_error_match_etcd) {
     struct harness *harness = gateway_begin();
     struct caller *caller = caller_open(harness);
@@ -487,6 +541,8 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, recorded_etcdctl_connection_is_served);
     tcase_add_test(tcase, keys_and_leases_mean_the_same_as_in_json);
+    tcase_add_loop_test(tcase, malformed_result_fails_only_its_call, 0,
+                        (int)(sizeof malformed_results / sizeof malformed_results[0]));
     tcase_add_loop_test(tcase, write_size_limit_and_its_error_match_etcd, 0, 3);
     tcase_add_loop_test(tcase, large_range_is_read_at_one_revision, 0, 2);
     tcase_add_test(tcase, one_stream_has_several_watches);
