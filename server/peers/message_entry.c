@@ -29,25 +29,42 @@ const char *message_entry_type_name(enum raft_entry_type type) {
     return "";
 }
 
-/* Writes the entry's object up to the name of the member "command". */
-static void write_entry_head(const struct raft_entry *entry, struct json_writer *writer) {
+/* The members from "term" to "time_ms" of an entry that is already written. The commands of one turn repeat them. */
+struct written_members {
+    const struct raft_entry *command; /* NULL unless that entry is a command. */
+    size_t offset;                    /* In the writer. */
+    size_t size;
+};
+
+static void write_common_members(const struct raft_entry *entry, struct written_members *last, struct json_writer *writer) {
+    if (last->command != NULL && entry->type == RAFT_COMMAND && entry->id.term == last->command->id.term &&
+        entry->time_ms == last->command->time_ms) {
+        json_writer_reserve(writer, last->size); /* The source must not move during the copy. */
+        json_write_bytes(writer, writer->data + last->offset, last->size);
+        return;
+    }
+    size_t offset = writer->size;
+    json_write_member_uint64(writer, "term", entry->id.term);
+    json_write_member_text(writer, "type", cluster_entry_is(entry) ? cluster_type : message_entry_type_name(entry->type));
+    json_write_optional_uint64(writer, "time_ms", entry->time_ms);
+    *last = (struct written_members){entry->type == RAFT_COMMAND ? entry : NULL, offset, writer->size - offset};
+}
+
+/* Writes the entry's object. `body` is NULL, or has `writer` as its frame and may share the command. */
+static void write_entry(const struct raft_entry *entry, struct written_members *last, struct json_writer *writer,
+                        struct message_body *body) {
     json_write_object_begin(writer);
     json_write_member_uint64(writer, "index", entry->id.index);
-    json_write_member_uint64(writer, "term", entry->id.term);
-    bool own = cluster_entry_is(entry);
-    json_write_member_text(writer, "type", own ? cluster_type : message_entry_type_name(entry->type));
-    json_write_optional_uint64(writer, "time_ms", entry->time_ms);
+    write_common_members(entry, last, writer);
     struct origin origin = origin_of_entry(entry);
     origin_write_members(&origin, writer);
     if (stamp_of_entry(entry).size > 0) {
         json_write_member_value(writer, "stamp", stamp_of_entry(entry));
     }
     json_write_name(writer, "command");
-}
-
-void message_entry_write(const struct raft_entry *entry, struct json_writer *writer) {
-    write_entry_head(entry, writer);
-    if (entry->type == RAFT_COMMAND || cluster_entry_is(entry)) {
+    if (body != NULL && message_body_shares(entry)) {
+        message_body_insert_command(body, entry);
+    } else if (entry->type == RAFT_COMMAND || cluster_entry_is(entry)) {
         json_write_value(writer, (struct json_span){entry->data, entry->size});
     } else {
         json_write_null(writer);
@@ -58,6 +75,10 @@ void message_entry_write(const struct raft_entry *entry, struct json_writer *wri
     json_write_object_end(writer);
 }
 
+void message_entry_write(const struct raft_entry *entry, struct json_writer *writer) {
+    write_entry(entry, &(struct written_members){0}, writer, NULL);
+}
+
 void message_entries_write(const struct raft_entry *entries, size_t count, struct message_body *body) {
     struct json_writer *writer = &body->frame;
     size_t size = 0;
@@ -66,14 +87,9 @@ void message_entries_write(const struct raft_entry *entries, size_t count, struc
     }
     json_writer_reserve(writer, size);
     json_write_array_begin(writer);
+    struct written_members last = {0};
     for (size_t i = 0; i < count; i++) {
-        if (message_body_shares(&entries[i])) {
-            write_entry_head(&entries[i], writer);
-            message_body_insert_command(body, &entries[i]);
-            json_write_object_end(writer);
-        } else {
-            message_entry_write(&entries[i], writer);
-        }
+        write_entry(&entries[i], &last, writer, body);
     }
     json_write_array_end(writer);
 }
@@ -165,10 +181,43 @@ static const char *read_origin(const struct origin *read, uint64_t time_ms, stru
     return time_ms != 0 && !has_time ? "is allowed only in command and session entries" : origin_check(&origin, out_name);
 }
 
+/* The text around an entry's index. Both spans are empty unless the entry has no key, and ends with a command. */
+struct entry_pattern {
+    struct json_span before;
+    struct json_span after; /* Ends where the command begins. */
+};
+
+static bool take_text(struct json_cursor *cursor, struct json_span text) {
+    bool matches =
+        text.size > 0 && text.size < (size_t)(cursor->end - cursor->at) && memcmp(cursor->at, text.data, text.size) == 0;
+    cursor->at += matches ? text.size : 0;
+    return matches;
+}
+
+/* Reads an entry whose text differs from that of `previous` only in index and command, as is usual for the commands of
+ * one turn. Returns false for any other text, valid or not. */
+static bool read_repetition(const struct json_index *index, struct json_span object, const struct entry_pattern *pattern,
+                            const struct raft_entry *previous, struct raft_entry *out_entry) {
+    struct json_cursor cursor = {object.data, object.data + object.size - 1};
+    struct json_span value;
+    uint64_t number;
+    if (!take_text(&cursor, pattern->before) || !json_next_element(&cursor, &value) ||
+        !take_text(&cursor, pattern->after) || !json_number_uint64(value, RAFT_NUMBER_MAX, &number) ||
+        number != previous->id.index + 1 || !json_index_next_element(index, &cursor, &value) || cursor.at != cursor.end ||
+        value.size > UINT32_MAX) {
+        return false;
+    }
+    *out_entry = *previous;
+    out_entry->id.index = number;
+    out_entry->data = value.data;
+    out_entry->size = (uint32_t)value.size;
+    return true;
+}
+
 /* Reads the entry behind `previous`. */
 static bool read_entry(const struct json_index *index, struct json_span object, struct message_place place,
                        struct raft_entry_id previous, raft_term term, struct buffer *body, struct raft_entry *entry,
-                       struct problem *out_problem) {
+                       struct entry_pattern *out_pattern, struct problem *out_problem) {
     struct raft_entry_id id = {.index = previous.index + 1};
     struct json_span type = {0};
     struct json_span payload;
@@ -209,6 +258,13 @@ static bool read_entry(const struct json_index *index, struct json_span object, 
     } else if (what == NULL) {
         what = read_payload(&fields[7], &fields[8], body, entry, &name);
     }
+    *out_pattern = (struct entry_pattern){0};
+    if (what == NULL && entry->type == RAFT_COMMAND && entry->key_size == 0 && fields[0].found &&
+        entry->data + entry->size == object.data + object.size - 1) {
+        const char *after = fields[0].value.data + fields[0].value.size;
+        out_pattern->before = (struct json_span){object.data, (size_t)(fields[0].value.data - object.data)};
+        out_pattern->after = (struct json_span){after, (size_t)(entry->data - after)};
+    }
     return what == NULL || message_field_refuse(out_problem, place, name, what);
 }
 
@@ -227,11 +283,13 @@ bool message_entries_read(const struct json_index *index, struct json_span array
     size_t capacity = 0;
     struct json_cursor cursor = json_open(array);
     struct json_span value;
+    struct entry_pattern pattern = {0};
     while (json_index_next_element(index, &cursor, &value)) {
         entries = memory_grow(entries, &capacity, count + 1, sizeof *entries);
         entries[count] = (struct raft_entry){0};
         struct message_place place = {"entries", count};
-        if (!read_entry(index, value, place, prev, term, body, &entries[count], out_problem)) {
+        bool repeats = count > 0 && read_repetition(index, value, &pattern, &entries[count - 1], &entries[count]);
+        if (!repeats && !read_entry(index, value, place, prev, term, body, &entries[count], &pattern, out_problem)) {
             message_entries_free(entries, count); /* The one that failed owes nothing. */
             return false;
         }

@@ -294,6 +294,72 @@ START_TEST(ten_thousand_entries_come_through_unchanged) {
 }
 END_TEST
 
+#define COMMON "\"term\":5,\"type\":\"command\",\"time_ms\":9"
+
+/* Entries that resemble each other, with "##" for the index. */
+static const char *const similar[] = {
+    "{\"index\":##," COMMON ",\"command\":1}",
+    "{\"index\": ##," COMMON ",\"command\": {\"a\":[2]}}",
+    "{\"index\":##," COMMON ",\"command\":3 }",
+    "{\"index\":##," COMMON ",\"command\":4,\"command\":5}",
+    "{\"index\":##," COMMON ",\"command\":6,\"time_ms\":8}",
+    "{\"index\":##," COMMON "1,\"command\":7}",
+    "{\"index\":##," COMMON ",\"index\":41,\"command\":1}",
+    "{\"index\":##," COMMON ",\"session\":3,\"seq\":1,\"command\":1}",
+    "{\"index\":##," COMMON ",\"idempotency_key\":\"k\",\"command\":1}",
+    "{\"index\":##," COMMON "}",
+    "{\"index\":##0," COMMON ",\"command\":1}",
+    "{\"index\":##.0," COMMON ",\"command\":1}",
+    "{\"other\":##," COMMON ",\"command\":1}",
+    "{\"index\":##,\"term\":6,\"type\":\"command\",\"time_ms\":9,\"command\":1}",
+    "{\"index\":##,\"term\":5,\"type\":\"session\",\"time_ms\":9,\"command\":null}",
+    "{\"index\":##,\"term\":5,\"type\":\"session\",\"time_ms\":9,\"command\":1}",
+    "##",
+};
+
+/* Reads the array after `*io_last`, which it advances, and appends the entries to `out`. Returns false if it is invalid. */
+static bool transcribe_entries(char *text, struct raft_entry_id *io_last, struct json_writer *out) {
+    raft_index index = io_last->index;
+    for (char *at = text; (at = strchr(at, '#')) != NULL;) {
+        at[0] = '4';
+        at[1] = (char)('0' + ++index % 10);
+    }
+    struct raft_entry *entries;
+    size_t count;
+    if (!read_entries(text, *io_last, 7, &entries, &count, &(struct problem){0})) {
+        return false;
+    }
+    struct message_body body = {0};
+    message_entries_write(entries, count, &body);
+    json_write_bytes(out, body.frame.data + 1, body.frame.size - 2);
+    json_write_raw(out, ",");
+    *io_last = entries[count - 1].id;
+    message_body_clear(&body);
+    message_entries_free(entries, count);
+    return true;
+}
+
+START_TEST(two_entries_mean_the_same_together_and_apart) {
+    enum { COUNT = sizeof similar / sizeof similar[0] };
+    for (size_t i = 0; i < (size_t)COUNT * COUNT; i++) {
+        char texts[3][256];
+        snprintf(texts[0], sizeof texts[0], "[%s]", similar[i / COUNT]);
+        snprintf(texts[1], sizeof texts[1], "[%s]", similar[i % COUNT]);
+        snprintf(texts[2], sizeof texts[2], "[%s,%s]", similar[i / COUNT], similar[i % COUNT]);
+        struct json_writer apart = {0};
+        struct json_writer together = {0};
+        struct raft_entry_id last = {40, 5};
+        bool is_valid = transcribe_entries(texts[0], &last, &apart) && transcribe_entries(texts[1], &last, &apart);
+        ck_assert(is_valid || i > 0);
+        ck_assert_msg(transcribe_entries(texts[2], &(struct raft_entry_id){40, 5}, &together) == is_valid, "%s", texts[2]);
+        ck_assert_msg(!is_valid || (apart.size == together.size && memcmp(apart.data, together.data, apart.size) == 0),
+                      "%s", texts[2]);
+        json_writer_discard(&apart);
+        json_writer_discard(&together);
+    }
+}
+END_TEST
+
 /* The commands are numbers around the size from which they are shared. */
 START_TEST(shared_commands_give_the_same_text) {
     enum { COUNT = 4, LARGE = MESSAGE_BODY_COPIED_MAX + 1 };
@@ -350,6 +416,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_origin_that_makes_no_sense_is_refused);
     tcase_add_test(tcase, a_configuration_must_be_one);
     tcase_add_test(tcase, ten_thousand_entries_come_through_unchanged);
+    tcase_add_test(tcase, two_entries_mean_the_same_together_and_apart);
     tcase_add_test(tcase, shared_commands_give_the_same_text);
 }
 
