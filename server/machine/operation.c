@@ -4,7 +4,7 @@
 
 /* The names have at most eight letters, and "op" comes first in most texts: comparing them one after the other is quicker
  * than anything cleverer. */
-static const char *const member_names[OPERATION_MEMBERS] = {
+static const char member_names[OPERATION_MEMBERS][sizeof(uint64_t) + 1] = {
     [OPERATION_OP] = "op",
     [OPERATION_KEY] = "key",
     [OPERATION_VALUE] = "value",
@@ -36,7 +36,21 @@ enum operation_member operation_find_member(struct json_span name) {
     return member;
 }
 
-bool operation_read(const char *text, size_t size, struct operation *out_operation) {
+/* Like operation_find_member, but compares a name without escapes as one word. The text ends at `end`. */
+static enum operation_member find_member(struct json_span name, const char *end) {
+    const struct json_span letters = json_string_inside(name);
+    if (letters.size < sizeof(uint64_t) && (size_t)(end - letters.data) >= sizeof(uint64_t)) {
+        uint64_t word = json_word_load(letters.data) & ~(UINT64_MAX << 8 * letters.size);
+        for (enum operation_member member = OPERATION_OP; member < OPERATION_MEMBERS; member++) {
+            if (word == json_word_load(member_names[member])) {
+                return member;
+            }
+        }
+    }
+    return operation_find_member(name);
+}
+
+__attribute__((flatten)) bool operation_read(const char *text, size_t size, struct operation *out_operation) {
     struct json_span object = {.data = text, .size = size};
     if (json_type(object) != JSON_OBJECT) {
         return false;
@@ -44,12 +58,12 @@ bool operation_read(const char *text, size_t size, struct operation *out_operati
     *out_operation = (struct operation){.object = object};
     struct json_cursor cursor = json_open(object);
     struct json_span name;
-    struct json_span value;
-    while (json_next_member(&cursor, &name, &value)) {
-        enum operation_member member = operation_find_member(name);
+    for (const char *value; (value = json_find_next_value(cursor, &name)) != NULL;) {
+        enum operation_member member = find_member(name, text + size);
+        cursor.at = json_skip_value(value, cursor.end);
         out_operation->present |= UINT32_C(1) << member;
         if (member < OPERATION_MEMBERS) {
-            out_operation->members[member] = value;
+            out_operation->members[member] = (struct json_span){value, (size_t)(cursor.at - value)};
         }
     }
     return true;

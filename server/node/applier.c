@@ -130,7 +130,8 @@ static void run_machine(struct node *node, const struct raft_entry *entry, const
 
 static void apply_command(struct node *node, const struct raft_entry *entry, struct message_outcome *outcome) {
     const struct origin given = origin_of_entry(entry);
-    struct origin_key key = {.size = 0};
+    struct origin_key key;
+    key.size = 0; /* An initializer would clear all its bytes. */
     if (given.key.size > 0 && entry->session == 0) {
         key = origin_read_key(given.key);
     }

@@ -93,8 +93,10 @@ static void remove_prefix(struct hashmap *map, const struct hashmap_command *com
 }
 
 static void set_value(struct hashmap *map, const struct hashmap_command *command, struct machine_output result) {
-    const struct pair *current = find_pair(map, &command->key);
-    if (hashmap_holds(map, &command->condition, current)) {
+    const struct hashmap_condition *condition = &command->condition;
+    bool has_condition = condition->equals.data != NULL || condition->absent.data != NULL || condition->has_modified;
+    const struct pair *current = has_condition ? find_pair(map, &command->key) : NULL;
+    if (hashmap_holds(map, condition, current)) {
         pair_release(store_value(map, command));
         operation_say(result, "{\"done\":true}");
     } else if (current == NULL) {
