@@ -2,6 +2,7 @@
 #include "api/raftctl/ctl.h"
 #include "api/raftctl/table.h"
 
+#include "server/members/members.h"
 #include "server/replies/response_json.h"
 #include "server/json/json.h"
 
@@ -88,13 +89,17 @@ static int find_member(const struct ctl *ctl, const char *word, uint64_t *out_id
     cJSON *configuration = response_json_parse(answer->body, answer->body_size);
     struct member list[LISTED_MAX];
     const size_t count = list_members(configuration, list);
-    uint64_t number = 0, found = 0;
+    uint64_t number = 0, found = 0, by_host = 0, host_count = 0;
     bool is_id = false, is_ambiguous = false;
     (void)options_number(word, 1, ID_MAX, &number);
     for (const struct member *member = list; member < list + count; member++) {
         char hexadecimal[24];
         snprintf(hexadecimal, sizeof hexadecimal, "%" PRIx64, member->id);
         is_id = is_id || member->id == number;
+        const struct json_span host = members_derive_name(member->id, response_json_text(member->json, "url"));
+        if (member->name[0] == '\0' && host.size > 0 && json_span_is(host, word)) {
+            by_host = host_count++ == 0 || by_host == member->id ? member->id : 0;
+        }
         if (member->name[0] != '\0' ? strcmp(word, member->name) == 0 || strcmp(word, hexadecimal) == 0
                                     : number == 0 && strcmp(word, hexadecimal) == 0) {
             is_ambiguous = is_ambiguous || (found != 0 && found != member->id);
@@ -102,6 +107,7 @@ static int find_member(const struct ctl *ctl, const char *word, uint64_t *out_id
         }
     }
     cJSON_Delete(configuration);
+    found = found != 0 ? found : by_host;
     *out_id = is_id || found == 0 ? number : found;
     if (*out_id == 0 || (is_ambiguous && !is_id)) {
         return ctl_wrong("%s the name or ID '%.200s'; raftctl members lists the IDs",

@@ -9,6 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
+enum { GENERATED_ID_MIN = 100000000 };
+
 const struct members_member *members_find(const struct members *members, raft_node_id id) {
     for (size_t i = 0; i < members->count; i++) {
         if (members->list[i].id == id) {
@@ -18,12 +20,27 @@ const struct members_member *members_find(const struct members *members, raft_no
     return NULL;
 }
 
+struct json_span members_derive_name(raft_node_id id, const char *url) {
+    const char *host = id >= GENERATED_ID_MIN && id < 10 * GENERATED_ID_MIN ? strstr(url, "://") : NULL;
+    host = host != NULL ? host + 3 : "";
+    const size_t size = strcspn(host, ".:[");
+    return (struct json_span){host, strspn(host, "0123456789") < size ? size : 0};
+}
+
+static struct json_span find_name(const struct members_member *member) {
+    const bool is_derived = member->profile.name[0] == '\0' && !member->unstarted;
+    return is_derived ? members_derive_name(member->id, member->url) : json_span_of(member->profile.name);
+}
+
 static bool has_usable_name(const struct members *members, const struct members_member *member) {
-    const char *name = member->profile.name;
-    const size_t size = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.");
-    bool is_usable = name[size] == '\0' && size < sizeof(struct members_label) && strspn(name, "0123456789") < size;
-    for (size_t i = 0; is_usable && i < members->count; i++) {
-        is_usable = &members->list[i] == member || strcmp(members->list[i].profile.name, name) != 0;
+    const struct json_span name = find_name(member);
+    bool is_usable = name.size < sizeof(struct members_label) && strspn(name.data, "0123456789") < name.size &&
+                     strspn(name.data, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.") >= name.size;
+    for (const struct members_member *other = members->list; is_usable && other < members->list + members->count; other++) {
+        /* A derived name never displaces a given one. */
+        const struct json_span taken =
+            member->profile.name[0] != '\0' ? json_span_of(other->profile.name) : find_name(other);
+        is_usable = other == member || taken.size != name.size || memcmp(taken.data, name.data, name.size) != 0;
     }
     return is_usable;
 }
@@ -41,7 +58,8 @@ struct members_label members_label(const struct members *members, raft_node_id i
     const struct members_member *member = members != NULL ? members_find(members, id) : NULL;
     struct members_label label;
     if (member != NULL && has_usable_name(members, member)) {
-        memcpy(label.text, member->profile.name, sizeof label.text);
+        const struct json_span name = find_name(member);
+        snprintf(label.text, sizeof label.text, "%.*s", (int)name.size, name.data);
     } else {
         snprintf(label.text, sizeof label.text, "%" PRIu64, id);
     }
@@ -51,7 +69,7 @@ struct members_label members_label(const struct members *members, raft_node_id i
 raft_node_id members_resolve_name(const struct members *members, const char *name, size_t size) {
     for (size_t i = 0; members != NULL && i < members->count; i++) {
         const struct members_member *member = &members->list[i];
-        if (text_equals(name, size, member->profile.name) && has_usable_name(members, member)) {
+        if (has_usable_name(members, member) && text_equals(name, size, members_label(members, member->id).text)) {
             return member->id;
         }
     }
@@ -65,7 +83,7 @@ void members_write_names(const struct members *members, struct json_writer *writ
             if (count++ == 0) {
                 json_write_member_object_begin(writer, "names");
             }
-            json_write_member_text(writer, members_label(NULL, member->id).text, member->profile.name);
+            json_write_member_text(writer, members_label(NULL, member->id).text, members_label(members, member->id).text);
         }
     }
     if (count > 0) {
@@ -140,7 +158,7 @@ bool members_is_learner(const struct members_member *member) {
 }
 
 raft_node_id members_id_of(uint64_t number) {
-    return 100000000 + number % 900000000;
+    return GENERATED_ID_MIN + number % (9 * GENERATED_ID_MIN);
 }
 
 bool members_set_peer_urls(struct members_member *member, const char *urls) {

@@ -59,6 +59,10 @@ const struct members_member *members_find(const struct members *members, raft_no
 /* Returns the first member with that name, or NULL. */
 const struct members_member *members_find_by_name(const struct members *members, const char *name);
 
+/* Returns a name for a member that was given none, if its ID has the nine digits of members_id_of: its host name up to the
+ * first dot, which borrows from `url`. The result is empty for another ID, and for an IP address. */
+struct json_span members_derive_name(raft_node_id id, const char *url);
+
 struct members_label {
     char text[64];
 };

@@ -504,7 +504,35 @@ START_TEST(a_label_is_the_name_only_if_that_is_unique_and_plain) {
 }
 END_TEST
 
+START_TEST(a_member_with_a_generated_id_is_named_after_its_host) {
+    static const struct {
+        struct members_member member;
+        const char *label;
+    } cases[] = {{{.id = 1, .url = "http://node1:8001"}, "1"},
+                 {{.id = 100000000, .url = "http://app_raftd_1:8001"}, "app_raftd_1"},
+                 {{.id = 999999999, .url = "https://raftd-0.raftd"}, "raftd-0"},
+                 {{.id = 100000001, .url = "http://10.0.0.1:8001"}, "100000001"},
+                 {{.id = 100000002, .url = "http://[fd00::1]:8001"}, "100000002"},
+                 {{.id = 100000003, .url = "http://twin:1"}, "100000003"},
+                 {{.id = 100000004, .url = "http://twin:2"}, "100000004"},
+                 {{.id = 100000005, .url = "http://host:1", .profile.name = "given"}, "given"},
+                 {{.id = 100000006, .url = "http://given:1"}, "100000006"},
+                 {{.id = 100000007, .url = "http://later:1", .unstarted = true}, "100000007"}};
+    static struct members members;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        members_add(&members, &cases[i].member);
+    }
+    for (size_t i = 0; i < members.count; i++) {
+        const struct members_label label = members_label(&members, cases[i].member.id);
+        ck_assert_str_eq(label.text, cases[i].label);
+    }
+    ck_assert_uint_eq(members_resolve_name(&members, "raftd-0", 7), 999999999);
+    ck_assert_uint_eq(members_resolve_name(&members, "twin", 4), 0);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, a_member_with_a_generated_id_is_named_after_its_host);
     tcase_add_test(tcase, a_label_is_the_name_only_if_that_is_unique_and_plain);
     tcase_add_test(tcase, members_stand_in_order_of_their_ids);
     tcase_add_test(tcase, an_id_is_added_once);
