@@ -24,11 +24,18 @@ mkdir -p "$work/here/build" "$work/somewhere/further/away"
 git ls-files -z | xargs -0 cp --parents --target-directory "$work/somewhere/further/away"
 # The first build reuses this tree's objects. Man pages are generated again, since they contain the date of the last commit.
 rm -rf build/man3 build/raftd.8 build/raftctl.1
-{ make deb DEB_BUILD=build && make -C "$work/somewhere/further/away" deb; } >"$work/log" 2>&1 || { cat "$work/log"; fail "the package cannot be made"; }
+{ make dist DEB_BUILD=build "DIST=$work/here/build" && make -C "$work/somewhere/further/away" deb; } >"$work/log" 2>&1 || { cat "$work/log"; fail "the package cannot be made"; }
 package=$(cd "$work/somewhere/further/away/build" && echo raftd_*.deb)
-cp "build/$package" "$work/here/build"
 cmp "$work/here/build/$package" "$work/somewhere/further/away/build/$package" || fail "two builds differ"
 check "two builds in two places are the same $(stat -c %s "$work/here/build/$package") bytes"
+
+make -s checksums "DIST=$work/here/build"
+[ "$(cd "$work/here/build" && sha256sum -c SHA256SUMS | grep -c 'OK$')" = 2 ] || fail "the package and the tarball lack checksums"
+tar -xf "$work/here/build/${package%.deb}.tar.gz" -C "$work"
+# The second option ends the program once it has loaded the state machine.
+error=$("$work/${package%.deb}/bin/raftd" --machine sqlite --data-dir /dev/null/data 2>&1 || true)
+[[ $error == */dev/null/data* ]] || fail "the tarball's raftd does not run: $error"
+check "the package and the tarball have checksums, and the tarball works in any directory"
 
 # -- What is in it --
 root=$work/root

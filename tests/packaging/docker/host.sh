@@ -14,8 +14,9 @@ if (exec 3<>/dev/tcp/127.0.0.1/8001) 2>/dev/null; then
     skip "port 8001 is taken"
 fi
 
-make image >"$log" 2>&1 || { tail -n 30 "$log" >&2; fail "make image builds it"; }
-check "make image builds it"
+make dist-image "DIST=$host" >"$log" 2>&1 || { tail -n 30 "$log" >&2; fail "make image builds it"; }
+docker load -i "$host"/raftd-image_*.tar.gz | grep raftd:latest >/dev/null || fail "the engine loads the image's file"
+check "make image builds it, and the engine loads its file"
 server/certs.sh "$host/certs" 1 >/dev/null
 cd "$host"
 printf 'ID=1\nCLUSTER=1=http://127.0.0.1:8001\nRAFTD_MACHINE=etcd\n' >.env
