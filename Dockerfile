@@ -16,11 +16,12 @@ RUN make -j"$(nproc)" BUILD=/build CFLAGS= all /build/claim-directory && strip /
 FROM debian:$DEBIAN-slim
 RUN apt-get update && apt-get install -y --no-install-recommends libmicrohttpd12 libnghttp2-14 libcurl3-gnutls libgnutls30 libleveldb1d libcjson1 libsqlite3-0 libyaml-0-2 etcd-client && rm -rf /var/lib/apt/lists/* /var/cache/apt/* \
     && useradd --system --uid 8001 --home-dir /var/lib/raftd --shell /usr/sbin/nologin raftd \
-    && install -d -o raftd -g raftd -m 700 /var/lib/raftd /backups \
+    && install -d -o raftd -g raftd -m 700 /var/lib/raftd /var/lib/raftd-nodes /backups \
     && install -d -o raftd -g raftd /var/lib/etcd && ln -s raftd /usr/bin/etcd && ln -s /usr/bin/etcdctl /usr/local/bin/etcdctl
 COPY --from=build /build/raftd /build/raftctl /usr/bin/
 COPY --from=build /build/machines/sqlite.so /usr/lib/raftd/machines/
 COPY server/package/container.sh /usr/bin/raftd-container
+COPY server/package/image/replica.sh /usr/libexec/raftd/replica
 # These precede /usr/bin in PATH, and supply the token that the container has created.
 COPY server/package/container-token.sh /usr/local/bin/raftctl
 COPY server/package/container-token.sh /usr/local/bin/raftd

@@ -1,6 +1,6 @@
 # Three nodes, each with its own volume: docker compose up -d, then http://localhost:8001/ (or 8002, 8003). More: docs/containers.md
-# All nodes have the same command; RAFTD_ID tells them apart. They may start in any order, and their addresses may change: nodes know each
-# other by name.
+# server/package/resize.sh 5 grows the cluster, and resize.sh 3 shrinks it again. The nodes may start in any order, and their addresses may
+# change: they call each other by name.
 x-node: &node
   image: raftd
   pull_policy: never # It is built here, not in a registry.
@@ -21,12 +21,18 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
+# In .env, each variable may name a directory of this machine, such as ./backups, to mount in place of the volume.
+x-backups: &backups ${BACKUPS_MOUNT:-backups}:/backups
+x-secrets: &secrets ${SECRETS_MOUNT:-secrets}:/secrets:ro
+
 # Compose passes these variables from the shell, or from the file .env beside this one, to the nodes. It ignores all others.
+# `make docs` writes the list.
 x-options: &options {
-  RAFTD_MACHINE, RAFTD_LOG_LEVEL, RAFTD_LOG_FORMAT, RAFTD_REPLACE, RAFTD_HEARTBEAT, RAFTD_ELECTION_TIMEOUT, RAFTD_SNAPSHOT_ENTRIES,
-  RAFTD_ALLOW_HOST, RAFTD_ALLOW_ORIGIN, RAFTD_MAX_COMMAND_BYTES, RAFTD_MAX_QUERY_BYTES, RAFTD_MAX_NDJSON_BYTES, RAFTD_MAX_CONNECTIONS,
-  RAFTD_PREFER_HTTP2, RAFTD_IDLE_TIMEOUT, RAFTD_MAX_QUEUED_BYTES, RAFTD_MAX_QUEUED_COMMANDS, RAFTD_CACHE_BYTES,
-  RAFTD_MAX_STATE_BYTES, RAFTD_MAX_TXN_OPS}
+  RAFTD_MACHINE, RAFTD_REPLACE, RAFTD_HEARTBEAT, RAFTD_ELECTION_TIMEOUT, RAFTD_SNAPSHOT_ENTRIES, RAFTD_BACKUP_DIR,
+  RAFTD_BACKUP_EVERY, RAFTD_BACKUP_KEEP, RAFTD_LOG_LEVEL, RAFTD_LOG_FORMAT, RAFTD_TOKEN_FILE, RAFTD_TOKENS_OPTIONAL,
+  RAFTD_AUDIT_LOG, RAFTD_AUDIT_WRITES, RAFTD_ALLOW_HOST, RAFTD_ALLOW_ORIGIN, RAFTD_PREFER_HTTP2, RAFTD_MAX_COMMAND_BYTES,
+  RAFTD_MAX_TXN_OPS, RAFTD_MAX_STATE_BYTES, RAFTD_MAX_QUERY_BYTES, RAFTD_MAX_NDJSON_BYTES, RAFTD_MAX_CONNECTIONS,
+  RAFTD_IDLE_TIMEOUT, RAFTD_MAX_QUEUED_BYTES, RAFTD_MAX_QUEUED_COMMANDS, RAFTD_CACHE_BYTES}
 
 # RAFTD_REPLACE=true docker compose up -d --no-deps node2 replaces a node whose volume is lost.
 services:
@@ -39,7 +45,7 @@ services:
       RAFTD_RESTORE: # A file in /backups. server/package/restore.sh FILE copies it there, and sets this.
       RAFTD_CLIENT_URL: http://localhost:8001
     ports: ["127.0.0.1:8001:8001"]
-    volumes: ["node1:/var/lib/raftd", "backups:/backups"]
+    volumes: ["node1:/var/lib/raftd", *backups, *secrets]
   node2:
     <<: *node
     environment:
@@ -47,7 +53,7 @@ services:
       RAFTD_ID: 2
       RAFTD_CLIENT_URL: http://localhost:8002
     ports: ["127.0.0.1:8002:8001"]
-    volumes: ["node2:/var/lib/raftd", "backups:/backups"]
+    volumes: ["node2:/var/lib/raftd", *backups, *secrets]
   node3:
     <<: *node
     environment:
@@ -55,10 +61,35 @@ services:
       RAFTD_ID: 3
       RAFTD_CLIENT_URL: http://localhost:8003
     ports: ["127.0.0.1:8003:8001"]
-    volumes: ["node3:/var/lib/raftd", "backups:/backups"]
+    volumes: ["node3:/var/lib/raftd", *backups, *secrets]
+
+  # These run only after server/package/resize.sh 5. They join the running cluster, so they are not in the list of --cluster.
+  node4:
+    <<: *node
+    profiles: [node4]
+    command: --listen 0.0.0.0:8001 --insecure --advertise http://node4:8001 --join http://node1:8001
+    environment:
+      <<: *options
+      RAFTD_ID: 4
+      RAFTD_CLIENT_URL: http://localhost:8004
+    ports: ["127.0.0.1:8004:8001"]
+    volumes: ["node4:/var/lib/raftd", *backups, *secrets]
+  node5:
+    <<: *node
+    profiles: [node5]
+    command: --listen 0.0.0.0:8001 --insecure --advertise http://node5:8001 --join http://node1:8001
+    environment:
+      <<: *options
+      RAFTD_ID: 5
+      RAFTD_CLIENT_URL: http://localhost:8005
+    ports: ["127.0.0.1:8005:8001"]
+    volumes: ["node5:/var/lib/raftd", *backups, *secrets]
 
 volumes:
   node1:
   node2:
   node3:
+  node4:
+  node5:
   backups:
+  secrets:

@@ -2,6 +2,7 @@
 
 A page marks the place of a table with the lines `<!-- generated: NAME -->` and `<!-- end of NAME -->`. Each module of SOURCES reads one
 source, and has a function `tables(build)` that returns Markdown by NAME. Its result must not depend on the machine.
+The module `compose` writes the lists of options in the compose files.
 """
 
 import argparse
@@ -10,6 +11,8 @@ import importlib
 import pathlib
 import re
 import sys
+
+import compose
 
 SOURCES: list[str] = [
     "errors",
@@ -49,6 +52,8 @@ def main() -> int:
     new = {page: fill_page(page, text, unused) for page, text in old.items()}
     if unused:
         sys.exit(f"no page has the line <!-- generated: {min(unused)} -->")
+    for path, text in compose.fill_files(options.build.resolve()).items():
+        old[path], new[path] = path.read_text(encoding="utf-8"), text
 
     changed = [page for page in old if new[page] != old[page]]
     for page in changed:

@@ -5,6 +5,9 @@
 set -eu
 program=${0##*/}
 tokens=${RAFTD_DATA_DIR:-}/tokens
+if [ -L "${RAFTD_DATA_DIR:-}/node" ] && mountpoint -q /var/lib/raftd-nodes; then # See image/replica.sh.
+    RAFTD_DATA_DIR=$(readlink "$RAFTD_DATA_DIR/node")
+fi
 
 supply_raftctl_token() { # ARGUMENT...; raftctl itself prefers --token-file and RAFTCTL_TOKEN_FILE to RAFTCTL_TOKEN.
     [ -z "${RAFTCTL_TOKEN:-}${RAFTCTL_ENDPOINTS:-}" ] || return 0

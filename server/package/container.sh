@@ -52,4 +52,11 @@ if ! has_any_option listen advertise cluster join discover token-file insecure t
     echo "This node asks for a token, which is kept in $tokens:"
     echo "    curl -H 'Authorization: Bearer ${token:-TOKEN}' http://localhost:8001/v1/status"
 fi
+
+if has_any_option backup-every backup-keep -- "$@" && mountpoint -q /backups; then
+    export RAFTD_BACKUP_DIR="${RAFTD_BACKUP_DIR:-/backups}"
+fi
+if mountpoint -q /var/lib/raftd-nodes; then
+    exec /usr/libexec/raftd/replica "$@"
+fi
 exec raftd "$@"

@@ -23,12 +23,18 @@ x-raftd: &raftd
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
+# In .env, each variable may name a directory of this machine, such as ./backups, to mount in place of the volume.
+x-backups: &backups ${BACKUPS_MOUNT:-backups}:/backups
+x-secrets: &secrets ${SECRETS_MOUNT:-secrets}:/secrets:ro
+
 # Compose passes these variables from the shell, or from the file .env beside this one, to the nodes. It ignores all others.
+# `make docs` writes the list.
 x-options: &options {
-  RAFTD_LOG_LEVEL, RAFTD_LOG_FORMAT, RAFTD_REPLACE, RAFTD_HEARTBEAT, RAFTD_ELECTION_TIMEOUT, RAFTD_SNAPSHOT_ENTRIES,
-  RAFTD_ALLOW_HOST, RAFTD_ALLOW_ORIGIN, RAFTD_MAX_COMMAND_BYTES, RAFTD_MAX_QUERY_BYTES, RAFTD_MAX_NDJSON_BYTES, RAFTD_MAX_CONNECTIONS,
-  RAFTD_PREFER_HTTP2, RAFTD_IDLE_TIMEOUT, RAFTD_MAX_QUEUED_BYTES, RAFTD_MAX_QUEUED_COMMANDS, RAFTD_CACHE_BYTES,
-  RAFTD_MAX_STATE_BYTES, RAFTD_MAX_TXN_OPS}
+  RAFTD_REPLACE, RAFTD_HEARTBEAT, RAFTD_ELECTION_TIMEOUT, RAFTD_SNAPSHOT_ENTRIES, RAFTD_BACKUP_DIR, RAFTD_BACKUP_EVERY,
+  RAFTD_BACKUP_KEEP, RAFTD_LOG_LEVEL, RAFTD_LOG_FORMAT, RAFTD_TOKEN_FILE, RAFTD_TOKENS_OPTIONAL, RAFTD_AUDIT_LOG,
+  RAFTD_AUDIT_WRITES, RAFTD_ALLOW_HOST, RAFTD_ALLOW_ORIGIN, RAFTD_PREFER_HTTP2, RAFTD_MAX_COMMAND_BYTES, RAFTD_MAX_TXN_OPS,
+  RAFTD_MAX_STATE_BYTES, RAFTD_MAX_QUERY_BYTES, RAFTD_MAX_NDJSON_BYTES, RAFTD_MAX_CONNECTIONS, RAFTD_IDLE_TIMEOUT,
+  RAFTD_MAX_QUEUED_BYTES, RAFTD_MAX_QUEUED_COMMANDS, RAFTD_CACHE_BYTES}
 
 x-postgres: &postgres
   image: raftd-patroni
@@ -43,15 +49,15 @@ services:
     build: ../.. # Once, for all nodes: concurrent builds of one image would conflict.
     environment: {<<: *options, RAFTD_ID: 1}
     ports: ["127.0.0.1:8001:8001"]
-    volumes: ["raftd1:/var/lib/raftd"]
+    volumes: ["raftd1:/var/lib/raftd", *backups, *secrets]
   raftd2:
     <<: *raftd
     environment: {<<: *options, RAFTD_ID: 2}
-    volumes: ["raftd2:/var/lib/raftd"]
+    volumes: ["raftd2:/var/lib/raftd", *backups, *secrets]
   raftd3:
     <<: *raftd
     environment: {<<: *options, RAFTD_ID: 3}
-    volumes: ["raftd3:/var/lib/raftd"]
+    volumes: ["raftd3:/var/lib/raftd", *backups, *secrets]
   postgres1:
     <<: *postgres
     build: patroni
@@ -76,3 +82,5 @@ volumes:
   raftd3:
   postgres1:
   postgres2:
+  backups:
+  secrets:

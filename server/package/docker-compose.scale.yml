@@ -6,12 +6,18 @@
 # NODES in the environment or in server/package/.env says how many (3). To change it later: server/package/scale.sh NODES, which writes that
 # file. Do not start more than five empty nodes together, and later one or two at a time (docs/containers.md).
 
+# In .env, each variable may name a directory of this machine, such as ./backups, to mount in place of the volume.
+x-backups: &backups ${BACKUPS_MOUNT:-backups}:/backups
+x-secrets: &secrets ${SECRETS_MOUNT:-secrets}:/secrets:ro
+
 # Compose passes these variables from the shell, or from the file .env beside this one, to the nodes. It ignores all others.
+# `make docs` writes the list.
 x-options: &options {
-  RAFTD_MACHINE, RAFTD_LOG_LEVEL, RAFTD_LOG_FORMAT, RAFTD_HEARTBEAT, RAFTD_ELECTION_TIMEOUT, RAFTD_SNAPSHOT_ENTRIES,
-  RAFTD_ALLOW_HOST, RAFTD_ALLOW_ORIGIN, RAFTD_MAX_COMMAND_BYTES, RAFTD_MAX_QUERY_BYTES, RAFTD_MAX_NDJSON_BYTES, RAFTD_MAX_CONNECTIONS,
-  RAFTD_PREFER_HTTP2, RAFTD_IDLE_TIMEOUT, RAFTD_MAX_QUEUED_BYTES, RAFTD_MAX_QUEUED_COMMANDS, RAFTD_CACHE_BYTES,
-  RAFTD_MAX_STATE_BYTES, RAFTD_MAX_TXN_OPS}
+  RAFTD_MACHINE, RAFTD_HEARTBEAT, RAFTD_ELECTION_TIMEOUT, RAFTD_SNAPSHOT_ENTRIES, RAFTD_BACKUP_DIR, RAFTD_BACKUP_EVERY,
+  RAFTD_BACKUP_KEEP, RAFTD_LOG_LEVEL, RAFTD_LOG_FORMAT, RAFTD_TOKEN_FILE, RAFTD_TOKENS_OPTIONAL, RAFTD_AUDIT_LOG,
+  RAFTD_AUDIT_WRITES, RAFTD_ALLOW_HOST, RAFTD_ALLOW_ORIGIN, RAFTD_PREFER_HTTP2, RAFTD_MAX_COMMAND_BYTES, RAFTD_MAX_TXN_OPS,
+  RAFTD_MAX_STATE_BYTES, RAFTD_MAX_QUERY_BYTES, RAFTD_MAX_NDJSON_BYTES, RAFTD_MAX_CONNECTIONS, RAFTD_IDLE_TIMEOUT,
+  RAFTD_MAX_QUEUED_BYTES, RAFTD_MAX_QUEUED_COMMANDS, RAFTD_CACHE_BYTES}
 
 services:
   raftd:
@@ -34,5 +40,10 @@ services:
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
     ports: ["127.0.0.1::8001"]
-    # One for each container, kept by `stop`, `start` and `up`. After `down` the containers are new ones, with empty volumes.
-    volumes: ["/var/lib/raftd"]
+    # `nodes` has a data directory for each node (image/replica.sh). Up to 0.4.0 the data was in the anonymous volume; it is moved from there.
+    volumes: ["nodes:/var/lib/raftd-nodes", "/var/lib/raftd", *backups, *secrets]
+
+volumes:
+  nodes:
+  backups:
+  secrets:

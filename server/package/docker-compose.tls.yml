@@ -24,12 +24,18 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
+# In .env, each variable may name a directory of this machine, such as ./backups, to mount in place of the volume.
+x-backups: &backups ${BACKUPS_MOUNT:-backups}:/backups
+x-secrets: &secrets ${SECRETS_MOUNT:-secrets}:/secrets:ro
+
 # Compose passes these variables from the shell, or from the file .env beside this one, to the nodes. It ignores all others.
+# `make docs` writes the list.
 x-options: &options {
-  RAFTD_MACHINE, RAFTD_LOG_LEVEL, RAFTD_LOG_FORMAT, RAFTD_REPLACE, RAFTD_HEARTBEAT, RAFTD_ELECTION_TIMEOUT, RAFTD_SNAPSHOT_ENTRIES,
-  RAFTD_ALLOW_HOST, RAFTD_ALLOW_ORIGIN, RAFTD_MAX_COMMAND_BYTES, RAFTD_MAX_QUERY_BYTES, RAFTD_MAX_NDJSON_BYTES, RAFTD_MAX_CONNECTIONS,
-  RAFTD_PREFER_HTTP2, RAFTD_IDLE_TIMEOUT, RAFTD_MAX_QUEUED_BYTES, RAFTD_MAX_QUEUED_COMMANDS, RAFTD_CACHE_BYTES,
-  RAFTD_MAX_STATE_BYTES, RAFTD_MAX_TXN_OPS}
+  RAFTD_MACHINE, RAFTD_REPLACE, RAFTD_HEARTBEAT, RAFTD_ELECTION_TIMEOUT, RAFTD_SNAPSHOT_ENTRIES, RAFTD_BACKUP_DIR,
+  RAFTD_BACKUP_EVERY, RAFTD_BACKUP_KEEP, RAFTD_LOG_LEVEL, RAFTD_LOG_FORMAT, RAFTD_TOKEN_FILE, RAFTD_TOKENS_OPTIONAL,
+  RAFTD_AUDIT_LOG, RAFTD_AUDIT_WRITES, RAFTD_ALLOW_HOST, RAFTD_ALLOW_ORIGIN, RAFTD_TLS_OPTIONAL, RAFTD_PREFER_HTTP2,
+  RAFTD_MAX_COMMAND_BYTES, RAFTD_MAX_TXN_OPS, RAFTD_MAX_STATE_BYTES, RAFTD_MAX_QUERY_BYTES, RAFTD_MAX_NDJSON_BYTES,
+  RAFTD_MAX_CONNECTIONS, RAFTD_IDLE_TIMEOUT, RAFTD_MAX_QUEUED_BYTES, RAFTD_MAX_QUEUED_COMMANDS, RAFTD_CACHE_BYTES}
 
 x-environment: &environment
   <<: *options
@@ -48,7 +54,7 @@ services:
       RAFTD_ID: 1
       RAFTD_CLIENT_URL: https://localhost:8001
     ports: ["127.0.0.1:8001:8001"]
-    volumes: ["node1:/var/lib/raftd", "../../certs/node1:/certs:ro"]
+    volumes: ["node1:/var/lib/raftd", "../../certs/node1:/certs:ro", *backups, *secrets]
   node2:
     <<: *node
     environment:
@@ -56,7 +62,7 @@ services:
       RAFTD_ID: 2
       RAFTD_CLIENT_URL: https://localhost:8002
     ports: ["127.0.0.1:8002:8001"]
-    volumes: ["node2:/var/lib/raftd", "../../certs/node2:/certs:ro"]
+    volumes: ["node2:/var/lib/raftd", "../../certs/node2:/certs:ro", *backups, *secrets]
   node3:
     <<: *node
     environment:
@@ -64,9 +70,11 @@ services:
       RAFTD_ID: 3
       RAFTD_CLIENT_URL: https://localhost:8003
     ports: ["127.0.0.1:8003:8001"]
-    volumes: ["node3:/var/lib/raftd", "../../certs/node3:/certs:ro"]
+    volumes: ["node3:/var/lib/raftd", "../../certs/node3:/certs:ro", *backups, *secrets]
 
 volumes:
   node1:
   node2:
   node3:
+  backups:
+  secrets:

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Changes how many nodes docker-compose.scale.yml runs, without losing data: server/package/scale.sh NODES. It removes each node from the cluster
 # before it deletes the container, and it starts at most two new nodes together. It updates NODES in the file .env beside it, where a plain
-# `up` reads the number. PROJECT is the name from `docker compose -p` (raftd-scale).
+# `up` reads the number. PROJECT is the name from `docker compose -p` (raftd-scale). With tokens, export RAFTCTL_TOKEN.
 set -euo pipefail
 cd "$(dirname "$0")"
 wanted=${1:?usage: server/package/scale.sh NODES}
@@ -34,7 +34,7 @@ request_node() {
     address=$(docker port "$1" 8001/tcp 2>/dev/null | head -n 1) || true
     response="container $1 does not run: start it first"
     [ -n "$address" ] || return 1
-    response=$(curl -sS -m 10 -w '%{http_code}' "${@:3}" "http://$address$2" 2>&1) && status=${response: -3} || status=
+    response=$(curl -sS -m 10 -w '%{http_code}' ${RAFTCTL_TOKEN:+--oauth2-bearer "$RAFTCTL_TOKEN"} "${@:3}" "http://$address$2" 2>&1) && status=${response: -3} || status=
     response=${response%???}
     [[ $status == 2?? ]]
 }
@@ -43,6 +43,16 @@ save_node_count() { # NODES: writes the number to .env, and keeps the other line
     local others
     others=$(sed -E '/^[[:space:]]*(export[[:space:]]+)?NODES[[:space:]]*=/d' .env)
     printf '%s\n' ${others:+"$others"} "NODES=$1" >.env
+}
+
+# Deletes a container and its directory in the shared volume, which the next container would otherwise take (image/replica.sh).
+delete_node() { # CONTAINER
+    docker kill "$1" >/dev/null
+    docker run --rm --network none --volumes-from "$1" raftd sh -ec '
+        directory=$(readlink "$RAFTD_DATA_DIR/node") || exit 0
+        flock -w 10 "$directory" mv "$directory" "${directory%/*}/.removed"
+        rm -r "${directory%/*}/.removed"' || fail "cannot delete the data of container $1"
+    docker rm -f -v "$1" >/dev/null
 }
 
 wait_until_ready() {
@@ -68,7 +78,7 @@ while [ "$count" -gt "$wanted" ]; do
     id=$(sed -n 's/^{"id":\([0-9]*\).*/\1/p' <<<"$response")
     echo "removing node ${id:?cannot tell which node $name is}, container $name"
     request_node "${names[0]}" "/v1/members/$id" -m 70 -X DELETE || fail "cannot remove node $id, so container $name stays: $response"
-    docker rm -f -v "$name" >/dev/null
+    delete_node "$name"
     save_node_count "$count"
 done
 

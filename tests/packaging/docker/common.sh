@@ -50,6 +50,19 @@ finish() {
 log=$(mktemp)
 trap 'finish; rm -f "$log"' EXIT
 
+# shellcheck disable=SC2034
+released=2ab90589 # 0.4.0, for its compose files.
+
+run_compose() {
+    "${compose[@]}" "$@" >"$log" 2>&1 || fail "compose $*: $(cat "$log")"
+}
+
+down_and_up() {
+    run_compose down
+    [ -z "$(containers)" ] || fail "down removes all containers"
+    run_compose up -d
+}
+
 # until_true SECONDS WHAT COMMAND...
 until_true() {
     local end=$((SECONDS + $1)) what=$2

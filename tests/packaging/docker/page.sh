@@ -7,7 +7,7 @@ cd "$(dirname "$0")/../../.."
 . tests/packaging/docker/common.sh
 
 command -v openssl >/dev/null || skip "there is no openssl"
-for port in 8001 8002 8003; do
+for port in 8001 8002 8003 8004 8005; do
     if (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null; then
         skip "port $port is taken"
     fi

@@ -8,6 +8,16 @@ in_turn() {
         "$script" || return 1
     done
 }
+with_compose_2() { # SCRIPT...: Debian 12 has compose 1.29, so this repeats them with the newer one from conda-forge.
+    local programs
+    if docker compose version >/dev/null 2>&1; then
+        echo "skipped: compose 1.29, since the scripts prefer docker compose"
+    elif command -v micromamba >/dev/null && programs=$(tests/fetch compose docker-compose=2); then
+        PATH=$programs:$PATH in_turn "$@"
+    else
+        echo "skipped: compose 2 is not installed"
+    fi
+}
 if [ $# -gt 0 ]; then
     in_turn "$@"
     exit
@@ -15,11 +25,14 @@ fi
 tests/packaging/docker/scripts.sh
 tests/packaging/docker/single.sh # It builds the image, which the others find.
 # They mostly wait, so they run side by side: those that need the ports 8001 to 8003, and those that take any.
-others=$(mktemp)
-trap 'rm -f "$others"' EXIT
-in_turn tests/packaging/docker/{scale,etcd}.sh tests/packaging/debian/systemd.sh >"$others" 2>&1 &
+others=$(mktemp -d)
+trap 'rm -rf "$others"' EXIT
+in_turn tests/packaging/docker/{scale,etcd}.sh tests/packaging/debian/systemd.sh >"$others/1" 2>&1 &
+first=$!
+{ tests/packaging/docker/resize.sh && with_compose_2 tests/packaging/docker/{resize,scale}.sh; } >"$others/2" 2>&1 &
 status=0
 in_turn tests/packaging/docker/{three,restore,host,page,image,tls,patroni}.sh || status=1
+wait $first || status=1
 wait $! || status=1
-cat "$others"
+cat "$others"/*
 exit $status

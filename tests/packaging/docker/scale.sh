@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Identical containers that find each other by the service's name: three found a cluster, two more come in, one is killed, all get
-# new addresses, a volume is lost, and one member goes for good. server/package/scale.sh changes their number.
+# new addresses, a data directory is lost, and one member goes for good. server/package/scale.sh changes their number. The cluster begins
+# with the compose file of 0.4.0, and ends with `down` and `up`.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 # shellcheck disable=SC2034
@@ -60,11 +61,13 @@ all_hold() {
     done
 }
 
-build_image
+docker image inspect raftd >/dev/null 2>&1 || build_image
 # The command writes .env beside the compose file. With a copy, a user's file stays as it is.
 copy=$(mktemp -d)
 trap 'finish; rm -rf "$log" "$copy"' EXIT
-cp --parents "$compose_file" server/package/scale.sh "$copy"
+cp --parents server/package/scale.sh "$copy"
+cp "$compose_file" "$copy/new.yml"
+git show "$released:$compose_file" >"$copy/$compose_file"
 cd "$copy"
 unset NODES
 printf '# kept\nOTHER_NODES=1' >server/package/.env
@@ -80,6 +83,17 @@ until_true 60 "three identical containers are one cluster" vote 3
 [ "http://$("${compose[@]}" port --index 1 raftd 8001)" = "$(url "$(container 1)")" ] || fail "compose tells where node 1 listens"
 put "$(container 1)" first >/dev/null || fail "a command is taken"
 until_true 20 "all have it" all_hold first
+
+mv new.yml $compose_file
+run_compose up -d
+until_true 90 "the new file finds the data of the released one" all_hold first
+has_names() {
+    [ "$(docker exec "$(container 1)" raftctl status | awk 'NR > 2 { print $NF }' | sort -V)" = "$(containers)" ]
+}
+until_true 60 "the nodes have the names of their containers" has_names
+until_true 30 "raftctl accepts such a name" docker exec "$(container 1)" raftctl transfer "$(container 2)"
+[ "$(docker run --rm --volumes-from "$(container 1)" raftd timeout 20 /usr/bin/raftd 2>"$log" || echo $?)" = 1 ] ||
+    fail "no empty cluster starts in the anonymous volume"
 
 scale 5 || fail "two more start: $(cat "$log")"
 plain_up_keeps 5 || fail "a plain up keeps them"
@@ -109,9 +123,11 @@ until_true 20 "nothing is lost" all_hold first
 
 lost=$(container 3)
 read -r id _ _ <<<"$(status "$lost")"
+directory=$(docker exec "$lost" readlink /var/lib/raftd/node)
 docker rm -f -v "$lost" >/dev/null
+docker exec "$(container 1)" rm -r "$directory"
 plain_up_keeps 5 || fail "a container starts in its place"
-until_true 60 "who lost its volume comes in as another node" vote 6
+until_true 60 "a node that has lost its data joins with another ID" vote 6
 ask "$(container 1)" "/v1/members/$id" -X DELETE >/dev/null || fail "the lost one is removed"
 until_true 30 "the lost one is removed" vote 5
 
@@ -121,5 +137,9 @@ grep -q "container $last" "$log" || fail "it names the containers that go"
 [ "$(cat server/package/.env)" = $'# kept\nOTHER_NODES=1\nNODES=3' ] || fail ".env has the number, and its other lines"
 check ".env has the number, and its other lines"
 until_true 30 "three are left, and vote" vote 3
-until_true 20 "nothing is lost at the end" all_hold first
+[ "$(docker exec "$(container 1)" ls -A /var/lib/raftd-nodes | wc -l)" = 3 ] || fail "the data of removed nodes is deleted"
+down_and_up # The containers had the numbers 1, 2 and 4, so one node gets another name.
+until_true 90 "down and up keep the data" all_hold first
+until_true 60 "and the members" vote 3
+until_true 60 "the nodes have the names of their new containers" has_names
 echo "containers by the service's name: $checks checks passed"

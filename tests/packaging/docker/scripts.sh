@@ -21,21 +21,11 @@ expect "each command for a file in server/package names a project" test -z "$(gr
 expect "each compose file checks that a node is ready" test -z "$(grep -L -e 'health, --ready' docker-compose.yml "${files[@]:1}")"
 expect "no compose file pulls the image" test -z "$(grep -L 'pull_policy: never' docker-compose.yml "${files[@]:1}")"
 
-missing_options() { # COMPOSE_FILE OPTION...: prints the options of raftd, except those given, whose variables the file does not have.
-    local option
-    # shellcheck disable=SC2016 # The backticks are Markdown.
-    sed -n 's/^| `--\([a-z0-9-]*\).*<br>`RAFTD_.*/\1/p' docs/options.md | while read -r option; do
-        [[ " ${*:2} " == *" $option "* ]] || grep -qE "^[^#]*\bRAFTD_$(tr a-z- A-Z_ <<<"$option")[,}:]" "$1" || echo "$option"
-    done
-}
-fixed=(id cluster listen data-dir insecure)
-expect "the file for several hosts has every option" test -z "$(missing_options server/package/docker-compose.host.yml "${fixed[@]}")"
-# On one machine all nodes get the same variables, and no folder for secrets is mounted.
-fixed+=(advertise client-url join learner restore discover expect backup-{dir,every,keep} token-file tokens-optional audit-{log,writes} tls-{cert,key,ca,optional})
-expect "the file for three nodes has every shared option" test -z "$(missing_options docker-compose.yml "${fixed[@]}")"
-expect "so has the file for TLS" test -z "$(missing_options server/package/docker-compose.tls.yml "${fixed[@]}")"
-expect "so has the file for identical nodes" test -z "$(missing_options server/package/docker-compose.scale.yml "${fixed[@]}" replace)"
-expect "so has the file for Patroni" test -z "$(missing_options server/package/docker-compose.patroni.yml "${fixed[@]}" machine)"
+git -c core.autocrlf=true checkout-index --prefix="$work/windows/" Makefile VERSION .ci/includes server/package/container.sh
+expect "a clone with Git's default for Windows has no CRLF" test -z "$(grep -rl $'\r' "$work/windows")"
+expect "Windows allows the name of each file" test -z "$(git ls-files | grep -iE '[:*?"<>|\\]|[. ]$|(^|/)(aux|con|nul|prn|com[0-9]|lpt[0-9])([./]|$)')"
+expect "no two names differ only in case" test -z "$(git ls-files | sort -f | uniq -di)"
+
 cd "$work"
 export PATH=$work/stand-ins:$PATH CALLS=$work/calls
 unset NODES

@@ -29,6 +29,8 @@ for port in 8001 8002 8003; do
 done
 until_true 60 "all containers are healthy" healthy 3
 ask 8002 /v1/propose -d '{"op":"put","key":"a","value":1}' >/dev/null || fail "a command is taken"
+down_and_up
+until_true 60 "a node is ready after down and up" ask 8003 /readyz
 ask 8003 /v1/query -d '{"op":"get","key":"a"}' | grep -q '"value":1' || fail "another node has it"
 check "another node has it"
 ! curl -sf -m 5 http://localhost:8001/readyz >/dev/null 2>&1 || fail "plain HTTP is not answered"

@@ -1,0 +1,82 @@
+#!/usr/bin/env bash
+# Grows or shrinks the running cluster of docker-compose.yml: server/package/resize.sh 3|4|5 [-p PROJECT]. Further arguments go to compose.
+# It lists the added nodes under COMPOSE_PROFILES in .env, so that a plain `down` and `up` include them. If it is interrupted, run it again.
+# It must also work with the bash 3.2 of macOS, and with Git Bash.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+[[ ${1:-} == [345] ]] || {
+    echo "usage: server/package/resize.sh 3|4|5 [-p PROJECT]" >&2
+    exit 2
+}
+wanted=$1
+compose=(docker compose)
+"${compose[@]}" version >/dev/null 2>&1 || compose=(docker-compose)
+compose+=(--profile node4 --profile node5 "${@:2}")
+
+fail() {
+    echo "resize: $1" >&2
+    exit 1
+}
+
+run_raftctl() {
+    docker exec -e RAFTCTL_TOKEN "$ready" raftctl "$@"
+}
+
+save_profile() { # SERVICE on|off: updates .env, and keeps its other lines and profiles.
+    local assignment='^[[:space:]]*(export[[:space:]]+)?COMPOSE_PROFILES[[:space:]]*=' others profiles
+    others=$(sed -E "/$assignment/d" .env)
+    profiles=$({
+        sed -nE "s/$assignment([^#]*).*/\2/p" .env | tail -n 1 | tr -d "\"' \r" | tr , '\n' | awk -v service="$1" 'NF && $0 != service'
+        [ "$2" = off ] || echo "$1"
+    } | paste -sd , -)
+    printf '%s\n' ${others:+"$others"} ${profiles:+"COMPOSE_PROFILES=$profiles"} >.env
+}
+
+add_node() { # ID
+    local container end=$((SECONDS + 120))
+    save_profile "node$1" on
+    "${compose[@]}" up -d --no-deps --no-recreate "node$1"
+    container=$("${compose[@]}" ps -a -q "node$1")
+    until docker exec "$container" raftd health --ready >/dev/null 2>&1 && grep -q "^$1  *voter " <<<"$(run_raftctl members)"; do
+        if [ $SECONDS -ge $end ] || [ "$(docker inspect -f '{{.State.Status}}' "$container")" != running ]; then
+            docker logs --tail 5 "$container" >&2
+            fail "node$1 is not a voter yet. It keeps trying; run this command again to continue"
+        fi
+        sleep 0.5
+    done
+}
+
+# The volume goes too: `down --volumes` skips it without its profile, and its data would keep the node out of a later cluster.
+remove_node() { # ID
+    local project volume
+    run_raftctl members remove "$1" >/dev/null || fail "cannot remove node$1 from the cluster, so its container and its data stay"
+    "${compose[@]}" rm --stop --force "node$1"
+    project=$(docker inspect -f '{{index .Config.Labels "com.docker.compose.project"}}' "$ready")
+    volume=$(docker volume ls -q --filter "label=com.docker.compose.project=$project" --filter "label=com.docker.compose.volume=node$1")
+    [ -z "$volume" ] || docker volume rm "$volume" >/dev/null
+    save_profile "node$1" off
+}
+
+find_ready_node() { # Sets `ready` to a container. The cluster may have been started a moment ago.
+    local containers end=$((SECONDS + 30))
+    containers=$("${compose[@]}" ps -q node1 node2 node3)
+    while [ -n "$containers" ] && [ $SECONDS -lt $end ]; do
+        for ready in $containers; do
+            ! docker exec "$ready" raftd health --ready >/dev/null 2>&1 || return 0
+        done
+        sleep 0.5
+    done
+    fail "no node is ready. Start the cluster with \`docker compose up -d\`, or name its project with -p"
+}
+
+find_ready_node
+run_raftctl members >/dev/null || fail "cannot list the members. With tokens, export RAFTCTL_TOKEN"
+: >>.env || fail "cannot write $PWD/.env"
+for id in 5 4; do
+    [ $id -le "$wanted" ] || remove_node $id
+done
+for id in 4 5; do
+    [ $id -gt "$wanted" ] || add_node $id
+done
+run_raftctl members
+[ -z "${COMPOSE_PROFILES+set}" ] || echo "resize: your environment has COMPOSE_PROFILES, which compose prefers to .env: unset it" >&2
