@@ -128,7 +128,10 @@ struct head_value head_take_item(struct head_value *list, char separator) {
     return item;
 }
 
-static bool has_media_type(struct head_value value, const char *media_type) {
+static inline bool has_media_type(struct head_value value, const char *media_type) {
+    if (value.size < strlen(media_type)) {
+        return false;
+    }
     const struct head_value type = head_take_item(&value, ';');
     return head_equals(&type, media_type);
 }

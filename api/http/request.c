@@ -502,12 +502,16 @@ void request_close(struct request *request) {
     http_resume(request);
 }
 
-struct buffer *request_take_body(struct request *request) {
+char *request_take_bytes(struct request *request) {
     struct request_body *body = &request->body;
-    struct buffer *buffer = buffer_take(body->data != NULL ? body->data : memory_alloc(1), body->size);
+    char *bytes = body->data != NULL ? body->data : memory_alloc(1);
     body->data = NULL;
     if (request->body_charge.bytes > body->size) { /* The rest of the buffer was never touched. */
         charge_set(&request->body_charge, body->size);
     }
-    return buffer;
+    return bytes;
+}
+
+struct buffer *request_take_body(struct request *request) {
+    return buffer_take(request_take_bytes(request), request->body.size);
 }

@@ -126,6 +126,8 @@ const char *request_member_url(const struct request *request, const char *url, c
 /* Replaces a byte order mark with spaces. If the body is UTF-16, as PowerShell writes it, or is compressed, responds with
  * an error and returns false. Only the handlers of ROUTE_MESSAGE need to call it. */
 bool request_check_json_encoding(struct request *request);
+/* Returns the bytes of the body, which the caller must free. */
+char *request_take_bytes(struct request *request);
 /* Hands the body over as a counted buffer with one reference, the caller's. */
 struct buffer *request_take_body(struct request *request);
 #endif

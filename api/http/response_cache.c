@@ -2,11 +2,10 @@
 
 #include "server/base/memory.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { WRITE_BODY_MAX = 1024, READ_BODY_MAX = 8192, VARYING_VALUE_SIZE = 40 /* Fits the ETag of a query. */ };
+enum { BODY_MAX = 8192, TEXT_MAX = 480, VARYING_VALUE_SIZE = 40 /* Fits the ETag of a query. */ };
 
 struct cached_response {
     struct MHD_Response *response; /* One reference is owned. */
@@ -55,7 +54,7 @@ struct MHD_Response *response_cache_reuse(struct response_cache *cache, enum res
                                           const struct fields *fields, char *body, size_t size) {
     struct cached_response *entry = cache->entries[kind];
     if (entry == NULL || size != entry->size || fields->count != entry->count ||
-        !update_fields(entry, fields, kind == RESPONSE_READ)) {
+        !update_fields(entry, fields, !response_is_short_write(kind, size))) {
         drop_entry(cache, kind); /* Before its successor is built, because malloc is fastest with blocks just freed. */
         return NULL;
     }
@@ -66,8 +65,7 @@ struct MHD_Response *response_cache_reuse(struct response_cache *cache, enum res
 
 void response_cache_store(struct response_cache *cache, enum response_kind kind, struct MHD_Response *response,
                           const struct fields *fields, char *body, size_t size) {
-    enum { TEXT_MAX = 480 };
-    if (size > (kind == RESPONSE_READ ? READ_BODY_MAX : WRITE_BODY_MAX)) {
+    if (size > BODY_MAX) {
         return;
     }
     size_t offsets[FIELDS_MAX];

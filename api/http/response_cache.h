@@ -5,6 +5,7 @@
 #define RAFTD_API_RESPONSE_CACHE_H
 
 #include <microhttpd.h>
+#include <stdbool.h>
 #include <stddef.h>
 
 enum { FIELDS_MAX = 20, FIELD_NUMBER_SIZE = 21, FIELD_NUMBERS_MAX = 4 };
@@ -22,8 +23,13 @@ struct fields {
     char numbers[FIELD_NUMBERS_MAX][FIELD_NUMBER_SIZE];
 };
 
-/* In a response to a write or to a peer, a field that has changed moves to the end. A read's fields keep their order. */
-enum response_kind { RESPONSE_WRITE, RESPONSE_READ, RESPONSE_KINDS };
+enum response_kind { RESPONSE_WRITE /* Or to a peer. */, RESPONSE_READ, RESPONSE_KINDS };
+
+/* Returns true for the responses that even a small node caches. In these, a field that has changed moves to the end. The
+ * fields of all others keep their order. */
+static inline bool response_is_short_write(enum response_kind kind, size_t size) {
+    return kind == RESPONSE_WRITE && size <= 1024;
+}
 
 /* Must be zero-initialized. */
 struct response_cache {

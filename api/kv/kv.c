@@ -353,7 +353,7 @@ static void put_key(struct request *request, const struct kv_dialect *dialect, c
     } else if (is_json && is_too_deep(value, &writer)) {
         reject_value(request, PROBLEM_BAD_JSON, "the value is nested too deeply: with its command it may have 512 levels");
     } else {
-        buffer_release(request_take_body(request)); /* The command has a copy. */
+        free(request_take_bytes(request)); /* The command has a copy. */
         propose_written(request, &writer);
     }
     json_writer_discard(&writer);
