@@ -175,10 +175,12 @@ static bool write_output(struct grpc_connection *connection) {
     if (connection->backlog != NULL && !send_backlog(connection)) {
         return false;
     }
-    for (int i = 0; i < WRITES_AT_ONCE && wants_write(connection); i++) {
+    bool has_more = true;
+    for (int i = 0; i < WRITES_AT_ONCE && has_more && wants_write(connection); i++) {
         if (!send_frames(connection)) {
             return false;
         }
+        has_more = connection->grpc->output_size >= GRPC_OUTPUT_BYTES || connection->drained != NULL;
         notify_drained(connection);
     }
     return true;

@@ -53,14 +53,11 @@ enum {
     GRPC_HEADERS_MAX = 32 * 1024 /* Names, values and 32 bytes for each field (RFC 9113 §6.5.2). */
 };
 
-/* Must be zero-initialized. */
+/* The members before `path` must be zero-initialized. */
 struct grpc_headers {
     size_t bytes;
-    char path[GRPC_PATH_MAX];
-    size_t path_size;                   /* Above GRPC_PATH_MAX: `path` is truncated. */
-    char authority[GRPC_AUTHORITY_MAX]; /* The host by which the client addresses this node. */
-    size_t authority_size;              /* 0: :authority is missing or too long. */
-    char token[TOKENS_TOKEN_MAX + sizeof "Bearer "];
+    size_t path_size;                /* Above GRPC_PATH_MAX: `path` is truncated. */
+    size_t authority_size;           /* 0: :authority is missing or too long. */
     struct head_value authorization; /* Points to `token`. */
     bool is_post;
     bool is_grpc;
@@ -69,6 +66,9 @@ struct grpc_headers {
     bool from_java;
     bool bad_timeout;
     uint64_t timeout_ms; /* 0: none. */
+    char path[GRPC_PATH_MAX];
+    char authority[GRPC_AUTHORITY_MAX]; /* The host by which the client addresses this node. */
+    char token[TOKENS_TOKEN_MAX + sizeof "Bearer "];
 };
 
 /* Adds one field. Returns false if the headers exceed GRPC_HEADERS_MAX. */

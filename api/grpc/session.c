@@ -14,7 +14,7 @@ static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame
     connection->header_ms = connection->grpc->api->now_ms;
     connection->header_stream_id = frame->hd.stream_id;
     grpc_schedule_sweep(connection->grpc, connection->header_ms + GRPC_HANDSHAKE_MS);
-    connection->headers = (struct grpc_headers){0};
+    memset(&connection->headers, 0, offsetof(struct grpc_headers, path));
     header_list_reset(&connection->fields);
     if (frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
         nghttp2_session_set_stream_user_data(session, frame->hd.stream_id,

@@ -14,7 +14,6 @@
 
 #include "server/base/cause.h"
 #include "server/json/index.h"
-#include "server/base/cause.h"
 #include "server/json/json.h"
 
 #include <stdbool.h>
