@@ -107,21 +107,26 @@ static uint32_t find_level(const struct node *node, const struct proposal *propo
     return highest;
 }
 
+struct proposal *proposal_allocate(size_t count) {
+    struct proposal *proposal =
+        memory_alloc(sizeof *proposal + count * (sizeof *proposal->outcomes + sizeof *proposal->commands));
+    *proposal = (struct proposal){.count = count, .outcomes = (struct message_outcome *)(proposal + 1)};
+    return proposal;
+}
+
 struct proposal *proposal_create(struct node *node, const struct node_proposal *content) {
     size_t count = content->count;
     assert(count > 0);
-    struct proposal *proposal = memory_alloc(sizeof *proposal + count * sizeof *content->commands);
-    *proposal = (struct proposal){.ticket = node_new_number(node)};
-    proposal->commands = memcpy(proposal + 1, content->commands, count * sizeof *content->commands);
+    struct proposal *proposal = proposal_allocate(count);
+    proposal->ticket = node_new_number(node);
+    proposal->commands = memcpy(proposal->outcomes + count, content->commands, count * sizeof *content->commands);
     if (content->origins != NULL) {
         proposal->origins = memory_copy(content->origins, count * sizeof *content->origins);
     }
     if (content->starts != NULL) {
         proposal->starts = memory_copy(content->starts, count * sizeof *content->starts);
     }
-    proposal->count = count;
     proposal->observer = content->observer;
-    proposal->outcomes = memory_alloc(count * sizeof *proposal->outcomes);
     proposal->bytes = proposal_next_bytes(proposal, count);
     proposal->body = keep_body(content->body, proposal);
     proposal->level = find_level(node, proposal);
@@ -142,7 +147,6 @@ void proposal_destroy(struct proposal *proposal) {
     json_writer_discard(&proposal->results);
     free(proposal->origins);
     free(proposal->starts);
-    free(proposal->outcomes);
     free(proposal);
 }
 

@@ -15,6 +15,7 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 void proposals_clear(struct proposals *proposals) {
     proposal_list_clear(&proposals->queued);
@@ -130,19 +131,19 @@ void proposals_fail(struct node *node, struct proposal *proposal, const struct p
 }
 
 void proposals_answer_early(struct node *node, struct proposal *proposal, const struct problem *problem) {
-    struct proposal *copy = memory_zalloc(sizeof *copy);
+    struct proposal *copy = proposal_allocate(proposal->count);
     *copy = (struct proposal){
         .next_in_bucket = proposal->next_in_bucket,
         .ticket = proposal->ticket,
         .count = proposal->count,
         .resolved = proposal->resolved,
-        .outcomes = proposal->outcomes,
+        .outcomes = memcpy(copy->outcomes, proposal->outcomes, proposal->resolved * sizeof *copy->outcomes),
         .results = proposal->results,
         .done = proposal->done,
         .context = proposal->context,
     };
     *find_link(node->proposals, proposal->ticket) = copy;
-    proposal->outcomes = memory_zalloc(proposal->count * sizeof *proposal->outcomes);
+    memset(proposal->outcomes, 0, proposal->resolved * sizeof *proposal->outcomes);
     proposal->results = (struct json_writer){0};
     proposal->done = NULL;
     proposals_count_in(node, copy); /* proposals_fail subtracts the copy again. The original still counts. */
@@ -539,14 +540,13 @@ static void end_waiting(struct node *node, struct proposal_list *list) {
 
 /* Returns a placeholder for the unapplied entries of a proposal whose client no longer waits. */
 static struct proposal *create_placeholder(struct node *node, const struct proposal *proposal) {
-    struct proposal *placeholder = memory_zalloc(sizeof *placeholder);
+    struct proposal *placeholder = proposal_allocate(proposal->in_log);
     placeholder->deadline_ms = UINT64_MAX;
-    placeholder->count = placeholder->in_log = proposal->in_log;
+    placeholder->in_log = proposal->in_log;
     placeholder->bytes = proposal->bytes;
     placeholder->term = proposal->term;
     placeholder->next_index = proposal->next_index;
     placeholder->moved_ms = proposal->moved_ms;
-    placeholder->outcomes = memory_alloc(placeholder->count * sizeof *placeholder->outcomes);
     proposals_count_in(node, placeholder);
     return placeholder;
 }

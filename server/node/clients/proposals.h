@@ -54,7 +54,7 @@ struct proposal {
     raft_index next_index;
     uint64_t moved_ms;                /* When it went into the log or to the leader, or might have; 0: it has not. */
     size_t resolved;                  /* Commands from the first on that have their outcome. */
-    struct message_outcome *outcomes; /* Owned. */
+    struct message_outcome *outcomes; /* Allocated with the proposal. */
     struct json_writer results;       /* Of all outcomes, one after the other. */
     node_propose_done done;           /* NULL: the client is gone. */
     void *context;
@@ -123,6 +123,8 @@ void proposals_shut_down(struct node *node);
 
 /* -- One (proposal.c) -- */
 
+/* Returns an empty proposal, in one block with space for `count` outcomes and commands. */
+struct proposal *proposal_allocate(size_t count);
 /* It has its ticket, and nobody waits for it yet. */
 struct proposal *proposal_create(struct node *node, const struct node_proposal *content);
 /* Calls the observer, unless it was called before. */
