@@ -6,7 +6,6 @@
 #include "api/routes/propose_lines.h"
 #include "api/routes/redirect.h"
 #include "api/submit/submit.h"
-#include "server/machine/registry.h"
 
 static void respond_with_result(struct request *request, const struct message_outcome *applied) {
     struct message_outcome outcome = *applied;
@@ -96,8 +95,8 @@ void propose_handle(struct request *request) {
     struct json_span command;
     size_t offset;
     if (json_scan(body->data, body->size, &command, &offset)) {
-        machine_list_ignored(request->api->options.machine, command, &request->ignored);
-        propose_command(request, body, command, &format);
+        const struct api_write write = {.body = body, .commands = &command, .ignored = &request->ignored};
+        submit_command(request, write, PROPOSE_NO_OFFSET, &format);
     } else {
         answer_describe_bad_json(body->data, body->size, offset, &problem);
         buffer_release(body);

@@ -89,9 +89,10 @@ static size_t command_size(const char *line, size_t size) {
     return (size_t)(end - line);
 }
 
-static struct verdict judge(const struct request *request, const char *line, size_t size, struct json_span *out_command) {
+static struct verdict judge(struct request *request, const char *line, size_t size, struct json_span *out_command) {
     struct verdict verdict = {.reason = ""};
     struct problem problem;
+    bool may_ignore;
     size_t mark = text_encoding_bom_size(line, size); /* Of a file that was put behind another one. */
     if (command_size(line, size) > request->api->options.limits.command_bytes_max) {
         verdict.code = PROBLEM_TOO_LARGE;
@@ -101,10 +102,12 @@ static struct verdict judge(const struct request *request, const char *line, siz
         verdict.reason = json_reason(line + mark, size - mark, verdict.offset);
         verdict.cause.limit = json_is_too_deep(line + mark, size - mark, verdict.offset) ? LIMIT_JSON_DEPTH : LIMIT_NONE;
         verdict.offset += mark;
-    } else if (!api_check_command(&request->submission, *out_command, &problem)) {
+    } else if (!api_check_command(&request->submission, *out_command, &may_ignore, &problem)) {
         verdict.code = problem.code;
         verdict.cause = problem.cause;
         verdict.detail = memory_text(problem.detail, strlen(problem.detail));
+    } else if (may_ignore) {
+        machine_list_ignored(request->api->options.machine, *out_command, &request->ignored);
     }
     return verdict;
 }
@@ -126,7 +129,6 @@ static bool read_lines(struct request *request, struct batch *batch) {
             batch->commands =
                 memory_grow(batch->commands, &batch->command_capacity, batch->command_count + 1, sizeof command);
             batch->commands[batch->command_count++] = command;
-            machine_list_ignored(request->api->options.machine, command, &request->ignored);
         }
     }
     return true;

@@ -3,7 +3,7 @@
 #include "api/permission/ownership.h"
 #include "api/permission/permission.h"
 #include "server/base/memory.h"
-#include "server/machine/traits.h"
+#include "server/machine/registry.h"
 #include "server/node/retries.h"
 
 #include <stdlib.h>
@@ -272,8 +272,9 @@ static bool check_permission(const struct submission *submission, struct json_sp
                : is_query || access_check_role(submission->api->options.tokens, principal, TOKENS_WRITE, out_problem);
 }
 
-bool api_check_command(const struct submission *submission, struct json_span command, struct problem *out_problem) {
-    return node_check(submission->api->node, command, out_problem) &&
+bool api_check_command(const struct submission *submission, struct json_span command, bool *out_may_ignore,
+                       struct problem *out_problem) {
+    return node_check(submission->api->node, command, out_may_ignore, out_problem) &&
            check_permission(submission, command, false, out_problem);
 }
 
@@ -354,8 +355,14 @@ bool api_propose(struct submission *submission, struct api_write write, struct p
         submission->ticket = node_notify_when_idle(submission->api->node, submission->wait, on_node_idle, submission);
         return true;
     }
-    if (write.rejection != NULL ||
-        (write.checked == API_UNCHECKED && !node_check(submission->api->node, write.commands[0], out_problem))) {
+    bool may_ignore = true;
+    bool is_valid =
+        write.rejection == NULL &&
+        (write.checked != API_UNCHECKED || node_check(submission->api->node, write.commands[0], &may_ignore, out_problem));
+    if (may_ignore && write.ignored != NULL) {
+        machine_list_ignored(submission->api->options.machine, write.commands[0], write.ignored);
+    }
+    if (!is_valid) {
         return reject_write(submission, &write, out_problem);
     }
     if (write.checked != API_INTERNAL && !admit_write(submission, &write, out_problem)) {

@@ -125,6 +125,12 @@ void operation_set_cause(struct machine_output output, struct cause cause) {
     }
 }
 
+void operation_use_all_members(struct machine_output output) {
+    if (output.append == append_to_reply) {
+        ((struct operation_reply *)output.context)->uses_all_members = true;
+    }
+}
+
 void operation_move(struct machine_output output, struct json_writer *writer) {
     const struct operation_reply *reply = output.append == append_to_reply ? output.context : NULL;
     if (writer->size > OPERATION_LARGE_BYTES && reply != NULL && reply->writer->size == 0) {

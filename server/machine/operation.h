@@ -77,12 +77,15 @@ enum { OPERATION_LARGE_BYTES = 2 * 1024 * 1024 };
 struct operation_reply {
     struct json_writer *writer; /* Borrowed. */
     struct cause cause;
+    bool uses_all_members; /* Set by a `check` that has found no ignored member. Saves parsing the command again. */
 };
 
 /* Returns an output that appends to the reply. */
 struct machine_output operation_output(struct operation_reply *reply);
 /* Sets the cause if `output` is a reply's. The cause is no part of the result, so it is neither hashed nor stored. */
 void operation_set_cause(struct machine_output output, struct cause cause);
+/* Sets `uses_all_members` if `output` is a reply's. */
+void operation_use_all_members(struct machine_output output);
 
 /* An output for sentences that nobody reads. */
 struct machine_output operation_nowhere(void);

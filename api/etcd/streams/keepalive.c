@@ -192,7 +192,7 @@ static bool read_messages(struct request *request, struct json_writer *text, str
         gateway_wrap_request(ETCD_CALL_KEEPALIVE, message, text);
         text->need_comma = false;
         const struct json_span command = {text->data + begin, text->size - begin};
-        if (!node_check(request->api->node, command, out_problem)) {
+        if (!node_check(request->api->node, command, &(bool){false}, out_problem)) {
             request->api->http_metrics.commands[HTTP_METRICS_INVALID]++;
             text->size = begin;
             return false;

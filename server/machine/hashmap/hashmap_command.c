@@ -313,6 +313,9 @@ enum machine_verdict hashmap_check(const char *command, size_t size, struct mach
                    ? operation_refuse(why, hashmap_find_query(&operation) != NULL ? OPERATION_IS_QUERY : unknown_op)
                    : read_kind(command, size, &operation, &parsed, why);
     }
+    if (!hashmap_is_txn(parsed.kind) && (operation.present & (~parsed.kind->form.members | FORM_MEMBER(IF))) == 0) {
+        operation_use_all_members(why);
+    }
     enum machine_verdict verdict =
         hashmap_is_txn(parsed.kind) ? check_txn(parsed.kind, &operation, why) : check_single(parsed.kind, &operation, why);
     return verdict == MACHINE_DONE ? read_arguments(&operation, &parsed, why) : MACHINE_REFUSED;

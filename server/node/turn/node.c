@@ -378,7 +378,8 @@ void node_entries_read(struct node *node, uint64_t token, struct raft_entry *ent
 
 /* -- From clients -- */
 
-bool node_check(const struct node *node, struct json_span command, struct problem *out_problem) {
+bool node_check(const struct node *node, struct json_span command, bool *out_may_ignore, struct problem *out_problem) {
+    *out_may_ignore = true;
     if (node->options.machine->check == NULL) {
         return true;
     }
@@ -392,6 +393,7 @@ bool node_check(const struct node *node, struct json_span command, struct proble
     if (verdict == MACHINE_REFUSED) {
         problem_set_invalid(out_problem, reply.cause, why.data, why.size);
     }
+    *out_may_ignore = !reply.uses_all_members;
     json_writer_discard(&why);
     return verdict == MACHINE_DONE;
 }

@@ -293,7 +293,8 @@ uint64_t node_upgrade(struct node *node, struct node_wait wait, node_propose_don
     return call->ticket;
 }
 
-bool node_check(const struct node *node, struct json_span command, struct problem *out_problem) {
+bool node_check(const struct node *node, struct json_span command, bool *out_may_ignore, struct problem *out_problem) {
+    *out_may_ignore = true;
     if (node->machine != NULL) {
         struct json_writer why = {0};
         const struct machine_output output = {.append = append_result, .context = &why};

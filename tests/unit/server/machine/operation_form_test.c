@@ -115,6 +115,8 @@ static const struct {
     {"{\"op\":\"put\",\"key\":\"k\",\"value\":1,\"cas\":0}", NULL},
     {"{\"op\":\"put\",\"key\":\"k\",\"value\":1,\"modified\":4,\"expires_ms\":9}", "modified, expires_ms"},
     {"{\"op\":\"txn\",\"then\":[],\"success\":[1]}", NULL},
+    {"{\"op\":\"txn\",\"then\":[{\"op\":\"delete\",\"key\":\"k\",\"a\":1}]}", "a"},
+    {"{\"op\":\"set\",\"key\":\"k\",\"value\":1,\"if\":{\"absent\":true,\"d\":1}}", "d"},
     {"{\"op\":\"txn\",\"ab\":1,\"if\":[{\"key\":\"k\",\"absent\":true,\"a\":1}],\"else\":[{\"op\":\"set\",\"key\":\"k\","
      "\"value\":{\"z\":1},\"a\":1,\"abc\":1,\"if\":{\"absent\":true,\"d\":1}}]}",
      "ab, a, abc, d"},
@@ -124,11 +126,14 @@ static const struct {
 START_TEST(spare_members_are_listed) {
     const struct json_span text = driver_scan(spare_members[_i].text);
     const char *expected = spare_members[_i].ignored;
-    ck_assert_int_eq(hashmap_check(text.data, text.size, operation_nowhere()),
+    struct operation_reply reply = {.writer = &(struct json_writer){0}};
+    ck_assert_int_eq(hashmap_check(text.data, text.size, operation_output(&reply)),
                      expected != NULL ? MACHINE_DONE : MACHINE_REFUSED);
     struct ignored_members ignored = {""};
     machine_list_ignored(machine_hashmap(), text, &ignored);
     ck_assert_str_eq(ignored.text, expected != NULL ? expected : ignored.text);
+    ck_assert(!reply.uses_all_members || ignored.text[0] == '\0');
+    json_writer_discard(reply.writer);
 }
 END_TEST
 
