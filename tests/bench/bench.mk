@@ -1,7 +1,7 @@
 # The load generator.
 load_objects := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/bench/load/*.c))
 $(BUILD)/load: $(load_objects)
-	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ -lnghttp2
+	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ -lnghttp2 -lgnutls
 
 # A replicated map on libraft, as a baseline for raftd.
 peer_objects := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/bench/peers/*.c))
@@ -30,11 +30,26 @@ profile: all $(BUILD)/load ## draw a flame graph of the leader under writes: bui
 	@.ci/setup profile || true
 	@tests/bench/profile $(BUILD)/raftd $(BUILD)/load
 
-$(BUILD)/cost/lockstep.so: tests/bench/cost/lockstep.c $(BUILD)/flags
+$(BUILD)/cost/lockstep.so: tests/bench/cost/lockstep.c $(BUILD)/flags | $(SETUP)-cost
 	@mkdir -p $(@D)
 	$(call say,link)$(CC) $(ALL_CFLAGS) $(TEST_CFLAGS) -fPIC -shared -o $@ $< -ldl
 
-.PHONY: cost
-cost: $(or $(RAFTD),$(BUILD)/raftd) $(BUILD)/cost/lockstep.so ## count the instructions of each operation, beside the previous release
-	@PYTHONPATH=tests/cluster python3 -B tests/bench/cost/main.py $^ $(BUILD)/cost \
-	    $(addprefix --previous ,$(filter-out none,$(COST_PREVIOUS))) $(if $(COST),--rows $(subst $(comma), ,$(COST)))
+# The check uses the release that the ratios were recorded for. Recording moves on to the newest one.
+cost_release = $(shell awk '$$1 == "release" { print $$2 }' tests/bench/cost/ratios.txt)
+cost-record: cost_release = $(shell awk 'END { print $$1 }' tests/cluster/upgrade/previous)
+cost_commit = $(or $(shell git rev-parse -q --verify '$(cost_release)^{commit}'),$(error this clone lacks the release $(cost_release)))
+cost_programs := $(or $(RAFTD),$(BUILD)/raftd) $(BUILD)/cost/lockstep.so
+run_cost = PYTHONPATH=tests/cluster python3 -B tests/bench/cost/main.py $(cost_programs) $(BUILD)/cost \
+    $(addprefix --previous ,$(filter-out none,$(or $(COST_PREVIOUS),$(BUILD)/optimized/previous/$(cost_commit)/raftd))) \
+    $(if $(COST),--rows $(subst $(comma), ,$(COST)))
+
+.PHONY: cost cost-record cost-release
+cost-release:
+	@$(if $(COST_PREVIOUS),,BUILD=$(BUILD)/optimized PREVIOUS=$(cost_commit) PREVIOUS_OPTIMIZE=-O2 \
+	    MAKEFLAGS= MAKELEVEL=0 CC='$(CC)' tests/cluster/upgrade/run --build)
+
+cost: $(cost_programs) cost-release ## count the instructions of each operation, beside the previous release (tests/bench/cost/README.md)
+	@$(run_cost)
+
+cost-record: $(cost_programs) cost-release ## record the ratios that make cost checks
+	@$(run_cost) --record $(cost_release)

@@ -5,6 +5,7 @@ from collections import Counter
 from pathlib import Path
 
 ALLOCATORS = {"malloc", "calloc", "realloc", "posix_memalign", "aligned_alloc", "memalign"}
+IGNORED = {"syscall", "__lll_lock_wait", "__lll_lock_wake"}  # The calls of lockstep.c, and contention, which depends on timing.
 NAME = re.compile(r"(c?)(ob|fn)=\((\d+)\)(?: (.*))?")
 
 
@@ -23,9 +24,11 @@ def read_profile(path: Path) -> Counter[str]:
         elif line and line[0] in "0123456789+-*":
             instructions, syscalls = map(int, [*line.split(), "0", "0"][1:3])
             if calls is None:
-                if current["fn"] != "syscall":
-                    counts["instructions"] += instructions
-                    counts["syscalls"] += syscalls
+                counts["instructions"] += instructions
+                counts["syscalls"] += syscalls
+            elif current["cfn"] in IGNORED:
+                counts["instructions"] -= instructions
+                counts["syscalls"] -= calls  # Callgrind may charge a blocking call to another thread's function.
             elif current["cfn"] in ALLOCATORS and current["fn"] not in ALLOCATORS:
                 counts["allocations"] += calls
             elif "memset" in current["cfn"] and "libmicrohttpd" in current["ob"]:
@@ -38,5 +41,5 @@ def read_profile(path: Path) -> Counter[str]:
 def per_operation(paths: list[Path], operations: int) -> dict[str, float]:
     """Returns the counts of all threads together, and as "main" the instructions of the first."""
     threads = [read_profile(path) for path in paths]
-    total = sum(threads, Counter(main=threads[0]["instructions"]))
-    return {name: total[name] / operations for name in ("instructions", "main", "clearing", "allocations", "syscalls")}
+    threads[0]["main"] = threads[0]["instructions"]
+    return {name: sum(thread[name] for thread in threads) / operations for name in ("instructions", "main", "clearing", "allocations", "syscalls")}

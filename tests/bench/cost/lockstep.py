@@ -66,6 +66,8 @@ class Node:
 
     def dump(self, prefix: Path) -> list[Path]:
         """Writes a profile for each thread, and returns the paths. The first is the main thread's."""
+        for stale in prefix.parent.glob(f"{prefix.name}.*"):
+            stale.unlink()
         self.request(DUMP)
         return [path.replace(f"{prefix}.{path.name.partition('-')[2]}") for path in sorted(self.directory.glob("profile.*-*"))]
 

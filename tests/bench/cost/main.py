@@ -8,12 +8,13 @@ from concurrent.futures import ProcessPoolExecutor
 from dataclasses import replace
 from pathlib import Path
 
+import ratios
 from counts import per_operation
 from lockstep import INSTRUMENT, ROLES, Cluster
+from ratios import Table
 from workloads import WORKLOADS, elect_first, run
 
-Table = dict[tuple[str, str], dict[str, float]]  # By workload, role and count.
-GATED = ["instructions", "allocations", "syscalls"]
+RECORDED = Path(__file__).with_name("ratios.txt")
 
 
 def measure(raftd: Path, preload: Path, names: list[str], output: Path) -> Table:
@@ -35,30 +36,54 @@ def measure(raftd: Path, preload: Path, names: list[str], output: Path) -> Table
     return table
 
 
-def show(title: str, table: Table, ratios: Table) -> None:
-    print(f"\n{title:20} instructions  main thread  clearing  allocations  syscalls" + ("   ratios: instr. alloc. sysc." if ratios else ""))
+def show(title: str, table: Table, previous: Table) -> None:
+    print(f"\n{title:20} instructions  main thread  clearing  allocations  syscalls" + ("   ratios: instr. alloc.  sysc." if previous else ""))
+    relative = ratios.divide(table, previous)
     for (name, role), row in table.items():
-        print(f"{name:11} {role:8} {row['instructions']:12,.0f} {row['main']:12,.0f} {row['clearing']:9,.0f}",
-              f"{row['allocations']:12.2f} {row['syscalls']:9.3f}", *([" " * 9] if ratios else []),
-              *(f"{ratio:6.3f}" for ratio in ratios.get((name, role), {}).values()))
+        line = f"{name:11} {role:8} {row['instructions']:12,.0f} {row['main']:12,.0f} {row['clearing']:9,.0f} {row['allocations']:12.2f}"
+        line += f" {row['syscalls']:9.3f}{'':10}" + "".join(f"{ratio:7.3f}" for ratio in relative.get((name, role), {}).values())
+        print(line.rstrip())
+
+
+def check(table: Table, previous: Table, toolchain: str) -> int:
+    """Returns the exit code."""
+    recorded_toolchain, recorded = ratios.read(RECORDED)
+    if toolchain != recorded_toolchain:
+        print(f"\nskipped: the check, because the ratios are recorded for {recorded_toolchain}, and this is {toolchain}")
+        return 0
+    failures = ratios.check(table, previous, recorded)
+    print("", *(f"FAIL: {failure}" for failure in failures), sep="\n")
+    print("If this cost is intended, run make cost-record and commit the result." if failures else "No count exceeds its recorded ratio.")
+    return 1 if failures else 0
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("raftd", type=Path)
-    parser.add_argument("preload", type=Path)
-    parser.add_argument("output", type=Path)
-    parser.add_argument("--previous", type=Path)
-    parser.add_argument("--rows", nargs="+", choices=WORKLOADS, default=list(WORKLOADS))
+    parser.add_argument("preload", type=Path, help="lockstep.so")
+    parser.add_argument("output", type=Path, help="the folder for the profiles")
+    parser.add_argument("--previous", type=Path, help="the release's raftd")
+    parser.add_argument("--rows", nargs="+", choices=WORKLOADS, help="run only these workloads, and skip the check")
+    parser.add_argument("--record", metavar="COMMIT", help="record the ratios to this release instead of checking them")
     options = parser.parse_args()
+    is_complete = options.previous and not options.rows
+    toolchain = ratios.find_toolchain(options.raftd)
+    if options.record and not is_complete:
+        parser.error("recording needs the release and all rows")
+    if options.previous and ratios.find_toolchain(options.previous) != toolchain:
+        parser.error(f"{options.previous} is from another compiler: remove it, so that it is built again")
+    names = options.rows or list(WORKLOADS)
     with ProcessPoolExecutor(1) as pool:
-        other = options.previous and pool.submit(measure, options.previous, options.preload, options.rows, options.output / "previous")
-        table = measure(options.raftd, options.preload, options.rows, options.output / "current")
+        other = options.previous and pool.submit(measure, options.previous, options.preload, names, options.output / "previous")
+        table = measure(options.raftd, options.preload, names, options.output / "current")
     previous = other.result() if other else {}
     if previous:
         show("previous release", previous, {})
-    show("this tree", table, {row: {name: table[row][name] / previous[row][name] for name in GATED} for row in previous})
-    return 0
+    show("this tree", table, previous)
+    if options.record:
+        ratios.write(RECORDED, options.record, toolchain, ratios.divide(table, previous))
+        return 0
+    return check(table, previous, toolchain) if is_complete else 0
 
 
 if __name__ == "__main__":
