@@ -9,6 +9,7 @@ import tempfile
 import threading
 import unittest
 import xml.dom.minidom
+from pathlib import Path
 from unittest import mock
 
 import cells
@@ -23,7 +24,9 @@ import machines
 import outages
 import paths
 import plot
-from servers import Raftd, fill, get
+import tls
+from cost import ratios
+from servers import Raftd, fill, get, load
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 LIBRAFT = os.path.join(os.path.dirname(os.environ["LOAD"]), "libraft-map")
@@ -273,6 +276,34 @@ class Cells(unittest.TestCase):
                 self.assertEqual(found["failed"], 0, cell.name)
         finally:
             server.stop()
+
+
+class Tls(unittest.TestCase):
+    def test_counts_calls_and_connections_and_fails_a_range_without_a_value(self):
+        server = tls.SecureRaftd(1)
+        self.addCleanup(server.stop)
+        server.start().fill(100)
+        for cell in tls.make_cells(100):
+            result = load(server, [0], *cell.options, "--operations", 200, seconds=60)
+            self.assertEqual((result["operations"], result["failed"]), (200, 0), cell.name)
+            self.assertEqual(result["reconnects"] >= 200 - 16, "--reconnect" in cell.options, cell.name)
+        result = load(server, [0], *tls.SHARED, "--reads", 100, "--sequential", "--operations", 130, seconds=60)
+        self.assertEqual((result["operations"], result["failed"]), (100, 30))
+
+
+class Cost(unittest.TestCase):
+    def test_each_count_may_exceed_its_recorded_ratio_by_two_percent(self):
+        row = ("propose", "leader")
+        previous, tuned = ({row: dict.fromkeys(ratios.COUNTS, value)} for value in (200, 100))
+        with tempfile.NamedTemporaryFile() as file:
+            ratios.write(Path(file.name), "2ab90589", "x86_64 GCC 12", ratios.divide(tuned, previous))
+            toolchain, recorded = ratios.read(Path(file.name))
+        self.assertEqual(toolchain, "x86_64 GCC 12")
+        for count in ("instructions", "allocations", "syscalls"):
+            for value, failures in ((50, 0), (101.9, 0), (102.1, 1)):
+                self.assertEqual(len(ratios.check({row: {**tuned[row], count: value}}, previous, recorded)), failures, (count, value))
+        self.assertTrue(ratios.check(tuned, previous, {}))
+        self.assertTrue(ratios.check({}, {}, recorded))
 
 
 class LargeValues(unittest.TestCase):

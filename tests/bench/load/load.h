@@ -34,6 +34,9 @@ struct options {
     bool zookeeper;          /* Its own protocol. */
     unsigned reads;          /* Percent of all operations. */
     const char *consistency; /* linearizable, lease or stale. */
+    const char *tls;         /* With `grpc`: the PEM file with the client's certificate and key. */
+    size_t streams;          /* With `tls`: concurrent calls on each connection. */
+    bool reconnect;          /* With `tls`: a connection is replaced after one call on each stream. */
     size_t connections;
     double seconds;
     uint64_t operations; /* 0: until the seconds are over. */
@@ -164,5 +167,15 @@ void histogram_add(struct histogram *histogram, uint64_t nanoseconds);
 void histogram_merge(struct histogram *sum, const struct histogram *other);
 /* Microseconds below which this share of all lies; 0 when there is none. */
 double histogram_quantile(const struct histogram *histogram, double share);
+
+/* -- gRPC with TLS and concurrent calls -- */
+
+struct streams_result {
+    struct histogram latencies; /* Successful calls. */
+    uint64_t failed, handshakes;
+};
+
+/* Runs the whole load, and waits for the last response. Exits if a connection fails. */
+void streams_run(const struct options *options, const struct sockaddr_in *address, struct streams_result *result);
 
 #endif

@@ -391,10 +391,28 @@ static double cpu_of_servers(const struct options *options) {
     return sum;
 }
 
+static int run_with_tls(struct load *load) {
+    static struct streams_result result;
+    resolve(load);
+    double servers = cpu_of_servers(&load->options), own = own_cpu();
+    load->begin = now();
+    streams_run(&load->options, &load->addresses[0], &result);
+    double seconds = (double)(now() - load->begin) / 1e9;
+    load->latencies[load->options.reads ? KIND_READ : KIND_WRITE] = result.latencies;
+    load->finished = result.latencies.count;
+    load->failed = result.failed;
+    load->requests = load->finished + load->failed;
+    load->reconnects = result.handshakes - load->options.connections;
+    print_result(load, load->finished, seconds, cpu_of_servers(&load->options) - servers, own_cpu() - own);
+    return load->finished ? 0 : 1;
+}
+
 int main(int argc, char **argv) {
     static struct load load;
     options_read(&load.options, argc, argv);
     signal(SIGPIPE, SIG_IGN);
+    if (load.options.tls)
+        return run_with_tls(&load);
     prepare(&load);
     double servers = cpu_of_servers(&load.options), own = own_cpu();
     load.begin = now();

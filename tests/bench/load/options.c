@@ -11,6 +11,9 @@ static const char USAGE[] =
     "  --grpc               the same by gRPC; only reads, or only writes\n"
     "  --compare            with --grpc: Kubernetes' write, a Txn that compares mod_revision\n"
     "  --binary             with --grpc: values are random bytes (default: letters)\n"
+    "  --tls FILE           with --grpc: TLS with this PEM certificate and key; reads need keys that exist\n"
+    "  --streams N          1; with --tls: concurrent calls on each connection\n"
+    "  --reconnect          with --tls: a new connection after one call on each stream\n"
     "  --text               values for raftd have spaces, line ends, quotes and non-ASCII characters\n"
     "  --paths              /v1/kv; without --batch, and reads need keys that are there\n"
     "  --wrapped            etcd's requests at /v1/propose and /v1/query; without --batch\n"
@@ -47,6 +50,19 @@ static void read_pids(struct options *options, char *text) {
             usage("--pids", "too many");
         options->pids[options->pid_count++] = (int)number("--pids", word, 1, 1u << 30);
     }
+}
+
+/* Returns false if the option is not one for TLS. */
+static bool read_tls_option(struct options *options, int letter, const char *value) {
+    if (letter == 'L')
+        options->tls = value;
+    else if (letter == 'S')
+        options->streams = number("--streams", value, 1, 1000);
+    else if (letter == 'R')
+        options->reconnect = true;
+    else
+        return false;
+    return true;
 }
 
 static void read_option(struct options *options, int letter, char *value) {
@@ -122,20 +138,26 @@ static void read_option(struct options *options, int letter, char *value) {
 
 void options_read(struct options *options, int argc, char **argv) {
     static const struct option known[] = {
-        {"etcd", 0, NULL, 'e'},       {"connections", 1, NULL, 'c'}, {"seconds", 1, NULL, 's'},
-        {"operations", 1, NULL, 'o'}, {"reads", 1, NULL, 'r'},       {"consistency", 1, NULL, 'y'},
-        {"value", 1, NULL, 'v'},      {"batch", 1, NULL, 'b'},       {"keys", 1, NULL, 'k'},
-        {"first", 1, NULL, 'f'},      {"pids", 1, NULL, 'p'},        {"sequential", 0, NULL, 'q'},
-        {"timeline", 0, NULL, 't'},   {"zookeeper", 0, NULL, 'z'},   {"grpc", 0, NULL, 'g'},
-        {"help", 0, NULL, 'h'},       {"paths", 0, NULL, 'P'},       {"wrapped", 0, NULL, 'W'},
-        {"compare", 0, NULL, 'C'},    {"binary", 0, NULL, 'B'},      {"text", 0, NULL, 'T'},
+        {"etcd", 0, NULL, 'e'},     {"connections", 1, NULL, 'c'}, {"seconds", 1, NULL, 's'}, {"operations", 1, NULL, 'o'},
+        {"reads", 1, NULL, 'r'},    {"consistency", 1, NULL, 'y'}, {"value", 1, NULL, 'v'},   {"batch", 1, NULL, 'b'},
+        {"keys", 1, NULL, 'k'},     {"first", 1, NULL, 'f'},       {"pids", 1, NULL, 'p'},    {"sequential", 0, NULL, 'q'},
+        {"timeline", 0, NULL, 't'}, {"zookeeper", 0, NULL, 'z'},   {"grpc", 0, NULL, 'g'},    {"help", 0, NULL, 'h'},
+        {"paths", 0, NULL, 'P'},    {"wrapped", 0, NULL, 'W'},     {"compare", 0, NULL, 'C'}, {"binary", 0, NULL, 'B'},
+        {"text", 0, NULL, 'T'},     {"tls", 1, NULL, 'L'},         {"streams", 1, NULL, 'S'}, {"reconnect", 0, NULL, 'R'},
         {NULL, 0, NULL, 0},
     };
-    *options = (struct options){
-        .connections = 1, .seconds = 5, .value_bytes = 100, .batch = 1, .keys = 1000, .consistency = "linearizable"};
+    *options = (struct options){.connections = 1,
+                                .streams = 1,
+                                .seconds = 5,
+                                .value_bytes = 100,
+                                .batch = 1,
+                                .keys = 1000,
+                                .consistency = "linearizable"};
     int letter;
-    while ((letter = getopt_long(argc, argv, "", known, NULL)) != -1)
-        read_option(options, letter, optarg);
+    while ((letter = getopt_long(argc, argv, "", known, NULL)) != -1) {
+        if (!read_tls_option(options, letter, optarg))
+            read_option(options, letter, optarg);
+    }
     for (; optind < argc; optind++) {
         if (options->target_count == TARGETS_MAX)
             usage("servers", "too many");
@@ -159,6 +181,11 @@ void options_read(struct options *options, int argc, char **argv) {
         usage("--compare", "not with --reads, --batch or --sequential");
     if (options->compare && options->keys < options->connections)
         usage("--compare", "needs a key for each connection");
+    if (options->tls &&
+        (!options->grpc || options->target_count > 1 || options->compare || options->batch > 1 || options->timeline))
+        usage("--tls", "needs --grpc and one server; not with --compare, --batch or --timeline");
+    if (!options->tls && (options->streams > 1 || options->reconnect))
+        usage(options->reconnect ? "--reconnect" : "--streams", "needs --tls");
     if (options->batch > options->keys)
         usage("--batch", "more than there are keys");
 }
