@@ -48,7 +48,7 @@ cost-release:
 	@$(if $(COST_PREVIOUS),,BUILD=$(BUILD)/optimized PREVIOUS=$(cost_commit) PREVIOUS_OPTIMIZE=-O2 \
 	    MAKEFLAGS= MAKELEVEL=0 CC='$(CC)' tests/cluster/upgrade/run --build)
 
-cost: $(cost_programs) cost-release ## count the instructions of each operation, beside the previous release (tests/bench/cost/README.md)
+cost: $(cost_programs) cost-release ## count the instructions of each operation, beside the previous release
 	@$(run_cost)
 
 cost-record: $(cost_programs) cost-release ## record the ratios that make cost checks
