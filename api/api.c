@@ -51,6 +51,10 @@ static void take(void *context, const struct accepted_connection *guest, enum pr
     }
 }
 
+static uint64_t get_signature_us(void *context, const struct listener *listener) {
+    return tls_signature_us(api_tls(context, listener->kind));
+}
+
 static void on_limit(void *context, enum limit limit) {
     api_record_limit(context, limit);
 }
@@ -106,6 +110,8 @@ static bool start(struct api *api, struct storage_message *out_message) {
     api->http = http_create(api);
     api->grpc = grpc_create(api, other_api != NULL ? other_api->find_method : NULL);
     options.pending_max = api->options.limits.connections_max; /* http_create may have lowered it. */
+    options.signature_us = get_signature_us;
+    options.listeners = api->listeners;
     api->acceptor = acceptor_open(&options);
     if (api->http != NULL && api->acceptor != NULL && api->grpc != NULL) {
         return true;
@@ -280,7 +286,7 @@ void api_run(struct api *api, uint64_t now_ms, unsigned ready) {
         api->options.extension_api->turn(api->extension_state);
     }
     throttle_run(&api->throttle, now_ms);
-    if ((ready & READY_DOOR) != 0 || acceptor_timeout_ms(api->acceptor, now_ms) == 0) {
+    if ((ready & READY_DOOR) != 0 || ((ready & API_NEW_TURN) != 0 && acceptor_timeout_ms(api->acceptor, now_ms) == 0)) {
         acceptor_run(api->acceptor, now_ms);
     }
     if ((ready & READY_HTTP) != 0 || http_timeout_ms(api->http, now_ms) == 0) {

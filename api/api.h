@@ -30,8 +30,8 @@ unsigned api_descriptors(const struct api *api, int *out_descriptors, unsigned c
 uint64_t api_timeout_ms(const struct api *api, uint64_t now_ms);
 /* Moves everything on that is ready: accepts, reads, hands requests to the node, writes answers, enforces deadlines.
  * `ready`: 1 for the first descriptor, 2 for the second, and so on, all that are or may be; 0: only what the api itself has
- * left to do is done. */
-enum { API_READY_ALL = 0xff };
+ * left to do is done. The caller adds API_NEW_TURN once in each turn, which lets a share of the TLS handshakes begin. */
+enum { API_NEW_TURN = 0x80, API_READY_ALL = 0xff };
 void api_run(struct api *api, uint64_t now_ms, unsigned ready);
 /* Sets the time from which new deadlines count, and does nothing else. */
 void api_tick(struct api *api, uint64_t now_ms);

@@ -57,7 +57,7 @@ static void gather(struct reactor *reactor, uint64_t now_ms) {
                                    .holds_jobs = node_is_busy(reactor->node)};
     peers_run(reactor->peers);
     disk_threads_collect(reactor->disk, &ends);
-    api_run(reactor->api, now_ms, reactor->asked);
+    api_run(reactor->api, now_ms, reactor->asked | API_NEW_TURN);
 }
 
 /* What the turn has for others leaves at once: messages first, which others wait for before they answer. */

@@ -31,27 +31,27 @@ enum {
 /* -- The run queue and the next sweep -- */
 
 void grpc_connection_wake(struct grpc_connection *connection) {
-    struct grpc *grpc = connection->grpc;
-    if (!connection->busy) {
-        connection->busy = true;
-        connection->previous_busy = grpc->last_busy;
+    if (connection->queue == NULL) {
+        struct grpc_run_queue *queue =
+            connection->channel.handshaking ? &connection->grpc->handshakes : &connection->grpc->busy;
+        connection->queue = queue;
+        connection->previous_busy = queue->last;
         connection->next_busy = NULL;
-        *(grpc->last_busy != NULL ? &grpc->last_busy->next_busy : &grpc->busy) = connection;
-        grpc->last_busy = connection;
+        *(queue->last != NULL ? &queue->last->next_busy : &queue->first) = connection;
+        queue->last = connection;
     }
 }
 
 /* Removes the connection from the run queue, if it is there. */
 static void unschedule_connection(struct grpc_connection *connection) {
-    if (!connection->busy) {
+    if (connection->queue == NULL) {
         return;
     }
-    struct grpc *grpc = connection->grpc;
     struct grpc_connection *previous = connection->previous_busy;
     struct grpc_connection *next = connection->next_busy;
-    *(previous != NULL ? &previous->next_busy : &grpc->busy) = next;
-    *(next != NULL ? &next->previous_busy : &grpc->last_busy) = previous;
-    connection->busy = false;
+    *(previous != NULL ? &previous->next_busy : &connection->queue->first) = next;
+    *(next != NULL ? &next->previous_busy : &connection->queue->last) = previous;
+    connection->queue = NULL;
 }
 
 void grpc_schedule_sweep(struct grpc *grpc, uint64_t at_ms) {
@@ -472,11 +472,11 @@ static bool poll_events(const struct grpc *grpc) {
 
 /* Gives one turn to each connection that is in the run queue now, until `end_us`. A connection with more work joins the end
  * of the queue again. */
-static void run_busy_connections(const struct grpc *grpc, uint64_t end_us) {
-    const struct grpc_connection *last = grpc->last_busy;
-    bool more = grpc->busy != NULL;
+static void run_busy_connections(const struct grpc_run_queue *queue, uint64_t end_us) {
+    const struct grpc_connection *last = queue->last;
+    bool more = queue->first != NULL;
     while (more) {
-        struct grpc_connection *connection = grpc->busy;
+        struct grpc_connection *connection = queue->first;
         more = connection != last && now_us(CLOCK_BOOTTIME) < end_us;
         unschedule_connection(connection);
         run_turn(connection);
@@ -492,8 +492,11 @@ void grpc_run(struct grpc *grpc, bool ready) {
     /* The more requests a run accepts, the more of them share one disk write. */
     const uint64_t begin_us = now_us(CLOCK_BOOTTIME);
     do {
-        run_busy_connections(grpc, begin_us + TURNS_US);
+        run_busy_connections(&grpc->busy, begin_us + TURNS_US);
     } while (now_us(CLOCK_BOOTTIME) < begin_us + POLL_US && poll_events(grpc));
+    if (grpc->handshakes.first != NULL) {
+        run_busy_connections(&grpc->handshakes, now_us(CLOCK_BOOTTIME) + TURNS_US);
+    }
 }
 
 /* -- The server -- */
@@ -544,7 +547,7 @@ int grpc_descriptor(const struct grpc *grpc) {
 }
 
 uint64_t grpc_timeout_ms(const struct grpc *grpc, uint64_t now_ms) {
-    if (grpc->busy != NULL) {
+    if (grpc->busy.first != NULL || grpc->handshakes.first != NULL) {
         return 0;
     }
     if (grpc->next_sweep_ms == UINT64_MAX) {

@@ -183,13 +183,19 @@ struct grpc_refusal {
     uint64_t deadline_ms;
 };
 
+/* Connections with work to do, oldest first. */
+struct grpc_run_queue {
+    struct grpc_connection *first;
+    struct grpc_connection *last;
+};
+
 struct grpc_connection {
     struct grpc *grpc;
     struct grpc_connection *previous;
     struct grpc_connection *next;
     struct grpc_connection *previous_busy;
     struct grpc_connection *next_busy;
-    bool busy;                        /* The connection is in the run queue. */
+    struct grpc_run_queue *queue;     /* The run queue that the connection is in; NULL: none. */
     struct account_client *client;    /* Owned. */
     struct account_client *anonymous; /* Owned; pays for the anonymous streams. */
     struct charge backlog_charge;     /* `backlog`, and the frames that wait behind it. */
@@ -234,9 +240,9 @@ struct grpc {
     nghttp2_session_callbacks *callbacks;
     nghttp2_option *options;
     struct grpc_connection *connections;
-    struct grpc_connection *busy; /* Run queue: connections with work to do, oldest first. */
-    struct grpc_connection *last_busy;
-    size_t authenticated_streams; /* The streams that are not anonymous. */
+    struct grpc_run_queue busy;
+    struct grpc_run_queue handshakes; /* Separate, so that established connections do not wait behind a crowd. */
+    size_t authenticated_streams;     /* The streams that are not anonymous. */
     uint64_t next_sweep_ms;
     uint64_t outage_check_ms;            /* When the connections are next checked during an outage. */
     uint64_t delay_until_ms;             /* Until then, new connections are delayed because of an outage. */

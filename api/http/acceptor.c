@@ -1,10 +1,11 @@
-/* Accepts connections, and detects their protocols. */
+/* Accepts connections, detects their protocols, and paces their TLS handshakes. */
 #include "api/http/acceptor.h"
 
 #include "api/http/connections.h"
 
 #include "server/base/list.h"
 #include "server/base/memory.h"
+#include "server/base/now.h"
 #include "storage/file.h"
 
 #include <assert.h>
@@ -17,8 +18,12 @@
 #include <unistd.h>
 
 enum {
-    ACCEPTED_AT_ONCE = 64, /* Limits one run, because other work is waiting. */
-    EVENTS_AT_ONCE = 64,
+    ACCEPTED_AT_ONCE = 64,  /* Limits one run, because other work is waiting. */
+    QUEUED_AT_ONCE = 256,   /* Replaces it while handshakes wait: queueing is cheap, and a peer may be next. */
+    HANDSHAKES_AT_ONCE = 4, /* Limits one run if signatures are cheap. */
+    BURST_US = 2000,        /* Limits one run if they are expensive: see admit_handshakes. */
+    EXTRA_HELLOS = 4096,    /* The queue of handshakes exceeds `pending_max` by the size of the kernel's backlog. */
+    PEER_HOSTS_MAX = 2 * RAFT_MEMBERS_MAX,
     PAUSE_MS = 100 /* Pause in accepting when descriptors, memory or connection slots run out. */
 };
 
@@ -146,7 +151,8 @@ enum protocol protocol_detect(const char *bytes, size_t size) {
 
 struct pending {
     struct accepted_connection accepted;
-    uint64_t until_ms;
+    enum protocol protocol;
+    uint64_t until_ms; /* Deadline for the detection. */
     struct pending *previous;
     struct pending *next;
 };
@@ -159,6 +165,13 @@ struct acceptor {
     size_t count;
     struct pending *first; /* Connections whose protocol is not known yet, oldest first. */
     struct pending *last;
+    struct pending *first_hello; /* Connections that wait for their handshake: those of peers, and then oldest first. */
+    struct pending *last_hello;
+    size_t hello_count;
+    bool from_end;              /* The next handshake comes from the end of the queue. */
+    uint64_t reserved_until_us; /* End of the time that is reserved for admitted handshakes, by CLOCK_BOOTTIME. */
+    struct in6_addr peer_hosts[PEER_HOSTS_MAX]; /* A ring of the latest hosts from which peers have connected. */
+    size_t peer_hosts_added;
 };
 
 static bool resume_listening(struct acceptor *acceptor) {
@@ -223,6 +236,87 @@ static void pause_listening(struct acceptor *acceptor, uint64_t now_ms) {
     acceptor->paused_until_ms = now_ms + PAUSE_MS;
 }
 
+/* -- The queue of handshakes -- */
+
+/* Returns the address without its port, and IPv4 mapped to IPv6. */
+static struct in6_addr extract_host(const struct sockaddr_storage *address) {
+    if (address->ss_family == AF_INET6) {
+        return ((const struct sockaddr_in6 *)address)->sin6_addr;
+    }
+    return (struct in6_addr){.s6_addr32 = {0, 0, htonl(0xffff), ((const struct sockaddr_in *)address)->sin_addr.s_addr}};
+}
+
+static bool is_peer_host(const struct acceptor *acceptor, const struct sockaddr_storage *address) {
+    const struct in6_addr host = extract_host(address);
+    for (size_t i = 0; i < PEER_HOSTS_MAX; i++) {
+        if (IN6_ARE_ADDR_EQUAL(&acceptor->peer_hosts[i], &host)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void acceptor_add_peer(struct acceptor *acceptor, int descriptor) {
+    struct sockaddr_storage address = {0};
+    socklen_t size = sizeof address;
+    if (getpeername(descriptor, (struct sockaddr *)&address, &size) == 0 && !is_peer_host(acceptor, &address)) {
+        acceptor->peer_hosts[acceptor->peer_hosts_added++ % PEER_HOSTS_MAX] = extract_host(&address);
+    }
+}
+
+/* Removes a connection from the queue, and returns a copy. */
+static struct pending take_hello(struct acceptor *acceptor, struct pending *hello) {
+    QUEUE_UNLINK(acceptor->first_hello, acceptor->last_hello, hello);
+    acceptor->hello_count--;
+    const struct pending copy = *hello;
+    free(hello);
+    return copy;
+}
+
+/* Hands the connection over, or queues it if it needs a handshake. The queue replaces the kernel's backlog, in which a peer
+ * could not overtake clients. */
+static void hand_over(struct acceptor *acceptor, const struct accepted_connection *accepted, enum protocol protocol) {
+    const struct listener *listener = &acceptor->options.listeners[accepted->listener];
+    if (!listener->tls || protocol == PROTOCOL_HTTP || protocol == PROTOCOL_HTTP2) {
+        acceptor->options.on_connection(acceptor->options.context, accepted, protocol);
+        return;
+    }
+    struct pending *hello = memory_copy(&(struct pending){.accepted = *accepted, .protocol = protocol}, sizeof *hello);
+    if (acceptor->first_hello != NULL && (listener->kind == LISTENER_PEER || is_peer_host(acceptor, &accepted->address))) {
+        LIST_PUSH(acceptor->first_hello, hello);
+    } else {
+        QUEUE_APPEND(acceptor->first_hello, acceptor->last_hello, hello);
+    }
+    if (++acceptor->hello_count > acceptor->options.pending_max + EXTRA_HELLOS) {
+        report_limit(acceptor, LIMIT_CONNECTIONS);
+        close(take_hello(acceptor, acceptor->last_hello).accepted.descriptor);
+    }
+}
+
+/* Hands over one run's share of the queue, from both ends in turn. So a probe, or a peer from an unknown host, does not
+ * wait for a crowd that came before it.
+ *
+ * The time is reserved in advance, because the key may be used only a round trip later: after a HelloRetryRequest, or in
+ * the RSA key exchange of TLS 1.2. */
+static void admit_handshakes(struct acceptor *acceptor) {
+    const struct acceptor_options *options = &acceptor->options;
+    const uint64_t begin_us = now_us(CLOCK_BOOTTIME);
+    uint64_t until_us = acceptor->reserved_until_us > begin_us ? acceptor->reserved_until_us : begin_us;
+    for (int i = 0; i < HANDSHAKES_AT_ONCE && acceptor->first_hello != NULL && until_us < begin_us + BURST_US; i++) {
+        struct pending hello = take_hello(acceptor, acceptor->from_end ? acceptor->last_hello : acceptor->first_hello);
+        acceptor->from_end = !acceptor->from_end;
+        if (poll(&(struct pollfd){.fd = hello.accepted.descriptor, .events = POLLRDHUP}, 1, 0) > 0) {
+            close(hello.accepted.descriptor); /* The client has given up. */
+        } else {
+            until_us += options->signature_us(options->context, &options->listeners[hello.accepted.listener]);
+            options->on_connection(options->context, &hello.accepted, hello.protocol);
+        }
+    }
+    acceptor->reserved_until_us = until_us;
+}
+
+/* -- Accepting -- */
+
 /* Detects the protocol from the received bytes without consuming them. Returns false if the connection is closed. */
 static bool peek_protocol(const struct accepted_connection *accepted, enum protocol *out_protocol) {
     char bytes[PROTOCOL_DETECT_BYTES_MAX];
@@ -257,15 +351,16 @@ static void dispatch_connection(struct acceptor *acceptor, const struct accepted
     } else if (protocol == PROTOCOL_UNDECIDED) {
         add_pending(acceptor, accepted, now_ms);
     } else {
-        acceptor->options.on_connection(acceptor->options.context, accepted, protocol);
+        hand_over(acceptor, accepted, protocol);
     }
 }
 
 /* Accepts one connection from the socket `out_accepted->listener`. Without capacity, closes the oldest pending connection
- * for it, or pauses if there is none. Returns false if no connection was accepted. */
+ * for it, or pauses if there is none or the queue of handshakes is the cause. Returns false if no connection was accepted.
+ */
 static bool accept_one(struct acceptor *acceptor, struct accepted_connection *out_accepted, uint64_t now_ms) {
     bool has_capacity = acceptor->options.has_capacity(acceptor->options.context);
-    if (!has_capacity && acceptor->first == NULL) {
+    if (!has_capacity && acceptor->count <= acceptor->hello_count) {
         pause_listening(acceptor, now_ms);
         return false;
     }
@@ -308,7 +403,7 @@ static void on_pending_readable(struct acceptor *acceptor, struct pending *pendi
     struct accepted_connection accepted = pending->accepted;
     (void)epoll_ctl(acceptor->events, EPOLL_CTL_DEL, accepted.descriptor, NULL);
     remove_pending(acceptor, pending);
-    acceptor->options.on_connection(acceptor->options.context, &accepted, protocol);
+    hand_over(acceptor, &accepted, protocol);
 }
 
 void acceptor_run(struct acceptor *acceptor, uint64_t now_ms) {
@@ -325,8 +420,9 @@ void acceptor_run(struct acceptor *acceptor, uint64_t now_ms) {
     if (acceptor->paused_until_ms != 0 && now_ms >= acceptor->paused_until_ms) {
         acceptor->paused_until_ms = resume_listening(acceptor) ? 0 : now_ms + PAUSE_MS;
     }
-    struct epoll_event events[EVENTS_AT_ONCE];
-    int count = epoll_wait(acceptor->events, events, EVENTS_AT_ONCE, 0);
+    const int limit = acceptor->first_hello != NULL ? QUEUED_AT_ONCE : ACCEPTED_AT_ONCE;
+    struct epoll_event events[QUEUED_AT_ONCE];
+    int count = epoll_wait(acceptor->events, events, limit, 0);
     bool can_accept = false;
     for (int i = 0; i < count; i++) {
         struct pending *pending = events[i].data.ptr;
@@ -336,8 +432,9 @@ void acceptor_run(struct acceptor *acceptor, uint64_t now_ms) {
         can_accept = can_accept || pending == NULL;
     }
     if (can_accept) { /* Last, because it may free a connection that `events` points to. */
-        accept_some(acceptor, ACCEPTED_AT_ONCE, now_ms);
+        accept_some(acceptor, (size_t)limit, now_ms);
     }
+    admit_handshakes(acceptor);
 }
 
 int acceptor_descriptor(const struct acceptor *acceptor) {
@@ -345,6 +442,9 @@ int acceptor_descriptor(const struct acceptor *acceptor) {
 }
 
 uint64_t acceptor_timeout_ms(const struct acceptor *acceptor, uint64_t now_ms) {
+    if (acceptor->first_hello != NULL) {
+        return acceptor->reserved_until_us < now_us(CLOCK_BOOTTIME) + BURST_US ? 0 : 1;
+    }
     uint64_t due_ms = acceptor->first != NULL ? acceptor->first->until_ms : UINT64_MAX;
     if (acceptor->paused_until_ms != 0 && acceptor->paused_until_ms < due_ms) {
         due_ms = acceptor->paused_until_ms;
@@ -367,6 +467,10 @@ void acceptor_close(struct acceptor *acceptor, uint64_t now_ms) {
     }
     /* Serves the connections in the kernel's backlog too: closing the socket would reset them in mid-request. */
     accept_some(acceptor, SIZE_MAX, now_ms);
+    while (acceptor->first_hello != NULL) {
+        struct pending hello = take_hello(acceptor, acceptor->first_hello);
+        acceptor->options.on_connection(acceptor->options.context, &hello.accepted, hello.protocol);
+    }
     while (acceptor->first != NULL) {
         struct pending *pending = acceptor->first;
         struct accepted_connection accepted = pending->accepted;
@@ -397,5 +501,5 @@ bool acceptor_has_backlog(const struct acceptor *acceptor) {
 }
 
 size_t acceptor_pending_count(const struct acceptor *acceptor) {
-    return acceptor->count;
+    return acceptor->count + acceptor->hello_count;
 }

@@ -1,6 +1,10 @@
 /* Accepts connections, detects each one's protocol from its first bytes without consuming them, and hands it to the
  * matching server. A connection that has sent too few bytes stays pending for at most CONNECTIONS_HEAD_MS. Beyond
- * `pending_max` pending connections, the oldest is closed. */
+ * `pending_max` pending connections, the oldest is closed.
+ *
+ * A connection that has sent a TLS ClientHello waits in a queue, because libmicrohttpd runs all of its handshakes without
+ * yielding. Each run hands over only a few. The queue never waits for a handshake to end, so a stalled one blocks no other.
+ */
 #ifndef RAFTD_API_ACCEPTOR_H
 #define RAFTD_API_ACCEPTOR_H
 
@@ -37,12 +41,15 @@ struct accepted_connection {
 struct acceptor_options {
     int listening[LISTENERS_MAX]; /* The listening sockets. The acceptor takes ownership. */
     size_t listening_count;
+    const struct listener *listeners; /* Borrowed; one for each socket. */
     size_t pending_max;
     void *context;
     /* If it returns false, a new connection replaces the oldest pending one, or stays in the backlog if none is pending. */
     bool (*has_capacity)(void *context);
     /* Receives a connection. `protocol` is PROTOCOL_UNDECIDED if detection was unfinished at acceptor_close. */
     void (*on_connection)(void *context, const struct accepted_connection *accepted, enum protocol protocol);
+    /* Returns the least time of a signature with the key of a listener that has TLS. */
+    uint64_t (*signature_us)(void *context, const struct listener *listener);
     /* Reports that a limit has closed a connection, or keeps new ones waiting. May be NULL. */
     void (*on_limit)(void *context, enum limit limit);
 };
@@ -59,6 +66,8 @@ int acceptor_descriptor(const struct acceptor *acceptor);
 uint64_t acceptor_timeout_ms(const struct acceptor *acceptor, uint64_t now_ms);
 /* Accepts connections, detects their protocols and hands them over. */
 void acceptor_run(struct acceptor *acceptor, uint64_t now_ms);
+/* Records that a peer is connected to the socket `descriptor`. Later handshakes from its host go first. */
+void acceptor_add_peer(struct acceptor *acceptor, int descriptor);
 /* Makes the kernel reject new connection attempts. TCP handshakes in progress still complete: closing the socket would
  * reset them, and those clients could not know whether their request had arrived. */
 void acceptor_reject_new(const struct acceptor *acceptor);
@@ -67,6 +76,7 @@ void acceptor_reject_new(const struct acceptor *acceptor);
 void acceptor_close(struct acceptor *acceptor, uint64_t now_ms);
 /* Returns true if the kernel has a connection that is not accepted yet. */
 bool acceptor_has_backlog(const struct acceptor *acceptor);
+/* Returns the number of connections that are accepted and not yet handed over. */
 size_t acceptor_pending_count(const struct acceptor *acceptor);
 
 #endif

@@ -98,6 +98,9 @@ struct certificate_identity *http_certified(struct request *request) {
 
 void http_mark_peer(struct request *request, uint64_t id) {
     struct connection *connection = request->connection;
+    if (!connection->peer && connection->listener == LISTENER_ALL) {
+        acceptor_add_peer(request->api->acceptor, connection->descriptor);
+    }
     connection->kept = connection->peer && connection->peer_id == id;
     connection->peer = true;
     account_set_buffers(request->client, 0); /* So that the account does not drop it. */

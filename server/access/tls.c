@@ -456,6 +456,13 @@ bool tls_has_rsa_key(const struct tls *tls) {
     return gnutls_privkey_get_pk_algorithm(tls->identity->key, NULL) == GNUTLS_PK_RSA;
 }
 
+/* RSA's time grows with the cube of the key's size. The short keys of elliptic curves count as almost free. */
+uint64_t tls_signature_us(const struct tls *tls) {
+    unsigned bits = 0;
+    (void)gnutls_privkey_get_pk_algorithm(tls->identity->key, &bits);
+    return (uint64_t)bits * bits * bits / 25000000; /* 2.7 ms for 4,096 bits. */
+}
+
 /* libmicrohttpd takes the session's user pointer. That of the session cache is free, because there is no cache. */
 void tls_attach(struct tls_handshake *handshake, gnutls_session_t session) {
     gnutls_db_set_ptr(session, handshake);

@@ -111,6 +111,8 @@ void tls_set_policy(struct tls *tls, struct tls_policy *policy);
 /* Returns NULL if no policy was set. */
 struct tls_policy *tls_policy(const struct tls *tls);
 bool tls_has_rsa_key(const struct tls *tls);
+/* Returns an estimate of the time that a fast CPU needs for one signature with the key. */
+uint64_t tls_signature_us(const struct tls *tls);
 
 /* When the certificate expires, or the first of those that vouch for it, in seconds since 1970. */
 int64_t tls_expires_s(const struct tls *tls);

@@ -15,6 +15,8 @@ static struct {
     struct acceptor *acceptor;
     uint64_t now_ms;
     struct sockaddr_in at;
+    struct listener listener;
+    uint64_t signature_us;
     size_t capacity; /* Maximum number of connections. */
     int taken[ACCEPTED_MAX];
     enum protocol protocols[ACCEPTED_MAX];
@@ -32,6 +34,12 @@ static void on_connection(void *context, const struct accepted_connection *accep
     fixture.protocols[fixture.count++] = protocol;
 }
 
+static uint64_t get_signature_us(void *context, const struct listener *listener) {
+    (void)context;
+    (void)listener;
+    return fixture.signature_us;
+}
+
 static void set_up(size_t pending_max) {
     memset(&fixture, 0, sizeof fixture);
     fixture.now_ms = 1000;
@@ -44,6 +52,8 @@ static void set_up(size_t pending_max) {
     ck_assert_int_eq(getsockname(listening, (struct sockaddr *)&fixture.at, &size), 0);
     const struct acceptor_options options = {.listening = {listening},
                                              .listening_count = 1,
+                                             .listeners = &fixture.listener,
+                                             .signature_us = get_signature_us,
                                              .pending_max = pending_max,
                                              .has_capacity = has_capacity,
                                              .on_connection = on_connection};
@@ -176,7 +186,69 @@ START_TEST(close_hands_over_pending_and_backlogged_connections) {
 }
 END_TEST
 
+/* Starts a listener with TLS, whose first handshake reserves more time than a test has. */
+static void set_up_slow_key(void) {
+    set_up(1);
+    fixture.listener.tls = true;
+    fixture.signature_us = UINT32_MAX;
+}
+
+static const char tls_record[] = "\x16\3\1\1\1\2";
+
+START_TEST(handshakes_wait_for_an_expensive_key_until_close) {
+    set_up_slow_key();
+    int clients[4];
+    for (size_t i = 0; i < 4; i++) {
+        clients[i] = connect_and_send(i < 3 ? tls_record : "GET /");
+    }
+    run_acceptor();
+    fixture.now_ms += CONNECTIONS_HEAD_MS; /* The wait does not count against the client. */
+    run_acceptor();
+    ck_assert_uint_eq(fixture.count, 2);
+    ck_assert_uint_eq(acceptor_pending_count(fixture.acceptor), 2);
+    ck_assert_uint_eq(acceptor_timeout_ms(fixture.acceptor, fixture.now_ms), 1);
+    tear_down();
+    ck_assert_uint_eq(fixture.count, 4);
+    ck_assert_int_eq(fixture.protocols[3], PROTOCOL_TLS);
+    for (size_t i = 0; i < 4; i++) {
+        close(clients[i]);
+    }
+}
+END_TEST
+
+START_TEST(client_that_has_left_costs_no_handshake) {
+    set_up_slow_key();
+    close(connect_and_send(tls_record));
+    run_acceptor();
+    ck_assert_uint_eq(fixture.count, 0);
+    int client = connect_and_send(tls_record);
+    run_acceptor();
+    ck_assert_uint_eq(fixture.count, 1);
+    close(client);
+    tear_down();
+}
+END_TEST
+
+START_TEST(waiting_handshakes_displace_no_pending_connection) {
+    set_up_slow_key();
+    fixture.capacity = 3;
+    int clients[4];
+    for (size_t i = 0; i < 4; i++) {
+        clients[i] = connect_and_send(i == 0 ? "" : tls_record);
+    }
+    run_acceptor();
+    ck_assert(!is_closed(clients[0]) && acceptor_has_backlog(fixture.acceptor));
+    for (size_t i = 0; i < 4; i++) {
+        close(clients[i]);
+    }
+    tear_down();
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, handshakes_wait_for_an_expensive_key_until_close);
+    tcase_add_test(tcase, client_that_has_left_costs_no_handshake);
+    tcase_add_test(tcase, waiting_handshakes_displace_no_pending_connection);
     tcase_add_test(tcase, detected_connection_is_handed_over_unread);
     tcase_add_test(tcase, pending_connection_is_closed_on_timeout_or_for_a_newer_one);
     tcase_add_test(tcase, without_capacity_accepting_pauses);
