@@ -17,6 +17,7 @@
     ". curl -d drops the line ends of a file: use --data-binary"
 
 enum { ANSWER_SOURCE_FAILED = -1 };
+enum { ANSWER_ENVELOPE_BYTES = 96 }; /* Space for the JSON around a result. */
 
 /* A body that is read piece by piece while it is sent. */
 struct answer_source {

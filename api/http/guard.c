@@ -1,5 +1,7 @@
 #include "api/http/guard.h"
 
+#include "server/base/text.h"
+
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
@@ -116,6 +118,10 @@ static bool is_named(const struct guard *guard, struct name name) {
 }
 
 bool guard_host_allowed(const struct guard *guard, const char *host, size_t size) {
+    const char *scheme_end = strstr(guard->advertise_url, "://");
+    if (scheme_end != NULL && text_equals(host, size, scheme_end + 3)) {
+        return true; /* Peers and most clients use the node's own URL, which needs no parsing. */
+    }
     struct name name = without_port(host, size);
     return name.size > 0 && (is_ip_literal(name) || is_named(guard, name));
 }

@@ -39,6 +39,7 @@ struct head {
     uint64_t body_bytes;                /* Content-Length, 0 without one. */
     const char *malformation;           /* Why an HTTP/2 request is malformed; NULL: it is not. */
     bool has_browser_password;          /* A browser sends Basic credentials, which are meant for a proxy. */
+    bool has_write_fields;              /* HTTP/1: write_fields_check must examine more than the first Content-Type. */
     bool chunked;
     bool odd_value; /* A value has a CR, or does not end where its line does. */
     bool odd_name;  /* A field's name has a byte that names cannot have, such as a space before the colon. */

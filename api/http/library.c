@@ -1,6 +1,7 @@
 #include "api/http/library.h"
 
 #include "api/http/answer.h"
+#include "api/http/write_fields.h"
 #include "server/base/text.h"
 
 #include <stdio.h>
@@ -70,6 +71,7 @@ static enum MHD_Result on_field(void *context, enum MHD_ValueKind kind, const ch
     struct head_value *found = head_add_field(head, name, name_size, value, value_size);
     head->odd_name = head->odd_name || (found == NULL && (name_size == 0 || !text_is_visible(name, name_size))) ||
                      !is_glued(name + name_size, value);
+    head->has_write_fields |= found != &head->content_type && write_fields_has_check(name, name_size);
     /* libmicrohttpd has already compared the untrimmed Transfer-Encoding with "chunked". */
     if (found != NULL && found != &head->transfer_encoding) {
         trim_value(found);

@@ -133,19 +133,29 @@ static const struct field {
     FIELD("Raft-Cluster", NULL),
 };
 
+static const struct field *find_field(const char *name, size_t size) {
+#pragma GCC unroll 16 /* The sizes become constants. */
+    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
+        if (fields[i].name_size == size && strncasecmp(fields[i].name, name, size) == 0) {
+            return &fields[i];
+        }
+    }
+    return NULL;
+}
+
+bool write_fields_has_check(const char *name, size_t size) {
+    const struct field *field = find_field(name, size);
+    return field != NULL && field->check != NULL;
+}
+
 static void check_field(struct request *request, const char *name, size_t name_size, const char *text, size_t size,
                         bool is_trailer) {
-#pragma GCC unroll 16 /* The sizes become constants. */
-    for (const struct field *field = fields; field < fields + sizeof fields / sizeof fields[0]; field++) {
-        if (field->name_size != name_size || strncasecmp(field->name, name, name_size) != 0) {
-            continue;
-        }
-        if (is_trailer) { /* Section 6.5.1. */
-            reject(request, PROBLEM_BAD_REQUEST, field->name, "is not allowed in a trailer; send it as a header");
-        } else if (field->check != NULL) {
-            struct head_value value = {.text = text, .size = strnlen(text, size)}; /* library.c may have shortened it. */
-            field->check(request, field->name, head_take_item(&value, '\n'));      /* Without white space around it. */
-        }
+    const struct field *field = find_field(name, name_size);
+    if (field != NULL && is_trailer) { /* Section 6.5.1. */
+        reject(request, PROBLEM_BAD_REQUEST, field->name, "is not allowed in a trailer; send it as a header");
+    } else if (field != NULL && field->check != NULL) {
+        struct head_value value = {.text = text, .size = strnlen(text, size)}; /* library.c may have shortened it. */
+        field->check(request, field->name, head_take_item(&value, '\n'));      /* Without white space around it. */
     }
 }
 
@@ -175,8 +185,10 @@ bool write_fields_check(struct request *request) {
     }
     if (connection->transport != NULL) {
         check_list(request, &connection->transport->fields, false);
-    } else {
+    } else if (request->head.has_write_fields || request->head.chunked) {
         MHD_get_connection_values_n(connection->mhd, MHD_HEADER_KIND | MHD_FOOTER_KIND, on_field, request);
+    } else if (request->head.content_type.count > 0) {
+        check_type(request, "Content-Type", request->head.content_type);
     }
     return !request->refused;
 }

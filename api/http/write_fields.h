@@ -15,4 +15,7 @@ bool write_fields_check(struct request *request);
 /* Checks the trailer of an HTTP/2 request. If it is rejected, sets `request->refused` and `request->problem`. */
 void write_fields_check_trailer(struct request *request, const struct header_list *trailer);
 
+/* Returns true if write_fields_check examines a header field of this name. */
+bool write_fields_has_check(const char *name, size_t size);
+
 #endif

@@ -14,6 +14,7 @@ static void respond_with_result(struct request *request, const struct message_ou
         outcome.result = (struct json_span){0};
     }
     struct json_writer writer = {0};
+    json_writer_reserve(&writer, ANSWER_ENVELOPE_BYTES + outcome.result.size);
     message_outcome_write(&outcome, &writer, false);
     answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON, .index = outcome.id.index},
                    &writer);

@@ -100,6 +100,7 @@ static void respond_with_result(struct request *request, const struct node_query
     char etag[QUERY_ETAG_SIZE];
     struct json_writer writer = {0};
     write_etag(result->hash, etag);
+    json_writer_reserve(&writer, ANSWER_ENVELOPE_BYTES + result->result.size);
     query_write_result(&writer, result, false);
     answer_written(request,
                    &(struct answer){.status = MHD_HTTP_OK,
