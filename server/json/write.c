@@ -22,7 +22,7 @@ enum {
 __attribute__((noinline)) void json_writer_grow(struct json_writer *writer, size_t needed) {
     size_t capacity = needed + (needed < LARGE_CAPACITY ? needed : needed / 2);
     writer->capacity = capacity > FIRST_CAPACITY ? capacity : FIRST_CAPACITY;
-    writer->data = memory_realloc(writer->data, writer->capacity);
+    writer->data = writer->data == NULL ? memory_alloc(writer->capacity) : memory_realloc(writer->data, writer->capacity);
 }
 
 void json_writer_reserve(struct json_writer *writer, size_t size) {
@@ -32,8 +32,9 @@ void json_writer_reserve(struct json_writer *writer, size_t size) {
 void json_write_bytes(struct json_writer *writer, const char *bytes, size_t size) {
     if (size == 0)
         return;
-    memcpy(json_write_room(writer, size), bytes, size);
+    char *at = json_write_room(writer, size);
     writer->size += size;
+    memcpy(at, bytes, size);
 }
 
 static void write_begin(struct json_writer *writer, char opener) {
@@ -138,7 +139,7 @@ void json_write_value_one_line(struct json_writer *writer, struct json_span valu
     replace_with_spaces(copy, value.size, '\r');
 }
 
-void json_write_member_uint64(struct json_writer *writer, const char *name, uint64_t number) {
+__attribute__((flatten)) void json_write_member_uint64(struct json_writer *writer, const char *name, uint64_t number) {
     json_write_name(writer, name);
     json_write_uint64(writer, number);
 }

@@ -78,7 +78,8 @@ bool operation_is_set(const struct operation *operation, enum operation_member m
 }
 
 bool operation_is(const struct operation *operation, const char *name) {
-    return operation_has(operation, OPERATION_OP) && json_string_is(operation->members[OPERATION_OP], name);
+    const struct json_span op = operation->members[OPERATION_OP];
+    return op.size > 1 && json_string_may_be(op, name) && json_string_is(op, name);
 }
 
 /* Says `"name" rest`. */

@@ -56,9 +56,11 @@ static void write_entry(const struct raft_entry *entry, struct written_members *
     json_write_object_begin(writer);
     json_write_member_uint64(writer, "index", entry->id.index);
     write_common_members(entry, last, writer);
-    struct origin origin = origin_of_entry(entry);
-    origin_write_members(&origin, writer);
-    if (stamp_of_entry(entry).size > 0) {
+    if (entry->session != 0 || entry->sequence != 0 || entry->key_size > 0) {
+        struct origin origin = origin_of_entry(entry);
+        origin_write_members(&origin, writer);
+    }
+    if (entry->key_size > 0 && stamp_of_entry(entry).size > 0) {
         json_write_member_value(writer, "stamp", stamp_of_entry(entry));
     }
     json_write_name(writer, "command");
