@@ -22,20 +22,11 @@ bool message_field_refuse(struct problem *out_problem, struct message_place plac
     return false;
 }
 
-/* Names are written without escapes by everybody but a tester, so the bytes nearly always decide. */
-static bool is_name(struct json_span written, const char *name) {
-    size_t size = strlen(name);
-    if (written.size == size + 2) {
-        return memcmp(written.data + 1, name, size) == 0;
-    }
-    return written.size > size + 2 && memchr(written.data, '\\', written.size) != NULL && json_string_is(written, name);
-}
-
 /* Members mostly come in the order of the table: the search begins behind the field found last. */
 static struct message_field *find(struct message_field *fields, size_t count, size_t *io_next, struct json_span name) {
     for (size_t i = *io_next; i < *io_next + count; i++) {
         size_t at = i < count ? i : i - count;
-        if (json_string_may_be(name, fields[at].name) && is_name(name, fields[at].name)) {
+        if (json_string_may_be(name, fields[at].name) && json_string_is(name, fields[at].name)) {
             *io_next = at + 1;
             return &fields[at];
         }
