@@ -167,25 +167,19 @@ static struct MHD_Response *respond(struct request *request, const struct answer
     return response;
 }
 
-/* Reuses the connection's previous response for writes, peers and reads. On a small node, memory limits the
- * number of connections, so it keeps fewer responses. */
+/* Reuses the connection's previous response for writes and peers. */
 static struct MHD_Response *respond_cached(struct request *request, const struct answer *answer,
                                            const struct fields *fields) {
     const struct route *route = request->route;
-    if (answer->body == NULL || request->connection->stream != NULL || route == NULL) {
+    if (answer->body == NULL || request->connection->stream != NULL || route == NULL ||
+        (!route->changing && route->class != ROUTE_CLASS_PEER)) {
         return respond(request, answer, fields);
     }
-    enum response_kind kind = route->changing || route->class == ROUTE_CLASS_PEER ? RESPONSE_WRITE : RESPONSE_READ;
     struct response_cache *cache = &request->connection->kept_answer;
-    if (kind == RESPONSE_READ && route->class != ROUTE_CLASS_QUERY) {
-        return respond(request, answer, fields);
-    }
-    struct MHD_Response *response = response_cache_reuse(cache, kind, fields, answer->body, answer->size);
+    struct MHD_Response *response = response_cache_reuse(cache, fields, answer->body, answer->size);
     if (response == NULL) {
         response = respond(request, answer, fields);
-        if (response_is_short_write(kind, answer->size) || request->api->account.size >= API_AMPLE_BYTES) {
-            response_cache_store(cache, kind, response, fields, answer->body, answer->size);
-        }
+        response_cache_store(cache, response, fields, answer->body, answer->size);
     }
     return response;
 }

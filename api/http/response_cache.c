@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { BODY_MAX = 8192, TEXT_MAX = 480, VARYING_VALUE_SIZE = 40 /* Fits the ETag of a query. */ };
+enum { BODY_MAX = 1024, TEXT_MAX = 480, VARYING_VALUE_SIZE = FIELD_NUMBER_SIZE + 2 /* With quotes. */ };
 
 struct cached_response {
     struct MHD_Response *response; /* One reference is owned. */
@@ -22,9 +22,8 @@ static bool may_vary(const struct fields *fields, size_t i) {
     return i == fields->varying[VARYING_INDEX] || i == fields->varying[VARYING_ETAG];
 }
 
-/* Returns false if the response cannot get these fields. It is then unusable. */
-static bool update_fields(struct cached_response *entry, const struct fields *fields, bool keeps_order) {
-    bool moves = false; /* The library can only delete a field, and append one. */
+/* Moves each changed field to the end. Returns false if the response cannot get these fields. It is then unusable. */
+static bool update_fields(struct cached_response *entry, const struct fields *fields) {
     for (size_t i = 0; i < fields->count; i++) {
         const char *name = fields->names[i];
         const char *value = fields->values[i];
@@ -33,29 +32,27 @@ static bool update_fields(struct cached_response *entry, const struct fields *fi
         if (name != entry->fields[i].name || (differs && (!may_vary(fields, i) || strlen(value) >= VARYING_VALUE_SIZE))) {
             return false;
         }
-        moves = differs || (moves && keeps_order);
-        if (moves && (MHD_del_response_header(entry->response, name, cached) != MHD_YES ||
-                      MHD_add_response_header(entry->response, name, strcpy(cached, value)) != MHD_YES)) {
+        if (differs && (MHD_del_response_header(entry->response, name, cached) != MHD_YES ||
+                        MHD_add_response_header(entry->response, name, strcpy(cached, value)) != MHD_YES)) {
             return false;
         }
     }
     return true;
 }
 
-static void drop_entry(struct response_cache *cache, enum response_kind kind) {
-    if (cache->entries[kind] != NULL) {
-        MHD_destroy_response(cache->entries[kind]->response);
-        free(cache->entries[kind]);
-        cache->entries[kind] = NULL;
+void response_cache_clear(struct response_cache *cache) {
+    if (cache->entry != NULL) {
+        MHD_destroy_response(cache->entry->response);
+        free(cache->entry);
+        cache->entry = NULL;
     }
 }
 
-struct MHD_Response *response_cache_reuse(struct response_cache *cache, enum response_kind kind,
-                                          const struct fields *fields, char *body, size_t size) {
-    struct cached_response *entry = cache->entries[kind];
-    if (entry == NULL || size != entry->size || fields->count != entry->count ||
-        !update_fields(entry, fields, !response_is_short_write(kind, size))) {
-        drop_entry(cache, kind); /* Before its successor is built, because malloc is fastest with blocks just freed. */
+struct MHD_Response *response_cache_reuse(struct response_cache *cache, const struct fields *fields, char *body,
+                                          size_t size) {
+    struct cached_response *entry = cache->entry;
+    if (entry == NULL || size != entry->size || fields->count != entry->count || !update_fields(entry, fields)) {
+        response_cache_clear(cache);
         return NULL;
     }
     memcpy(entry->body, body, size);
@@ -63,8 +60,8 @@ struct MHD_Response *response_cache_reuse(struct response_cache *cache, enum res
     return entry->response;
 }
 
-void response_cache_store(struct response_cache *cache, enum response_kind kind, struct MHD_Response *response,
-                          const struct fields *fields, char *body, size_t size) {
+void response_cache_store(struct response_cache *cache, struct MHD_Response *response, const struct fields *fields,
+                          char *body, size_t size) {
     if (size > BODY_MAX) {
         return;
     }
@@ -83,19 +80,11 @@ void response_cache_store(struct response_cache *cache, enum response_kind kind,
         entry->fields[i].name = fields->names[i];
         entry->fields[i].value = strcpy((char *)&entry->fields[fields->count] + offsets[i], fields->values[i]);
     }
-    cache->entries[kind] = entry;
+    cache->entry = entry;
 }
 
 void response_cache_release(const struct response_cache *cache, struct MHD_Response *response) {
-    for (size_t kind = 0; kind < RESPONSE_KINDS; kind++) {
-        if (cache->entries[kind] != NULL && cache->entries[kind]->response == response) {
-            return;
-        }
+    if (cache->entry == NULL || cache->entry->response != response) {
+        MHD_destroy_response(response);
     }
-    MHD_destroy_response(response);
-}
-
-void response_cache_clear(struct response_cache *cache) {
-    drop_entry(cache, RESPONSE_WRITE);
-    drop_entry(cache, RESPONSE_READ);
 }

@@ -1,6 +1,6 @@
-/* Caches a connection's last responses to a write and to a read. The next one often has the same body length and, except
+/* Caches a connection's last short response to a write or a peer. The next one often has the same body length and, except
  * for Raft-Index and ETag, the same header fields. Reuse saves the three allocations that libmicrohttpd makes for each
- * field. */
+ * field. It overwrites the body, which the library's interface does not provide for: see README.md. */
 #ifndef RAFTD_API_RESPONSE_CACHE_H
 #define RAFTD_API_RESPONSE_CACHE_H
 
@@ -23,28 +23,20 @@ struct fields {
     char numbers[FIELD_NUMBERS_MAX][FIELD_NUMBER_SIZE];
 };
 
-enum response_kind { RESPONSE_WRITE /* Or to a peer. */, RESPONSE_READ, RESPONSE_KINDS };
-
-/* Returns true for the responses that even a small node caches. In these, a field that has changed moves to the end. The
- * fields of all others keep their order. */
-static inline bool response_is_short_write(enum response_kind kind, size_t size) {
-    return kind == RESPONSE_WRITE && size <= 1024;
-}
-
 /* Must be zero-initialized. */
 struct response_cache {
-    struct cached_response *entries[RESPONSE_KINDS]; /* Owned; NULL: there is none. */
+    struct cached_response *entry; /* Owned; NULL: there is none. */
 };
 
 /* Copies `body` into the cached response, frees `body`, and returns that response. If the fields or the length differ,
  * drops the cached response, leaves `body` to the caller and returns NULL. The previous response must have been sent
  * completely. */
-struct MHD_Response *response_cache_reuse(struct response_cache *cache, enum response_kind kind,
-                                          const struct fields *fields, char *body, size_t size);
+struct MHD_Response *response_cache_reuse(struct response_cache *cache, const struct fields *fields, char *body,
+                                          size_t size);
 /* Stores `response` after response_cache_reuse has failed, and takes over its creator's reference, unless it is too large.
  * `body` must be the buffer that `response` sends from: reuse overwrites it. */
-void response_cache_store(struct response_cache *cache, enum response_kind kind, struct MHD_Response *response,
-                          const struct fields *fields, char *body, size_t size);
+void response_cache_store(struct response_cache *cache, struct MHD_Response *response, const struct fields *fields,
+                          char *body, size_t size);
 /* Drops the creator's reference to `response`, unless the cache has taken it over. */
 void response_cache_release(const struct response_cache *cache, struct MHD_Response *response);
 void response_cache_clear(struct response_cache *cache);

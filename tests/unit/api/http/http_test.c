@@ -64,52 +64,15 @@ START_TEST(each_answer_on_a_connection_has_its_own_fields_and_body) {
 }
 END_TEST
 
-/* Compares with the response on a new connection, from the field after Date on. */
-START_TEST(a_reused_response_to_a_read_has_the_same_bytes) {
-    static const struct {
-        const char *result;
-        const char *consistency;
-        raft_term term;
-        bool follows_write;
-    } turns[] = {{"1", "stale", 3, false}, {"1", "stale", 3, false},  {"2", "stale", 3, false},
-                 {"2", "stale", 3, true},  {"3", "stale", 3, true},   {"3", "lease", 3, false},
-                 {"3", "lease", 4, false}, {"30", "lease", 4, false}, {"31", "lease", 4, true}};
+START_TEST(only_the_response_to_a_write_is_cached) {
     struct harness *harness = harness_begin();
+    harness->api->account.size = API_AMPLE_BYTES;
     int client = client_open(harness);
-    for (size_t i = 0; i < sizeof turns / sizeof turns[0]; i++) {
-        harness->node->result = turns[i].result;
-        harness->node->status.raft.hard_state.term = turns[i].term;
-        if (turns[i].follows_write) {
-            client_send_text(harness, client, PROPOSE);
-            struct reply written = client_read(harness, client);
-            reply_free(&written);
-        }
-        char text[128];
-        snprintf(text, sizeof text, "GET /v1/query?q=1&consistency=%s HTTP/1.1\r\nHost: localhost\r\n\r\n",
-                 turns[i].consistency);
-        client_send_text(harness, client, text);
-        struct reply reused = client_read(harness, client);
-        struct reply fresh = ask_raw(harness, text, strlen(text));
-        ck_assert_str_eq(strstr(reused.head, "GMT"), strstr(fresh.head, "GMT"));
-        ck_assert_str_eq(reused.body, fresh.body);
-        ck_assert_uint_eq(reused.status, 200);
-        reply_free(&reused);
-        reply_free(&fresh);
-    }
-    close(client);
-    harness_end(harness);
-}
-END_TEST
-
-START_TEST(only_a_large_node_keeps_the_response_to_a_read) {
-    struct harness *harness = harness_begin();
-    harness->api->account.size = API_AMPLE_BYTES - (size_t)_i;
-    int client = client_open(harness);
-    client_send_text(harness, client, "GET /v1/query?q=1 HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    client_send_text(harness, client, _i == 0 ? PROPOSE : "GET /v1/query?q=1 HTTP/1.1\r\nHost: localhost\r\n\r\n");
     struct reply reply = client_read(harness, client);
     reply_free(&reply);
     const struct connection *connection = http_connections(harness->api->http)->slots[0];
-    ck_assert((connection->kept_answer.entries[RESPONSE_READ] != NULL) == (_i == 0));
+    ck_assert((connection->kept_answer.entry != NULL) == (_i == 0));
     close(client);
     harness_end(harness);
 }
@@ -317,8 +280,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_connection_serves_many_requests);
     tcase_add_test(tcase, each_answer_on_a_connection_has_its_own_fields_and_body);
-    tcase_add_test(tcase, a_reused_response_to_a_read_has_the_same_bytes);
-    tcase_add_loop_test(tcase, only_a_large_node_keeps_the_response_to_a_read, 0, 2);
+    tcase_add_loop_test(tcase, only_the_response_to_a_write_is_cached, 0, 2);
     tcase_add_test(tcase, requests_sent_ahead_are_answered_in_order);
     tcase_add_test(tcase, a_request_may_come_byte_by_byte);
     tcase_add_test(tcase, an_expectation_is_met_before_the_body);
