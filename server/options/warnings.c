@@ -56,7 +56,7 @@ void options_check_value(struct options *options, const struct option *option, c
                     "absolute path without quotes, and move existing files there",
                     name, path, path[0]);
     } else if (field == &options->allow_origins) {
-        check_list(options, options->allow_origins, name, "^(null|" SCHEME AUTHORITY "/?)$",
+        check_list(options, options->allow_origins, name, "^(null|file://|app://[.-]|" SCHEME AUTHORITY "/?)$",
                    "origin as SCHEME://HOST[:PORT]");
     } else if (field == &options->allow_hosts) {
         check_list(options, options->allow_hosts, name, "^((" SCHEME ")?" AUTHORITY "([/?#].*)?|[0-9a-f:]+)$", "host name");

@@ -73,7 +73,7 @@ static const struct {
     {"--allow-origin https://*.a.test", "", "never matches"},
     {"", "RAFTD_ALLOW_HOST=.a.test", "RAFTD_ALLOW_HOST: '.a.test' never matches"},
     {"--allow-host a;b", "", "never matches"},
-    {"--allow-origin HTTP://a/,https://b:443,http://[::1]:3000,tauri://localhost,null", "", NULL},
+    {"--allow-origin HTTP://a/,https://b:443,http://[::1]:3000,tauri://localhost,null,file://,app://.", "", NULL},
     {"--allow-host a_b,a.test.,a:80,https://a/b,::1 --data-dir a~", "RAFTD_DATA_DIR=~", NULL},
     {"", "RAFTD=a RAFTD_EMPTY= RAFTD_TOKEN=a RAFTD_URLS=a RAFTD_LOG_LEVEL=info", NULL},
     {"", "RAFTD_SERVICE_HOST=a RAFTD_PEERS_SERVICE_PORT_HTTP=1 RAFTD_PORT=tcp://a:1 RAFTD_0_PORT_8001_TCP_ADDR=a", NULL},
