@@ -24,7 +24,7 @@ struct json_span members_derive_name(raft_node_id id, const char *url) {
     const char *host = id >= GENERATED_ID_MIN && id < 10 * GENERATED_ID_MIN ? strstr(url, "://") : NULL;
     host = host != NULL ? host + 3 : "";
     const size_t size = strcspn(host, ".:[");
-    return (struct json_span){host, strspn(host, "0123456789") < size ? size : 0};
+    return (struct json_span){host, strspn(host, "0123456789") < size && !text_equals(host, size, "localhost") ? size : 0};
 }
 
 static struct json_span find_name(const struct members_member *member) {

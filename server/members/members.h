@@ -60,7 +60,7 @@ const struct members_member *members_find(const struct members *members, raft_no
 const struct members_member *members_find_by_name(const struct members *members, const char *name);
 
 /* Returns a name for a member that was given none, if its ID has the nine digits of members_id_of: its host name up to the
- * first dot, which borrows from `url`. The result is empty for another ID, and for an IP address. */
+ * first dot, which borrows from `url`. The result is empty for another ID, an IP address and localhost. */
 struct json_span members_derive_name(raft_node_id id, const char *url);
 
 struct members_label {

@@ -513,6 +513,7 @@ START_TEST(a_member_with_a_generated_id_is_named_after_its_host) {
                  {{.id = 999999999, .url = "https://raftd-0.raftd"}, "raftd-0"},
                  {{.id = 100000001, .url = "http://10.0.0.1:8001"}, "100000001"},
                  {{.id = 100000002, .url = "http://[fd00::1]:8001"}, "100000002"},
+                 {{.id = 100000008, .url = "http://localhost:8001"}, "100000008"},
                  {{.id = 100000003, .url = "http://twin:1"}, "100000003"},
                  {{.id = 100000004, .url = "http://twin:2"}, "100000004"},
                  {{.id = 100000005, .url = "http://host:1", .profile.name = "given"}, "given"},
