@@ -4,6 +4,8 @@
 # It must also work with the bash 3.2 of macOS, and with Git Bash.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+# shellcheck source=server/package/env-file.sh
+. server/package/env-file.sh
 [[ ${1:-} == [345] ]] || {
     echo "usage: server/package/resize.sh 3|4|5 [-p PROJECT]" >&2
     exit 2
@@ -29,7 +31,7 @@ save_profile() { # SERVICE on|off: updates .env, and keeps its other lines and p
         sed -nE "s/$assignment([^#]*).*/\2/p" .env | tail -n 1 | tr -d "\"' \r" | tr , '\n' | awk -v service="$1" 'NF && $0 != service'
         [ "$2" = off ] || echo "$1"
     } | paste -sd , -)
-    printf '%s\n' ${others:+"$others"} ${profiles:+"COMPOSE_PROFILES=$profiles"} >.env
+    write_env_file ${others:+"$others"} ${profiles:+"COMPOSE_PROFILES=$profiles"}
 }
 
 add_node() { # ID

@@ -4,6 +4,8 @@
 # `up` reads the number. PROJECT is the name from `docker compose -p` (raftd-scale). With tokens, export RAFTCTL_TOKEN.
 set -euo pipefail
 cd "$(dirname "$0")"
+# shellcheck source=server/package/env-file.sh
+. ./env-file.sh
 wanted=${1:?usage: server/package/scale.sh NODES}
 project=${PROJECT:-raftd-scale}
 expect=3 # As in the compose file: this many empty nodes create a cluster.
@@ -42,7 +44,7 @@ request_node() {
 save_node_count() { # NODES: writes the number to .env, and keeps the other lines.
     local others
     others=$(sed -E '/^[[:space:]]*(export[[:space:]]+)?NODES[[:space:]]*=/d' .env)
-    printf '%s\n' ${others:+"$others"} "NODES=$1" >.env
+    write_env_file ${others:+"$others"} "NODES=$1"
 }
 
 # Deletes a container and its directory in the shared volume, which the next container would otherwise take (image/replica.sh).
@@ -65,6 +67,12 @@ wait_until_ready() {
     done
 }
 
+# After `down`, the stored cluster still has all its members, and needs their majority.
+volume=$(docker volume ls -q --filter "label=com.docker.compose.project=$project" --filter label=com.docker.compose.volume=nodes)
+if [ -n "$volume" ] && [ -z "$(list_containers)" ]; then
+    "${compose[@]}" up -d --no-build
+    wait_until_ready
+fi
 listed=$(list_containers)
 mapfile -t names < <(printf %s "$listed")
 count=${#names[@]}

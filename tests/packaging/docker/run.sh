@@ -23,6 +23,7 @@ if [ $# -gt 0 ]; then
     exit
 fi
 tests/packaging/docker/scripts.sh
+tests/packaging/docker/replica.sh
 tests/packaging/docker/single.sh # It builds the image, which the others find.
 # They mostly wait, so they run side by side: those that need the ports 8001 to 8003, and those that take any.
 others=$(mktemp -d)

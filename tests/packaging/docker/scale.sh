@@ -65,7 +65,7 @@ docker image inspect raftd >/dev/null 2>&1 || build_image
 # The command writes .env beside the compose file. With a copy, a user's file stays as it is.
 copy=$(mktemp -d)
 trap 'finish; rm -rf "$log" "$copy"' EXIT
-cp --parents server/package/scale.sh "$copy"
+cp --parents server/package/{env-file,scale}.sh "$copy"
 cp "$compose_file" "$copy/new.yml"
 git show "$released:$compose_file" >"$copy/$compose_file"
 cd "$copy"

@@ -4,7 +4,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../../.."
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-cp server/package/{image,scale}.sh "$work"
+cp server/package/{env-file,image,scale}.sh "$work"
 cp -r tests/packaging/docker/stand-ins "$work"
 files=(docs/containers.md server/package/docker-compose.*.yml)
 checks=0
@@ -51,4 +51,9 @@ expect "at most two nodes start together, and only when all others are ready" \
 expect "a rejection ends the command" test "$(REJECTED=6 ./scale.sh 3 >output 2>&1 || echo $?)" = 1
 expect "it shows the node's reason" grep -q 'node 6.*no majority would respond' output
 expect ".env has the number of containers that are left" test "$(cat .env containers | xargs)" = "NODES=6 6"
+echo 0 >containers
+expect "after down, it still removes the members" test "$(VOLUMES=nodes ./scale.sh 3 | grep -c '^removing')" = 3
+printf 'OTHER=%02000d\n' 0 | tee settings >.env
+(trap '' XFSZ && ulimit -f 1 && CALLS=/dev/null ./scale.sh 3) >/dev/null 2>&1 || true
+expect "a failed write leaves .env whole" cmp .env settings
 echo "the scripts for containers: $checks checks passed"
