@@ -1,6 +1,7 @@
 """A cluster of three real nodes that run one at a time, a turn each. lockstep.c is the nodes' side."""
 
 import os
+import resource
 import socket
 import subprocess
 import time
@@ -13,6 +14,7 @@ RAN = b"1"
 ROLES = ["leader", "follower"]  # Of the nodes that run under valgrind.
 TIMEOUT_SECONDS = 300
 TURNS_MAX = 10000
+OPEN_FILES = 4096  # Valgrind does not start with the limit of 2^30 that some container engines set.
 # Valgrind counts `rep movsb` and `rep stosb` once for each byte. With these settings, glibc uses vector loops instead.
 TUNABLES = "glibc.cpu.x86_rep_movsb_threshold=0x40000000:glibc.cpu.x86_rep_stosb_threshold=0x40000000"
 CALLGRIND = ["valgrind", "-q", "--tool=callgrind", "--instr-atstart=no", "--separate-threads=yes", "--collect-systime=yes",
@@ -78,6 +80,8 @@ class Cluster:
         self.nodes: list[Node] = []
 
     def start(self, raftd: Path, preload: Path, machine: str, directory: Path) -> None:
+        hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+        resource.setrlimit(resource.RLIMIT_NOFILE, (min(OPEN_FILES, hard_limit),) * 2)
         members = ",".join(f"{number}=http://127.0.0.1:{port}" for number, port in enumerate(self.ports, 1))
         for number, port in enumerate(self.ports, 1):
             command = [*(CALLGRIND if number <= len(ROLES) else []), str(raftd), "--listen", f"127.0.0.1:{port}", "--cluster", members,
