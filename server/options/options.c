@@ -505,10 +505,10 @@ enum options_end options_read_onto(struct options *preset, const char *const *ar
         gather_environment(environment, given);
         struct options options = *preset;
         *preset = (struct options){0};
-        for (const char *const *line = environment; line != NULL && *line != NULL; line++) {
-            options_check_variable(&options, *line);
-        }
         if (read_all(given, &options, out_message)) {
+            for (const char *const *line = environment; line != NULL && *line != NULL; line++) {
+                options_check_variable(&options, *line);
+            }
             *out_options = options;
         } else {
             options_clear(&options);

@@ -9,6 +9,7 @@
 
 #define SCHEME    "[a-z][a-z0-9+.-]*://"
 #define AUTHORITY "([a-z0-9_][a-z0-9_.-]*|\\[[0-9a-f:.]+\\])(:[0-9]{1,5})?"
+#define PATH      "([/?#]([^0-9].*)?)?" /* Not the /8 of a network. */
 
 /* Variables that are no options and no mistakes: those that clients and `raftd etcd` read, and those that Kubernetes and
  * Docker's links derive from a service whose name begins with raftd. */
@@ -59,7 +60,7 @@ void options_check_value(struct options *options, const struct option *option, c
         check_list(options, options->allow_origins, name, "^(null|file://|app://[.-]|" SCHEME AUTHORITY "/?)$",
                    "origin as SCHEME://HOST[:PORT]");
     } else if (field == &options->allow_hosts) {
-        check_list(options, options->allow_hosts, name, "^((" SCHEME ")?" AUTHORITY "([/?#].*)?|[0-9a-f:]+)$", "host name");
+        check_list(options, options->allow_hosts, name, "^((" SCHEME ")?" AUTHORITY PATH "|[0-9a-f:]+)$", "host name");
     }
 }
 
@@ -78,7 +79,9 @@ void options_check_variable(struct options *options, const char *line) {
         }
         names[i] = variables[i] + prefix;
     }
-    if (!matches(other_variables, line)) {
+    if (text_equals(line, size, "RAFTD_TOKEN") && options->token_file == NULL) {
+        add_warning(options, "RAFTD_TOKEN is for clients, and does not protect this node; set RAFTD_TOKEN_FILE");
+    } else if (!matches(other_variables, line)) {
         const char *nearest = command_line_nearest(line + prefix, size - prefix, names, options_count, (size - prefix) / 2);
         add_warning(options, "%.*s is not an option, and is ignored; %s%s", (int)size, line,
                     nearest != NULL ? "the nearest one is RAFTD_" : "see raftd --help", nearest != NULL ? nearest : "");

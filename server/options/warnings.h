@@ -7,7 +7,8 @@
 
 /* Checks the value that `options` has for `option`. `name` is the flag or variable that has set it. */
 void options_check_value(struct options *options, const struct option *option, const char *name);
-/* Checks a line NAME=value of the environment. The value may be a secret, so no warning contains it. */
+/* Checks a line NAME=value of the environment, after all options are read. The value may be a secret, so no warning
+ * contains it. */
 void options_check_variable(struct options *options, const char *line);
 
 #endif

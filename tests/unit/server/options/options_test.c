@@ -75,7 +75,9 @@ static const struct {
     {"--allow-host a;b", "", "never matches"},
     {"--allow-origin HTTP://a/,https://b:443,http://[::1]:3000,tauri://localhost,null,file://,app://.", "", NULL},
     {"--allow-host a_b,a.test.,a:80,https://a/b,::1 --data-dir a~", "RAFTD_DATA_DIR=~", NULL},
-    {"", "RAFTD=a RAFTD_EMPTY= RAFTD_TOKEN=a RAFTD_URLS=a RAFTD_LOG_LEVEL=info", NULL},
+    {"--allow-host 10.0.0.0/8", "", "never matches"},
+    {"", "RAFTD_TOKEN=secret", "does not protect"},
+    {"--token-file a", "RAFTD=a RAFTD_EMPTY= RAFTD_TOKEN=a RAFTD_URLS=a RAFTD_LOG_LEVEL=info", NULL},
     {"", "RAFTD_SERVICE_HOST=a RAFTD_PEERS_SERVICE_PORT_HTTP=1 RAFTD_PORT=tcp://a:1 RAFTD_0_PORT_8001_TCP_ADDR=a", NULL},
     {"", "RAFTD_1_NAME=/app/raftd RAFTD_ENV_RAFTD_ID=1", NULL},
 };
