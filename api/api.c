@@ -22,6 +22,8 @@
 
 /* Descriptors, by their bits. The first are those of HTTP/1. */
 enum { READY_HTTP = 3, READY_DOOR = 4, READY_GRPC = 8 };
+/* A queued handshake takes a few KiB in the kernel, which the account does not track. */
+enum { ACCOUNT_BYTES_PER_HELLO = 128 * 1024 };
 
 static size_t connection_count(const struct api *api) {
     return http_connection_count(api->http) + api->grpc_connections;
@@ -110,6 +112,7 @@ static bool start(struct api *api, struct storage_message *out_message) {
     api->http = http_create(api);
     api->grpc = grpc_create(api, other_api != NULL ? other_api->find_method : NULL);
     options.pending_max = api->options.limits.connections_max; /* http_create may have lowered it. */
+    options.hellos_max = options.pending_max + (api->account.size / ACCOUNT_BYTES_PER_HELLO);
     options.signature_us = get_signature_us;
     options.listeners = api->listeners;
     api->acceptor = acceptor_open(&options);

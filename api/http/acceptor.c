@@ -22,7 +22,6 @@ enum {
     QUEUED_AT_ONCE = 256,   /* Replaces it while handshakes wait: queueing is cheap, and a peer may be next. */
     HANDSHAKES_AT_ONCE = 4, /* Limits one run if signatures are cheap. */
     BURST_US = 2000,        /* Limits one run if they are expensive: see admit_handshakes. */
-    EXTRA_HELLOS = 4096,    /* The queue of handshakes exceeds `pending_max` by the size of the kernel's backlog. */
     PEER_HOSTS_MAX = 2 * RAFT_MEMBERS_MAX,
     PAUSE_MS = 100 /* Pause in accepting when descriptors, memory or connection slots run out. */
 };
@@ -287,10 +286,14 @@ static void hand_over(struct acceptor *acceptor, const struct accepted_connectio
     } else {
         QUEUE_APPEND(acceptor->first_hello, acceptor->last_hello, hello);
     }
-    if (++acceptor->hello_count > acceptor->options.pending_max + EXTRA_HELLOS) {
-        report_limit(acceptor, LIMIT_CONNECTIONS);
-        close(take_hello(acceptor, acceptor->last_hello).accepted.descriptor);
-    }
+    acceptor->hello_count++;
+}
+
+/* Returns true if the listener's new connections must stay in the kernel's backlog. A peer port has twice the limit. */
+static bool is_queue_full(const struct acceptor *acceptor, size_t index) {
+    const struct listener *listener = &acceptor->options.listeners[index];
+    return listener->tls &&
+           acceptor->hello_count / (listener->kind == LISTENER_PEER ? 2 : 1) >= acceptor->options.hellos_max;
 }
 
 /* Hands over one run's share of the queue, from both ends in turn. So a probe, or a peer from an unknown host, does not
@@ -359,6 +362,9 @@ static void dispatch_connection(struct acceptor *acceptor, const struct accepted
  * for it, or pauses if there is none or the queue of handshakes is the cause. Returns false if no connection was accepted.
  */
 static bool accept_one(struct acceptor *acceptor, struct accepted_connection *out_accepted, uint64_t now_ms) {
+    if (is_queue_full(acceptor, out_accepted->listener)) {
+        return false;
+    }
     bool has_capacity = acceptor->options.has_capacity(acceptor->options.context);
     if (!has_capacity && acceptor->count <= acceptor->hello_count) {
         pause_listening(acceptor, now_ms);
@@ -466,6 +472,7 @@ void acceptor_close(struct acceptor *acceptor, uint64_t now_ms) {
         return;
     }
     /* Serves the connections in the kernel's backlog too: closing the socket would reset them in mid-request. */
+    acceptor->options.hellos_max = SIZE_MAX;
     accept_some(acceptor, SIZE_MAX, now_ms);
     while (acceptor->first_hello != NULL) {
         struct pending hello = take_hello(acceptor, acceptor->first_hello);

@@ -43,6 +43,7 @@ struct acceptor_options {
     size_t listening_count;
     const struct listener *listeners; /* Borrowed; one for each socket. */
     size_t pending_max;
+    size_t hellos_max; /* While this many handshakes wait, TLS clients stay in the backlog. */
     void *context;
     /* If it returns false, a new connection replaces the oldest pending one, or stays in the backlog if none is pending. */
     bool (*has_capacity)(void *context);

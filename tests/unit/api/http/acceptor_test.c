@@ -55,6 +55,7 @@ static void set_up(size_t pending_max) {
                                              .listeners = &fixture.listener,
                                              .signature_us = get_signature_us,
                                              .pending_max = pending_max,
+                                             .hellos_max = 3,
                                              .has_capacity = has_capacity,
                                              .on_connection = on_connection};
     fixture.acceptor = acceptor_open(&options);
@@ -245,7 +246,25 @@ START_TEST(waiting_handshakes_displace_no_pending_connection) {
 }
 END_TEST
 
+START_TEST(full_queue_leaves_connections_in_the_backlog) {
+    set_up_slow_key();
+    fixture.listener.kind = _i == 0 ? LISTENER_ALL : LISTENER_PEER;
+    int clients[8];
+    for (size_t i = 0; i < 8; i++) {
+        clients[i] = connect_and_send(tls_record);
+        acceptor_run(fixture.acceptor, fixture.now_ms);
+    }
+    ck_assert_uint_eq(acceptor_pending_count(fixture.acceptor), _i == 0 ? 3 : 6);
+    tear_down();
+    ck_assert_uint_eq(fixture.count, 8);
+    for (size_t i = 0; i < 8; i++) {
+        close(clients[i]);
+    }
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_loop_test(tcase, full_queue_leaves_connections_in_the_backlog, 0, 2);
     tcase_add_test(tcase, handshakes_wait_for_an_expensive_key_until_close);
     tcase_add_test(tcase, client_that_has_left_costs_no_handshake);
     tcase_add_test(tcase, waiting_handshakes_displace_no_pending_connection);
