@@ -50,9 +50,9 @@ add_node() { # ID
 
 # The volume goes too: `down --volumes` skips it without its profile, and its data would keep the node out of a later cluster.
 remove_node() { # ID
-    local project volume
-    run_raftctl members remove "$1" >/dev/null || fail "cannot remove node$1 from the cluster, so its container and its data stay"
-    "${compose[@]}" rm --stop --force "node$1"
+    local output project volume
+    output=$(run_raftctl members remove "$1" 2>&1) || fail "cannot remove node$1 from the cluster, so its container and its data stay: $output"
+    output=$("${compose[@]}" rm --stop --force "node$1" 2>&1) || fail "$output"
     project=$(docker inspect -f '{{index .Config.Labels "com.docker.compose.project"}}' "$ready")
     volume=$(docker volume ls -q --filter "label=com.docker.compose.project=$project" --filter "label=com.docker.compose.volume=node$1")
     [ -z "$volume" ] || docker volume rm "$volume" >/dev/null
