@@ -6,6 +6,7 @@
 #include <regex.h>
 #include <stdarg.h>
 #include <string.h>
+#include <unistd.h>
 
 #define SCHEME    "[a-z][a-z0-9+.-]*://"
 #define AUTHORITY "([a-z0-9_][a-z0-9_.-]*|\\[[0-9a-f:.]+\\])(:[0-9]{1,5})?"
@@ -51,11 +52,15 @@ static void check_list(struct options *options, char *const *list, const char *n
 void options_check_value(struct options *options, const struct option *option, const char *name) {
     const void *field = (const char *)options + option->offset;
     const char *path = option->kind == OPTION_PATH ? *(char *const *)field : "";
+    char root[sizeof "/"]; /* getcwd fails for any other directory. */
     if (strspn(path, "\"'~$") > 0) {
         add_warning(options,
                     "%s: the path %.80s begins with a literal %c, so it is relative to the working directory; give an "
                     "absolute path without quotes, and move existing files there",
                     name, path, path[0]);
+    } else if (field == &options->backup_dir && path[0] != '/' && getcwd(root, sizeof root) != NULL) {
+        add_warning(options, "%s: %.80s is relative to /; with compose, BACKUPS_MOUNT names a directory of the host", name,
+                    path);
     } else if (field == &options->allow_origins) {
         check_list(options, options->allow_origins, name, "^(null|file://|app://[.-]|" SCHEME AUTHORITY "/?)$",
                    "origin as SCHEME://HOST[:PORT]");

@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 enum { WORDS_MAX = 32 };
 
@@ -93,6 +94,18 @@ START_TEST(settings_that_cannot_work_cause_a_warning) {
         ck_assert_ptr_null(options.warnings[1]);
     }
     options_clear(&options);
+}
+END_TEST
+
+START_TEST(a_relative_backup_directory_causes_a_warning_only_in_the_root) {
+    char before[4096];
+    struct options here = good("--backup-dir ./backups", "");
+    ck_assert(getcwd(before, sizeof before) != NULL && chdir("/") == 0);
+    struct options in_root = good("--backup-dir ./backups", "");
+    ck_assert_int_eq(chdir(before), 0);
+    ck_assert(here.warnings == NULL && in_root.warnings != NULL);
+    options_clear(&here);
+    options_clear(&in_root);
 }
 END_TEST
 
@@ -565,6 +578,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_command_must_fit_where_commands_go);
     tcase_add_test(tcase, a_node_that_joins_lists_nobody);
     tcase_add_loop_test(tcase, settings_that_cannot_work_cause_a_warning, 0, sizeof settings / sizeof *settings);
+    tcase_add_test(tcase, a_relative_backup_directory_causes_a_warning_only_in_the_root);
     tcase_add_test(tcase, help_names_every_option);
 }
 
