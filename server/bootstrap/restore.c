@@ -116,11 +116,12 @@ static uint64_t find_state_limit(void) {
 static struct etcd_import *read_import(const struct restore_request *request, const struct diagnostics *diagnostics,
                                        struct storage_message *out_message) {
     const char *file = request->file;
-    if (!machine_traits_of(request->machine)->reads_etcd_snapshots && !etcd_is_data_directory(file)) {
+    if (!machine_traits_of(request->machine)->reads_etcd_snapshots) {
         failure_tell(out_message, STORAGE_UNUSABLE,
-                     "--restore %.200s is a snapshot of etcd, but this node runs --machine %.64s. Start it with --machine "
+                     "--restore %.200s is a %s of etcd, but this node runs --machine %.64s. Start it with --machine "
                      "etcd",
-                     file, machine_find_argument(request->machine->name));
+                     file, etcd_is_data_directory(file) ? "data directory" : "snapshot",
+                     machine_find_argument(request->machine->name));
         return NULL;
     }
     struct progress progress = {.file = file, .diagnostics = diagnostics};
@@ -456,6 +457,12 @@ static enum restore_end found_cluster(const struct restore_request *request, str
 
 enum restore_end restore_check_file(const struct restore_request *request, const struct diagnostics *diagnostics,
                                     struct storage_message *out_message) {
+    if (request->joins) {
+        snprintf(out_message->text, sizeof out_message->text,
+                 "--restore cannot be used with --join or --replace: a node that joins gets what the cluster has. To "
+                 "restore the backup, remove --join (RAFTD_JOIN) or --replace (RAFTD_REPLACE)");
+        return RESTORE_NO_FILE;
+    }
     if (request->check->passed) {
         return RESTORE_WELL;
     }
@@ -501,8 +508,7 @@ enum restore_end restore_prepare(const struct restore_request *request, const ch
         return RESTORE_FAILED;
     }
     bool is_unused = !has_file(directory, DIRECTORY_LOCK); /* A custom store has a lock file, but no identity file. */
-    return is_unused && request->file != NULL && !request->joins ? restore_check_file(request, diagnostics, out_message)
-                                                                 : RESTORE_WELL;
+    return is_unused && request->file != NULL ? restore_check_file(request, diagnostics, out_message) : RESTORE_WELL;
 }
 
 void restore_check_clear(struct restore_check *check) {
@@ -537,12 +543,6 @@ enum restore_end restore_begin(const struct restore_request *request, struct sto
                           "--restore %s is ignored%s: the data directory is not empty", request->file,
                           request->joins ? ", and so is --join or --replace" : "");
         return RESTORE_LEFT;
-    }
-    if (request->joins) {
-        snprintf(out_message->text, sizeof out_message->text,
-                 "--restore cannot be used with --join or --replace: a node that joins gets what the cluster has. To "
-                 "restore the backup, remove --join (RAFTD_JOIN) or --replace (RAFTD_REPLACE)");
-        return RESTORE_NO_FILE;
     }
     enum restore_end end = restore_check_file(request, diagnostics, out_message);
     if (end != RESTORE_WELL) {

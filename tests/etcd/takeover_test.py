@@ -138,6 +138,17 @@ class TakeoverTest(unittest.TestCase):
             shutil.move(path, other)
         self.expect_cluster(installation, self.restored)
 
+    def test_impossible_restore_creates_no_data_directory(self):
+        installation = self.restore()
+        data = os.path.join(installation.directory, "data")
+        cases = [(["--machine", machine], 1, "Start it with --machine etcd") for machine in ("hashmap", "register", "sqlite")]
+        cases.append((["--machine", "etcd", "--id", "2", "--join", f"http://127.0.0.1:{installation.nodes[0].port}"], 2, "remove --join"))
+        for source in installation.nodes[0].directory, self.snapshot:
+            for options, code, words in cases:
+                done = subprocess.run([RAFTD, "--data-dir", data, "--restore", source, *options], capture_output=True, text=True, timeout=60, check=False)
+                self.assertIn(words, done.stderr)
+                self.assertEqual((done.returncode, os.path.exists(data)), (code, False))
+
     def test_second_source_stops_the_start(self):
         self.expect_rejection(self.restore(), "and no --restore", "--restore", self.snapshot)
 
