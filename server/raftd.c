@@ -362,12 +362,12 @@ static enum raftd_end begin(struct raftd *node, const struct raftd_options *opti
     enum raftd_end end = node->global ? read_options(node, &given) : fail(node, RAFTD_UNUSABLE, "libcurl cannot be used");
     if (end == RAFTD_ENDED && signals != NULL) {
         node->supervisor = supervisor_open(getenv("NOTIFY_SOCKET"), getenv("WATCHDOG_USEC"), getenv("WATCHDOG_PID"));
-        supervisor_expect_restore(node->supervisor, node->options.restore_file);
     }
     start_progress_observe(on_progress, node);
     enum raftd_end (*const steps[])(struct raftd *) = {open_tokens, open_tls, open_audit};
     end = end == RAFTD_ENDED ? find_self(node) : end;
     if (end == RAFTD_ENDED) {
+        supervisor_expect_restore(node->supervisor, node->options.restore_file); /* find_self sets it for a takeover. */
         diagnostics_open(&node->diagnostics);
         for (char **warning = node->options.warnings; warning != NULL && *warning != NULL; warning++) {
             diagnostics_write(&node->diagnostics, DIAGNOSTICS_WARNING, "options", "%s", *warning);

@@ -1,8 +1,10 @@
 #include "server/supervisor.h"
 
 #include "server/base/memory.h"
+#include "storage/directory.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -91,7 +93,12 @@ void supervisor_expect_restore(struct supervisor *supervisor, const char *path) 
     /* The stages of a restore block, so one generous extension covers them all, and the wait for the other nodes. */
     enum { BASE_S = 600, BYTES_PER_S = 1 << 20 };
     struct stat status;
-    if (supervisor != NULL && path != NULL && stat(path, &status) == 0) {
+    char database[PATH_MAX];
+    if (supervisor == NULL || path == NULL) {
+        return;
+    }
+    snprintf(database, sizeof database, "%s/" DIRECTORY_ETCD "/db", path);
+    if (stat(database, &status) == 0 || stat(path, &status) == 0) {
         supervisor_extend_start(supervisor, BASE_S + ((uint64_t)status.st_size / BYTES_PER_S));
     }
 }

@@ -22,7 +22,8 @@ void supervisor_close(struct supervisor *supervisor);
 
 /* Moves the manager's deadline for the start to `seconds` from now, unless it is later already. */
 void supervisor_extend_start(struct supervisor *supervisor, uint64_t seconds);
-/* Extends the manager's timeout for the start by enough to restore the file at `path`. NULL is a no-op. */
+/* Extends the manager's timeout for the start by enough to restore `path`, a file or a data directory of etcd. NULL is a
+ * no-op. */
 void supervisor_expect_restore(struct supervisor *supervisor, const char *path);
 /* It serves. */
 void supervisor_ready(struct supervisor *supervisor);

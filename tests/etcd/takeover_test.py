@@ -5,6 +5,7 @@ import hashlib
 import os
 import pathlib
 import shutil
+import socket
 import subprocess
 import tempfile
 import unittest
@@ -148,6 +149,15 @@ class TakeoverTest(unittest.TestCase):
                 done = subprocess.run([RAFTD, "--data-dir", data, "--restore", source, *options], capture_output=True, text=True, timeout=60, check=False)
                 self.assertIn(words, done.stderr)
                 self.assertEqual((done.returncode, os.path.exists(data)), (code, False))
+
+    def test_size_of_the_database_extends_the_start_timeout_of_systemd(self):
+        installation = self.restore()
+        pathlib.Path(installation.nodes[0].directory, "member/snap/db").write_bytes(bytes(5 << 20))
+        manager = self.enterContext(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
+        manager.bind(os.path.join(installation.directory, "notify"))
+        manager.setblocking(False)
+        subprocess.run([RAFTD, "etcd", *installation.options[0]], env={"NOTIFY_SOCKET": manager.getsockname()}, capture_output=True, timeout=60, check=False)
+        self.assertEqual(manager.recv(100), b"EXTEND_TIMEOUT_USEC=605000000")
 
     def test_second_source_stops_the_start(self):
         self.expect_rejection(self.restore(), "and no --restore", "--restore", self.snapshot)
