@@ -83,12 +83,16 @@ static size_t read_span(void *context, void *bytes, size_t capacity) {
     return size;
 }
 
-/* Validates the table of sessions in a file from raftd. */
-static bool check_sessions(const struct etcd_import *import) {
+/* Validates the table of sessions in a file from raftd. It has the cluster time, from which the leases of a directory start
+ * again, as they would in etcd. */
+static bool check_sessions(struct etcd_import *import) {
     struct sessions *sessions = sessions_create();
     struct json_span rest = {import->sessions.data, import->sessions.size};
     struct json_writer why = {0};
     bool valid = sessions_restore(sessions, (struct machine_input){read_span, &rest}, applier_output(&why));
+    if (valid && import->is_directory) {
+        etcd_import_renew_leases(import, sessions_time_ms(sessions));
+    }
     json_writer_discard(&why);
     sessions_destroy(sessions);
     return valid;

@@ -35,6 +35,7 @@ struct importer {
     uint64_t size;           /* The size of the database. */
     struct cow_tree deleted; /* The keys whose newest record is a deletion, until the walk reaches their creation. */
     bool has_unusable_member;
+    bool has_etcd_run; /* etcd has served this database, or may have. */
     struct storage_message *message;
 };
 
@@ -174,6 +175,17 @@ static bool on_lease(void *context, struct json_span key, struct json_span value
     return may_continue(importer);
 }
 
+void etcd_import_renew_leases(struct etcd_import *import, uint64_t time_ms) {
+    struct cow_tree before = cow_tree_share(&import->store->leases.all);
+    struct cow_cursor cursor = cow_cursor_seek(&before, "", 0, false);
+    for (const struct pair *pair = cow_cursor_next(&cursor); pair != NULL; pair = cow_cursor_next(&cursor)) {
+        struct lease lease;
+        int64_t id = lease_of_pair(pair, &lease);
+        leases_set(&import->store->leases, id, lease.ttl_s, time_ms + ((uint64_t)lease.ttl_s * 1000));
+    }
+    cow_tree_clear(&before);
+}
+
 static bool check_lease_sizes(struct importer *importer) {
     const struct store *store = importer->store;
     struct cow_cursor cursor = cow_cursor_seek(&store->leases.all, "", 0, false);
@@ -207,6 +219,15 @@ static bool on_auth(void *context, struct json_span key, struct json_span value)
         importer->import->auth_enabled = value.size != 1 || value.data[0] != 0;
     }
     return true;
+}
+
+/* etcd creates this bucket when it starts. Neither raftd nor `snapshot restore` does. */
+static bool read_auth(struct importer *importer) {
+    struct bolt_reader *reader = &importer->reader;
+    bool ok = bolt_walk(reader, ETCD_BUCKET_AUTH, BOLT_ASCENDING, on_auth, importer);
+    importer->has_etcd_run =
+        importer->import->is_directory ? reader->found_bucket : reader->transaction != BOLT_WRITER_TRANSACTION;
+    return ok;
 }
 
 static bool count_record(void *count, struct json_span key, struct json_span value) {
@@ -247,8 +268,8 @@ static bool read_head(struct importer *importer, struct json_span value) {
     struct snapshot_head head;
     enum snapshot_format_error error =
         value.size == SNAPSHOT_FORMAT_HEAD ? snapshot_format_parse_head(value.data, &head) : SNAPSHOT_FORMAT_VALUE;
-    if (importer->reader.transaction != BOLT_WRITER_TRANSACTION) {
-        /* etcd has changed the file, and has kept this bucket without updating it. */
+    /* etcd keeps this bucket without updating it. The keys in a directory are usable whichever version wrote them. */
+    if (importer->has_etcd_run || (import->is_directory && error != SNAPSHOT_FORMAT_OK)) {
         import->head.id = error == SNAPSHOT_FORMAT_OK ? head.id : import->head.id;
         return true;
     }
@@ -292,7 +313,8 @@ static bool on_raftd_record(void *context, struct json_span key, struct json_spa
 static bool on_configuration(void *context, struct json_span key, struct json_span value) {
     struct etcd_import *import = ((struct importer *)context)->import;
     (void)key;
-    if (import->is_from_raftd && import->configuration.size == 0 && value.size <= MEMBERS_BYTES_MAX) {
+    if (import->is_from_raftd && !import->is_directory && import->configuration.size == 0 &&
+        value.size <= MEMBERS_BYTES_MAX) {
         json_write_bytes(&import->configuration, value.data, value.size);
     }
     return true;
@@ -317,8 +339,7 @@ static bool require_bucket(struct importer *importer, const char *name) {
 static bool read_buckets(struct importer *importer) {
     struct bolt_reader *reader = &importer->reader;
     bool ok = bolt_walk(reader, ETCD_BUCKET_META, BOLT_ASCENDING, on_meta, importer) &&
-              require_bucket(importer, ETCD_BUCKET_META) &&
-              bolt_walk(reader, ETCD_BUCKET_AUTH, BOLT_ASCENDING, on_auth, importer) &&
+              require_bucket(importer, ETCD_BUCKET_META) && read_auth(importer) &&
               bolt_walk(reader, ETCD_BUCKET_USERS, BOLT_ASCENDING, count_record, &importer->import->user_count) &&
               read_members(importer) && bolt_walk(reader, ETCD_BUCKET_LEASES, BOLT_ASCENDING, on_lease, importer) &&
               bolt_walk(reader, ETCD_BUCKET_RAFTD, BOLT_ASCENDING, on_raftd_record, importer) &&
@@ -336,11 +357,12 @@ static bool read_buckets(struct importer *importer) {
     return importer->import->is_from_raftd || check_lease_sizes(importer);
 }
 
-struct etcd_import *etcd_import_database(struct snapshot_blob *file, uint64_t size,
+static struct etcd_import *read_database(struct snapshot_blob *file, uint64_t size, bool is_directory,
                                          const struct etcd_import_options *options, struct storage_message *out_message) {
     struct etcd_import *import = memory_alloc(sizeof *import);
     *import = (struct etcd_import){.store = store_create(),
                                    .file_bytes = file->size,
+                                   .is_directory = is_directory,
                                    .head = {.id = {.index = 1, .term = 1}, .machine = "etcd", .level = LEVEL_NEWEST}};
     struct importer importer = {
         .import = import, .store = import->store, .options = options, .size = size, .message = out_message};
@@ -354,6 +376,11 @@ struct etcd_import *etcd_import_database(struct snapshot_blob *file, uint64_t si
     }
     etcd_import_destroy(import);
     return NULL;
+}
+
+struct etcd_import *etcd_import_database(struct snapshot_blob *file, uint64_t size,
+                                         const struct etcd_import_options *options, struct storage_message *out_message) {
+    return read_database(file, size, false, options, out_message);
 }
 
 void etcd_import_destroy(struct etcd_import *import) {
@@ -460,7 +487,7 @@ static struct etcd_import *import_path(const char *path, bool has_hash, const st
     }
     struct etcd_import *import = NULL;
     if (!has_hash || verify_hash(file, options, out_message)) {
-        import = etcd_import_database(file, file->size - (has_hash ? ETCD_HASH_SIZE : 0), options, out_message);
+        import = read_database(file, file->size - (has_hash ? ETCD_HASH_SIZE : 0), !has_hash, options, out_message);
     }
     file->operations->close_blob(file);
     return import;
@@ -486,6 +513,5 @@ struct etcd_import *etcd_import_file(const char *path, const struct etcd_import_
     }
     json_writer_discard(&import->members); /* etcd 3.4 leaves those of the old cluster in the database. */
     import->members = members;
-    import->is_directory = true;
     return import;
 }

@@ -16,12 +16,13 @@ struct etcd_import {
     /* Owned. A JSON array of etcd's records of its members. Empty if there are none, or if one is not usable. */
     struct json_writer members;
     bool is_directory;  /* The source is a data directory, and `members` are those that its restore has listed. */
-    bool is_from_raftd; /* raftd wrote the file, and etcd has not changed it since. */
+    bool is_from_raftd; /* raftd wrote the file, and etcd has not run on it since. */
     /* If is_from_raftd, the header of the snapshot that the file was made from. Otherwise that of a new cluster, but its
      * index and term are not below those of a raftd cluster that the data once came from. */
     struct snapshot_head head;
     struct json_writer sessions; /* Owned. The serialized table of sessions; empty unless is_from_raftd. */
-    /* Owned. raftd's members as JSON, not yet validated. Empty unless is_from_raftd, and in a file of raftd 0.3.0. */
+    /* Owned. raftd's members as JSON, not yet validated. Empty unless is_from_raftd, in a directory, and in a file of raftd
+     * 0.3.0. */
     struct json_writer configuration;
 };
 
@@ -44,6 +45,8 @@ struct etcd_import *etcd_import_file(const char *path, const struct etcd_import_
 /* Like etcd_import_file, for the database in the first `size` bytes of `file`. Verifies no hash. */
 struct etcd_import *etcd_import_database(struct snapshot_blob *file, uint64_t size,
                                          const struct etcd_import_options *options, struct storage_message *out_message);
+/* Gives each lease its whole TTL, from the cluster time `time_ms`. */
+void etcd_import_renew_leases(struct etcd_import *import, uint64_t time_ms);
 void etcd_import_destroy(struct etcd_import *import); /* NULL is a no-op. */
 
 #endif

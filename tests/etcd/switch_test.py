@@ -11,6 +11,7 @@ import socket
 import struct
 import subprocess
 import tempfile
+import time
 import unittest
 
 from switching import ALL, JUMP, REFERENCE, Installation, call, read_contents, run
@@ -189,7 +190,7 @@ class SwitchTest(unittest.TestCase):
         subprocess.run([RAFTD, *node.arguments], env={"NOTIFY_SOCKET": manager.getsockname()}, capture_output=True, timeout=60, check=False)
         self.assertEqual(manager.recv(100), b"EXTEND_TIMEOUT_USEC=603000000")
 
-    def test_sessions_come_back_unless_etcd_has_changed_the_file(self):
+    def test_sessions_come_back_unless_etcd_has_run(self):
         def retry(node):
             command = json.dumps({"put": {"key": encode("once"), "value": encode("v")}})
             return node.ask("POST", "/v1/propose", command, {"Idempotency-Key": "once"}).json()["index"]
@@ -197,10 +198,16 @@ class SwitchTest(unittest.TestCase):
         def read_ttl(node):
             return int(call(node, "/lease/timetolive", {"ID": "7"})["TTL"])
 
+        def take_over(path, programs, *options):
+            installation = self.install(1, programs)
+            installation.etcdutl("snapshot", "restore", path, *installation.identities[0], *options)
+            return installation.start(RAFTD, ["etcd"]).nodes[0]
+
         old = self.start_raftd()
         call(old, "/lease/grant", {"ID": "7", "TTL": 600})
         index = retry(old)
         remaining = wait_for(lambda: read_ttl(old) <= 597 and read_ttl(old), "a part of the TTL has passed")
+        put(old, "logs the cluster time")
         revision, contents = read_contents(old)
         path = self.save(old)
         report = json.loads(run(RAFTCTL, "snapshot", "verify", path, "--output", "json"))
@@ -212,14 +219,22 @@ class SwitchTest(unittest.TestCase):
         self.assertEqual(read_contents(new), (revision + JUMP, contents))
         self.assertEqual(new.status()["level"], old.status()["level"])
 
+        for programs, *options in [*zip(VERSIONS), (REFERENCE, "--bump-revision", "1000", "--mark-compacted")]:
+            begun = time.monotonic()
+            node = take_over(path, programs, *options)
+            self.assertGreaterEqual(read_ttl(node), 599 - (time.monotonic() - begun))
+            self.assertEqual(retry(node), index)
+            self.assertEqual(read_contents(node), (revision + JUMP + (1000 if options else 0), contents))
+            self.assertNotIn("the backup has", node.log())
+
         etcd = self.install()
         etcd.switch_to_etcd(self.save(new))
         delete(etcd.nodes[0], "once")
         call(etcd.nodes[0], "/lease/revoke", {"ID": "7"})
         call(etcd.nodes[0], "/lease/grant", {"ID": "7", "TTL": 9000})
-        newest = self.start_raftd("--restore", etcd.save())
-        self.assertGreater(read_ttl(newest), 8000)
-        self.assertGreater(retry(newest), new.status()["last_index"] + JUMP // 2)
+        for newest in self.start_raftd("--restore", etcd.save()), take_over(etcd.save(), REFERENCE):
+            self.assertGreater(read_ttl(newest), 8000)
+            self.assertGreater(retry(newest), new.status()["last_index"] + JUMP // 2)
 
     def test_file_that_etcdctl_saved_from_an_earlier_release_is_restored(self):
         old = self.start_raftd()
