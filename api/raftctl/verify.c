@@ -203,8 +203,25 @@ static void print_contents(const struct backup *backup, const char *path) {
                "protected nothing",
                import->user_count);
     }
+    if (import != NULL && !import->is_from_raftd) {
+        printf(".\nWarning: " ETCD_IMPORT_V2_WARNING);
+    }
     printf(".\n%s\n",
            backup->state_loaded ? "" : "The state itself was not loaded, because this state machine is not built in.\n");
+}
+
+/* Prints the members that etcd has recorded. A restore skips those without a name, which have never started. */
+static void print_members(const struct json_writer *members) {
+    struct json_span record, name, urls;
+    printf("\nIf these members of etcd restore the snapshot, they accept writes only once all of them have joined:\n\n");
+    for (struct json_cursor cursor = json_open((struct json_span){members->data, members->size});
+         json_next_element(&cursor, &record);) {
+        if (json_member(record, "name", &name) && json_member(record, "peerURLs", &urls)) {
+            printf("  %.*s %.*s\n", (int)name.size, name.data, (int)urls.size, urls.data);
+        }
+    }
+    printf(
+        "\nIf one is gone, start the others with RAFTD_KEEP_INITIAL_CLUSTER=true and the same --initial-cluster without it.\n");
 }
 
 /* A failed write shows in ferror(stdout), which main checks. */
@@ -234,6 +251,9 @@ static void print_report(const struct ctl *ctl, const struct backup *backup, con
            "commands. Without tokens, use --insecure instead of --token-file TOKENS. For a state "
            "machine of your own, give its\n"
            "file to --machine. On a data directory that is not empty, --restore does nothing.\n");
+    if (backup->import != NULL && backup->import->members.size > 0) {
+        print_members(&backup->import->members);
+    }
     if (backup->import != NULL) {
         printf("\n"
                "To replace an etcd, stop all its members, move their data directories away, and start each with "

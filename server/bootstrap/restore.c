@@ -146,6 +146,9 @@ static struct etcd_import *read_import(const struct restore_request *request, co
                       "read 100 %% of %s: %" PRIu64 " keys and %" PRIu64 " leases at revision %" PRId64, file,
                       cow_tree_count(&import->store->keys), cow_tree_count(&import->store->leases.all),
                       import->store->revision);
+    if (!import->is_from_raftd) {
+        diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore", ETCD_IMPORT_V2_WARNING);
+    }
     if (import->auth_enabled) {
         diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore",
                           "etcd's users and roles are not restored: only the token file grants access");

@@ -13,6 +13,7 @@ from members_test import NAMES, PUT
 import manual
 
 EXISTING = "--initial-cluster-state=existing"
+KEEP_LIST = "RAFTD_KEEP_INITIAL_CLUSTER=true"
 
 
 class RestoreMembersTest(unittest.TestCase):
@@ -84,6 +85,25 @@ class RestoreMembersTest(unittest.TestCase):
         self.addCleanup(os.environ.pop, "RAFTD_KEEP_INITIAL_CLUSTER")
         members.start("one", ["one"], "--restore", path)
         self.assert_one_cluster(["one"])
+
+    def test_remedy_for_a_member_that_is_gone_is_reported_and_works(self):
+        members, names = self.members, NAMES[:2]
+        self.run_etcd(NAMES[:3])
+        path = self.save("one", "etcd.db")
+        self.remove_etcd()
+        report = subprocess.check_output([os.path.join(os.path.dirname(RAFTD), "raftctl"), "snapshot", "verify", path], text=True)
+        for words in (f'"three" ["{members.url("three")}"]', KEEP_LIST, "v2 API"):
+            self.assertIn(words, report)
+        nodes = [members.start(name, names, "--restore", path) for name in names]
+        for node in nodes:
+            wait_for(lambda node=node: KEEP_LIST.encode() in node.ask("GET", "/v1/doctor").body, "the doctor names the remedy", 90)
+            self.assertRegex(node.log(), "warning .* v2 API")
+        for node in nodes:
+            node.kill()
+        with mock.patch.dict(os.environ, RAFTD_KEEP_INITIAL_CLUSTER="true"):
+            for node in nodes:
+                node.start()
+        self.assert_one_cluster(names)
 
     def test_member_that_the_snapshot_does_not_list_founds_no_cluster(self):
         self.run_etcd(["four"])

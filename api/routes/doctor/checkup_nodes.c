@@ -68,8 +68,8 @@ static void look_at_place(const struct checkup *checkup, const struct checkup_no
         checkup_say(found->evidence, "%s", node->waits_for);
         checkup_say(found->command,
                     "start those that are empty with the same %s; if one has data, inspect that first: it "
-                    "may be newer",
-                    list);
+                    "may be newer. If one is gone for good, restart the others with %sa list without it",
+                    list, checkup->has_etcd_options ? "RAFTD_KEEP_INITIAL_CLUSTER=true and " : "");
     }
 }
 
