@@ -7,6 +7,7 @@
 #include "server/machine/registry.h"
 #include "storage/bytes.h"
 #include "storage/crc32c.h"
+#include "storage/snapshot/shell_damage.h"
 #include "storage/snapshot/snapshot_envelope.h"
 #include "storage/snapshot/snapshot_format.h"
 #include "storage/snapshot/sqlite_file.h"
@@ -277,6 +278,8 @@ static const char *check_raftd_file(const char *path, struct backup *backup) {
     bool is_pipe = fstat(fileno(file), &info) == 0 && !S_ISREG(info.st_mode) && !S_ISDIR(info.st_mode);
     const char *error = is_pipe ? "is not a file: save the backup to a regular file first" : check_file(file, backup);
     fclose(file);
+    const char *cause = error != NULL && !is_pipe ? shell_damage_explain(path) : NULL;
+    error = cause != NULL ? cause : error;
     return error != NULL ? error : check_contents(path, backup);
 }
 

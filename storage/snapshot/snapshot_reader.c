@@ -4,6 +4,7 @@
 #include "storage/bytes.h"
 #include "storage/failure.h"
 #include "storage/start_progress.h"
+#include "storage/snapshot/shell_damage.h"
 #include "storage/snapshot/snapshot_envelope.h"
 
 #include "server/base/fatal_message.h"
@@ -80,7 +81,8 @@ enum storage_error snapshot_file_open_path(const char *path, struct snapshot_fil
     if (error == STORAGE_OK) {
         *out_snapshot = (*out_file)->layout.snapshot;
     }
-    return error;
+    const char *cause = error == STORAGE_DAMAGED ? shell_damage_explain(path) : NULL;
+    return cause != NULL ? failure_tell(out_message, error, "%.200s %s", path, cause) : error;
 }
 
 void snapshot_file_close(struct snapshot_file *file) {

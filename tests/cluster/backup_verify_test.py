@@ -1,13 +1,15 @@
-"""raftctl snapshot verify loads the state of a built-in state machine."""
+"""raftctl snapshot verify loads the state of a built-in state machine, and explains why it rejects a file."""
 
+import base64
 import hashlib
 import json
 import os
 import struct
+import subprocess
 import unittest
 
 from ctl_test import FAILED, ctl, url
-from harness import ClusterTest
+from harness import RAFTD, ClusterTest
 from machine_test import COUNTER
 
 HEADER_SIZE = 153
@@ -44,6 +46,7 @@ def to_etcdctl_format(backup):
 class BackupVerifyTest(ClusterTest):
     def save(self, machine, command):
         cluster = self.cluster(count=1, extra=["--machine", machine]).start()
+        self.node = cluster.nodes[0]
         self.path = os.path.join(cluster.directory, "backup")
         ctl("propose", json.dumps(command), endpoints=url(cluster.nodes[0]))
         ctl("snapshot", "save", self.path, endpoints=url(cluster.nodes[0]))
@@ -68,6 +71,26 @@ class BackupVerifyTest(ClusterTest):
                         output, error = self.verify(wrap(with_state(backup, change)), code=FAILED)
                         self.assertEqual("", output)
                         self.assertRegex(error, rf"has a correct checksum, but .* {machine} cannot load it: \w+")
+
+    def test_damage_by_a_shell_is_named_by_raftctl_and_the_node(self):
+        ours = self.save("etcd", {"put": {"key": "YQ==", "value": base64.b64encode(b"one\ntwo\r\n\xff").decode()}})
+        lines = self.node.ask("POST", "/v3/maintenance/snapshot", "{}").body.splitlines()
+        for backup in ours, b"".join(base64.b64decode(json.loads(line)["result"]["blob"]) for line in lines):
+            cases = [(b"\xff\xfe" + backup.decode("cp437").encode("utf-16-le"), "converted to text"),
+                     (backup.decode("cp437").encode("utf-8-sig"), "converted to text"),
+                     ((backup[:40] + b"\xff" + backup[41:]).decode(errors="replace").encode(), "converted to text"),
+                     (backup.replace(b"\n", b"\r\n"), "line ends"), (backup.replace(b"\0", b""), "zero bytes"),
+                     (b"Welcome\n" + backup, "text precedes"), (backup + b"a warning\n", "or follows"),
+                     (backup[:-40], ""), (b"tar\0\n" + backup, ""), (("SELECT 1;\r\n" * 50).encode("utf-16"), "")]
+            for number, (content, cause) in enumerate(cases):
+                with self.subTest(number, is_ours=backup is ours):
+                    error = self.verify(content, code=FAILED)[1]
+                    node = subprocess.run([RAFTD, "--machine", "etcd", "--restore", self.path, "--data-dir", self.path + ".data"],
+                                          capture_output=True, text=True, timeout=60, check=False)
+                    self.assertEqual(node.returncode, 1)
+                    for text in error, node.stderr:
+                        self.assertEqual("damaged by a shell" in text, bool(cause), text)
+                        self.assertIn(cause, text)
 
     def test_state_of_a_custom_state_machine_is_not_loaded(self):
         backup = self.save(COUNTER, 5)
