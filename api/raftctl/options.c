@@ -92,7 +92,7 @@ static const struct command {
      "  raftctl snapshot save FILE      download a backup; - is standard output\n"
      "  raftctl snapshot export FILE    download the database of --machine sqlite, as a file that sqlite3 opens\n"
      "  raftctl snapshot verify FILE    check a backup or a snapshot of etcd, and print the commands that restore it\n"
-     "  raftctl snapshot restore FILE   another name for snapshot verify",
+     "  raftctl snapshot restore FILE   the old name of snapshot verify: it restores nothing",
      "FILE is created, or replaced, only once the whole backup is on disk. It holds the whole state, so only its owner may read it. "
      "save warns if no node is up to date. verify loads the state of a built-in state machine, and needs that much memory."},
     {"doctor", "  raftctl doctor                  find problems, and print what to do",
@@ -404,7 +404,7 @@ static const struct synonym command_synonyms[] = {
     {"lease", "put --ttl"},
     {"move-leader", "transfer"},
     {"backup", "snapshot save"},
-    {"restore", "snapshot restore"},
+    {"restore", "snapshot verify"},
     {"help", "--help"},
     {"version", "--version"},
     {"kv", "put', 'get', 'del' or 'ls"},

@@ -249,6 +249,10 @@ int snapshot_run(struct ctl *ctl) {
     }
     if (options->argument_count == 2 &&
         (strcmp(options->arguments[0], "verify") == 0 || strcmp(options->arguments[0], "restore") == 0)) {
+        /* Released scripts verify backups under this name, so its exit code and standard output must not change. */
+        if (strcmp(options->arguments[0], "restore") == 0 && !options->json) {
+            fputs("raftctl: warning: this restores nothing; it only verifies the file. Use raftd --restore FILE\n", stderr);
+        }
         return snapshot_verify(ctl, options->arguments[1]);
     }
     return ctl_wrong("snapshot takes save FILE, export FILE or verify FILE");
