@@ -98,6 +98,7 @@ class RestoreMembersTest(unittest.TestCase):
         for node in nodes:
             wait_for(lambda node=node: KEEP_LIST.encode() in node.ask("GET", "/v1/doctor").body, "the doctor names the remedy", 90)
             self.assertRegex(node.log(), "warning .* v2 API")
+            self.assertIn(b"its keys are in no snapshot", node.ask("GET", "/v2/keys/a").body)
         for node in nodes:
             node.kill()
         with mock.patch.dict(os.environ, RAFTD_KEEP_INITIAL_CLUSTER="true"):
