@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Replaces the cluster of docker-compose.yml with a new one from a backup: server/package/restore.sh FILE [-p PROJECT]. Further arguments go to
-# compose. It verifies the file before it stops a node, and moves the nodes' data to the volume `backups`. If it is interrupted, run it again.
+# compose. It checks that node 1 accepts the file before it stops a node, and moves the nodes' data to the volume `backups`.
+# If it is interrupted, run it again.
 set -euo pipefail
 
 fail() {
@@ -18,14 +19,21 @@ compose=(docker compose)
 compose+=("${@:2}")
 copy=/backups/restore.snapshot
 old=/backups/before-restore-$(date -u +%Y%m%dT%H%M%SZ)
+profiles=${COMPOSE_PROFILES-$(grep -s '^COMPOSE_PROFILES=' .env || true)} # A cluster that has grown has a profile for each further node.
+read -ra nodes <<<"node1 node2 node3 $(grep -o 'node[45]' <<<"$profiles" | xargs)"
 
 run_in() { # SERVICE SCRIPT ARGUMENT...: runs a shell script in a temporary container with the service's volumes.
     "${compose[@]}" run --rm --no-deps -T "$1" sh -ec "$2" sh "${@:3}"
 }
 
-wait_until_ready() {
+reject() {
+    run_in node1 "rm -f $copy.new" </dev/null || true
+    fail "$file was not restored, and the cluster is unchanged"
+}
+
+wait_until_ready() { # SERVICE...
     local container containers
-    containers=$("${compose[@]}" ps -a -q node1 node2 node3)
+    containers=$("${compose[@]}" ps -a -q "$@")
     for container in $containers; do
         until docker exec "$container" raftd health --ready >/dev/null 2>&1; do
             if xargs docker inspect -f '{{.State.Status}} {{.RestartCount}}' <<<"$containers" | grep -vx 'running 0' >/dev/null; then
@@ -53,18 +61,28 @@ run_in node1 '
     case ${RAFTD_MACHINE:-hashmap} in
     "$option" | */* | exec:*) ;;
     *) echo "restore: the backup is of the state machine $machine; set RAFTD_MACHINE=$option in .env" >&2 && exit 1 ;;
-    esac' "$copy" <&3 || fail "$file was not restored, and the cluster is unchanged"
+    esac' "$copy.new" <&3 || reject
 
-"${compose[@]}" rm --stop --force node1 node2 node3
-for node in node1 node2 node3; do
+# A node checks its options and loads the file before it creates its data directory. With a directory that cannot exist, node 1 therefore runs
+# all checks with its real options and memory limit, and exits before it contacts another node.
+nowhere=/dev/null/data
+report=$("${compose[@]}" run --rm --no-deps -T -e "RAFTD_RESTORE=$copy.new" -e "RAFTD_DATA_DIR=$nowhere" node1 2>&1 </dev/null) || true
+if ! grep -q "storage.*$nowhere" <<<"$report"; then
+    echo "$report" >&2
+    reject
+fi
+run_in node1 "mv $copy.new $copy" </dev/null
+
+"${compose[@]}" rm --stop --force "${nodes[@]}"
+for node in "${nodes[@]}"; do
     # shellcheck disable=SC2016
-    run_in $node 'mkdir -p "$1" && find "$RAFTD_DATA_DIR" -mindepth 1 -maxdepth 1 -exec mv -t "$1" {} +' "$old/$node" </dev/null
+    run_in "$node" 'mkdir -p "$1" && find "$RAFTD_DATA_DIR" -mindepth 1 -maxdepth 1 -exec mv -t "$1" {} +' "$old/$node" </dev/null
 done
 RAFTD_RESTORE=$copy "${compose[@]}" up -d node1 node2 node3
-wait_until_ready
+wait_until_ready node1 node2 node3
 
 # With the variable, node 1 could restore the file again after it has lost its volume.
 "${compose[@]}" exec -T node1 rm "$copy" </dev/null
-env -u RAFTD_RESTORE "${compose[@]}" up -d --no-deps node1
-wait_until_ready
+env -u RAFTD_RESTORE "${compose[@]}" up -d --no-deps "${nodes[@]}" # Further nodes join now.
+wait_until_ready "${nodes[@]}"
 echo "restored $file. The earlier data is in the volume backups; to delete it: ${compose[*]} exec node1 rm -r $old"

@@ -48,6 +48,8 @@ for _ in $(seq 100); do raftd health --ready >&2 && break || sleep 0.2; done
 raftctl snapshot save -
 END
 RAFTD_MACHINE=mine rejects mine.snapshot 'RAFTD_MACHINE=PATH or exec:PROGRAM'
+RAFTD_MACHINE=/usr/lib/raftd/machines/sqlite.so rejects raftd.snapshot hashmap
+RAFTD_REPLACE=true rejects raftd.snapshot RAFTD_REPLACE
 
 COMPOSE_PROJECT_NAME=$project from_page restore.sh
 all_have blue || fail "all nodes have the backup's value"
