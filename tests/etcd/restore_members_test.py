@@ -52,7 +52,7 @@ class RestoreMembersTest(unittest.TestCase):
         self.assertEqual(self.etcdctl(names[0], "endpoint", "health").returncode, 0)
 
     def assert_waits_for(self, missing, names):
-        text = f"{missing} ({self.members.url(missing)}) is missing"
+        text = f"{missing} ({self.members.url(missing)}) is missing. If it is gone, restart all with {KEEP_LIST}"
         for name in names:
             node = self.members.nodes[name]
             wait_for(lambda node=node: text in node.ask("GET", "/health").json()["reason"], f"{name} reports {text}", 90)
