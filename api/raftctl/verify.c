@@ -222,7 +222,7 @@ static void print_members(const struct json_writer *members) {
         }
     }
     printf(
-        "\nIf one is gone, start the others with RAFTD_KEEP_INITIAL_CLUSTER=true and the same --initial-cluster without it.\n");
+        "\nIf one is gone, start the others with RAFTD_KEEP_INITIAL_CLUSTER=true and an --initial-cluster without it.\n");
 }
 
 /* A failed write shows in ferror(stdout), which main checks. */
@@ -278,8 +278,7 @@ static const char *check_raftd_file(const char *path, struct backup *backup) {
     bool is_pipe = fstat(fileno(file), &info) == 0 && !S_ISREG(info.st_mode) && !S_ISDIR(info.st_mode);
     const char *error = is_pipe ? "is not a file: save the backup to a regular file first" : check_file(file, backup);
     fclose(file);
-    const char *cause = error != NULL && !is_pipe ? shell_damage_explain(path) : NULL;
-    error = cause != NULL ? cause : error;
+    error = error != NULL && !is_pipe ? shell_damage_explain(path, error) : error;
     return error != NULL ? error : check_contents(path, backup);
 }
 

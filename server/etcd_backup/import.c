@@ -458,13 +458,9 @@ static bool verify_hash(const char *path, struct snapshot_blob *file, const stru
     char recorded[ETCD_HASH_SIZE];
     char computed[ETCD_HASH_SIZE];
     if (file->size % SECTOR_BYTES != ETCD_HASH_SIZE) {
-        const char *cause = shell_damage_explain(path);
-        failure_tell(
-            out_message, STORAGE_DAMAGED, "%s",
-            cause != NULL
-                ? cause
-                : "does not end with the checksum of an etcd snapshot. It is cut off, or it is member/snap/db of a data "
-                  "directory of etcd, which can lack the last writes. " SAVE_ADVICE);
+        const char *cause = "does not end with the checksum of an etcd snapshot. It is cut off, or it is member/snap/db "
+                            "of a data directory of etcd, which can lack the last writes. " SAVE_ADVICE;
+        failure_tell(out_message, STORAGE_DAMAGED, "%s", shell_damage_explain(path, cause));
         return false;
     }
     uint64_t size = file->size - ETCD_HASH_SIZE;

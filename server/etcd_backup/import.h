@@ -8,7 +8,8 @@
 #include "storage/snapshot/snapshot_medium.h"
 
 #define ETCD_IMPORT_V2_WARNING                                                                                             \
-    "keys of etcd's v2 API are in no snapshot, and raftd serves only v3. If a client uses v2, keep etcd's data until you have moved that client and its keys to v3"
+    "keys of etcd's v2 API are in no snapshot, and raftd serves only v3. If a client uses v2, keep etcd's data until "     \
+    "you have moved that client and its keys to v3"
 
 struct etcd_import {
     struct store *store; /* Owned. */

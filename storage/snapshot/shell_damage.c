@@ -15,11 +15,7 @@ enum { SAMPLE_BYTES = 1 << 20, END_BYTES = 8 };
 
 /* Returns true if the bytes are text that ends with a line feed. */
 static bool is_lines(const char *bytes, size_t size) {
-    size_t at = 0;
-    while (at < size && (unsigned char)bytes[at] >= '\t') {
-        at++;
-    }
-    return size > 0 && at == size && bytes[size - 1] == '\n';
+    return size > 0 && memchr(bytes, 0, size) == NULL && bytes[size - 1] == '\n';
 }
 
 /* Returns true if there is a line feed, and a carriage return precedes each. */
@@ -39,9 +35,8 @@ static const char *explain(const char *start, size_t size, const char end[END_BY
     const char *page = FIND(start, size, "\0\0\0\0\0\0\0\0\4\0\0\0\0\0\0\0"); /* The header of bbolt's first page. */
     backup = backup == NULL || (page != NULL && page < backup) ? page : backup;
     if (!is_binary) {
-        return backup == start || STARTS_WITH(start, "\4\xed\xda\x0c\xed")
-                   ? DAMAGE("its zero bytes are missing, as after $(...)")
-                   : NULL;
+        const bool has_magic = backup == start || STARTS_WITH(start, "\4\xed\xda\x0c\xed"); /* bbolt's, without zeros. */
+        return has_magic ? DAMAGE("its zero bytes are missing, as after $(...)") : NULL;
     }
     if (STARTS_WITH(start, "\xff\xfe") || STARTS_WITH(start, "\xef\xbb\xbf") || /* Byte order marks, and U+FFFD. */
         (backup == start && FIND(start, SNAPSHOT_FORMAT_HEAD, "\xef\xbf\xbd") != NULL)) {
@@ -55,10 +50,10 @@ static const char *explain(const char *start, size_t size, const char end[END_BY
     return has_text ? DAMAGE("text precedes or follows it, as from 2>&1 or a login script") : NULL;
 }
 
-const char *shell_damage_explain(const char *path) {
+const char *shell_damage_explain(const char *path, const char *fallback) {
     struct snapshot_blob *file = snapshot_files_open_path(path);
     if (file == NULL) {
-        return NULL;
+        return fallback;
     }
     const size_t size = file->size < SAMPLE_BYTES ? (size_t)file->size : SAMPLE_BYTES;
     char *start = memory_zalloc(SAMPLE_BYTES);
@@ -68,5 +63,5 @@ const char *shell_damage_explain(const char *path) {
     const char *cause = is_read ? explain(start, size, end) : NULL;
     free(start);
     file->operations->close_blob(file);
-    return cause;
+    return cause != NULL ? cause : fallback;
 }

@@ -81,7 +81,7 @@ enum storage_error snapshot_file_open_path(const char *path, struct snapshot_fil
     if (error == STORAGE_OK) {
         *out_snapshot = (*out_file)->layout.snapshot;
     }
-    const char *cause = error == STORAGE_DAMAGED ? shell_damage_explain(path) : NULL;
+    const char *cause = error == STORAGE_DAMAGED ? shell_damage_explain(path, NULL) : NULL;
     return cause != NULL ? failure_tell(out_message, error, "%.200s %s", path, cause) : error;
 }
 

@@ -50,7 +50,8 @@ class RestoreScriptTest(ClusterTest):
                 self.assertEqual((done.returncode, (self.work / "calls").exists(), os.listdir(self.work / "backups")), (1, False, []))
 
     def test_accepted_file_replaces_the_data_of_all_nodes(self):
-        for settings in {"COMPOSE_PROFILES": "node4"}, {"RAFTD_LOG_FORMAT": "json", "RAFTD_LOG_LEVEL": "error", "RAFTD_AUDIT_LOG": self.work / "audit"}:
+        logs = {"RAFTD_LOG_FORMAT": "json", "RAFTD_LOG_LEVEL": "error", "RAFTD_AUDIT_LOG": self.work / "audit"}
+        for settings in {"COMPOSE_PROFILES": "node4"}, logs:
             done = self.run_script(**settings)
             self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn("rm --stop --force node1 node2 node3 node4\n", (self.work / "calls").read_text())

@@ -146,7 +146,8 @@ class TakeoverTest(unittest.TestCase):
         cases.append((["--machine", "etcd", "--id", "2", "--join", f"http://127.0.0.1:{installation.nodes[0].port}"], 2, "remove --join"))
         for source in installation.nodes[0].directory, self.snapshot:
             for options, code, words in cases:
-                done = subprocess.run([RAFTD, "--data-dir", data, "--restore", source, *options], capture_output=True, text=True, timeout=60, check=False)
+                done = subprocess.run([RAFTD, "--data-dir", data, "--restore", source, *options],
+                                      capture_output=True, text=True, timeout=60, check=False)
                 self.assertIn(words, done.stderr)
                 self.assertEqual((done.returncode, os.path.exists(data)), (code, False))
 
@@ -156,7 +157,8 @@ class TakeoverTest(unittest.TestCase):
         manager = self.enterContext(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
         manager.bind(os.path.join(installation.directory, "notify"))
         manager.setblocking(False)
-        subprocess.run([RAFTD, "etcd", *installation.options[0]], env={"NOTIFY_SOCKET": manager.getsockname()}, capture_output=True, timeout=60, check=False)
+        subprocess.run([RAFTD, "etcd", *installation.options[0]], env={"NOTIFY_SOCKET": manager.getsockname()},
+                       capture_output=True, timeout=60, check=False)
         self.assertEqual(manager.recv(100), b"EXTEND_TIMEOUT_USEC=605000000")
 
     def test_second_source_stops_the_start(self):

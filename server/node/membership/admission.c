@@ -67,10 +67,10 @@ void admission_problem(const struct node *node, struct problem *out_problem) {
         return;
     }
     if (missing->profile.name[0] != '\0') {
-        problem_set(
-            out_problem, PROBLEM_NOT_READY, false,
-            "restored from a backup; writes are rejected until all members have joined: %s (%.128s) is missing. If it is gone, restart all with RAFTD_KEEP_INITIAL_CLUSTER=true and a list without it",
-            strlen(missing->profile.name) <= 64 ? missing->profile.name : "a member", missing->url);
+        problem_set(out_problem, PROBLEM_NOT_READY, false,
+                    "restored from a backup; writes are rejected until all members have joined: %s (%.128s) is missing. "
+                    "If it is gone, restart all with RAFTD_KEEP_INITIAL_CLUSTER=true and a list without it",
+                    strlen(missing->profile.name) <= 64 ? missing->profile.name : "a member", missing->url);
         return;
     }
     problem_set(out_problem, PROBLEM_NOT_READY, false,
