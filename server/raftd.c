@@ -385,6 +385,7 @@ static enum raftd_end begin(struct raftd *node, const struct raftd_options *opti
     end = end == RAFTD_ENDED ? check_machine(node) : end;
     end = end == RAFTD_ENDED ? make_backup_directory(node) : end;
     end = end == RAFTD_ENDED ? restore(node) : end;
+    node->options.backup_version = node->restore_check.revision;
     restore_check_clear(&node->restore_check); /* Before the node loads its own copy of the state. */
     return end == RAFTD_ENDED && !node->cut_short ? build(node, signals) : end;
 }
@@ -449,14 +450,23 @@ static void leave(const struct caller *caller) {
     start_progress_observe(NULL, NULL);
 }
 
+/* Builds the node again with a blank store (node_must_start_over). */
+static enum raftd_end start_over(struct raftd *node, const sigset_t *signals) {
+    struct storage_message message;
+    reactor_destroy(node->reactor);
+    node->reactor = NULL;
+    bool is_blank = named_member_renew_store(&node->options, &node->storage, &node->diagnostics, &message);
+    return is_blank ? build(node, signals) : unusable(node, "storage", message.text);
+}
+
 static enum raftd_end run_to_end(struct raftd *node, const struct raftd_options *options, sigset_t signals, char *message,
                                  size_t message_size) {
     const struct caller caller = enter(signals);
     pthread_mutex_lock(&beginning);
     enum raftd_end end = begin(node, options, &signals);
     pthread_mutex_unlock(&beginning);
-    if (end == RAFTD_ENDED && !node->cut_short) {
-        reactor_run(node->reactor, node->supervisor);
+    while (end == RAFTD_ENDED && !node->cut_short && reactor_run(node->reactor, node->supervisor)) {
+        end = start_over(node, &signals);
     }
     const struct timespec at_once = {0};
     signals = reactor_ending_signals();

@@ -177,6 +177,7 @@ static void remove_marks(void *context) {
     const struct reactor *reactor = context;
     marks_remove(storage_directory(reactor->storage), MARK_RECOVERED, reactor->diagnostics);
     marks_remove(storage_directory(reactor->storage), MARK_RESTORING, reactor->diagnostics);
+    marks_remove(storage_directory(reactor->storage), MARK_PROVISIONAL, reactor->diagnostics);
     diagnostics_write(reactor->diagnostics, DIAGNOSTICS_INFO, "members", "all nodes of --cluster have joined");
 }
 
@@ -187,10 +188,11 @@ static void marks_removed(void *context, bool ran) {
 
 /* On a disk thread: the reactor waits for no disk. */
 static void end_founding(struct reactor *reactor) {
-    if (reactor->founding == NODE_FOUNDING_NONE || node_is_taking_in(reactor->node)) {
+    reactor->has_marks |= node_is_taking_in(reactor->node);
+    if (!reactor->has_marks || node_is_taking_in(reactor->node)) {
         return;
     }
-    reactor->founding = NODE_FOUNDING_NONE;
+    reactor->has_marks = false;
     const struct disk disk = disk_threads_interface(reactor->disk);
     const struct disk_job job = {.context = reactor, .work = remove_marks, .done = marks_removed};
     disk.run(disk.context, DISK_LANE_SHORT, &job);
@@ -268,17 +270,18 @@ static void shut_down_when_drained(struct reactor *reactor, uint64_t now_ms) {
     }
 }
 
-static void begin_shutdown(struct reactor *reactor, const char *why) {
+static void begin_shutdown(struct reactor *reactor, const char *why, bool starts_over) {
+    reactor->starts_over = starts_over;
     diagnostics_write(reactor->diagnostics, DIAGNOSTICS_INFO, "raftd", "%s: finishes the requests in flight", why);
     reactor->shutting_down = true;
     uint64_t now_ms = reactor_clock_ms();
     reactor->shutdown_deadline_ms = now_ms + REACTOR_SHUTDOWN_MAX_MS;
     reactor->drain_until_ms = now_ms + REACTOR_DRAIN_MS;
-    supervisor_stopping(reactor->supervisor);
+    supervisor_stopping(starts_over ? NULL : reactor->supervisor);
     api_drain(reactor->api);
     shut_down_when_drained(reactor, now_ms);
     /* From here on a second signal ends the process at once, wherever it is: a disk that hangs would hold it for ever. */
-    if (reactor->signal_descriptor >= 0) {
+    if (reactor->signal_descriptor >= 0 && !starts_over) {
         sigset_t signals = reactor_ending_signals();
         pthread_sigmask(SIG_UNBLOCK, &signals, NULL);
     }
@@ -287,7 +290,7 @@ static void begin_shutdown(struct reactor *reactor, const char *why) {
 /* Of operators, of logrotate, and of the system when a terminal is closed. */
 static void hang_up(struct reactor *reactor) {
     if (reactor->had_terminal && !reactor_terminal_is_there()) {
-        begin_shutdown(reactor, "SIGHUP, and the terminal is gone");
+        begin_shutdown(reactor, "SIGHUP, and the terminal is gone", false);
         return;
     }
     bool any = false;
@@ -304,13 +307,14 @@ static void hang_up(struct reactor *reactor) {
 
 static void read_signal(struct reactor *reactor) {
     struct signalfd_siginfo info;
-    if (read(reactor->signal_descriptor, &info, sizeof info) != (ssize_t)sizeof info || reactor->shutting_down) {
+    if (read(reactor->signal_descriptor, &info, sizeof info) != (ssize_t)sizeof info ||
+        (reactor->shutting_down && !reactor->starts_over)) {
         return;
     }
     if (info.ssi_signo == SIGHUP) {
         hang_up(reactor);
     } else {
-        begin_shutdown(reactor, info.ssi_signo == SIGINT ? "SIGINT" : "SIGTERM");
+        begin_shutdown(reactor, info.ssi_signo == SIGINT ? "SIGINT" : "SIGTERM", false);
     }
 }
 
@@ -339,8 +343,8 @@ static void await(struct reactor *reactor, int timeout_ms) {
     if (waits[0].revents != 0) {
         read_signal(reactor);
     }
-    if (reactor->stopped && !reactor->shutting_down) {
-        begin_shutdown(reactor, "stopped");
+    if ((reactor->stopped || node_must_start_over(reactor->node)) && !reactor->shutting_down) {
+        begin_shutdown(reactor, reactor->stopped ? "stopped" : "starts over", !reactor->stopped);
     }
 }
 
@@ -436,7 +440,7 @@ static void on_standby_turn(void *context, uint64_t busy_ms) {
     }
 }
 
-void reactor_run(struct reactor *reactor, struct supervisor *supervisor) {
+bool reactor_run(struct reactor *reactor, struct supervisor *supervisor) {
     uint64_t now_ms = reactor_clock_ms();
     reactor->supervisor = supervisor;
     reactor->is_starting = reactor->options->member.name != NULL;
@@ -452,4 +456,5 @@ void reactor_run(struct reactor *reactor, struct supervisor *supervisor) {
         run_turn(reactor, UINT64_MAX);
     }
     node_store_commit_index(reactor->node); /* The disk thread finishes all writes before it ends. */
+    return reactor->starts_over;
 }

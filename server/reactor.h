@@ -49,8 +49,8 @@ void reactor_stop(struct reactor *reactor);
 
 /* Turns until it is to end, and tells `supervisor` (NULL: nobody) how it is meanwhile. Then nothing new is accepted,
  * what is in flight is finished or answered `shutting_down` (at most 5 s), and it returns. A second signal ends the process
- * at once. */
-void reactor_run(struct reactor *reactor, struct supervisor *supervisor);
+ * at once. Returns true if the caller must run the node again with a blank store (node_must_start_over). */
+bool reactor_run(struct reactor *reactor, struct supervisor *supervisor);
 
 /* Ends connections and threads; every write handed to the disk is done when it returns. The store stays open. NULL is a
  * no-op. */

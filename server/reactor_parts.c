@@ -99,6 +99,14 @@ static void answered(void *context, uint64_t token, enum transport_end end, cons
     node_answered(reactor->node, token, end, answer, why);
 }
 
+static void store_provisional(void *storage, const struct node_provisional *record, const struct members *awaited) {
+    struct storage_message message;
+    if (!marks_set_provisional(storage_directory(storage), record, awaited, &message)) {
+        fatal_message_print("raftd: this node stops: %s\n", message.text);
+        _exit(1);
+    }
+}
+
 static void on_call_begins(void *context) {
     const struct reactor *reactor = context;
     standby_begin_call(reactor->standby);
@@ -193,7 +201,7 @@ static bool start_io(struct reactor *reactor, struct storage_message *out_messag
 
 static bool start_node(struct reactor *reactor, uint64_t now_ms, struct storage_message *out_message) {
     const struct options *options = reactor->options;
-    reactor->founding = marks_founding(storage_directory(reactor->storage));
+    const char *directory = storage_directory(reactor->storage);
     struct node_options node_options = {
         .id = options->id,
         .url = options->advertise_url,
@@ -208,7 +216,9 @@ static bool start_node(struct reactor *reactor, uint64_t now_ms, struct storage_
         .is_reserved = options->member.is_reserved,
         .founding_delay_ms = options->member.founding_delay_ms,
         .backup_version = options->backup_version,
-        .founding = reactor->founding,
+        .founding = marks_founding(directory),
+        .provisional = marks_read_provisional(directory),
+        .can_start_over = reactor->owns_process,
         .machine = options->machine,
         .founding_level = machine_traits_of(options->machine)->founding_level,
         .heartbeat_ms = options->heartbeat_ms,
@@ -217,6 +227,13 @@ static bool start_node(struct reactor *reactor, uint64_t now_ms, struct storage_
         .limits = options->limits,
         .snapshot_entries = options->snapshot_entries,
     };
+    reactor->has_marks = node_options.founding != NODE_FOUNDING_NONE;
+    struct storage_state state;
+    storage_state(reactor->storage, &state);
+    /* Only a member's own list can shorten the awaited one. A blank node must not found a cluster by itself. */
+    if (options->cluster.count == 0 || (!state.identity.formed && node_options.provisional.version != 0)) {
+        (void)marks_read_members(directory, MARK_RESTORING, &node_options.cluster);
+    }
     fill_random(NULL, &node_options.seed, sizeof node_options.seed);
     const struct node_io io = {
         .transport = peers_transport(reactor->peers),
@@ -231,6 +248,8 @@ static bool start_node(struct reactor *reactor, uint64_t now_ms, struct storage_
         .standby = {reactor, reactor->standby != NULL ? on_call_begins : NULL, on_call_ends, await_call},
         .is_memory_short = heap_is_short,
         .free_memory_bytes = heap_free_bytes,
+        .store_provisional = store_provisional,
+        .store_context = reactor->storage,
     };
     peers_attach(reactor->peers, answered, reactor);
     if (!renumber_run(&node_options, &io, reactor->storage, out_message)) {

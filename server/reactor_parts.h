@@ -55,7 +55,8 @@ struct reactor {
     atomic_bool stopped;     /* By reactor_stop. */
     struct file_watch *files[REACTOR_FILES]; /* Who looks at certificates and tokens; borrowed, NULL: there are none. */
     atomic_bool files_read;                  /* Certificates or tokens are there to be taken. */
-    enum node_founding founding;             /* What the data directory keeps in mind (server/bootstrap/marks.h). */
+    bool has_marks;                          /* The data directory marks an incomplete restore or recovery. */
+    bool starts_over;                        /* The shutdown is only for node_must_start_over. */
     unsigned asked;                          /* Something has come in for the api: on which of its descriptors (api_run). */
     bool shutting_down;
     uint64_t drain_until_ms; /* Until then the node still serves the requests of clients; 0: it does not. */

@@ -103,8 +103,8 @@ struct log_store;
 enum storage_error storage_open(const char *directory, raft_node_id node_id, void (*log)(void *context, const char *line),
                                 void *log_context, struct storage **out_storage, struct storage_message *out_message);
 
-/* Replaces the closed store in `directory` by a new one for `node_id`. The caller has just checked that the store is blank:
- * it is in no cluster, so it has neither voted nor stored an entry. */
+/* Replaces the closed store in `directory` by a new one for `node_id`. The caller has just checked that nothing
+ * in the store is needed: it is blank, or has only a copy of a backup. */
 enum storage_error storage_renew(const char *directory, raft_node_id node_id, struct storage_message *out_message);
 
 /* The system ends the process if it takes more than `limit_bytes`. If that is below 128 MiB, stores take less memory and

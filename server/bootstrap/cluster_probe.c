@@ -20,7 +20,6 @@ struct cluster_probe_peer {
     const struct members_member *member;
     bool in_flight; /* A probe is in flight. */
     bool responded;
-    bool failed; /* At least one probe has failed. */
     uint64_t next_ms;
     char why[64]; /* Why the last failed probe failed. */
 };
@@ -29,13 +28,7 @@ struct cluster_probe {
     size_t count;
     struct cluster_probe_peer list[RAFT_MEMBERS_MAX];
     uint64_t now_ms;
-    const struct members_member *in_cluster; /* A node that belongs to a cluster; NULL: none found yet. */
-    bool restored;                           /* A node has reported a restored cluster that admits the others. */
-    uint64_t backup_version;                 /* Of that cluster; 0 if unknown. */
-    bool multiple_clusters;                  /* The nodes have reported different clusters. */
-    char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1];
-
-    cluster_probe_on_members *on_members; /* Set by cluster_probe_fetch, which also repeats probes that succeed. */
+    cluster_probe_on_members *on_members;
     void *context;
     uint64_t fetch_until_ms;
 };
@@ -61,21 +54,10 @@ static void on_response(void *context, uint64_t token, enum transport_end end, c
     if (response == NULL || response->problem.code != PROBLEM_NONE) {
         snprintf(peer->why, sizeof peer->why, "%.*s", (int)sizeof peer->why - 1,
                  response == NULL ? why : response->problem.detail);
-        peer->failed = true;
         return;
     }
     peer->responded = true;
-    if (probes->on_members != NULL) {
-        report_members(probes, peer, response);
-    } else if (response->probe.state != MESSAGE_BLANK) {
-        probes->multiple_clusters =
-            probes->multiple_clusters ||
-            (probes->in_cluster != NULL && strcmp(probes->cluster_id, response->probe.cluster_id) != 0);
-        probes->restored = probes->restored || response->probe.restored;
-        probes->backup_version = response->probe.restored ? response->probe.backup_version : probes->backup_version;
-        probes->in_cluster = peer->member;
-        memcpy(probes->cluster_id, response->probe.cluster_id, sizeof probes->cluster_id);
-    }
+    report_members(probes, peer, response);
 }
 
 static void send_probe(const struct cluster_probe *probes, const struct cluster_probe_request *request,
@@ -92,13 +74,13 @@ static void send_probe(const struct cluster_probe *probes, const struct cluster_
     transport.send(transport.context, probes->list[i].member->url, &probe, CLUSTER_PROBE_TIMEOUT_MS, i);
 }
 
-/* Sends the probes that are due. Returns false once every node has responded, or has failed its only attempt. */
+/* Sends the probes that are due. Returns false once every node has responded. */
 static bool send_due_probes(struct cluster_probe *probes, const struct cluster_probe_request *request,
                             struct transport transport) {
     bool missing = false;
     for (size_t i = 0; i < probes->count; i++) {
         struct cluster_probe_peer *peer = &probes->list[i];
-        bool done = probes->on_members == NULL && (peer->responded || (peer->failed && request->founding_ms == 0));
+        bool done = request->may_found && peer->responded;
         missing = missing || !done;
         if (!done && !peer->in_flight && probes->now_ms >= peer->next_ms) {
             peer->in_flight = true;
@@ -107,16 +89,6 @@ static bool send_due_probes(struct cluster_probe *probes, const struct cluster_p
         }
     }
     return missing;
-}
-
-/* Returns true once the result is known. Only the founder of a restored cluster reports that it admits other nodes, so
- * after any other member's response this waits for the probes in flight. */
-static bool is_decided(const struct cluster_probe *probes) {
-    bool any_in_flight = false;
-    for (size_t i = 0; i < probes->count; i++) {
-        any_in_flight = any_in_flight || probes->list[i].in_flight;
-    }
-    return probes->in_cluster != NULL && (probes->restored || !any_in_flight);
 }
 
 /* Returns true if `member` founds a cluster before this node does. The IDs of named members depend on a token that may
@@ -130,19 +102,9 @@ static bool goes_first(const struct cluster_probe_request *request, const struct
 uint64_t cluster_probe_longest_ms(const struct cluster_probe_request *request) {
     uint64_t longest = CLUSTER_PROBE_MS;
     for (size_t i = 0; i < request->list->count; i++) {
-        longest += goes_first(request, &request->list->list[i]) ? request->founding_ms : 0;
+        longest += goes_first(request, &request->list->list[i]) ? CLUSTER_PROBE_MS : 0;
     }
-    return longest;
-}
-
-/* Returns the total timeout, which shrinks by `founding_ms` for each node that goes first and has responded. */
-static uint64_t total_timeout_ms(const struct cluster_probe *probes, const struct cluster_probe_request *request) {
-    uint64_t timeout = cluster_probe_longest_ms(request);
-    for (size_t i = 0; i < probes->count; i++) {
-        const struct cluster_probe_peer *peer = &probes->list[i];
-        timeout -= peer->responded && goes_first(request, peer->member) ? request->founding_ms : 0;
-    }
-    return timeout;
+    return request->may_found ? longest : CLUSTER_PROBE_FETCH_MS;
 }
 
 static void format_silent_nodes(const struct cluster_probe *probes, char out_text[CLUSTER_PROBE_TEXT_SIZE]) {
@@ -159,18 +121,22 @@ static void format_silent_nodes(const struct cluster_probe *probes, char out_tex
     }
 }
 
-static bool is_over(const struct cluster_probe *probes, const struct cluster_probe_request *request, uint64_t begun_ms) {
-    if (probes->on_members != NULL) {
-        return probes->now_ms >= probes->fetch_until_ms;
+/* Returns true after the deadline. A node that goes first, but has responded, does not extend it. */
+static bool is_over(const struct cluster_probe *probes, const struct cluster_probe_request *request) {
+    uint64_t saved_ms = 0;
+    for (size_t i = 0; request->may_found && i < probes->count; i++) {
+        saved_ms += probes->list[i].responded && goes_first(request, probes->list[i].member) ? CLUSTER_PROBE_MS : 0;
     }
-    return is_decided(probes) || probes->now_ms - begun_ms >= total_timeout_ms(probes, request);
+    return probes->now_ms + saved_ms >= probes->fetch_until_ms;
 }
 
-/* Returns false if it was interrupted. */
-static bool run_probes(struct cluster_probe *probes, const struct cluster_probe_request *request) {
+bool cluster_probe_fetch(const struct cluster_probe_request *request, cluster_probe_on_members *on_members, void *context,
+                         char out_text[CLUSTER_PROBE_TEXT_SIZE]) {
+    struct cluster_probe probes = {.now_ms = now_us(CLOCK_MONOTONIC) / 1000, .on_members = on_members, .context = context};
+    probes.fetch_until_ms = probes.now_ms + cluster_probe_longest_ms(request);
     for (size_t i = 0; i < request->list->count; i++) {
         if (request->list->list[i].id != request->self->node_id) {
-            probes->list[probes->count++].member = &request->list->list[i];
+            probes.list[probes.count++].member = &request->list->list[i];
         }
     }
     const struct peers_options options = {
@@ -181,42 +147,16 @@ static bool run_probes(struct cluster_probe *probes, const struct cluster_probe_
     };
     struct peers *peers = peers_create(&options);
     peers_set_token(peers, request->token);
-    peers_attach(peers, on_response, probes);
-    const uint64_t begun_ms = probes->now_ms;
+    peers_attach(peers, on_response, &probes);
     bool interrupted = false;
-    while (!interrupted && !is_over(probes, request, begun_ms) &&
-           send_due_probes(probes, request, peers_transport(peers))) {
+    while (!interrupted && !is_over(&probes, request) && send_due_probes(&probes, request, peers_transport(peers))) {
         peers_run(peers);
         peers_wait(peers, NULL, 0, CLUSTER_PROBE_WAIT_MS);
         peers_run(peers);
-        probes->now_ms = now_us(CLOCK_MONOTONIC) / 1000;
+        probes.now_ms = now_us(CLOCK_MONOTONIC) / 1000;
         interrupted = told_to_end();
     }
     peers_destroy(peers);
+    format_silent_nodes(&probes, out_text);
     return !interrupted;
-}
-
-bool cluster_probe_fetch(const struct cluster_probe_request *request, cluster_probe_on_members *on_members, void *context,
-                         char out_text[CLUSTER_PROBE_TEXT_SIZE]) {
-    struct cluster_probe probes = {.now_ms = now_us(CLOCK_MONOTONIC) / 1000, .on_members = on_members, .context = context};
-    probes.fetch_until_ms = probes.now_ms + CLUSTER_PROBE_FETCH_MS;
-    bool completed = run_probes(&probes, request);
-    format_silent_nodes(&probes, out_text);
-    return completed;
-}
-
-enum cluster_probe_result cluster_probe_run(const struct cluster_probe_request *request,
-                                            char out_text[CLUSTER_PROBE_TEXT_SIZE]) {
-    struct cluster_probe probes = {.now_ms = now_us(CLOCK_MONOTONIC) / 1000};
-    bool interrupted = !run_probes(&probes, request);
-    if (request->out_backup_version != NULL) {
-        *request->out_backup_version = probes.backup_version;
-    }
-    if (probes.in_cluster != NULL) {
-        snprintf(out_text, CLUSTER_PROBE_TEXT_SIZE, "node %" PRIu64 " (%s) belongs to cluster %s", probes.in_cluster->id,
-                 probes.in_cluster->url, probes.cluster_id);
-        return probes.restored && !probes.multiple_clusters ? CLUSTER_PROBE_RESTORED : CLUSTER_PROBE_CLUSTER;
-    }
-    format_silent_nodes(&probes, out_text);
-    return interrupted ? CLUSTER_PROBE_INTERRUPTED : CLUSTER_PROBE_NO_CLUSTER;
 }

@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,6 +18,7 @@ enum { NAME_MAX_BYTES = 100, LINE_MAX_BYTES = 4096, MEMBERS_MAX_BYTES = 1 << 20 
 static const char *const names[] = {[MARK_RENUMBER] = DIRECTORY_RENUMBER,
                                     [MARK_RECOVERED] = DIRECTORY_RECOVERED,
                                     [MARK_RESTORING] = DIRECTORY_RESTORING,
+                                    [MARK_PROVISIONAL] = "raftd-provisional",
                                     [MARK_TAKEOVER] = "raftd-takeover"};
 
 static int open_directory(const char *path) {
@@ -35,7 +37,7 @@ bool marks_set_text(const char *directory, enum mark mark, struct json_span text
     int file = descriptor < 0 ? -1 : openat(descriptor, names[mark], O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     bool set = file >= 0 &&
                (text.size == 0 || (write(file, text.data, text.size) == (ssize_t)text.size && fsync(file) == 0)) &&
-               fsync(descriptor) == 0;
+               (mark == MARK_PROVISIONAL || fsync(descriptor) == 0); /* MARK_RESTORING syncs that name. */
     file_close(file);
     file_close(descriptor);
     return set || fail(out_message, "%.300s/%s cannot be written: %s", directory, names[mark], strerror(errno));
@@ -45,11 +47,17 @@ bool marks_set(const char *directory, enum mark mark, struct storage_message *ou
     return marks_set_text(directory, mark, json_span_of(""), out_message);
 }
 
-bool marks_set_members(const char *directory, enum mark mark, const struct members *members,
-                       struct storage_message *out_message) {
+bool marks_set_provisional(const char *directory, const struct node_provisional *record, const struct members *awaited,
+                           struct storage_message *out_message) {
+    char line[NAME_MAX_BYTES];
     struct json_writer writer = {0};
-    members_write(members, &writer);
-    bool set = marks_set_text(directory, mark, (struct json_span){writer.data, writer.size}, out_message);
+    snprintf(line, sizeof line, "%s %" PRIu64 "\n", record->cluster_id, record->version);
+    if (awaited != NULL && awaited->count > 0) {
+        members_write(awaited, &writer);
+    }
+    bool set = marks_set_text(directory, MARK_PROVISIONAL, json_span_of(line), out_message) &&
+               (awaited == NULL ||
+                marks_set_text(directory, MARK_RESTORING, (struct json_span){writer.data, writer.size}, out_message));
     json_writer_discard(&writer);
     return set;
 }
@@ -100,6 +108,19 @@ enum node_founding marks_founding(const char *directory) {
     return marks_has(directory, MARK_RECOVERED)   ? NODE_FOUNDING_RECOVERED
            : marks_has(directory, MARK_RESTORING) ? NODE_FOUNDING_RESTORED
                                                   : NODE_FOUNDING_NONE;
+}
+
+struct node_provisional marks_read_provisional(const char *directory) {
+    struct node_provisional record = {0};
+    size_t size;
+    char *text = marks_founding(directory) == NODE_FOUNDING_RESTORED ? read_mark(directory, MARK_PROVISIONAL, &size) : NULL;
+    if (text != NULL && size > sizeof record.cluster_id && text[size - 1] == '\n') {
+        text[size - 1] = '\0';
+        memcpy(record.cluster_id, text, STORAGE_CLUSTER_ID_SIZE);
+        record.version = strtoull(text + STORAGE_CLUSTER_ID_SIZE, NULL, 10);
+    }
+    free(text);
+    return record;
 }
 
 /* -- The state machine's name -- */

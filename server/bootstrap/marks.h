@@ -9,9 +9,10 @@
 
 /* Their presence matters. The first three are empty, except that `restoring` may list the awaited members. */
 enum mark {
-    MARK_RENUMBER,  /* `renumber`: the log has yet to be moved ahead (server/bootstrap/renumber.h). */
-    MARK_RECOVERED, /* `recovered`: blank nodes of --cluster await admission (server/node/membership/admission.h). */
-    MARK_RESTORING, /* `restoring`: like `recovered`, after --restore. */
+    MARK_RENUMBER,    /* `renumber`: the log has yet to be moved ahead (server/bootstrap/renumber.h). */
+    MARK_RECOVERED,   /* `recovered`: blank nodes of --cluster await admission (server/node/membership/admission.h). */
+    MARK_RESTORING,   /* `restoring`: like `recovered`, after --restore. */
+    MARK_PROVISIONAL, /* `raftd-provisional`: struct node_provisional. Counts only beside `restoring`. */
     MARK_TAKEOVER /* `raftd-takeover`: identifies the database of etcd that was taken over (server/bootstrap/takeover.h). */
 };
 
@@ -21,9 +22,12 @@ bool marks_set(const char *directory, enum mark mark, struct storage_message *ou
 /* Like marks_set, with `text` as the contents. */
 bool marks_set_text(const char *directory, enum mark mark, struct json_span text, struct storage_message *out_message);
 bool marks_has_text(const char *directory, enum mark mark, const char *expected);
-/* Like marks_set, with `members` as the contents. */
-bool marks_set_members(const char *directory, enum mark mark, const struct members *members,
-                       struct storage_message *out_message);
+/* Writes MARK_PROVISIONAL and then, unless `awaited` is NULL, MARK_RESTORING with that list. Returns false with a message.
+ */
+bool marks_set_provisional(const char *directory, const struct node_provisional *record, const struct members *awaited,
+                           struct storage_message *out_message);
+/* Returns the record, which is empty unless a restore is incomplete. */
+struct node_provisional marks_read_provisional(const char *directory);
 /* Returns false, and leaves `out_members` unchanged, if the marker is missing or lists no members. */
 bool marks_read_members(const char *directory, enum mark mark, struct members *out_members);
 /* Removes the marker if it exists. A failure only logs a warning: the next start finds the marker again. */

@@ -344,6 +344,9 @@ bool named_member_derive_restored(struct options *options, struct restore_reques
     if (self != NULL && !(is_valid && has_all(&options->cluster, &recorded) &&
                           (options->cluster.count == recorded.count || !has_removed))) {
         recorded.list[self - recorded.list] = given->self;
+        if (recorded.count == 1 && given->existing) { /* The cluster may have grown since. */
+            request->check->probed = options->cluster;
+        }
         options->cluster = recorded;
         request->keeps_cluster = true;
         log_list(diagnostics, DIAGNOSTICS_WARNING,
@@ -567,7 +570,7 @@ static bool on_members(void *context, const struct members_member *source, const
     }
     memcpy(search->source_url, source->url, sizeof search->source_url);
     if (is_awaited || (search->may_be_awaited && search->place == RULES_PLACE_NONE)) {
-        return is_awaited; /* Only the founder reports the awaited members, and it may not be the leader. */
+        return is_awaited; /* Up to 0.4.0, only the founder reports the awaited members. */
     }
     return response->probe.members_committed &&
            (search->place == RULES_PLACE_OWN || response->probe.leader == response->from);
@@ -596,7 +599,8 @@ static enum restore_end find_place(struct options *options, const struct restore
     struct search search = {.self = options->member.self, .may_be_awaited = !options->member.is_reserved};
     memcpy(search.self.incarnation, identity.incarnation, sizeof search.self.incarnation);
     identity.node_id = search.self.id; /* The list has this ID. The store may have that of an earlier attempt. */
-    const struct cluster_probe_request request = {.list = &options->cluster,
+    const struct cluster_probe_request request = {.list = restore->check->probed.count > 0 ? &restore->check->probed
+                                                                                           : &options->cluster,
                                                   .self = &identity,
                                                   .machine = options->machine->name,
                                                   .tls = restore->tls,
@@ -620,33 +624,27 @@ static void log_repair(void *context, const char *line) {
     diagnostics_write(context, DIAGNOSTICS_WARNING, "storage", "%s", line);
 }
 
-/* Replaces the blank store if it has another ID than the options. */
-static bool fit_store(const struct options *options, struct storage **storage, struct diagnostics *diagnostics,
-                      struct storage_message *out_message) {
-    struct storage_state state;
-    storage_state(*storage, &state);
-    diagnostics->node_id = options->id;
-    if (state.identity.node_id == options->id) {
-        return true;
-    }
+bool named_member_renew_store(const struct options *options, struct storage **storage, struct diagnostics *diagnostics,
+                              struct storage_message *out_message) {
     storage_close(*storage);
     *storage = NULL;
     return storage_renew(options->data_dir, options->id, out_message) == STORAGE_OK &&
            storage_open(options->data_dir, options->id, log_repair, diagnostics, storage, out_message) == STORAGE_OK;
 }
 
-static enum restore_end begin_restore(struct options *options, const struct restore_request *request,
-                                      struct storage *storage, const struct diagnostics *diagnostics,
-                                      struct storage_message *out_message) {
-    enum restore_end end = restore_begin(request, storage, diagnostics, out_message);
-    options->backup_version = end == RESTORE_WELL ? request->check->revision : 0;
-    return end;
+/* Replaces the blank store if it has another ID than the options. */
+static bool fit_store(const struct options *options, struct storage **storage, struct diagnostics *diagnostics,
+                      struct storage_message *out_message) {
+    struct storage_state state;
+    storage_state(*storage, &state);
+    diagnostics->node_id = options->id;
+    return state.identity.node_id == options->id || named_member_renew_store(options, storage, diagnostics, out_message);
 }
 
 enum restore_end named_member_start(struct options *options, struct restore_request request, struct storage **storage,
                                     struct diagnostics *diagnostics, struct storage_message *out_message) {
     if (options->member.name == NULL) {
-        return begin_restore(options, &request, *storage, diagnostics, out_message);
+        return restore_begin(&request, *storage, diagnostics, out_message);
     }
     struct storage_state state;
     storage_state(*storage, &state);
@@ -664,10 +662,13 @@ enum restore_end named_member_start(struct options *options, struct restore_requ
     if (is_blank && may_found && !fit_store(options, storage, diagnostics, out_message)) {
         return RESTORE_FAILED;
     }
+    if (request.takes_over) {
+        takeover_mark_used(options->data_dir, diagnostics);
+    }
     request.id = options->id;
     request.instead = options->member.existing ? "This member tries to join it"
                                                : "To let this member join it, start it with the state existing";
-    end = request.file == NULL ? RESTORE_LEFT : begin_restore(options, &request, *storage, diagnostics, out_message);
+    end = request.file == NULL ? RESTORE_LEFT : restore_begin(&request, *storage, diagnostics, out_message);
     if (end != RESTORE_LEFT || !is_blank || !options->member.existing) {
         return end;
     }

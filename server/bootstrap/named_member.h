@@ -30,6 +30,10 @@ bool named_member_prepare(struct options *options, struct storage_message *out_m
 bool named_member_derive_restored(struct options *options, struct restore_request *request,
                                   const struct diagnostics *diagnostics, struct storage_message *out_message);
 
+/* Replaces `*storage` with a blank store for the ID in `options`. Returns false with a message, and sets it to NULL. */
+bool named_member_renew_store(const struct options *options, struct storage **storage, struct diagnostics *diagnostics,
+                              struct storage_message *out_message);
+
 /* Calls restore_begin. If the node has a name and the store is blank, also sets the
  * final ID and how to join, and may replace `*storage`; that is NULL after some failures. */
 enum restore_end named_member_start(struct options *options, struct restore_request request, struct storage **storage,

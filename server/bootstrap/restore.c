@@ -2,7 +2,6 @@
 
 #include "server/base/error_text.h"
 #include "server/base/fail.h"
-#include "server/base/now.h"
 #include "server/base/told_to_end.h"
 #include "server/bootstrap/cluster_probe.h"
 #include "server/bootstrap/database_file.h"
@@ -218,20 +217,6 @@ static bool write_loaded(const struct restore_request *request, const char *clus
 
 /* -- Any backup -- */
 
-enum {
-    /* From the end of the probes until the others can see the cluster that was founded. A large backup takes many times as
-     * long as it took to check: it is copied, synced and read again. */
-    FOUNDING_MS = 5000,
-    FOUNDING_MAX_MS = 60000,
-    FOUNDING_READS = 4,
-    WAIT_PAUSE_MS = 500, /* Between the probes of a node that waits for another one to found the cluster. */
-    WAIT_LOG_S = 30
-};
-
-static uint64_t clock_s(void) {
-    return now_us(CLOCK_MONOTONIC) / 1000000;
-}
-
 bool restore_is_blank(const struct storage_state *state) {
     return state->identity.cluster_id[0] == '\0' && state->last.index == 0 && state->snapshot.length == 0;
 }
@@ -264,6 +249,8 @@ static bool is_sound(const struct restore_request *request, struct storage_messa
     bool sound = restoring_read(file, request->machine, snapshot_file_head(file)->cluster_id, &restored, out_message);
     if (sound) {
         request->check->members = restored.members;
+        const bool is_etcd = machine_traits_of(request->machine)->reads_etcd_snapshots;
+        request->check->revision = is_etcd ? (uint64_t)((struct store *)restored.state)->revision : restored.head.id.index;
         restoring_discard(&restored);
     }
     snapshot_file_close(file);
@@ -344,6 +331,9 @@ static bool lies_in_snapshots(const char *file, const struct storage *storage) {
 static enum restore_end compare_files(const struct restore_request *request, uint64_t revision, const char *cluster,
                                       const struct diagnostics *diagnostics, struct storage_message *out_message) {
     const uint64_t own = request->check->revision;
+    if (revision != 0 && own > revision && request->check->import == NULL && request->why_wait == NULL) {
+        return RESTORE_WELL; /* That cluster gives up for this node's. */
+    }
     if (revision != 0 && own > revision) {
         fail(out_message,
              "--restore %.150s has revision %" PRIu64
@@ -356,7 +346,7 @@ static enum restore_end compare_files(const struct restore_request *request, uin
         diagnostics_write(diagnostics, DIAGNOSTICS_INFO, "restore",
                           "--restore %s is ignored: %s, which was restored and adds the empty nodes of its --cluster list",
                           request->file, cluster);
-    } else if (own != 0 && revision != 0) {
+    } else if (revision != 0) {
         diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore",
                           "--restore %s, at revision %" PRIu64 ", is ignored: %s, which was restored from a newer file, at "
                           "revision %" PRIu64,
@@ -369,66 +359,64 @@ static enum restore_end compare_files(const struct restore_request *request, uin
     return RESTORE_LEFT;
 }
 
-/* RESTORE_WELL: nobody is known to have a cluster, and this node may found one. */
-static enum restore_end ask_others(const struct restore_request *request, const struct storage_state *state,
-                                   uint64_t founding_ms, const struct diagnostics *diagnostics,
-                                   struct storage_message *out_message) {
-    uint64_t revision = 0;
-    const struct cluster_probe_request question = {.list = request->cluster,
-                                                   .self = &state->identity,
-                                                   .machine = request->machine->name,
-                                                   .tls = request->tls,
-                                                   .token = request->token,
-                                                   .founding_ms = founding_ms,
-                                                   .out_backup_version = &revision};
-    char text[CLUSTER_PROBE_TEXT_SIZE];
-    if (founding_ms != 0) {
+/* The first cluster that a listed node has reported. */
+struct found {
+    char text[CLUSTER_PROBE_TEXT_SIZE]; /* Names the node and the cluster; empty if there is none. */
+    bool is_restored;
+    uint64_t revision;
+};
+
+static bool on_cluster(void *context, const struct members_member *source, const struct message_answer *response) {
+    struct found *found = context;
+    *found = (struct found){.is_restored = response->probe.restored, .revision = response->probe.backup_version};
+    snprintf(found->text, sizeof found->text, "node %" PRIu64 " (%s) belongs to cluster %s", source->id, source->url,
+             response->probe.cluster_id);
+    return true;
+}
+
+/* Returns RESTORE_WELL if no listed node reports a cluster that this node must leave the restore to. */
+static enum restore_end probe_others(const struct restore_request *request, const struct storage_state *state,
+                                     const struct diagnostics *diagnostics, struct storage_message *out_message) {
+    const struct members *probed = &request->check->probed;
+    const struct cluster_probe_request probe = {.list = probed->count > 0 ? probed : request->cluster,
+                                                .self = &state->identity,
+                                                .machine = request->machine->name,
+                                                .tls = request->tls,
+                                                .token = request->token,
+                                                .may_found = request->why_wait == NULL};
+    struct found found = {.text = ""};
+    char silent[CLUSTER_PROBE_TEXT_SIZE];
+    if (probe.may_found) {
         diagnostics_write(diagnostics, DIAGNOSTICS_INFO, "restore",
                           "asks the other nodes of the list whether they are in a cluster already; waits at most %" PRIu64
                           " s",
-                          cluster_probe_longest_ms(&question) / 1000);
+                          cluster_probe_longest_ms(&probe) / 1000);
+    } else {
+        diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore", "%s", request->why_wait);
     }
-    switch (cluster_probe_run(&question, text)) {
-    case CLUSTER_PROBE_CLUSTER:
+    if (!cluster_probe_fetch(&probe, on_cluster, &found, silent)) {
+        return RESTORE_CUT_SHORT;
+    }
+    if (found.is_restored) {
+        return compare_files(request, found.revision, found.text, diagnostics, out_message);
+    }
+    if (found.text[0] != '\0') {
         diagnostics_write(
             diagnostics, DIAGNOSTICS_WARNING, "restore",
             "--restore %s is ignored: %s, and its data is newer than any backup of it. %s. To start over from the "
             "backup, first stop all listed nodes and empty their data directories",
-            request->file, text,
+            request->file, found.text,
             request->instead != NULL ? request->instead
                                      : "To let this node join it, start it with --replace instead of --restore");
         return RESTORE_LEFT;
-    case CLUSTER_PROBE_RESTORED:
-        return compare_files(request, revision, text, diagnostics, out_message);
-    case CLUSTER_PROBE_INTERRUPTED:
-        return RESTORE_CUT_SHORT;
-    case CLUSTER_PROBE_NO_CLUSTER:
-        break;
     }
-    if (text[0] != '\0' && founding_ms != 0) {
+    if (silent[0] != '\0') {
         diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore",
-                          "no node reports an existing cluster, but some did not answer: %s", text);
+                          "no node reports an existing cluster, but some did not answer: %s", silent);
     }
     return RESTORE_WELL;
 }
 
-/* Returns once a listed node is in a cluster, or a signal is pending. */
-static enum restore_end wait_for_cluster(const struct restore_request *request, const struct storage_state *state,
-                                         const struct diagnostics *diagnostics, struct storage_message *out_message) {
-    const struct timespec pause = {.tv_nsec = WAIT_PAUSE_MS * 1000000L};
-    uint64_t log_s = 0;
-    enum restore_end end;
-    while ((end = ask_others(request, state, 0, diagnostics, out_message)) == RESTORE_WELL) {
-        if (clock_s() >= log_s) {
-            log_s = clock_s() + WAIT_LOG_S;
-            diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore", "%s", request->why_wait);
-        }
-        nanosleep(&pause, NULL);
-    }
-    return end;
-}
-
-/* The others are asked once more at the last moment, so that little time passes between their answers and the founding. */
 static enum restore_end found_cluster(const struct restore_request *request, struct storage *storage,
                                       const struct storage_state *state, const struct diagnostics *diagnostics,
                                       struct storage_message *out_message) {
@@ -441,14 +429,11 @@ static enum restore_end found_cluster(const struct restore_request *request, str
     }
     bool copied = copy_backup(request, state, cluster_id, directory, &snapshot, out_message);
     snapshot_directory_close(directory);
-    enum restore_end end = copied ? ask_others(request, state, 0, diagnostics, out_message) : RESTORE_FAILED;
-    if (end != RESTORE_WELL) {
-        return end;
-    }
-    const char *path = storage_directory(storage);
-    bool marked = request->keeps_cluster ? marks_set_members(path, MARK_RESTORING, request->cluster, out_message)
-                                         : marks_set(path, MARK_RESTORING, out_message);
-    if (!marked || !write_cluster(storage, cluster_id, &snapshot, out_message)) {
+    struct node_provisional record = {.version = request->cluster->count > 1 ? request->check->revision : 0};
+    memcpy(record.cluster_id, cluster_id, sizeof record.cluster_id);
+    const struct members *awaited = request->keeps_cluster ? request->cluster : &(struct members){0};
+    if (!copied || !marks_set_provisional(storage_directory(storage), &record, awaited, out_message) ||
+        !write_cluster(storage, cluster_id, &snapshot, out_message)) {
         return RESTORE_FAILED;
     }
     diagnostics_write(diagnostics, DIAGNOSTICS_INFO, "restore", "creates cluster %s from %s, as of index %" PRIu64,
@@ -473,14 +458,13 @@ enum restore_end restore_check_file(const struct restore_request *request, const
     if (request->check->passed) {
         return RESTORE_WELL;
     }
-    uint64_t begun_s = clock_s();
+    request->check->revision = 1; /* An SQLite database has no version. */
     if (etcd_import_recognizes(request->file)) {
         request->check->import = read_import(request, diagnostics, out_message);
         if (request->check->import == NULL) {
             return told_to_end() ? RESTORE_CUT_SHORT : RESTORE_FAILED;
         }
-        const uint64_t revision = (uint64_t)request->check->import->store->revision;
-        request->check->revision = revision <= RAFT_NUMBER_MAX ? revision : 0; /* A probe carries no higher number. */
+        request->check->revision = (uint64_t)request->check->import->store->revision;
         request->check->member_count = restore_read_members(request->check->import, &request->check->members);
     } else if (!can_be_read(request->file, out_message)) {
         return RESTORE_NO_FILE;
@@ -489,8 +473,9 @@ enum restore_end restore_check_file(const struct restore_request *request, const
         return RESTORE_FAILED;
     }
     request->check->member_count += request->check->members.count;
+    /* A probe carries no higher number. */
+    request->check->revision = request->check->revision < RAFT_NUMBER_MAX ? request->check->revision : RAFT_NUMBER_MAX;
     request->check->passed = true;
-    request->check->duration_s = clock_s() - begun_s;
     return RESTORE_WELL;
 }
 
@@ -555,11 +540,8 @@ enum restore_end restore_begin(const struct restore_request *request, struct sto
     if (end != RESTORE_WELL) {
         return end;
     }
-    if (request->why_wait != NULL) {
-        return wait_for_cluster(request, &state, diagnostics, out_message);
-    }
-    uint64_t founding_ms = FOUNDING_MS + request->check->duration_s * 1000 * FOUNDING_READS;
-    founding_ms = founding_ms < FOUNDING_MAX_MS ? founding_ms : FOUNDING_MAX_MS;
-    end = ask_others(request, &state, founding_ms, diagnostics, out_message);
+    do {
+        end = probe_others(request, &state, diagnostics, out_message);
+    } while (end == RESTORE_WELL && request->why_wait != NULL);
     return end == RESTORE_WELL ? found_cluster(request, storage, &state, diagnostics, out_message) : end;
 }

@@ -19,7 +19,8 @@
  * started with the command that once founded its cluster: what the others hold is newer than the backup. So the listed
  * nodes are asked first (server/bootstrap/cluster_probe.h), and when one of them belongs to a cluster, this node goes on
  * as a blank one of the list does without the option. So all nodes may be started with it: the one with the smallest id
- * founds the cluster, and the others, which wait for longer, are taken in. Threads: before any other is started. */
+ * founds the cluster, and the others, which wait for longer, are taken in. If several found one, the running nodes
+ * resolve that (admission.h). Threads: before any other is started. */
 #ifndef RAFTD_RESTORE_H
 #define RAFTD_RESTORE_H
 
@@ -32,13 +33,13 @@
 /* The result of checking the file, which restore_prepare keeps for restore_begin. Zero-initialise before use. */
 struct restore_check {
     bool passed;
-    struct etcd_import *import; /* Owned. The contents of a file in etcd's format; otherwise NULL. */
-    uint64_t revision;          /* The revision of a file in etcd's format; 0 if unknown. */
-    uint64_t duration_s;
+    struct etcd_import *import;    /* Owned. The contents of a file in etcd's format; otherwise NULL. */
+    uint64_t revision;             /* The version of the file: etcd's revision, or else its index. */
     void *database;                /* Owned. The state loaded from an SQLite database file; otherwise NULL. */
     const struct machine *machine; /* The state machine of `database`. */
     struct members members;        /* The members in a file that raftd wrote. etcd's are in `import`. */
     size_t member_count;           /* The number of members in the file, whichever program wrote it. */
+    struct members probed;         /* Unless empty, the nodes to probe instead of those of the new cluster. */
 };
 
 struct restore_request {

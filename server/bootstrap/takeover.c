@@ -47,11 +47,30 @@ bool takeover_prepare(struct options *options, bool has_store, struct storage_me
                     is_restored ? "move everything else away"
                                 : "save a snapshot from etcd, and restore it into an empty directory");
     }
+    char member[PATH_MAX];
+    snprintf(member, sizeof member, "%s/member", directory);
+    if (is_restored && !has_store && marks_has(member, MARK_TAKEOVER)) {
+        return fail(
+            out_message,
+            "%.150s is outdated: raftd has taken it over, and its own files beside it are missing. Copy or mount the "
+            "whole data directory. To join a running cluster, delete `member`. To go back to that snapshot, restore "
+            "it again into empty directories",
+            member);
+    }
     if (is_restored && options->restore_file == NULL) {
         options->member.takes_over = true;
         options->restore_file = memory_text(directory, strlen(directory));
     }
     return true;
+}
+
+void takeover_mark_used(const char *directory, const struct diagnostics *diagnostics) {
+    char member[PATH_MAX];
+    struct storage_message message;
+    snprintf(member, sizeof member, "%s/member", directory);
+    if (!marks_set(member, MARK_TAKEOVER, &message)) {
+        diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore", "%s. Never start from `member` alone", message.text);
+    }
 }
 
 bool takeover_mark(const char *directory, struct storage_message *out_message) {

@@ -155,6 +155,7 @@ struct file_watch *file_watch_open(const char *const *paths, size_t count) {
 void file_watch_start(struct file_watch *watch, void (*wake)(void *context), void *wake_context) {
     watch->wake = wake;
     watch->wake_context = wake_context;
+    watch->stopped = false;
 }
 
 void file_watch_stop(struct file_watch *watch) {

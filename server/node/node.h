@@ -57,6 +57,12 @@ enum node_founding {
     NODE_FOUNDING_RECOVERED /* From a lost majority's survivor: it serves alone meanwhile. */
 };
 
+/* A node's record of the restored cluster that it has founded or requested to join (server/node/membership/admission.h). */
+struct node_provisional {
+    uint64_t version; /* The version of that cluster's backup; 0 once the store may contain commands. */
+    char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1]; /* Empty if there is no record. */
+};
+
 struct node_options {
     raft_node_id id;
     const char *url;        /* --advertise. Borrowed for the node's life, like all pointers here. */
@@ -70,7 +76,7 @@ struct node_options {
     struct members_profile profile; /* Empty unless the node has a name. */
     bool is_reserved;               /* Joins only in the place of an unstarted member (membership/reservations.h). */
     uint32_t founding_delay_ms;     /* A blank node waits this long for a call from a cluster before it founds one. */
-    uint64_t backup_version;        /* Of the backup that this process has restored: higher is newer. 0: unknown. */
+    uint64_t backup_version;        /* The version of the file of --restore: higher is newer. 0: no file. */
     enum node_founding founding;    /* Whether the list is still to be taken in. */
     const struct machine *machine;
     bool sole_voter;         /* Of the newest configuration in its log, all of which is committed, then. */
@@ -86,6 +92,9 @@ struct node_options {
     uint32_t batch_entries;      /* In one AppendEntries; 0: NODE_BATCH_ENTRIES_MAX, which is the most. */
     uint32_t piece_bytes;        /* Of a snapshot in one request; 0: MESSAGE_CHUNK_BYTES_MAX, which is the most. */
     uint32_t journal_changes;    /* For tests: replaces KEY_JOURNAL_CHANGES unless it is 0. */
+
+    struct node_provisional provisional; /* The record on disk. */
+    bool can_start_over;                 /* The driver acts on node_must_start_over. */
 };
 
 /* Keeps the node running during a call of the state machine that may take long: apply, query, expire or freeze. Between
@@ -120,6 +129,10 @@ struct node_io {
     /* Returns true if the process is close to its memory limit. The disk's jobs call it too. May be NULL. */
     bool (*is_memory_short)(void);
     int64_t (*free_memory_bytes)(void); /* Returns by how much the process can still grow. May be NULL. */
+    /* Writes and syncs the record, in a disk job. Unless `awaited` is NULL, also stores NODE_FOUNDING_RESTORED with that
+     * list. */
+    void (*store_provisional)(void *context, const struct node_provisional *record, const struct members *awaited);
+    void *store_context;
 };
 
 /* `storage` has been opened; what it holds decides whether the node waits to form or goes on. It is read during the call,
@@ -483,9 +496,11 @@ bool node_searches(struct node *node);
 /* What the name stands for, this node's own place among them; or a sentence why that is not known (else empty). */
 void node_found(struct node *node, const char *const *urls, size_t count, const char *why);
 
-/* Restored or recovered, and not all of the list vote yet, or the level of a restored cluster is still to be raised. Once
- * false it stays so. */
+/* Restored or recovered, and not all of the list vote yet, or the level of a restored cluster is still to be raised. */
 bool node_is_taking_in(const struct node *node);
+/* Returns true if the node has given up its provisional cluster. The driver then shuts it down, replaces its store with a
+ * blank one, and creates it again with the same record. */
+bool node_must_start_over(const struct node *node);
 
 /* The option that says of other nodes what counts on a blank disk only, "--join", "--discover" or "--cluster", though this
  * node is in a cluster already and its only member; NULL: there is none. */

@@ -156,7 +156,7 @@ struct message_probe_answer {
     uint64_t founding_level; /* HOLDING: the level that the cluster begins with; 0: none (formation.c). */
     const char *machine;     /* Owned after decoding. */
 
-    uint64_t backup_version; /* If `restored`: see struct node_options. */
+    uint64_t backup_version; /* See admission_backup_version. */
     /* The URL that a named leader announces instead of its listed one; otherwise empty. */
     char leader_url[MEMBERS_URL_SIZE];
 };

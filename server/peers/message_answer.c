@@ -75,7 +75,7 @@ static void write_probe(const struct message_probe_answer *probe, struct json_wr
         json_write_member_text(writer, "leader_url", probe->leader_url);
     }
     json_write_optional_bool(writer, "restored", probe->restored);
-    json_write_optional_uint64(writer, "backup_version", probe->restored ? probe->backup_version : 0);
+    json_write_optional_uint64(writer, "backup_version", probe->backup_version);
     json_write_optional_bool(writer, "joins", probe->joins);
     json_write_optional_uint64(writer, "level", probe->level);
     json_write_optional_uint64(writer, "founding_level", probe->founding_level);

@@ -131,6 +131,38 @@ class RestoreTest(ClusterTest):
         all_vote(cluster)
         self.assertNotIn("is newer than any backup of it", three.log())
 
+    def test_nodes_that_restored_separately_merge_on_the_newer_backup(self):
+        older, source = self.backup()
+        source.propose({"op": "put", "key": "k0", "value": "newer"})
+        cluster = restoring(restoring(self.cluster(), 1, older), 2, download(source, older + ".newer"))
+        one, two, three = cluster.nodes
+        three.start()
+        one.start()
+        wait_for(lambda: [missing["id"] for missing in one.status()["waiting_for"]] == [2], "node 3 has joined")
+        two.start()
+        all_vote(cluster)
+        for node in cluster.nodes:
+            self.assertEqual(node.query({"op": "get", "key": "k0"}).json()["result"]["value"], "newer")
+        self.assertIn("gives up its copy", three.log())
+        self.assertEqual(three.stop(), 0)
+
+    def test_every_member_rejects_writes_until_the_list_is_shortened(self):
+        cluster = restoring(self.cluster(election="300ms"), 1, self.backup()[0])
+        one, two, _ = cluster.nodes
+        one.start()
+        two.start()
+        wait_for(lambda: [missing["id"] for missing in one.status()["waiting_for"]] == [3], "node 2 has joined")
+        two.kill()
+        two.start()
+        wait_for(lambda: one.ask("POST", "/v1/leader/transfer", '{"to":2}').status == 200, "node 2 leads")
+        self.assertIn("node 3", two.propose({"op": "put", "key": "early", "value": 1}).json()["detail"])
+        one.kill()
+        listed = one.arguments.index("--cluster") + 1
+        one.arguments[listed] = one.arguments[listed].rsplit(",", 1)[0]
+        one.start()
+        for node in (one, two):
+            wait_for(lambda node=node: node.propose({"op": "put", "key": "late", "value": 1}).status == 200, "a write succeeds")
+
     def test_who_is_told_to_end_while_it_asks_is_never_there(self):
         path, _ = self.backup()
         node = restoring(self.cluster(), 2, path).nodes[1]
@@ -139,7 +171,7 @@ class RestoreTest(ClusterTest):
         self.assertEqual(node.stop(), 0)
         self.assertNotIn("listening", node.log())
 
-    def test_a_disk_that_stalls_when_the_last_one_is_in_holds_up_nobody(self):
+    def test_a_disk_that_stalls_when_the_last_one_is_in_delays_only_writes(self):
         path, _ = self.backup()
         cluster = restoring(self.cluster(), 1, path)
         one, two, three = cluster.nodes
@@ -152,12 +184,13 @@ class RestoreTest(ClusterTest):
         with open(held, "w", encoding="ascii"):
             pass
         three.start()
-        all_vote(cluster)
-        self.assertEqual(one.status()["waiting_for"], [])
-        self.assertEqual(one.propose({"op": "put", "key": "new", "value": 1}).status, 200)
+        wait_for(lambda: one.status()["waiting_for"] == [], "node 3 has joined")
+        self.assertEqual(one.query({"op": "count"}).json()["result"], {"count": 30})
+        self.assertEqual(one.propose({"op": "put", "key": "new", "value": 1}).status, 503)  # Its store is still marked as provisional.
         self.assertNotIn("all nodes of --cluster have joined", one.log())
         os.unlink(held)
         wait_for(lambda: "all nodes of --cluster have joined" in one.log(), "that lasts")
+        self.assertEqual(one.propose({"op": "put", "key": "new", "value": 1}).status, 200)
         self.assertFalse(os.path.exists(os.path.join(one.directory, "restoring")))
 
     def test_whoever_is_killed_while_it_forms_there_is_one_cluster_in_the_end(self):

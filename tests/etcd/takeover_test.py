@@ -18,7 +18,7 @@ from harness import RAFTD, wait_for
 def describe_files(node):
     """Returns the time and hash of each of etcd's files."""
     return {path: (path.stat().st_mtime_ns, hashlib.sha256(path.read_bytes()).digest())
-            for path in pathlib.Path(node.directory, "member").rglob("*") if path.is_file()}
+            for path in pathlib.Path(node.directory, "member").rglob("*") if path.is_file() and path.name != "raftd-takeover"}
 
 
 def remove_options(options, *names):
@@ -160,6 +160,25 @@ class TakeoverTest(unittest.TestCase):
         subprocess.run([RAFTD, "etcd", *installation.options[0]], env={"NOTIFY_SOCKET": manager.getsockname()},
                        capture_output=True, timeout=60, check=False)
         self.assertEqual(manager.recv(100), b"EXTEND_TIMEOUT_USEC=605000000")
+
+    def test_member_without_the_files_of_raftd_stops_the_start(self):
+        installation = self.restore()
+        self.expect_cluster(installation, self.restored)
+        installation.kill()
+        directory = installation.nodes[0].directory
+        os.rename(directory, directory + ".old")
+        shutil.copytree(directory + ".old/member", directory + "/member")
+        self.expect_rejection(installation, "member is outdated")
+
+    def test_existing_member_of_a_restore_of_one_probes_its_list(self):
+        installation = self.restore(2)
+        self.expect_cluster(installation, self.restored)
+        node = installation.nodes[0]
+        node.kill()
+        shutil.rmtree(node.directory)
+        installation.etcdutl("snapshot", "restore", self.snapshot, "--data-dir", node.directory)
+        self.assertEqual(self.launch(installation, 0, "--initial-cluster-state=existing").wait_exit(), 1)
+        self.assertIn("has already started with another data directory", node.log())
 
     def test_second_source_stops_the_start(self):
         self.expect_rejection(self.restore(), "and no --restore", "--restore", self.snapshot)

@@ -67,7 +67,7 @@ uint64_t node_propose(struct node *node, const struct node_proposal *content, st
         waiting_shutting_down_problem(node, false, &problem);
     } else if (own_membership_is_removed(node)) {
         own_membership_removed_problem(node, &problem);
-    } else if (admission_blocks_commands(node)) {
+    } else if (admission_blocks_commands(node) && (node_is_leader(node) || !node->own_membership.joined)) {
         admission_problem(node, &problem);
     } else if (full) {
         problem_set(&problem, PROBLEM_OVERLOADED, false, "too many commands are queued on node %" PRIu64 "; try again soon",
@@ -333,6 +333,10 @@ static void append_all(struct node *node) {
     while ((proposal = proposals->queued.head) != NULL) {
         if (proposal_raises(proposal)) {
             proposal_list_push(&proposals->held, proposal_list_pop(&proposals->queued));
+        } else if (admission_blocks_commands(node)) { /* It was queued before this node became the leader. */
+            struct problem problem;
+            admission_problem(node, &problem);
+            proposals_fail(node, proposal_list_pop(&proposals->queued), &problem);
         } else if (admission_delays_commands(node)) {
             proposal_list_push(&waiting, proposal_list_pop(&proposals->queued));
         } else if (!append_first(node, time_ms, &waiting)) {

@@ -8,10 +8,11 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Returns the first node of the --cluster list with an ID above `after` that is not a voter, or NULL. */
-static const struct members_member *find_missing(const struct node *node, raft_node_id after) {
+enum { PROBE_MS = 500 };
+
+/* Returns the first node of `list` with an ID above `after` that is not a voter, or NULL. */
+static const struct members_member *find_missing(const struct node *node, const struct members *list, raft_node_id after) {
     const struct members *now = &members_history_current(&node->members_history)->members;
-    const struct members *list = &node->options.cluster;
     for (size_t i = 0; i < list->count; i++) {
         const struct members_member *member = members_find(now, list->list[i].id);
         if (list->list[i].id > after && (member == NULL || !member->voter || member->outgoing)) {
@@ -21,13 +22,121 @@ static const struct members_member *find_missing(const struct node *node, raft_n
     return NULL;
 }
 
+/* -- The record of a provisional cluster -- */
+
+static void write_record(void *context) {
+    const struct node *node = context;
+    const struct members *awaited = &node->admission->awaited;
+    node->io.store_provisional(node->io.store_context, &node->admission->next_record, awaited->count > 0 ? awaited : NULL);
+}
+
+static void on_record_written(void *context, bool ran) {
+    struct node *node = context;
+    node->options.provisional = ran ? node->admission->next_record : node->options.provisional;
+    node->admission->is_storing = false;
+    node->work = true;
+}
+
+/* Returns true if that record is on disk. Otherwise writes it, unless a write is in progress. `awaited` may be NULL. */
+static bool ensure_record(struct node *node, uint64_t version, const char *cluster_id, const struct members *awaited) {
+    struct admission *admission = node->admission;
+    const struct node_provisional *stored = &node->options.provisional;
+    if (!admission->is_storing && (stored->version != version || strcmp(stored->cluster_id, cluster_id) != 0)) {
+        admission->next_record.version = version;
+        memcpy(admission->next_record.cluster_id, cluster_id, sizeof stored->cluster_id);
+        admission->awaited = awaited != NULL ? *awaited : (struct members){0};
+        admission->is_storing = true;
+        (void)node_run_disk_job(node, DISK_LANE_SHORT, &(struct disk_job){node, write_record, on_record_written});
+    }
+    return !admission->is_storing;
+}
+
+uint64_t admission_backup_version(const struct node *node) {
+    const uint64_t recorded = node->options.provisional.version;
+    return node->core == NULL && node->options.backup_version > recorded ? node->options.backup_version : recorded;
+}
+
+bool admission_prepare_join(struct node *node, const struct message_probe_answer *cluster) {
+    if (cluster->backup_version != 0) {
+        node->admission->kind = NODE_FOUNDING_RESTORED;
+    }
+    return node->admission->kind != NODE_FOUNDING_RESTORED ||
+           ensure_record(node, cluster->backup_version, cluster->cluster_id, &cluster->list);
+}
+
+bool admission_check_record(struct node *node, const struct message_request *request) {
+    struct admission *admission = node->admission;
+    const char *recorded_id = node->options.provisional.cluster_id;
+    if (admission->kind != NODE_FOUNDING_RESTORED || recorded_id[0] == '\0') {
+        return !admission->is_storing;
+    }
+    if (node->core == NULL) { /* A cluster may act on a request that this node has abandoned. */
+        const bool joins = !admission->is_storing && strcmp(recorded_id, request->address.cluster_id) == 0;
+        node->options.cluster = joins && admission->awaited.count > 0 ? admission->awaited : node->options.cluster;
+        return joins;
+    }
+    if (request->kind != MESSAGE_APPEND_ENTRIES) {
+        return true;
+    }
+    admission->is_complete |= request->awaiting[0] == '\0';
+    for (size_t i = 0; i < request->raft.append_entries.entry_count;
+         i++) { /* A restarted leader may have a reason again. */
+        admission->is_complete |= request->raft.append_entries.entries[i].type == RAFT_COMMAND;
+    }
+    return !admission->is_complete;
+}
+
+/* -- Admitting -- */
+
+/* Probes a listed node, which may be in another cluster, or have completed the restore with a shorter list. */
+static void poll_listed(struct node *node, const struct members_member *listed) {
+    struct admission *admission = node->admission;
+    const struct peer *peer = peer_table_probe(node, listed->url, 0, PROBE_MS);
+    const struct message_probe_answer *other = &peer->response;
+    if (!peer->just_ended || peer->why[0] != '\0' || other->state == MESSAGE_BLANK) {
+        return;
+    }
+    if (strcmp(other->cluster_id, node->identity.cluster_id) == 0) {
+        admission->is_complete |= node->options.provisional.cluster_id[0] != '\0' && !other->restored &&
+                                  other->list.count > 0 && find_missing(node, &other->list, 0) == NULL;
+        return;
+    }
+    admission->must_start_over |=
+        node->options.can_start_over && peer->id == listed->id && rules_must_give_up(&node->options, other);
+    if (admission->must_start_over || !admission->has_warned) {
+        admission->has_warned = true;
+        diagnostics_write(
+            node->io.diagnostics, DIAGNOSTICS_WARNING, "restore", "node %s is in another cluster, %s: %s",
+            node_label(node, listed->id).text, other->cluster_id,
+            admission->must_start_over
+                ? "this node gives up its copy of the backup, and starts over"
+                : "if that lasts, choose the data that counts, and empty the data directories of the other side");
+    }
+}
+
 void admission_turn(struct node *node) {
-    if (node->admission->kind != NODE_FOUNDING_NONE && node->core != NULL &&
-        members_history_is_committed(&node->members_history, node->core) && find_missing(node, 0) == NULL) {
-        node->admission->must_raise_level = node->admission->kind == NODE_FOUNDING_RESTORED;
-        node->admission->kind = NODE_FOUNDING_NONE;
+    struct admission *admission = node->admission;
+    const struct members *list = &node->options.cluster;
+    if (!admission_is_open(node) || admission->must_start_over) {
+        return;
+    }
+    const bool has_all =
+        members_history_is_committed(&node->members_history, node->core) && find_missing(node, list, 0) == NULL;
+    for (size_t i = 0; !has_all && admission_blocks_commands(node) && i < list->count; i++) {
+        if (list->list[i].id != node->options.id && !admission->is_complete && !admission->must_start_over) {
+            poll_listed(node, &list->list[i]);
+        }
+    }
+    if ((has_all || admission->is_complete) && ensure_record(node, 0, node->options.provisional.cluster_id, NULL)) {
+        admission->must_raise_level =
+            admission->kind == NODE_FOUNDING_RESTORED && (!admission->is_complete || node_is_leader(node));
+        admission->kind = NODE_FOUNDING_NONE;
         node->work = true;
     }
+}
+
+bool node_must_start_over(const struct node *node) {
+    return node->admission->must_start_over;
 }
 
 bool admission_is_open(const struct node *node) {
@@ -61,7 +170,7 @@ void admission_problem(const struct node *node, struct problem *out_problem) {
         problem_set(out_problem, PROBLEM_NOT_READY, false, "%s", node->admission->leader_reason);
         return;
     }
-    const struct members_member *missing = find_missing(node, 0);
+    const struct members_member *missing = find_missing(node, &node->options.cluster, 0);
     if (missing == NULL) {
         problem_set(out_problem, PROBLEM_NOT_READY, false, "restored from a backup; its membership is still being set up");
         return;
@@ -109,7 +218,8 @@ bool admission_is_overdue(const struct node *node, const struct problem *rejecti
 
 void admission_list_missing(const struct node *node, struct node_status *status) {
     const struct members_member *missing = NULL;
-    while ((missing = find_missing(node, missing == NULL ? 0 : missing->id)) != NULL) {
+    while (!leader_blocks_commands(node) &&
+           (missing = find_missing(node, &node->options.cluster, missing == NULL ? 0 : missing->id)) != NULL) {
         char why[sizeof status->waiting->why];
         snprintf(why, sizeof why,
                  "should join this cluster, which was %s: start it with an empty data directory and the same --cluster "
@@ -138,7 +248,7 @@ bool admission_check_sender(const struct node *node, const struct message_reques
     }
     const bool is_applicant = request->kind == MESSAGE_CHANGE && request->change.change.own;
     if (is_applicant && leader_blocks_commands(node) && !admission_is_open(node)) {
-        admission_problem(node, out_problem); /* Only the founder has the list of the awaited members. */
+        admission_problem(node, out_problem); /* This node has no list of the awaited members. */
     } else if (is_applicant && (request->change.forward || node_is_leader(node))) {
         problem_set(
             out_problem, PROBLEM_CONFLICT, false,

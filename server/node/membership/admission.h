@@ -9,7 +9,9 @@
  * only, while the operator expects several. A recovered node accepts commands, because its operator has accepted a single
  * disk to keep the service running.
  *
- * The restored leader sends its reason with each AppendEntries, so that the nodes that have joined are not ready either. */
+ * Until then the restored cluster is provisional: every member has a record of that on disk, probes the missing nodes, and
+ * gives the cluster up for a better one. docs/architecture.md has the safety argument. The leader sends its reason for
+ * rejecting commands with each AppendEntries, so one without a reason proves that the restore is complete. */
 #ifndef RAFTD_ADMISSION_H
 #define RAFTD_ADMISSION_H
 
@@ -23,6 +25,13 @@ struct admission {
     char leader_reason[PROBLEM_DETAIL_SIZE]; /* Why the leader of `leader_term` rejects commands; otherwise empty. */
     raft_term leader_term;
     uint64_t leader_since_ms; /* When this node first received a reason. */
+
+    struct node_provisional next_record; /* Replaces options.provisional once it is on disk. */
+    struct members awaited;              /* The list that is stored with it; empty: none. */
+    bool is_storing;                     /* A disk job reads `next_record` and `awaited`. */
+    bool is_complete;                    /* Another member has shown that the cluster accepts commands. */
+    bool must_start_over;                /* See node_must_start_over. */
+    bool has_warned;                     /* The log names a listed node that is in another cluster. */
 };
 
 /* Returns false with a problem if this node must reject the request because of its sender. Takes MESSAGE_CHANGE,
@@ -30,6 +39,13 @@ struct admission {
 bool admission_check_sender(const struct node *node, const struct message_request *request, struct problem *out_problem);
 
 void admission_turn(struct node *node);
+/* Returns the version of the provisional cluster's backup, or the oldest version that a blank node accepts; otherwise 0. */
+uint64_t admission_backup_version(const struct node *node);
+/* Returns true if this blank node has the record that it needs to join `cluster`. Otherwise starts to write it. */
+bool admission_prepare_join(struct node *node, const struct message_probe_answer *cluster);
+/* Returns false if the node must not process a member's request yet, because its record contradicts it. Otherwise a
+ * blank node takes the list of the recorded cluster, and must join it at once. */
+bool admission_check_record(struct node *node, const struct message_request *request);
 /* Returns true if this node is still admitting the listed nodes. */
 bool admission_is_open(const struct node *node);
 /* Returns true if commands must be rejected. admission_problem gives the reason. */
@@ -47,7 +63,7 @@ void admission_receive(struct node *node, const struct message_request *request)
  * longer than joining usually does, or because admission_check_sender keeps this node out. Otherwise the command is
  * forwarded again. */
 bool admission_is_overdue(const struct node *node, const struct problem *rejection);
-/* Adds the missing nodes to `status->waiting`. */
+/* Adds the missing nodes to `status->waiting`, unless another node leads and reports them. */
 void admission_list_missing(const struct node *node, struct node_status *status);
 
 #endif

@@ -269,6 +269,7 @@ struct rules_own formation_own(const struct node *node) {
         .is_named = node->options.profile.name[0] != '\0',
         .is_reserved = node->options.is_reserved,
         .level = cluster_level_known(node),
+        .backup_version = admission_backup_version(node),
         .founding = node->formation->state == MESSAGE_BLANK ? NULL : &node->formation->founding,
         .cluster_id = node->identity.cluster_id,
     };
@@ -386,7 +387,7 @@ void formation_receive_probe(struct node *node, const struct message_request *re
     const char *announced = node_announced_url(node, node_leader(node));
     snprintf(response.probe.leader_url, sizeof response.probe.leader_url, "%s", announced != NULL ? announced : "");
     response.probe.restored = admission_is_open(node);
-    response.probe.backup_version = node->options.backup_version;
+    response.probe.backup_version = admission_backup_version(node);
     response.probe.joins = joins;
     response.probe.founding_level = response.probe.state == MESSAGE_HOLDING ? cluster_level_newest(node) : 0;
     response.probe.level = request->probe.level != 0 ? cluster_level_known(node) : 0;

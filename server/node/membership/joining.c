@@ -122,6 +122,9 @@ static void handle_probe(struct node *node, const struct peer *peer) {
     char why[PROBLEM_DETAIL_SIZE];
     enum rules_join next = rules_joining(&own, peer, why);
     if (next != RULES_JOIN_NO_CLUSTER) {
+        if (!admission_prepare_join(node, &peer->response)) {
+            return;
+        }
         joining->asked.id = peer->id;
         memcpy(joining->asked.incarnation, peer->incarnation, sizeof joining->asked.incarnation);
         memcpy(node->own_membership.cluster_id, peer->response.cluster_id, sizeof node->own_membership.cluster_id);

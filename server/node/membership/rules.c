@@ -68,7 +68,7 @@ static enum rules_founder classify_exclusion(const struct rules_own *own, const 
                  : rules_is_new_id(&response->members, own->id) ? advice
                                                                 : "start this node with --replace to add it again";
     }
-    if (response->state != MESSAGE_FORMED) {
+    if (response->state != MESSAGE_FORMED || (response->backup_version != 0 && response->leader == 0)) {
         remedy = "bring its old data directory back, or, if none of the listed nodes has ever served, "
                  "empty the data directories of all";
     } else if (own->replaces && (taken || !own->is_named)) {
@@ -159,6 +159,8 @@ enum rules_founder rules_founder(const struct rules_own *own, const struct membe
                  machine_find_argument(response->machine), machine_find_argument(own->machine));
     } else if (own->founding != NULL) {
         return classify_founder(own, peer, out_why);
+    } else if (response->state != MESSAGE_FORMED && (own->backup_version != 0 || response->backup_version != 0)) {
+        set_reason(out_why, "has no data either: if no node has any, restart one with --restore, or empty all directories");
     } else if (response->state != MESSAGE_BLANK) {
         return classify_member(own, listed->url, response, out_why, out_own_why);
     } else if (!members_same_list(&response->list, own->list)) {
@@ -191,6 +193,20 @@ uint32_t rules_first_level(const struct rules_own *own, const uint64_t *levels, 
         level = levels[i] < level ? levels[i] : level;
     }
     return level < CLUSTER_LEVEL_FOUNDING ? 0 : (uint32_t)level;
+}
+
+/* Provisional clusters are ordered by version and ID, which never change, so two never give up for each other. */
+bool rules_must_give_up(const struct node_options *own, const struct message_probe_answer *other) {
+    const uint64_t version = own->provisional.version;
+    if (version == 0 || other->members.count == 0 || strcmp(other->machine, own->machine->name) != 0) {
+        return false;
+    }
+    if (members_find(&other->members, own->id) != NULL) { /* This node has restored after it lost its disk. */
+        return !other->restored && other->leader != 0;
+    }
+    return members_same_list(&other->list, &own->cluster) &&
+           (other->backup_version > version ||
+            (other->backup_version == version && strcmp(other->cluster_id, own->provisional.cluster_id) < 0));
 }
 
 /* -- Joining -- */
@@ -237,6 +253,9 @@ enum rules_join rules_joining(const struct rules_own *own, const struct peer *pe
         set_reason(out_why, own->discovers
                                 ? "is in no cluster itself; if the one that was there is gone for good, restart this node"
                                 : "is not in a cluster yet either");
+    } else if (peer->response.backup_version != 0 && peer->response.backup_version < own->backup_version) {
+        set_reason(out_why,
+                   "has restored an older backup than this node's: empty all data directories, and restore one file");
     } else {
         return choose_join_request(own, &peer->response, out_why);
     }

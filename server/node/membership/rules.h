@@ -21,6 +21,7 @@ struct rules_own {
     bool is_named;              /* The node has a name, and its ID is derived or reserved for it. */
     bool is_reserved;           /* The node joins only in the place of an unstarted member. */
     uint32_t level;             /* The newest feature level that this node supports. */
+    uint64_t backup_version;    /* Unless 0, the node enters no empty cluster, and none from an older backup. */
 
     const struct members *founding; /* The first configuration on this disk; NULL if the disk is blank. */
     const char *cluster_id;         /* The cluster ID of `founding`. */
@@ -59,6 +60,9 @@ enum rules_next rules_founding(const struct rules_own *own, const enum rules_fou
 /* Returns the feature level of a new cluster (server/node/cluster_level.h): the newest that all founders support. Returns 0
  * if one of them runs an older version; the level is then raised later. */
 uint32_t rules_first_level(const struct rules_own *own, const uint64_t *levels, size_t count);
+
+/* Returns true if a member of a provisional cluster must give it up, because a listed node is in the cluster `other`. */
+bool rules_must_give_up(const struct node_options *own, const struct message_probe_answer *other);
 
 enum rules_join {
     RULES_JOIN_NO_CLUSTER, /* The peer is not a member of a cluster that this node can join. */

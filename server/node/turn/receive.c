@@ -166,6 +166,10 @@ void node_receive(struct node *node, const struct message_request *request, stru
         node_reply_problem(node, ticket, request->kind, request->round, &problem);
         return;
     }
+    if (!admission_check_record(node, request)) {
+        refuse_for_now(node, request, ticket);
+        return;
+    }
     if (node->core == NULL) {
         formation_claimed(node, request->address.cluster_id);
         refuse_for_now(node, request, ticket);

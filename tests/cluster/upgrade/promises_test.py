@@ -10,7 +10,7 @@ import unittest
 from first_level_test import PREVIOUS, level
 from harness import LIBRARIES, RAFTD, ClusterTest, wait_for
 from quota_test import findings
-from restore_test import download, restoring
+from restore_test import all_vote, download, restoring
 
 LEVEL_OF_0_3_0 = 3
 MIB = 1 << 20
@@ -86,6 +86,22 @@ def pipeline(node):
 
 
 class PromisesTest(ClusterTest):
+    def test_restore_that_the_release_left_half_done_completes(self):
+        source = self.cluster(1)
+        source.nodes[0].program = PREVIOUS
+        source.start().nodes[0].propose({"op": "put", "key": "k", "value": 1})
+        cluster = restoring(self.cluster(), 1, download(source.nodes[0], os.path.join(source.directory, "backup")))
+        one, two, three = cluster.nodes
+        for node in (one, two):
+            node.program = PREVIOUS
+            node.start()
+        wait_for(lambda: [missing["id"] for missing in one.status()["waiting_for"]] == [3], "node 2 has joined")
+        for node in (one, two):
+            node.kill()
+            node.program = RAFTD
+        all_vote(cluster.start())
+        self.assertEqual(three.propose({"op": "put", "key": "k", "value": 2}).json()["result"], {"previous": 1})
+
     def start_previous(self, **options):
         cluster = self.cluster(1, **options)
         cluster.nodes[0].program = PREVIOUS

@@ -302,6 +302,15 @@ static inline bool report_short_memory(void) {
     return true;
 }
 
+/* The options stand in for the marker files. */
+static inline void member_store_provisional(void *context, const struct node_provisional *record,
+                                            const struct members *awaited) {
+    struct node_options *options = &((struct member *)context)->options;
+    options->provisional = *record;
+    options->cluster = awaited != NULL && options->join_url != NULL ? *awaited : options->cluster;
+    options->founding = awaited != NULL ? NODE_FOUNDING_RESTORED : options->founding;
+}
+
 static inline void cluster_start(struct cluster *cluster, size_t at) {
     struct member *member = &cluster->members[at];
     ck_assert_ptr_null(member->node);
@@ -322,6 +331,8 @@ static inline void cluster_start(struct cluster *cluster, size_t at) {
         .clock_us = member->clock_us,
         .utc_ms = member_utc_ms,
         .clock_context = member,
+        .store_provisional = member_store_provisional,
+        .store_context = member,
         .standby = {member, cluster->on_call != NULL ? member_begin_call : NULL, member_end_call, NULL},
         /* CLUSTER_LOG=1 in the environment shows what the nodes decide. */
         .diagnostics = getenv("CLUSTER_LOG") == NULL ? NULL : &member->diagnostics,
