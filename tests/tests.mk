@@ -129,6 +129,8 @@ simulation_objects := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/simulation/*.
 $(simulation_objects): ALL_CFLAGS += -Itests/simulation/check
 # tests/simulation/etcd/transport.c replaces these functions of the gRPC server.
 simulation_wraps := $(patsubst %,-Xlinker --wrap=grpc_%,send send_source unsent end)
+# tests/simulation/restores.c stops the time of day.
+simulation_wraps += -Xlinker --wrap=time
 $(BUILD)/simulate: $(simulation_objects) $(LIB)/liblinear.a $(call test_archives,$(uses_api))
 	$(call say,link)$(CC) $(ALL_LDFLAGS) $(FAST_LINKER) $(simulation_wraps) -o $@ $^ $(LIBS)
 
@@ -215,6 +217,7 @@ mutants: | $(SETUP)-test ## check that the simulator finds planted bugs: NAMES= 
 
 test-all: test sanitized-tests soak ## run the long tests, too: simulation, fuzzing, containers, the web page in a browser
 	@$(MAKE) --no-print-directory simulate SEEDS=20000 QUIET=--quiet
+	$(BUILD)/simulate --restores --seeds 2000 --quiet
 	@$(MAKE) --no-print-directory mutants
 	@$(MAKE) --no-print-directory crash
 	@$(MAKE) --no-print-directory growth

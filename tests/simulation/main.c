@@ -7,12 +7,13 @@
 
 static const char help[] =
     "usage: simulate [--machine NAME] [--seed N] [--seeds N] [--steps N] [--without FAULT,...] [--trace] [--shrink]\n"
-    "                [--quiet]\n"
+    "                [--restores] [--quiet]\n"
     "\n"
     "Runs whole clusters in memory, one for each seed from --seed (0) on, --seeds (1) of them, with faults for --steps\n"
     "steps, and checks what must hold. Ends with the first failure.\n"
     "\n"
     "  --machine  core (the default: hashmap or register), etcd, or all: etcd for odd seeds and core for even ones\n"
+    "  --restores the nodes begin with backups of hashmap, and must end in one cluster\n"
     "  --trace    one line per decision: time in ms, step, what happens\n"
     "  --shrink   a seed that fails is run again with fewer steps and fewer kinds of faults while it fails the same way\n"
     "  --without  switches kinds of faults off; the others stay as they are\n"
@@ -40,6 +41,7 @@ static const char *program = "simulate";
 void verdict_command(const struct simulation_options *options, bool trace) {
     printf("%s%s --seed %" PRIu64 " --steps %" PRIu64, program, simulation_runs_etcd(options) ? " --machine etcd" : "",
            options->seed, options->steps);
+    fputs(options->restores ? " --restores" : "", stdout);
     const char *before = " --without ";
     for (enum fault fault = 0; fault < FAULT_COUNT; fault++) {
         if (options->without[fault]) {
@@ -109,17 +111,12 @@ static void print_help(void) {
 
 static struct run read_options(int argc, char **argv) {
     static const struct option names[] = {
-        {"seed", required_argument, NULL, 's'},
-        {"seeds", required_argument, NULL, 'n'},
-        {"steps", required_argument, NULL, 't'},
-        {"without", required_argument, NULL, 'w'},
-        {"trace", no_argument, NULL, 'T'},
-        {"quiet", no_argument, NULL, 'q'},
-        {"plant", required_argument, NULL, 'p'},
-        {"shrink", no_argument, NULL, 'S'},
-        {"help", no_argument, NULL, 'h'},
-        {"machine", required_argument, NULL, 'm'},
-        {0},
+        {"seed", required_argument, NULL, 's'},  {"seeds", required_argument, NULL, 'n'},
+        {"steps", required_argument, NULL, 't'}, {"without", required_argument, NULL, 'w'},
+        {"trace", no_argument, NULL, 'T'},       {"quiet", no_argument, NULL, 'q'},
+        {"plant", required_argument, NULL, 'p'}, {"shrink", no_argument, NULL, 'S'},
+        {"help", no_argument, NULL, 'h'},        {"machine", required_argument, NULL, 'm'},
+        {"restores", no_argument, NULL, 'r'},    {0},
     };
     struct run run = {.options = {.steps = STEPS_DEFAULT}, .seeds = 1};
     int option;
@@ -142,6 +139,9 @@ static struct run read_options(int argc, char **argv) {
             break;
         case 'T':
             run.options.trace = true;
+            break;
+        case 'r':
+            run.options.restores = true;
             break;
         case 'q':
             run.quiet = true;

@@ -102,6 +102,7 @@ struct simulation_options {
     enum machines machines;
     uint64_t seed;
     uint64_t steps;
+    bool restores; /* Simulates restores from backups instead (restores.c). */
     bool trace;
     enum simulation_end plant; /* Fails so after some steps: for the tests of the program. SIMULATION_CLEAN: it does not. */
     bool without[FAULT_COUNT];

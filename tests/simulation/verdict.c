@@ -172,7 +172,11 @@ void verdict_run(const struct simulation_options *options, struct verdict *out_v
     pid_t child = fork();
     if (child == 0) {
         alarm(HANGS_SECONDS);
-        run(options);
+        if (options->restores) {
+            restores_run(options, shared);
+        } else {
+            run(options);
+        }
         exit(0);
     }
     int status = 0;
