@@ -589,7 +589,7 @@ static void fill_answer(const struct sent *sent, uint8_t bits, struct message_an
         answer->probe.joins = (bits & 128) != 0;
         answer->probe.restored = (bits & 40) == 40;
         answer->probe.machine = "hashmap";
-        answer->probe.level = 0;
+        answer->probe.level = answer->probe.backup_version = 0;
         answer->probe.founding_level = bits % (CLUSTER_LEVEL_NEWEST + 2); /* The highest is an unknown level. */
         break;
     case MESSAGE_INSTALL_SNAPSHOT:
@@ -742,6 +742,8 @@ static void start(void) {
         .reply_context = member,
         .random = fill_random,
         .random_context = member,
+        .store_provisional = member_store_provisional,
+        .store_context = member,
     };
     struct storage_message message = {""};
     struct storage_state state;
