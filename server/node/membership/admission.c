@@ -79,8 +79,8 @@ bool admission_check_record(struct node *node, const struct message_request *req
         return true;
     }
     admission->is_complete |= request->awaiting[0] == '\0';
-    for (size_t i = 0; i < request->raft.append_entries.entry_count;
-         i++) { /* A restarted leader may have a reason again. */
+    /* A restarted leader may have a reason again. */
+    for (size_t i = 0; i < request->raft.append_entries.entry_count; i++) {
         admission->is_complete |= request->raft.append_entries.entries[i].type == RAFT_COMMAND;
     }
     return !admission->is_complete;
@@ -101,8 +101,9 @@ static void poll_listed(struct node *node, const struct members_member *listed) 
                                   other->list.count > 0 && find_missing(node, &other->list, 0) == NULL;
         return;
     }
+    const bool is_member = members_find(node_members(node), listed->id) != NULL;
     admission->must_start_over |=
-        node->options.can_start_over && peer->id == listed->id && rules_must_give_up(&node->options, other);
+        node->options.can_start_over && peer->id == listed->id && rules_must_give_up(&node->options, other, is_member);
     if (admission->must_start_over || !admission->has_warned) {
         admission->has_warned = true;
         diagnostics_write(

@@ -196,8 +196,12 @@ uint32_t rules_first_level(const struct rules_own *own, const uint64_t *levels, 
 }
 
 /* Provisional clusters are ordered by version and ID, which never change, so two never give up for each other. */
-bool rules_must_give_up(const struct node_options *own, const struct message_probe_answer *other) {
+bool rules_must_give_up(const struct node_options *own, const struct message_probe_answer *other, bool is_member) {
     const uint64_t version = own->provisional.version;
+    /* That member may have lost its disk after the cluster became complete. The others then need this node's vote. */
+    if (is_member && other->backup_version == version) {
+        return false;
+    }
     if (version == 0 || other->members.count == 0 || strcmp(other->machine, own->machine->name) != 0) {
         return false;
     }

@@ -61,8 +61,9 @@ enum rules_next rules_founding(const struct rules_own *own, const enum rules_fou
  * if one of them runs an older version; the level is then raised later. */
 uint32_t rules_first_level(const struct rules_own *own, const uint64_t *levels, size_t count);
 
-/* Returns true if a member of a provisional cluster must give it up, because a listed node is in the cluster `other`. */
-bool rules_must_give_up(const struct node_options *own, const struct message_probe_answer *other);
+/* Returns true if a member of a provisional cluster must give it up, because a listed node is in the cluster `other`.
+ * `is_member` is true if the member's own configuration has that node. */
+bool rules_must_give_up(const struct node_options *own, const struct message_probe_answer *other, bool is_member);
 
 enum rules_join {
     RULES_JOIN_NO_CLUSTER, /* The peer is not a member of a cluster that this node can join. */

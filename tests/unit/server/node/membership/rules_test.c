@@ -394,7 +394,20 @@ START_TEST(outsider_only_takes_a_place_that_exists) {
 }
 END_TEST
 
+START_TEST(member_does_not_follow_another_that_has_restored_the_same_backup_again) {
+    const struct machine machine = {.name = "hashmap"};
+    const struct node_options own = {.id = 1, .cluster = *own_list(), .machine = &machine, .provisional = {7, "c2"}};
+    struct peer peer = make_peer(&(struct reported){.state = MESSAGE_FORMED, .members = "2b", .restored = true});
+    peer.response.backup_version = 7;
+    ck_assert(rules_must_give_up(&own, &peer.response, false));
+    ck_assert(!rules_must_give_up(&own, &peer.response, true));
+    peer.response.backup_version = 8;
+    ck_assert(rules_must_give_up(&own, &peer.response, true));
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, member_does_not_follow_another_that_has_restored_the_same_backup_again);
     tcase_add_loop_test(tcase, outsider_only_takes_a_place_that_exists, 0, sizeof change_cases / sizeof *change_cases);
     tcase_add_loop_test(tcase, listed_peer_is_classified_by_its_probe_response, 0, ROWS(founder_cases));
     tcase_add_loop_test(tcase, lowest_id_founds_and_cluster_forms_once_all_hold_the_configuration, 0, ROWS(next_cases));
