@@ -66,10 +66,14 @@ run_in node1 '
 # A node checks its options and loads the file before it creates its data directory. With a directory that cannot exist, node 1 therefore runs
 # all checks with its real options and memory limit, and exits before it contacts another node.
 nowhere=/dev/null/data
-report=$("${compose[@]}" run --rm --no-deps -T -e "RAFTD_RESTORE=$copy.new" -e "RAFTD_DATA_DIR=$nowhere" node1 2>&1 </dev/null) || true
-if ! grep -q "storage.*$nowhere" <<<"$report"; then
-    echo "$report" >&2
-    reject
+if [[ $("${compose[@]}" config) == *--data-dir* ]]; then # The option overrides the variable, so the node would run on its real data.
+    echo "restore: node 1 cannot check the file in advance, because the compose file has --data-dir" >&2
+else
+    report=$("${compose[@]}" run --rm --no-deps -T -e "RAFTD_RESTORE=$copy.new" -e "RAFTD_DATA_DIR=$nowhere" node1 2>&1 </dev/null) || true
+    if ! grep -q "storage.*$nowhere" <<<"$report"; then
+        echo "$report" >&2
+        reject
+    fi
 fi
 run_in node1 "mv $copy.new $copy" </dev/null
 

@@ -13,6 +13,7 @@ DOCKER = r"""#!/usr/bin/env bash
 set -- "${@//\/backups/$WORK/backups}"
 case $2 in
 version) ;;
+config) echo "command: $NODE_OPTIONS" ;;
 run)
     shift 5
     while [[ $1 == -e ]]; do export "$2" && shift 2; done
@@ -48,6 +49,10 @@ class RestoreScriptTest(ClusterTest):
                 done = self.run_script(**settings)
                 self.assertRegex(done.stderr, f"(?s){cause}.*the cluster is unchanged")
                 self.assertEqual((done.returncode, (self.work / "calls").exists(), os.listdir(self.work / "backups")), (1, False, []))
+
+    def test_check_never_runs_a_node_on_its_data_directory(self):
+        done = self.run_script(f"--data-dir {self.work}/data")
+        self.assertEqual((done.returncode, list(self.work.rglob("identity"))), (0, []), done.stderr)
 
     def test_accepted_file_replaces_the_data_of_all_nodes(self):
         logs = {"RAFTD_LOG_FORMAT": "json", "RAFTD_LOG_LEVEL": "error", "RAFTD_AUDIT_LOG": self.work / "audit"}
