@@ -18,10 +18,13 @@
 #include "server/bootstrap/named_member.h"
 #include "server/bootstrap/discover_self.h"
 #include "server/supervisor.h"
+#include "storage/directory.h"
+#include "storage/snapshot/snapshot_directory.h"
 #include "storage/start_progress.h"
 
 #include <assert.h>
 #include <curl/curl.h>
+#include <limits.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -450,11 +453,29 @@ static void leave(const struct caller *caller) {
     start_progress_observe(NULL, NULL);
 }
 
+/* Keeps the snapshot under another name. The operator may have deleted the backup, and may not want the other cluster. */
+static void keep_snapshot(const struct raftd *node) {
+    struct storage_state state;
+    char name[SNAPSHOT_NAME_SIZE];
+    char path[PATH_MAX];
+    char kept[PATH_MAX];
+    storage_state(node->storage, &state);
+    snapshot_name_whole(&state.snapshot, name);
+    snprintf(path, sizeof path, "%s/" DIRECTORY_SNAPSHOTS "/%s", node->options.data_dir, name);
+    snprintf(kept, sizeof kept, "%s/raftd-abandoned.snapshot", node->options.data_dir);
+    if (state.snapshot.length > 0) {
+        (void)unlink(kept);
+        diagnostics_write(&node->diagnostics, DIAGNOSTICS_WARNING, "restore", "%s the abandoned backup as %s",
+                          link(path, kept) == 0 ? "keeps" : "cannot keep", kept);
+    }
+}
+
 /* Builds the node again with a blank store (node_must_start_over). */
 static enum raftd_end start_over(struct raftd *node, const sigset_t *signals) {
     struct storage_message message;
     reactor_destroy(node->reactor);
     node->reactor = NULL;
+    keep_snapshot(node);
     bool is_blank = named_member_renew_store(&node->options, &node->storage, &node->diagnostics, &message);
     return is_blank ? build(node, signals) : unusable(node, "storage", message.text);
 }

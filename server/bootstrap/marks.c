@@ -34,11 +34,7 @@ bool marks_has(const char *directory, enum mark mark) {
 
 bool marks_set_text(const char *directory, enum mark mark, struct json_span text, struct storage_message *out_message) {
     int descriptor = open_directory(directory);
-    int file = descriptor < 0 ? -1 : openat(descriptor, names[mark], O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    bool set = file >= 0 &&
-               (text.size == 0 || (write(file, text.data, text.size) == (ssize_t)text.size && fsync(file) == 0)) &&
-               (mark == MARK_PROVISIONAL || fsync(descriptor) == 0); /* MARK_RESTORING syncs that name. */
-    file_close(file);
+    bool set = descriptor >= 0 && file_replace(descriptor, names[mark], "raftd-mark.new", text.data, text.size);
     file_close(descriptor);
     return set || fail(out_message, "%.300s/%s cannot be written: %s", directory, names[mark], strerror(errno));
 }

@@ -48,8 +48,10 @@ bool takeover_prepare(struct options *options, bool has_store, struct storage_me
                                 : "save a snapshot from etcd, and restore it into an empty directory");
     }
     char member[PATH_MAX];
+    char creating[PATH_MAX]; /* Exists if the node was interrupted in storage_renew. */
     snprintf(member, sizeof member, "%s/member", directory);
-    if (is_restored && !has_store && marks_has(member, MARK_TAKEOVER)) {
+    snprintf(creating, sizeof creating, "%s/" DIRECTORY_CREATING, directory);
+    if (is_restored && !has_store && marks_has(member, MARK_TAKEOVER) && access(creating, F_OK) != 0) {
         return fail(
             out_message,
             "%.150s is outdated: raftd has taken it over, and its own files beside it are missing. Copy or mount the "

@@ -2,6 +2,7 @@
 
 import json
 import os
+import pathlib
 import random
 import shutil
 import subprocess
@@ -145,6 +146,30 @@ class RestoreTest(ClusterTest):
             self.assertEqual(node.query({"op": "get", "key": "k0"}).json()["result"]["value"], "newer")
         self.assertIn("gives up its copy", three.log())
         self.assertEqual(three.stop(), 0)
+        kept = restoring(self.cluster(1), 1, os.path.join(one.directory, "raftd-abandoned.snapshot")).start().nodes[0]
+        self.assertEqual(kept.query({"op": "get", "key": "k0"}).json()["result"]["value"], 0)
+
+    def test_stale_record_does_not_delete_a_store(self):
+        path, source = self.backup()
+        for has_commands in True, False:
+            cluster = self.cluster(2)
+            for node in cluster.nodes:  # Each becomes a cluster of its own, and then gets the marks of an incomplete restore.
+                arguments, listed = list(node.arguments), node.arguments.index("--cluster") + 1
+                node.arguments[listed] = arguments[listed].split(",")[node.number - 1]
+                node.arguments += ["--restore", path]
+                node.start()
+                wait_for(lambda node=node: "have joined" in node.log(), "the marks are removed")
+                if node.number == 1 and has_commands:
+                    self.assertEqual(node.propose({"op": "put", "key": "k", "value": 1}).status, 200)
+                cluster_id = (node if node.number == 2 or has_commands else source).status()["cluster_id"]
+                node.kill()
+                node.arguments = arguments
+                pathlib.Path(node.directory, "restoring").touch()
+                pathlib.Path(node.directory, "raftd-provisional").write_text(f"{cluster_id} {node.number}\n", encoding="ascii")
+            for node in reversed(cluster.nodes):
+                node.start()
+            wait_for(lambda node=node: "is in another cluster" in node.log(), "node 1 has probed node 2")
+            self.assertNotIn("gives up", node.log())
 
     def test_every_member_rejects_writes_until_the_list_is_shortened(self):
         cluster = restoring(self.cluster(election="300ms"), 1, self.backup()[0])

@@ -170,6 +170,14 @@ class TakeoverTest(unittest.TestCase):
         shutil.copytree(directory + ".old/member", directory + "/member")
         self.expect_rejection(installation, "member is outdated")
 
+    def test_takeover_continues_after_a_crash_while_the_store_is_replaced(self):
+        installation = self.restore()
+        self.expect_cluster(installation, self.restored)
+        installation.kill()
+        pathlib.Path(installation.nodes[0].directory, "creating").touch()
+        pathlib.Path(installation.nodes[0].directory, "identity").unlink()
+        self.expect_cluster(installation, self.restored)
+
     def test_existing_member_of_a_restore_of_one_probes_its_list(self):
         installation = self.restore(2)
         self.expect_cluster(installation, self.restored)

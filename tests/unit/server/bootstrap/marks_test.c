@@ -2,10 +2,12 @@
 
 #include "tests/support/check_main.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -102,7 +104,25 @@ START_TEST(a_mark_is_there_until_it_is_removed) {
 }
 END_TEST
 
+START_TEST(interrupted_write_keeps_the_previous_contents) {
+    struct storage_message message;
+    struct rlimit limit;
+    begin();
+    ck_assert(marks_set_text(directory, MARK_RESTORING, json_span_of("old"), &message));
+    ck_assert_int_eq(getrlimit(RLIMIT_FSIZE, &limit), 0);
+    signal(SIGXFSZ, SIG_IGN);
+    setrlimit(RLIMIT_FSIZE, &(struct rlimit){1, limit.rlim_max});
+    const bool is_set = marks_set_text(directory, MARK_RESTORING, json_span_of("new"), &message);
+    setrlimit(RLIMIT_FSIZE, &limit);
+    ck_assert(!is_set && marks_has_text(directory, MARK_RESTORING, "old"));
+    ck_assert(marks_set(directory, MARK_RESTORING, &message));
+    marks_remove(directory, MARK_RESTORING, NULL);
+    end();
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, interrupted_write_keeps_the_previous_contents);
     tcase_add_test(tcase, a_log_belongs_to_the_machine_that_it_was_begun_with);
     tcase_add_test(tcase, without_a_log_the_machine_may_be_another_one);
     tcase_add_test(tcase, a_log_without_a_mark_gets_one);
