@@ -178,6 +178,7 @@ class RestoreTest(ClusterTest):
         two.start()
         wait_for(lambda: [missing["id"] for missing in one.status()["waiting_for"]] == [3], "node 2 has joined")
         two.kill()
+        wait_for(lambda: b"empty all and restore again" in one.ask("GET", "/readyz").body, "node 1 names the remedy for a lost member")
         two.start()
         wait_for(lambda: one.ask("POST", "/v1/leader/transfer", '{"to":2}').status == 200, "node 2 leads")
         self.assertIn("node 3", two.propose({"op": "put", "key": "early", "value": 1}).json()["detail"])

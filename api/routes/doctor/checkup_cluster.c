@@ -112,7 +112,7 @@ static void look_at_leader(const struct checkup *checkup, struct checkup_finding
     } else if (voters.elsewhere > 0) {
         checkup_say(found->command,
                     "if the other nodes' cluster is the one in use: move the data directory of node %s"
-                    " away, and start it with %s",
+                    " away, and start it with %s. If that cluster is an incomplete restore, do not: this data may be newer",
                     checkup_label(checkup, checkup->self).text, checkup_name_flag(checkup, "replace").text);
     } else if (voters.here + voters.refusing >= voters.majority) {
         checkup_say(found->command,

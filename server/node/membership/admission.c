@@ -172,21 +172,27 @@ void admission_problem(const struct node *node, struct problem *out_problem) {
         return;
     }
     const struct members_member *missing = find_missing(node, &node->options.cluster, 0);
+    /* Without a majority, neither the missing node nor a shorter list helps. */
+    const bool has_leader = node_leader(node) != 0 || node_members(node)->count < 2;
+    const char *remedy =
+        has_leader ? "" : ". No leader: if a member was lost before any write, empty all and restore again";
     if (missing == NULL) {
-        problem_set(out_problem, PROBLEM_NOT_READY, false, "restored from a backup; its membership is still being set up");
+        problem_set(out_problem, PROBLEM_NOT_READY, false, "restored from a backup; its membership is still being set up%s",
+                    remedy);
         return;
     }
     if (missing->profile.name[0] != '\0') {
         problem_set(out_problem, PROBLEM_NOT_READY, false,
-                    "restored from a backup; writes are rejected until all members have joined: %s (%.128s) is missing. "
-                    "If it is gone, restart all with RAFTD_KEEP_INITIAL_CLUSTER=true and a list without it",
-                    strlen(missing->profile.name) <= 64 ? missing->profile.name : "a member", missing->url);
+                    "restored from a backup; writes are rejected until all members have joined: %s (%.128s) is missing%s",
+                    strlen(missing->profile.name) <= 64 ? missing->profile.name : "a member", missing->url,
+                    has_leader ? ". If it is gone, restart all with RAFTD_KEEP_INITIAL_CLUSTER=true and a list without it"
+                               : remedy);
         return;
     }
     problem_set(out_problem, PROBLEM_NOT_READY, false,
                 "restored from a backup; commands are refused until all nodes of --cluster are in the "
-                "cluster: node %" PRIu64 " (%.128s) is missing",
-                missing->id, missing->url);
+                "cluster: node %" PRIu64 " (%.128s) is missing%s",
+                missing->id, missing->url, remedy);
 }
 
 void admission_announce(const struct node *node, struct message_request *request) {

@@ -69,7 +69,7 @@ static enum rules_founder classify_exclusion(const struct rules_own *own, const 
                                                                 : "start this node with --replace to add it again";
     }
     if (response->state != MESSAGE_FORMED || (response->backup_version != 0 && response->leader == 0)) {
-        remedy = "bring its old data directory back, or, if none of the listed nodes has ever served, "
+        remedy = "bring its old data directory back, or, if none of the listed nodes has taken a write, "
                  "empty the data directories of all";
     } else if (own->replaces && (taken || !own->is_named)) {
         remedy = "asking to be added (--replace)";
@@ -129,7 +129,7 @@ static enum rules_founder classify_founder(const struct rules_own *own, const st
     if (!is_disk(members_find(own->founding, peer->id), peer->incarnation)) {
         snprintf(out_why, PROBLEM_DETAIL_SIZE,
                  "has another data directory than when cluster %s was created: bring that one back, or, "
-                 "if none of the listed nodes has ever served, empty the directories of all",
+                 "if none of the listed nodes has taken a write, empty the directories of all",
                  own->cluster_id);
     } else if (response->state == MESSAGE_BLANK) {
         set_reason(out_why, "does not hold the first configuration yet");
@@ -160,7 +160,8 @@ enum rules_founder rules_founder(const struct rules_own *own, const struct membe
     } else if (own->founding != NULL) {
         return classify_founder(own, peer, out_why);
     } else if (response->state != MESSAGE_FORMED && (own->backup_version != 0 || response->backup_version != 0)) {
-        set_reason(out_why, "has no data either: if no node has any, restart one with --restore, or empty all directories");
+        set_reason(out_why,
+                   "has no data either: if no node has any, restart one with --restore (again), or empty them all");
     } else if (response->state != MESSAGE_BLANK) {
         return classify_member(own, listed->url, response, out_why, out_own_why);
     } else if (!members_same_list(&response->list, own->list)) {

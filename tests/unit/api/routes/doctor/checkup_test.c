@@ -388,6 +388,7 @@ START_TEST(who_has_been_left_behind_by_a_recovered_cluster_is_not_recovered_too)
     ck_assert_uint_eq(findings->count, 3);
     ck_assert_str_eq(findings->list[0].code, "no_leader");
     says(findings->list[0].command, "move the data directory of node 1 away, and start it with --replace");
+    says(findings->list[0].command, "may be newer");
     says(findings->list[1].command, "raftd doctor http://node2.test:8001");
     given_a_healthy_cluster(); /* The other way round: asked of the cluster that is in use. */
     strcpy(checkup->nodes[2].cluster_id, "ffffffffffffffffffffffffffffffff");

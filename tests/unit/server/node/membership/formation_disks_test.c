@@ -220,7 +220,7 @@ START_TEST(nobody_is_told_to_empty_a_disk_that_may_have_served) {
     cluster_run(cluster, 5 * ELECTION_MS);
     for (size_t at = 0; at < 2; at++) {
         const char *why = waiting_for(cluster, at, 1).why;
-        ck_assert_msg(strstr(why, "if none of the listed nodes has ever served, empty") != NULL, "%s", why);
+        ck_assert_msg(strstr(why, "if none of the listed nodes has taken a write, empty") != NULL, "%s", why);
     }
     cluster_destroy(cluster);
 }
