@@ -431,7 +431,9 @@ static enum restore_end found_cluster(const struct restore_request *request, str
     snapshot_directory_close(directory);
     struct node_provisional record = {.version = request->cluster->count > 1 ? request->check->revision : 0};
     memcpy(record.cluster_id, cluster_id, sizeof record.cluster_id);
-    const struct members *awaited = request->keeps_cluster ? request->cluster : &(struct members){0};
+    /* A stored list overrides that of a named member. Other nodes use it only if --join has replaced theirs. */
+    const bool is_named = request->cluster->list[0].profile.name[0] != '\0';
+    const struct members *awaited = request->keeps_cluster || !is_named ? request->cluster : &(struct members){0};
     if (!copied || !marks_set_provisional(storage_directory(storage), &record, awaited, out_message) ||
         !write_cluster(storage, cluster_id, &snapshot, out_message)) {
         return RESTORE_FAILED;
@@ -543,5 +545,12 @@ enum restore_end restore_begin(const struct restore_request *request, struct sto
     do {
         end = probe_others(request, &state, diagnostics, out_message);
     } while (end == RESTORE_WELL && request->why_wait != NULL);
+    /* A node that exits for its newer file stays out without the option, too. Only another file changes that record. */
+    const struct node_provisional record = {request->check->revision, "00000000000000000000000000000000"};
+    const struct node_provisional stored = marks_read_provisional(storage_directory(storage));
+    if ((end == RESTORE_FAILED || strcmp(stored.cluster_id, record.cluster_id) == 0) &&
+        !marks_set_provisional(storage_directory(storage), &record, &(struct members){0}, out_message)) {
+        return RESTORE_FAILED;
+    }
     return end == RESTORE_WELL ? found_cluster(request, storage, &state, diagnostics, out_message) : end;
 }

@@ -1,7 +1,6 @@
 """A restore with etcd's options forms one cluster, whatever the members' lists say, and looks healthy only once it accepts writes."""
 
 import os
-import shutil
 import subprocess
 import unittest
 from unittest import mock
@@ -193,7 +192,9 @@ class RestoreMembersTest(unittest.TestCase):
         members.nodes["one"].kill()
         members.nodes["one"].start()
         self.assertEqual(newer.start().wait_exit(), 1)
-        shutil.rmtree(newer.directory)
+        members.start("two", NAMES[:2])
+        self.wait_log("two", "has restored an older backup")
+        members.nodes["two"].kill()
         members.start("two", NAMES[:2], EXISTING, "--restore", paths[0])
         self.assert_one_cluster(NAMES[:2])
         self.assertRegex(members.nodes["two"].log(), "warning .* at revision 2, is ignored: .* a newer file, at revision 3")
