@@ -177,6 +177,7 @@ static void remove_marks(void *context) {
     const struct reactor *reactor = context;
     marks_remove(storage_directory(reactor->storage), MARK_RESTORING, reactor->diagnostics);
     marks_remove(storage_directory(reactor->storage), MARK_PROVISIONAL, reactor->diagnostics);
+    marks_remove(storage_directory(reactor->storage), MARK_AWAITED, reactor->diagnostics);
     marks_remove(storage_directory(reactor->storage), MARK_RECOVERED, reactor->diagnostics); /* Last: it overrides them. */
     diagnostics_write(reactor->diagnostics, DIAGNOSTICS_INFO, "members", "all nodes of --cluster have joined");
 }

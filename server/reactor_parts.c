@@ -247,8 +247,11 @@ static bool start_node(struct reactor *reactor, uint64_t now_ms, struct storage_
     };
     reactor->has_marks = node_options.founding != NODE_FOUNDING_NONE;
     /* Only a member's own list can shorten the awaited one. A blank node must not found a cluster by itself. */
-    if (options->cluster.count == 0 || (!state.identity.formed && node_options.provisional.version != 0)) {
-        (void)marks_read_members(directory, MARK_RESTORING, &node_options.cluster);
+    const bool uses_stored_list = !options->has_list || options->cluster.count == 0 ||
+                                  (!state.identity.formed && node_options.provisional.version != 0);
+    if (node_options.founding == NODE_FOUNDING_RESTORED && uses_stored_list &&
+        !marks_read_members(directory, MARK_RESTORING, &node_options.cluster)) {
+        (void)marks_read_members(directory, MARK_AWAITED, &node_options.cluster);
     }
     fill_random(NULL, &node_options.seed, sizeof node_options.seed);
     const struct node_io io = {

@@ -15,11 +15,9 @@
 
 enum { NAME_MAX_BYTES = 100, LINE_MAX_BYTES = 4096, MEMBERS_MAX_BYTES = 1 << 20 };
 
-static const char *const names[] = {[MARK_RENUMBER] = DIRECTORY_RENUMBER,
-                                    [MARK_RECOVERED] = DIRECTORY_RECOVERED,
-                                    [MARK_RESTORING] = DIRECTORY_RESTORING,
-                                    [MARK_PROVISIONAL] = "raftd-provisional",
-                                    [MARK_TAKEOVER] = "raftd-takeover"};
+static const char *const names[] = {[MARK_RENUMBER] = DIRECTORY_RENUMBER,   [MARK_RECOVERED] = DIRECTORY_RECOVERED,
+                                    [MARK_RESTORING] = DIRECTORY_RESTORING, [MARK_PROVISIONAL] = "raftd-provisional",
+                                    [MARK_AWAITED] = "raftd-awaited",       [MARK_TAKEOVER] = "raftd-takeover"};
 
 static int open_directory(const char *path) {
     return path == NULL ? -1 : open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -43,19 +41,23 @@ bool marks_set(const char *directory, enum mark mark, struct storage_message *ou
     return marks_set_text(directory, mark, json_span_of(""), out_message);
 }
 
+bool marks_set_members(const char *directory, enum mark mark, const struct members *members,
+                       struct storage_message *out_message) {
+    struct json_writer writer = {0};
+    if (members->count > 0) {
+        members_write(members, &writer);
+    }
+    bool set = marks_set_text(directory, mark, (struct json_span){writer.data, writer.size}, out_message);
+    json_writer_discard(&writer);
+    return set;
+}
+
 bool marks_set_provisional(const char *directory, const struct node_provisional *record, const struct members *awaited,
                            struct storage_message *out_message) {
     char line[NAME_MAX_BYTES];
-    struct json_writer writer = {0};
     snprintf(line, sizeof line, "%s %" PRIu64 "\n", record->cluster_id, record->version);
-    if (awaited != NULL && awaited->count > 0) {
-        members_write(awaited, &writer);
-    }
-    bool set = marks_set_text(directory, MARK_PROVISIONAL, json_span_of(line), out_message) &&
-               (awaited == NULL ||
-                marks_set_text(directory, MARK_RESTORING, (struct json_span){writer.data, writer.size}, out_message));
-    json_writer_discard(&writer);
-    return set;
+    return marks_set_text(directory, MARK_PROVISIONAL, json_span_of(line), out_message) &&
+           (awaited == NULL || marks_set_members(directory, MARK_RESTORING, awaited, out_message));
 }
 
 /* Returns the contents, which the caller frees, or NULL if the marker is missing. */

@@ -13,6 +13,7 @@ enum mark {
     MARK_RECOVERED,   /* `recovered`: blank nodes of --cluster await admission (server/node/membership/admission.h). */
     MARK_RESTORING,   /* `restoring`: like `recovered`, after --restore. */
     MARK_PROVISIONAL, /* `raftd-provisional`: struct node_provisional. Counts only beside `restoring`. */
+    MARK_AWAITED,     /* `raftd-awaited`: the founder's list. Unlike one in `restoring`, any given list overrides it. */
     MARK_TAKEOVER /* `raftd-takeover`: identifies the database of etcd that was taken over (server/bootstrap/takeover.h). */
 };
 
@@ -22,6 +23,8 @@ bool marks_set(const char *directory, enum mark mark, struct storage_message *ou
 /* Like marks_set, with `text` as the contents. */
 bool marks_set_text(const char *directory, enum mark mark, struct json_span text, struct storage_message *out_message);
 bool marks_has_text(const char *directory, enum mark mark, const char *expected);
+bool marks_set_members(const char *directory, enum mark mark, const struct members *members,
+                       struct storage_message *out_message);
 /* Writes MARK_PROVISIONAL and then, unless `awaited` is NULL, MARK_RESTORING with that list. Returns false with a message.
  */
 bool marks_set_provisional(const char *directory, const struct node_provisional *record, const struct members *awaited,

@@ -140,7 +140,8 @@ static bool derive_cluster(struct options *options, struct storage_message *out_
     options->cluster = (struct members){0};
     bool valid = given->initial_cluster == NULL || read_list(given, names, &options->cluster, out_message);
     free(names);
-    if (!valid || given->initial_cluster == NULL) {
+    options->has_list = valid && given->initial_cluster != NULL;
+    if (!options->has_list) {
         options->cluster = (struct members){0};
         members_add(&options->cluster, &given->self);
     }
@@ -485,7 +486,8 @@ bool named_member_prepare(struct options *options, struct storage_message *out_m
     if (!takeover_prepare(options, stored_id != 0, out_message)) {
         return false;
     }
-    given->is_reserved = given->existing && options->restore_file == NULL && !options->replace;
+    given->is_reserved = given->existing && options->restore_file == NULL && !options->replace &&
+                         marks_read_provisional(options->data_dir).version == 0;
     if (!derive_cluster(options, out_message) && stored_id == 0 && options->restore_file == NULL) {
         return false;
     }

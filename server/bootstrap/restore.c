@@ -431,10 +431,9 @@ static enum restore_end found_cluster(const struct restore_request *request, str
     snapshot_directory_close(directory);
     struct node_provisional record = {.version = request->cluster->count > 1 ? request->check->revision : 0};
     memcpy(record.cluster_id, cluster_id, sizeof record.cluster_id);
-    /* A stored list overrides that of a named member. Other nodes use it only if --join has replaced theirs. */
-    const bool is_named = request->cluster->list[0].profile.name[0] != '\0';
-    const struct members *awaited = request->keeps_cluster || !is_named ? request->cluster : &(struct members){0};
-    if (!copied || !marks_set_provisional(storage_directory(storage), &record, awaited, out_message) ||
+    const struct members *awaited = request->keeps_cluster ? request->cluster : &(struct members){0};
+    if (!copied || !marks_set_members(storage_directory(storage), MARK_AWAITED, request->cluster, out_message) ||
+        !marks_set_provisional(storage_directory(storage), &record, awaited, out_message) ||
         !write_cluster(storage, cluster_id, &snapshot, out_message)) {
         return RESTORE_FAILED;
     }

@@ -260,6 +260,7 @@ static bool settle_advertise(const struct given *given, struct options *options,
     if (options->replace && !joins && options->cluster.count < 2 && !named) { /* It would found a cluster of one. */
         return fail(out_message, "--replace needs --cluster or --join: where the cluster is");
     }
+    options->has_list = listed;
     if (listed) {
         if (given_for(given, "id")->text == NULL) {
             if (options->cluster.count > 1) {

@@ -78,6 +78,7 @@ struct options {
     char client_url[MEMBERS_URL_SIZE];
     char *data_dir;                  /* Owned. */
     struct members cluster;          /* Of a node alone: itself; with --join empty. */
+    bool has_list;                   /* `cluster` was given, and is no default. */
     char join_url[MEMBERS_URL_SIZE]; /* Empty: not given. */
     char *discover;                  /* Owned; NULL: not given. HOST:PORT. */
     uint64_t expect;                 /* There when discover is. */

@@ -149,16 +149,18 @@ class RestoreTest(ClusterTest):
         kept = restoring(self.cluster(1), 1, os.path.join(one.directory, "raftd-abandoned.snapshot")).start().nodes[0]
         self.assertEqual(kept.query({"op": "get", "key": "k0"}).json()["result"]["value"], 0)
 
-    def test_join_in_place_of_the_list_does_not_complete_a_restore(self):
+    def test_restart_without_a_list_does_not_complete_a_restore(self):
         one, two = restoring(self.cluster(2), 1, self.backup()[0]).nodes
         one.start()
         wait_for(one.status, "node 1 has restored")
-        one.kill()
         listed = one.arguments.index("--cluster")
-        one.arguments[listed:listed + 2] = ["--join", f"http://127.0.0.1:{two.port}"]
-        one.start()
-        wait_for(lambda: one.query({"op": "count"}).status == 200, "node 1 serves")
-        self.assertIn(b"node 2", one.propose({"op": "put", "key": "early", "value": 1}).body)
+        del one.arguments[listed:listed + 2]
+        for options in [], ["--replace", "--join", f"http://127.0.0.1:{two.port}"]:
+            one.kill()
+            one.arguments += options
+            one.start()
+            wait_for(lambda: one.query({"op": "count"}).status == 200, "node 1 serves")
+            self.assertIn(b"node 2", one.propose({"op": "put", "key": "early", "value": 1}).body)
         two.start()
         wait_for(one.ready, "node 2 has joined")
 

@@ -176,6 +176,23 @@ class RestoreMembersTest(unittest.TestCase):
             members.start("one", ["one"], "--restore", path)
             self.assert_one_cluster(["one"])
 
+    def test_separate_restores_wait_without_a_list_and_merge_with_the_state_existing(self):
+        members, names = self.members, NAMES[:2]
+        self.run_etcd(["four"])
+        path = self.save("four", "four.db")
+        self.remove_etcd()
+        for name, other in names, reversed(names):
+            members.start(name, names, "--restore", path)
+            self.wait_log(name, "creates cluster")
+            members.nodes[name].kill()
+            self.start_bare(name, "--initial-advertise-peer-urls", members.url(name))
+            node, text = members.nodes[name], f"({members.url(other)}) is missing".encode()
+            wait_for(lambda node=node, text=text: text in node.ask("GET", "/readyz").body, f"{name} waits")
+            node.kill()
+        for name in names:
+            members.start(name, names, EXISTING)
+        self.assert_one_cluster(names)
+
     def test_newer_file_is_not_dropped(self):
         members = self.members
         self.run_etcd(["four"])

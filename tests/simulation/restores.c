@@ -146,6 +146,11 @@ static void start_process(struct restores *run, size_t at, bool misses_others) {
         run->may_need_operator |=
             member->options.provisional.cluster_id[0] != '\0'; /* Another cluster may list this node. */
         restore_backup(run, member);
+    } else if (member->options.backup_version > find_newest_stored(run) && run->options->seed % 3 == 0) {
+        /* The node has exited for its newer file, and starts again without the option. */
+        member->options.founding = NODE_FOUNDING_RESTORED;
+        member->options.provisional = (struct node_provisional){run->files[at], "00000000000000000000000000000000"};
+        member->options.backup_version = 0;
     }
     cluster_start(run->cluster, at);
 }

@@ -206,7 +206,9 @@ bool rules_must_give_up(const struct node_options *own, const struct message_pro
     if (version == 0 || other->members.count == 0 || strcmp(other->machine, own->machine->name) != 0) {
         return false;
     }
-    if (members_find(&other->members, own->id) != NULL) { /* This node has restored after it lost its disk. */
+    const struct members_member *self = members_find(&own->cluster, own->id);
+    const bool has_url = self != NULL && rules_find_place(self, &other->members, &self) != RULES_PLACE_NONE;
+    if (has_url || members_find(&other->members, own->id) != NULL) { /* This node has restored after it lost its disk. */
         return !other->restored && other->leader != 0;
     }
     return members_same_list(&other->list, &own->cluster) &&

@@ -406,7 +406,18 @@ START_TEST(member_does_not_follow_another_that_has_restored_the_same_backup_agai
 }
 END_TEST
 
+START_TEST(restore_is_given_up_for_a_complete_cluster_that_has_added_this_node_again) {
+    const struct machine machine = {.name = "hashmap"};
+    const struct node_options own = {.id = 1, .cluster = *own_list(), .machine = &machine, .provisional = {7, "c2"}};
+    struct peer peer = make_peer(&(struct reported){.state = MESSAGE_FORMED, .members = "2b 4?", .leader = 2});
+    ck_assert(!rules_must_give_up(&own, &peer.response, false));
+    strcpy(peer.response.members.list[1].url, "http://node1");
+    ck_assert(rules_must_give_up(&own, &peer.response, false));
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, restore_is_given_up_for_a_complete_cluster_that_has_added_this_node_again);
     tcase_add_test(tcase, member_does_not_follow_another_that_has_restored_the_same_backup_again);
     tcase_add_loop_test(tcase, outsider_only_takes_a_place_that_exists, 0, sizeof change_cases / sizeof *change_cases);
     tcase_add_loop_test(tcase, listed_peer_is_classified_by_its_probe_response, 0, ROWS(founder_cases));
