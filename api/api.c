@@ -13,6 +13,7 @@
 #include "server/base/fail.h"
 #include "server/base/memory.h"
 #include "server/base/now.h"
+#include "server/common/heap.h"
 #include "server/members/urls.h"
 
 #include <assert.h>
@@ -32,6 +33,17 @@ static size_t connection_count(const struct api *api) {
 static bool has_room(void *context) {
     const struct api *api = context;
     return connection_count(api) + acceptor_pending_count(api->acceptor) < http_connections_most(api->http);
+}
+
+/* Idle connections are evicted only after new ones have taken their memory, and a buffer becomes resident a turn after its
+ * connection was accepted. So a small node gives each run at most half of its free memory. */
+static size_t count_affordable(void *context, size_t wanted) {
+    enum { RESERVE_BYTES = 3 << 20 };
+    const struct api *api = context;
+    const int64_t free_bytes = api->account.excess > 0 ? heap_free_bytes() : INT64_MAX;
+    const int64_t count =
+        ((free_bytes - RESERVE_BYTES) / 2 / API_HTTP_BYTES) - (int64_t)acceptor_pending_count(api->acceptor);
+    return count <= 0 ? 0 : count < (int64_t)wanted ? (size_t)count : wanted;
 }
 
 static void take(void *context, const struct accepted_connection *guest, enum protocol greeting) {
@@ -104,8 +116,11 @@ static bool open_listeners(struct api *api, struct acceptor_options *acceptor, s
 /* False: one of them did not start. */
 static bool start(struct api *api, struct storage_message *out_message) {
     const struct extension_api *other_api = api->options.extension_api;
-    struct acceptor_options options = {
-        .context = api, .has_capacity = has_room, .on_connection = take, .on_limit = on_limit};
+    struct acceptor_options options = {.context = api,
+                                       .has_capacity = has_room,
+                                       .count_affordable = count_affordable,
+                                       .on_connection = take,
+                                       .on_limit = on_limit};
     if (!open_listeners(api, &options, out_message)) {
         return false;
     }

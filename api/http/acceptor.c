@@ -227,8 +227,8 @@ static void close_oldest_pending(struct acceptor *acceptor) {
     }
 }
 
-static void pause_listening(struct acceptor *acceptor, uint64_t now_ms) {
-    report_limit(acceptor, LIMIT_FILE_DESCRIPTORS);
+static void pause_listening(struct acceptor *acceptor, enum limit limit, uint64_t now_ms) {
+    report_limit(acceptor, limit);
     for (size_t i = 0; i < acceptor->options.listening_count; i++) {
         (void)epoll_ctl(acceptor->events, EPOLL_CTL_DEL, acceptor->options.listening[i], NULL);
     }
@@ -367,7 +367,7 @@ static bool accept_one(struct acceptor *acceptor, struct accepted_connection *ou
     }
     bool has_capacity = acceptor->options.has_capacity(acceptor->options.context);
     if (!has_capacity && acceptor->count <= acceptor->hello_count) {
-        pause_listening(acceptor, now_ms);
+        pause_listening(acceptor, LIMIT_FILE_DESCRIPTORS, now_ms);
         return false;
     }
     out_accepted->address_size = sizeof out_accepted->address;
@@ -375,7 +375,7 @@ static bool accept_one(struct acceptor *acceptor, struct accepted_connection *ou
         accept4(acceptor->options.listening[out_accepted->listener], (struct sockaddr *)&out_accepted->address,
                 &out_accepted->address_size, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (out_accepted->descriptor < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM)) {
-        pause_listening(acceptor, now_ms);
+        pause_listening(acceptor, LIMIT_FILE_DESCRIPTORS, now_ms);
     }
     if (out_accepted->descriptor >= 0 && !has_capacity) {
         close_oldest_pending(acceptor);
@@ -438,7 +438,11 @@ void acceptor_run(struct acceptor *acceptor, uint64_t now_ms) {
         can_accept = can_accept || pending == NULL;
     }
     if (can_accept) { /* Last, because it may free a connection that `events` points to. */
-        accept_some(acceptor, (size_t)limit, now_ms);
+        const size_t affordable = acceptor->options.count_affordable(acceptor->options.context, (size_t)limit);
+        accept_some(acceptor, affordable > 0 ? affordable : 1, now_ms); /* Peers and probes must still get in. */
+        if (affordable == 0) {
+            pause_listening(acceptor, LIMIT_CONNECTIONS, now_ms);
+        }
     }
     admit_handshakes(acceptor);
 }

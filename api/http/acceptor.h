@@ -47,6 +47,8 @@ struct acceptor_options {
     void *context;
     /* If it returns false, a new connection replaces the oldest pending one, or stays in the backlog if none is pending. */
     bool (*has_capacity)(void *context);
+    /* Returns how many of `wanted` new connections fit into memory. With 0, the acceptor takes one and pauses. */
+    size_t (*count_affordable)(void *context, size_t wanted);
     /* Receives a connection. `protocol` is PROTOCOL_UNDECIDED if detection was unfinished at acceptor_close. */
     void (*on_connection)(void *context, const struct accepted_connection *accepted, enum protocol protocol);
     /* Returns the least time of a signature with the key of a listener that has TLS. */

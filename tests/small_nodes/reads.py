@@ -193,4 +193,9 @@ def keep_idle_connections(cluster):
         calls = open_clients(client, lambda _: query(Http1(client)), has_response)
         while client.pump():  # Notices the connections that the node has closed.
             pass
-        open_clients(client, lambda number: query(calls[number].connection), has_response)
+        try:
+            open_clients(client, lambda number: query(calls[number].connection), has_response)
+        except CutOff as failure:
+            if "connection ended after 0 bytes" not in str(failure):
+                raise
+            raise Rejected(f"idle connections were closed as they were used again: {failure}") from None

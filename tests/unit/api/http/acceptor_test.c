@@ -18,6 +18,7 @@ static struct {
     struct listener listener;
     uint64_t signature_us;
     size_t capacity; /* Maximum number of connections. */
+    bool lacks_memory;
     int taken[ACCEPTED_MAX];
     enum protocol protocols[ACCEPTED_MAX];
     size_t count;
@@ -26,6 +27,11 @@ static struct {
 static bool has_capacity(void *context) {
     (void)context;
     return fixture.count + acceptor_pending_count(fixture.acceptor) < fixture.capacity;
+}
+
+static size_t count_affordable(void *context, size_t wanted) {
+    (void)context;
+    return fixture.lacks_memory ? 0 : wanted;
 }
 
 static void on_connection(void *context, const struct accepted_connection *accepted, enum protocol protocol) {
@@ -57,6 +63,7 @@ static void set_up(size_t pending_max) {
                                              .pending_max = pending_max,
                                              .hellos_max = 3,
                                              .has_capacity = has_capacity,
+                                             .count_affordable = count_affordable,
                                              .on_connection = on_connection};
     fixture.acceptor = acceptor_open(&options);
     ck_assert_ptr_nonnull(fixture.acceptor);
@@ -263,7 +270,25 @@ START_TEST(full_queue_leaves_connections_in_the_backlog) {
 }
 END_TEST
 
+START_TEST(without_memory_connections_wait_in_the_backlog) {
+    set_up(4);
+    fixture.lacks_memory = true;
+    int clients[] = {connect_and_send("GET /"), connect_and_send("GET /"), connect_and_send("GET /")};
+    run_acceptor();
+    ck_assert_uint_eq(fixture.count, 1);
+    fixture.lacks_memory = false;
+    fixture.now_ms += acceptor_timeout_ms(fixture.acceptor, fixture.now_ms);
+    run_acceptor();
+    ck_assert_uint_eq(fixture.count, 3);
+    for (size_t i = 0; i < 3; i++) {
+        close(clients[i]);
+    }
+    tear_down();
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, without_memory_connections_wait_in_the_backlog);
     tcase_add_loop_test(tcase, full_queue_leaves_connections_in_the_backlog, 0, 2);
     tcase_add_test(tcase, handshakes_wait_for_an_expensive_key_until_close);
     tcase_add_test(tcase, client_that_has_left_costs_no_handshake);
