@@ -42,6 +42,7 @@ enum {
     TRIM_THRESHOLD_BYTES = 128 << 20,
     TOP_PAD_BYTES = 512 << 10,
     MMAP_THRESHOLD_BYTES = 32 << 20, /* The largest value that malloc accepts. */
+    FAST_BYTES_MAX = 24,             /* Holds most names and values of header fields, but no key with its version. */
     MMAPS_MAX = 65536,               /* malloc's default. */
     EXPECTED_BYTES_MIN = 8 << 20,    /* Below this, huge pages save little time. */
     EXPECTED_BYTES_MAX = 1 << 30,    /* Memory beyond this uses normal pages. */
@@ -69,12 +70,12 @@ void heap_own(void) {
      * prevent the reuse of memory. */
     owns_heap = mallopt(M_ARENA_MAX, 2) == 1;
     /* Batches, long lists and imports allocate and free tens of megabytes. The process keeps that memory, because faulting
-     * it in again takes ten times longer than the work done with it. heap_rest releases what stays unused. Fast bins are
-     * off: their small blocks would all be merged when the next large block is freed. */
+     * it in again takes ten times longer than the work done with it. heap_rest releases what stays unused. The blocks in
+     * fast bins are all merged at once, which would stall the node after a large deletion. So keys must not fit in them. */
     mallopt(M_TRIM_THRESHOLD, trim_bytes);
     mallopt(M_TOP_PAD, TOP_PAD_BYTES);
     mallopt(M_MMAP_THRESHOLD, MMAP_THRESHOLD_BYTES);
-    mallopt(M_MXFAST, 0);
+    mallopt(M_MXFAST, FAST_BYTES_MAX);
 }
 
 void heap_fit(uint64_t limit_bytes) {

@@ -1,5 +1,6 @@
 #include "server/common/heap.h"
 
+#include "server/machine/btree/pair.h"
 #include "tests/support/check_main.h"
 
 #include <malloc.h>
@@ -145,6 +146,20 @@ START_TEST(small_limit_reuses_the_memory_of_other_threads) {
 }
 END_TEST
 
+START_TEST(deleted_keys_leave_no_blocks_to_merge_later) {
+    enum { KEYS = 10000, KEY_BYTES = sizeof(uint64_t) + offsetof(struct pair, bytes) + 2 /* With its version. */ };
+    static char *volatile keys[KEYS];
+    heap_own();
+    for (int i = 0; i < KEYS; i++) {
+        keys[i] = malloc(KEY_BYTES);
+    }
+    for (int i = 0; i < KEYS; i++) {
+        free(keys[i]);
+    }
+    ck_assert_uint_lt(mallinfo2().smblks, KEYS / 2);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, heap_is_unchanged_without_heap_own);
     tcase_add_test(tcase, expected_memory_is_not_resident_and_is_released);
@@ -152,6 +167,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, small_limit_releases_large_blocks_at_once);
     tcase_add_test(tcase, free_memory_inside_the_heap_is_released_near_the_limit);
     tcase_add_test(tcase, small_limit_reuses_the_memory_of_other_threads);
+    tcase_add_test(tcase, deleted_keys_leave_no_blocks_to_merge_later);
 }
 
 CHECK_MAIN_APART(add_tests)
