@@ -23,6 +23,7 @@
     "Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Last-Event-ID, Raft-Cluster, Raft-Token"
 
 enum { SOURCE_BLOCK_BYTES = 256 * 1024 }; /* Read at once: other connections wait for it. */
+enum { KEPT_BYTES_MAX = 8 * 1024 };       /* A larger response is freed as soon as it is sent. */
 enum { CERTIFICATE_MARGIN_MS = 60000 };   /* The default idle timeout, so that no connection outlives its certificate. */
 
 static void add(struct fields *fields, const char *name, const char *value) {
@@ -167,19 +168,38 @@ static struct MHD_Response *respond(struct request *request, const struct answer
     return response;
 }
 
+/* Destroys the previous response only now, so that malloc finds its 30 small blocks in its caches. A small node has no
+ * memory to spare for that. */
+static struct MHD_Response *replace_response(struct request *request, const struct answer *answer,
+                                             const struct fields *fields) {
+    struct connection *connection = request->connection;
+    if (connection->last_response != NULL) {
+        MHD_destroy_response(connection->last_response);
+    }
+    struct MHD_Response *response = respond(request, answer, fields);
+    bool is_kept = answer->size <= KEPT_BYTES_MAX && request->api->account.size >= API_AMPLE_BYTES;
+    connection->last_response = is_kept ? response : NULL;
+    return response;
+}
+
 /* Reuses the connection's previous response for writes and peers. */
 static struct MHD_Response *respond_cached(struct request *request, const struct answer *answer,
                                            const struct fields *fields) {
     const struct route *route = request->route;
-    if (answer->body == NULL || request->connection->stream != NULL || route == NULL ||
-        (!route->changing && route->class != ROUTE_CLASS_PEER)) {
+    if (answer->body == NULL || request->connection->stream != NULL || route == NULL) {
         return respond(request, answer, fields);
+    }
+    if (!route->changing && route->class != ROUTE_CLASS_PEER) {
+        return replace_response(request, answer, fields);
     }
     struct response_cache *cache = &request->connection->kept_answer;
     struct MHD_Response *response = response_cache_reuse(cache, fields, answer->body, answer->size);
     if (response == NULL) {
-        response = respond(request, answer, fields);
+        response = replace_response(request, answer, fields);
         response_cache_store(cache, response, fields, answer->body, answer->size);
+        if (cache->entry != NULL) { /* The cache has taken over the reference. */
+            request->connection->last_response = NULL;
+        }
     }
     return response;
 }

@@ -335,6 +335,9 @@ void connections_remove(struct connection *connection) {
     end_draining(connection);
     connections->closing -= connection->closing ? 1 : 0;
     response_cache_clear(&connection->kept_answer);
+    if (connection->last_response != NULL) {
+        MHD_destroy_response(connection->last_response);
+    }
     tls_policy_log_failure(&connection->handshake);
     certificate_identity_clear(&connection->certified);
     free(connection);

@@ -82,6 +82,7 @@ struct connection {
     struct certificate_identity certified;
     ssize_t (*stream)(struct request *request, char *buffer, size_t capacity); /* NULL: the answer has an end. */
     struct response_cache kept_answer;
+    struct MHD_Response *last_response; /* One reference is owned; NULL: none. Never sent again: see replace_response. */
     struct request request;
 };
 
@@ -192,5 +193,12 @@ void connections_close_idle(struct connections *connections);
 void connections_close_idle_clients(struct connections *connections);
 /* Returns true if a client has sent a changing request on an open connection, and has not paused since. */
 bool connections_has_writers(const struct connections *connections, uint64_t now_ms);
+
+/* Drops the creator's reference to `response`, unless the connection has taken it over. */
+static inline void connections_release_response(const struct connection *connection, struct MHD_Response *response) {
+    if (response != connection->last_response) {
+        response_cache_release(&connection->kept_answer, response);
+    }
+}
 
 #endif

@@ -70,7 +70,7 @@ static void complete_request(struct connection *connection) {
     connection->stream = NULL;
     release_hold(connection);
     if (connection->response != NULL) {
-        response_cache_release(&connection->kept_answer, connection->response);
+        connections_release_response(connection, connection->response);
         connection->response = NULL;
     }
     if (connection->busy) {
@@ -139,7 +139,7 @@ static enum MHD_Result on_poll(struct connection *connection) {
         connection->response = NULL;
         connection->all->woken = true; /* The library writes it in its next run. */
         enum MHD_Result result = MHD_queue_response(connection->mhd, connection->status, response);
-        response_cache_release(&connection->kept_answer, response);
+        connections_release_response(connection, response);
         return result;
     }
     if (connection->request.stage != REQUEST_WAITING || connection->request.gone) {

@@ -206,7 +206,7 @@ void http_queue(struct request *request, unsigned status, struct MHD_Response *r
         if (MHD_queue_response(connection->mhd, status, response) != MHD_YES) {
             request->gone = true;
         }
-        response_cache_release(&connection->kept_answer, response);
+        connections_release_response(connection, response);
     }
     connection->all->answered++;
     connections_set_deadline_bytes(connection, size);

@@ -37,6 +37,7 @@ struct sessions_hash sessions_hash_of(struct json_span bytes) {
     struct sessions_hash hash = {.high = root_5 ^ bytes.size, .low = root_7};
     const char *at = bytes.data;
     size_t left = bytes.size;
+#pragma GCC unroll 8
     for (uint64_t word; left >= sizeof word; at += sizeof word, left -= sizeof word) {
         memcpy(&word, at, sizeof word);
         take_word(&hash, le64toh(word));

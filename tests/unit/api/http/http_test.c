@@ -64,6 +64,27 @@ START_TEST(each_answer_on_a_connection_has_its_own_fields_and_body) {
 }
 END_TEST
 
+START_TEST(only_a_large_node_keeps_a_short_response_until_the_next_read) {
+    static char long_result[9000];
+    memset(long_result, '7', sizeof long_result - 1);
+    const char *const results[] = {"111", "222", "3333", long_result, "444"};
+    struct harness *harness = harness_begin();
+    harness->api->account.size = API_AMPLE_BYTES - (size_t)_i;
+    int client = client_open(harness);
+    for (size_t i = 0; i < sizeof results / sizeof results[0]; i++) {
+        harness->node->result = results[i];
+        client_send_text(harness, client, "GET /v1/query?q=1 HTTP/1.1\r\nHost: localhost\r\n\r\n");
+        struct reply reply = client_read(harness, client);
+        ck_assert_ptr_nonnull(strstr(reply.body, results[i]));
+        reply_free(&reply);
+        const struct connection *connection = http_connections(harness->api->http)->slots[0];
+        ck_assert((connection->last_response != NULL) == (_i == 0 && results[i] != long_result));
+    }
+    close(client);
+    harness_end(harness);
+}
+END_TEST
+
 START_TEST(only_the_response_to_a_write_is_cached) {
     struct harness *harness = harness_begin();
     harness->api->account.size = API_AMPLE_BYTES;
@@ -73,6 +94,7 @@ START_TEST(only_the_response_to_a_write_is_cached) {
     reply_free(&reply);
     const struct connection *connection = http_connections(harness->api->http)->slots[0];
     ck_assert((connection->kept_answer.entry != NULL) == (_i == 0));
+    ck_assert((connection->last_response != NULL) == (_i == 1));
     close(client);
     harness_end(harness);
 }
@@ -280,6 +302,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_connection_serves_many_requests);
     tcase_add_test(tcase, each_answer_on_a_connection_has_its_own_fields_and_body);
+    tcase_add_loop_test(tcase, only_a_large_node_keeps_a_short_response_until_the_next_read, 0, 2);
     tcase_add_loop_test(tcase, only_the_response_to_a_write_is_cached, 0, 2);
     tcase_add_test(tcase, requests_sent_ahead_are_answered_in_order);
     tcase_add_test(tcase, a_request_may_come_byte_by_byte);
