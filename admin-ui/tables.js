@@ -124,7 +124,7 @@ export class NodeTable {
         parts.node = node;
         setAttribute(parts.row, "data-role", role);
         setAttribute(parts.row, "data-state", !reachable ? "silent" : conflict > 0 ? "conflict" : node.lag > 0 ? "behind" : "fine");
-        setPlain(parts.toggle.firstChild, hasName(id) ? shortName(id, phone.matches ? 11 : 16) : `node ${shortName(id)}`);
+        setPlain(parts.toggle.firstChild, hasName(id) ? shortName(id, phone.matches || node.isSelf ? 11 : 16) : `node ${shortName(id)}`);
         setText(title.lastChild, node.isSelf ? "this page" : "");
         setPlain(url, node.client_url || `peer ${node.url}`);
         setText(tag, reachable ? role.replace("_", "-") : "no response");

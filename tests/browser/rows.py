@@ -94,6 +94,12 @@ class Rows(PageCase):
                     for selector in ("#nodes td.column-role", "#nodes td.column-lag", ".lane, #lanes-axis"):
                         self.assertEqual(1, len({(box["left"], box["width"]) for box in self.boxes(selector)}), (selector, width))
 
+    def test_the_name_of_a_container_keeps_its_number(self):
+        self.open_picture(make_picture(3, names=[f"raftd-scale-raftd-{i}" for i in (1, 2, 3)]))
+        self.change_view(1300, 900, False)
+        hidden = self.browser.run("return [...document.querySelectorAll('#nodes .disclose span')].map((one) => one.scrollWidth - one.clientWidth)")
+        self.assertEqual([0, 0, 0], hidden)
+
     def test_a_node_that_dies_turns_red_in_its_row_and_no_row_moves_within_the_cluster(self):
         def find_cells():
             top = self.boxes("#picture")[0]["top"]
