@@ -47,17 +47,17 @@ bool takeover_prepare(struct options *options, bool has_store, struct storage_me
                     is_restored ? "move everything else away"
                                 : "save a snapshot from etcd, and restore it into an empty directory");
     }
-    char member[PATH_MAX];
+    char snap[PATH_MAX];
     char creating[PATH_MAX]; /* Exists if the node was interrupted in storage_renew. */
-    snprintf(member, sizeof member, "%s/member", directory);
+    snprintf(snap, sizeof snap, "%s/" DIRECTORY_ETCD, directory);
     snprintf(creating, sizeof creating, "%s/" DIRECTORY_CREATING, directory);
-    if (is_restored && !has_store && marks_has(member, MARK_TAKEOVER) && access(creating, F_OK) != 0) {
+    if (is_restored && !has_store && marks_has(snap, MARK_TAKEOVER) && access(creating, F_OK) != 0) {
         return fail(
             out_message,
-            "%.150s is outdated: raftd has taken it over, and its own files beside it are missing. Copy or mount the "
+            "%.150s/member is outdated: raftd has taken it over, and its own files beside it are missing. Copy or mount the "
             "whole data directory. To join a running cluster, delete `member`. To go back to that snapshot, restore "
             "it again into empty directories",
-            member);
+            directory);
     }
     if (is_restored && options->restore_file == NULL) {
         options->member.takes_over = true;
@@ -67,10 +67,10 @@ bool takeover_prepare(struct options *options, bool has_store, struct storage_me
 }
 
 void takeover_mark_used(const char *directory, const struct diagnostics *diagnostics) {
-    char member[PATH_MAX];
+    char snap[PATH_MAX];
     struct storage_message message;
-    snprintf(member, sizeof member, "%s/member", directory);
-    if (!marks_set(member, MARK_TAKEOVER, &message)) {
+    snprintf(snap, sizeof snap, "%s/" DIRECTORY_ETCD, directory);
+    if (!marks_set(snap, MARK_TAKEOVER, &message)) {
         diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore", "%s. Never start from `member` alone", message.text);
     }
 }

@@ -2,8 +2,9 @@
  * directory, and creates its store beside etcd's subdirectory `member`, whose files it only reads.
  *
  * MARK_TAKEOVER is written before the store, and identifies etcd's database. So a later start finds out if etcd has run
- * or has restored again, and does not serve the store as if nothing had happened. A second marker, inside `member`, is
- * written after the store. It moves with that directory, and shows that its data is outdated wherever the store is missing.
+ * or has restored again, and does not serve the store as if nothing had happened. A second marker, in `member/snap`, is
+ * written after the store. It moves with the database, and shows that this is outdated wherever the store is missing.
+ * etcd 3.4 to 3.6 skip an unknown file in that directory, with a warning.
  */
 #ifndef RAFTD_TAKEOVER_H
 #define RAFTD_TAKEOVER_H
@@ -16,7 +17,7 @@
 bool takeover_prepare(struct options *options, bool has_store, struct storage_message *out_message);
 /* Writes MARK_TAKEOVER. Returns false with a message. */
 bool takeover_mark(const char *directory, struct storage_message *out_message);
-/* Writes the marker inside `member`. A failure only logs a warning, because that directory may be read-only. */
+/* Writes the marker in `member/snap`. A failure only logs a warning, because that directory may be read-only. */
 void takeover_mark_used(const char *directory, const struct diagnostics *diagnostics);
 
 #endif

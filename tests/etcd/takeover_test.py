@@ -116,6 +116,16 @@ class TakeoverTest(unittest.TestCase):
                 database.write_bytes(before)  # Only the log has the write.
                 self.expect_rejection(installation, "etcdctl snapshot save")
 
+    def test_etcd_starts_on_a_marked_directory(self):
+        for programs in VERSIONS:
+            with self.subTest(programs):
+                installation = self.restore(1, programs)
+                self.expect_cluster(installation, self.restored)
+                installation.kill()
+                self.assertTrue(pathlib.Path(installation.nodes[0].directory, "member/snap/raftd-takeover").exists())
+                put(installation.start_etcd().nodes[0], "later")
+                installation.kill()
+
     def test_etcd_or_a_second_restore_after_the_takeover_stops_the_start(self):
         installation = self.restore()
         node = installation.nodes[0]
@@ -167,7 +177,8 @@ class TakeoverTest(unittest.TestCase):
         installation.kill()
         directory = installation.nodes[0].directory
         os.rename(directory, directory + ".old")
-        shutil.copytree(directory + ".old/member", directory + "/member")
+        for part in "snap", "wal":
+            shutil.copytree(f"{directory}.old/member/{part}", f"{directory}/member/{part}")
         self.expect_rejection(installation, "member is outdated")
 
     def test_takeover_continues_after_a_crash_while_the_store_is_replaced(self):
