@@ -93,7 +93,8 @@ static enum rules_founder classify_member(const struct rules_own *own, const cha
                                           const struct message_probe_answer *response, char out_why[PROBLEM_DETAIL_SIZE],
                                           char out_own_why[PROBLEM_DETAIL_SIZE]) {
     const struct members_member *self = members_find(&response->members, own->id);
-    if (self == NULL && response->restored) {
+    /* A peer without a configuration can add no node, and never gets one if its cluster has lost the majority. */
+    if (self == NULL && response->restored && response->members.count > 0) {
         snprintf(out_why, PROBLEM_DETAIL_SIZE, "created the new cluster %s: asked it to add this node",
                  response->cluster_id);
         return RULES_ADMITS;

@@ -116,6 +116,7 @@ static const struct founder_case {
     {"with its old disk", NULL, PLAIN, FORMED("1x 2b", .leader = 2), .means = RULES_REPLACED, "belongs", "--replace, or"},
     {"the same, but not led", NULL, REPLACE, FORMED("1x 2b"), .means = RULES_LEFT_OUT, "belongs to", "asking to be added"},
     {"from a backup", NULL, PLAIN, FORMED("2b", .restored = true), .means = RULES_ADMITS, "asked it to add"},
+    {"the same, but no configuration", NULL, TAKEN_IN, FORMED("", .restored = true), .means = RULES_BLOCKS, "not have"},
     {"another one takes us in", NULL, TAKEN_IN, FORMED("2b 3c"), .means = RULES_BLOCKS, "does not have node 1"},
 
     /* This disk holds the first configuration. */
