@@ -174,8 +174,7 @@ void admission_problem(const struct node *node, struct problem *out_problem) {
     const struct members_member *missing = find_missing(node, &node->options.cluster, 0);
     /* Without a majority, neither the missing node nor a shorter list helps. */
     const bool has_leader = node_leader(node) != 0 || node_members(node)->count < 2;
-    const char *remedy =
-        has_leader ? "" : ". No leader: if a member was lost before any write, empty all and restore again";
+    const char *remedy = has_leader ? "" : RULES_RESTORE_REMEDY;
     if (missing == NULL) {
         problem_set(out_problem, PROBLEM_NOT_READY, false, "restored from a backup; its membership is still being set up%s",
                     remedy);

@@ -95,8 +95,8 @@ static enum rules_founder classify_member(const struct rules_own *own, const cha
     const struct members_member *self = members_find(&response->members, own->id);
     /* A peer without a configuration can add no node, and never gets one if its cluster has lost the majority. */
     if (self == NULL && response->restored && response->members.count > 0) {
-        snprintf(out_why, PROBLEM_DETAIL_SIZE, "created the new cluster %s: asked it to add this node",
-                 response->cluster_id);
+        snprintf(out_why, PROBLEM_DETAIL_SIZE, "created the new cluster %s: asked it to add this node%s",
+                 response->cluster_id, response->backup_version != 0 && response->leader == 0 ? RULES_RESTORE_REMEDY : "");
         return RULES_ADMITS;
     }
     /* A cluster never adds this node unless the node requests it. */

@@ -8,6 +8,9 @@
 
 #include "server/node/peer_table.h"
 
+/* Ends a message about a provisional cluster that may have lost its majority. */
+#define RULES_RESTORE_REMEDY ". No leader: if a member was lost before any write, empty all and restore again"
+
 /* -- Nodes that are in no cluster yet -- */
 
 struct rules_own {
