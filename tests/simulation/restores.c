@@ -5,6 +5,7 @@
 #include "verdict.h"
 
 #include "server/bootstrap/new_cluster.h"
+#include "server/node/snapshots/snapshot_sends.h"
 
 #include <stdarg.h>
 
@@ -325,11 +326,27 @@ static void shorten_list(struct restores *run) {
     start_process(run, 0, false);
 }
 
+static bool is_behind(struct restores *run, size_t at) {
+    const struct node_status status = cluster_status(run->cluster, at);
+    return status.raft.commit_index < status.cluster_commit_index;
+}
+
+/* A follower that falls behind is still ready at first. A lost piece of its snapshot is resent only after a timeout. */
+static void await_lost_snapshots(struct restores *run) {
+    uint64_t ms = 0;
+    for (size_t i = 0; i < run->listed; i++) {
+        for (; ms < SNAPSHOT_SENDS_CALL_MS && is_behind(run, i); ms += STEP_MS) {
+            run_processes(run, STEP_MS);
+        }
+    }
+}
+
 static void check_outcome(struct restores *run) {
     if (!await_ready(run, run->may_need_operator)) {
         follow_advice(run);
         (void)await_ready(run, false);
     }
+    await_lost_snapshots(run);
     for (size_t i = 0; i < run->listed; i++) {
         const struct problem *problem = &client_await(cluster_propose(run->cluster, i, PUT("b", "2")))->lines[0].problem;
         ck_assert_msg(problem->code == PROBLEM_NONE, "node %zu is ready, but a write fails: %s", i + 1, problem->detail);
