@@ -4,7 +4,7 @@
  * MARK_TAKEOVER is written before the store, and identifies etcd's database. So a later start finds out if etcd has run
  * or has restored again, and does not serve the store as if nothing had happened. A second marker, in `member/snap`, is
  * written after the store. It moves with the database, and shows that this is outdated wherever the store is missing.
- * etcd 3.4 to 3.6 skip an unknown file in that directory, with a warning.
+ * etcd 3.4 and 3.5 skip an unknown file in that directory, with a warning.
  */
 #ifndef RAFTD_TAKEOVER_H
 #define RAFTD_TAKEOVER_H

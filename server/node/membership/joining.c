@@ -28,14 +28,15 @@ static void set_why(struct node *node, const char *text) {
 
 /* Chooses the URL to join through, in this order: --join; with --replace, a node whose cluster does not include this disk;
  * a restored node of the list; a discovered node (server/node/membership/discovery.h). The URL is kept if its source
- * disappears. Only discovery replaces it, at the start of a round of attempts. */
+ * disappears. The last two replace it at the start of a round of attempts: a restored node may have given its cluster up.
+ */
 static void learn_url(struct node *node) {
     struct joining *joining = node->joining;
     const char *url = node->options.join_url;
     if (joining->url[0] == '\0' && url == NULL && node->options.replace) {
         url = formation_disowner_url(node->formation);
     }
-    if (joining->url[0] == '\0' && url == NULL) {
+    if ((joining->url[0] == '\0' || (joining->turn == 0 && !node->options.replace)) && url == NULL) {
         url = formation_restored_url(node->formation);
     }
     if ((joining->url[0] == '\0' || joining->turn == 0) && url == NULL) { /* All nodes may have moved. */
