@@ -32,7 +32,10 @@ static void set_why(struct node *node, const char *text) {
  */
 static void learn_url(struct node *node) {
     struct joining *joining = node->joining;
-    const char *url = node->options.join_url;
+    /* The node of --join may have left a restore that this node has begun to join. The recorded list has the others. */
+    const bool follows_list =
+        node->options.provisional.version != 0 && !node->options.replace && formation_restored_url(node->formation) != NULL;
+    const char *url = follows_list ? NULL : node->options.join_url;
     if (joining->url[0] == '\0' && url == NULL && node->options.replace) {
         url = formation_disowner_url(node->formation);
     }
