@@ -97,7 +97,7 @@ class EtcdctlTest(unittest.TestCase):
                     self.assertEqual(ours, theirs)
             raftctl = os.path.join(os.path.dirname(RAFTD), "raftctl")
             saved = next(shell.file for shell in shells if shell.port == comparison.nodes[0].port)
-            verified = subprocess.run([raftctl, "snapshot", "restore", saved], capture_output=True, text=True, check=False)
+            verified = subprocess.run([raftctl, "snapshot", "verify", saved], capture_output=True, text=True, check=False)
             self.assertEqual((verified.returncode, verified.stderr), (0, ""))
             self.assertIn("is complete", verified.stdout)
 

@@ -3,6 +3,7 @@
 #include "server/base/memory.h"
 #include "server/machine/etcd/codec/base64.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -104,6 +105,7 @@ static void put_list(struct protobuf_writer *writer, const struct etcd_field *fi
 }
 
 static void put_enums(struct protobuf_writer *writer, const struct etcd_field *field, uint32_t bits) {
+    assert(field->names->count <= 32);
     for (int32_t i = field->names->count; i-- > 0;) {
         if ((bits & UINT32_C(1) << i) != 0) {
             put_tagged(writer, field, VARINT, (uint64_t)i);
