@@ -60,8 +60,9 @@ remove_node() { # ID
 }
 
 find_ready_node() { # Sets `ready` to a container. The cluster may have been started a moment ago.
-    local containers end=$((SECONDS + 30))
+    local containers end
     containers=$("${compose[@]}" ps -q node1 node2 node3)
+    end=$((SECONDS + 30))
     while [ -n "$containers" ] && [ $SECONDS -lt $end ]; do
         for ready in $containers; do
             ! docker exec "$ready" raftd health --ready >/dev/null 2>&1 || return 0

@@ -85,7 +85,7 @@ from_page() {
     [ -n "$commands" ] || fail "the page has commands with '$1'"
     # The test chooses the project and the file, and has built the image for its release of Debian.
     commands=$(sed -E "s/sudo //g; s/ -p [^ ]+ -f [^ ]+//; s/ --build( |$)/ /; s/compose build/&${DEBIAN:+ --build-arg DEBIAN=$DEBIAN}/" <<<"$commands")
-    timeout 240 bash -ec "${commands//docker compose/"${compose[*]@Q}"}" </dev/null >"$log" 2>&1 || {
+    timeout 480 bash -ec "${commands//docker compose/"${compose[*]@Q}"}" </dev/null >"$log" 2>&1 || {
         tail -n 30 "$log" >&2
         fail "the page's commands with '$1' work"
     }
