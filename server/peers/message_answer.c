@@ -284,7 +284,7 @@ static bool read_probe(struct json_span value, struct head *head, struct message
     if (!read_fields(value, head) || !read_state(state, &probe->state) || !members_read(list, &probe->list)) {
         return false;
     }
-    probe->members.count = 0;
+    probe->members.count = probe->members.removed_count = 0;
     if (members.size > 0 && !members_read(members, &probe->members)) {
         return false;
     }

@@ -375,7 +375,7 @@ void formation_receive_probe(struct node *node, const struct message_request *re
     response.probe.list = node->options.cluster;
     response.probe.machine = node->options.machine->name;
     response.probe.cluster_id[0] = '\0';
-    response.probe.members.count = 0;
+    response.probe.members.count = response.probe.members.removed_count = 0;
     if (response.probe.state != MESSAGE_BLANK) {
         memcpy(response.probe.cluster_id, node->identity.cluster_id, sizeof response.probe.cluster_id);
         response.probe.members =
