@@ -1,0 +1,148 @@
+"""An HTTP proxy in front of one node. It records requests, and injects faults."""
+
+import contextlib
+import dataclasses
+import http.client
+import json
+import socket
+import threading
+import time
+
+
+@dataclasses.dataclass
+class Fault:
+    """What happens to the next `times` requests whose head or body contains `match`. With times=None, to all of them."""
+
+    match: str = ""
+    times: int | None = 1
+    hold: bool = False  # The request waits in the proxy until the faults are cleared.
+    forward: bool = True  # If false, the node never gets the request. Without `status`, the connection is then closed.
+    cut_after: int | None = None  # Closes the connection after so many bytes of the response, including its head.
+    stall_after: int | None = None  # Passes on so many bytes of the response, and then stays silent.
+    status: int | None = None  # Replaces the response. `body` is text, or any other JSON.
+    headers: dict = dataclasses.field(default_factory=dict)
+    body: object = ""
+
+    def response(self):
+        body = (self.body if isinstance(self.body, str) else json.dumps(self.body)).encode()
+        headers = {"Content-Length": len(body), "Connection": "close", **self.headers}
+        lines = [f"HTTP/1.1 {self.status} Injected", *(f"{name}: {value}" for name, value in headers.items()), "", ""]
+        return "\r\n".join(lines).encode() + body
+
+
+class Proxy:
+    def __init__(self, port, target, record=True):
+        self.port, self.target, self.record = port, target, record
+        self.url = f"http://127.0.0.1:{port}"
+        self.changed = threading.Condition()
+        self.faults, self.requests, self.connections = [], [], set()
+        self.listener = socket.create_server(("127.0.0.1", port))
+        threading.Thread(target=self.accept, daemon=True).start()
+
+    def add(self, fault):
+        with self.changed:
+            self.faults.append(fault)
+
+    def clear(self):
+        with self.changed:
+            for fault in self.faults:
+                fault.hold = False
+            self.faults.clear()
+            self.changed.notify_all()
+
+    def disconnect(self):
+        for connection in list(self.connections):
+            connection.shut_down()
+
+    def silence(self):
+        for connection in list(self.connections):
+            connection.fault = Fault(stall_after=0)
+
+    def close(self):
+        shut_down(self.listener)
+        self.listener.close()
+        self.disconnect()
+        self.clear()
+
+    def accept(self):
+        with contextlib.suppress(OSError):
+            while True:
+                threading.Thread(target=Connection(self, self.listener.accept()[0]).run, daemon=True).start()
+
+    def admit(self, request):
+        """Returns the fault for a request, after any wait."""
+        with self.changed:
+            for fault in self.faults:
+                if fault.times != 0 and fault.match.encode() in request:
+                    fault.times = fault.times and fault.times - 1
+                    self.changed.wait_for(lambda: not fault.hold)
+                    return fault
+        return Fault()
+
+
+class Connection:
+    def __init__(self, proxy, client):
+        self.proxy, self.client, self.node = proxy, client, socket.socket()
+        self.fault, self.passed = Fault(), 0
+        for end in (self.client, self.node):
+            end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+
+    def shut_down(self):
+        shut_down(self.client)
+        shut_down(self.node)
+
+    def run(self):
+        self.proxy.connections.add(self)
+        responses = threading.Thread(target=self.pass_responses, daemon=True)
+        with self.client, self.node, self.client.makefile("rb") as reader:
+            with contextlib.suppress(OSError, ValueError, http.client.HTTPException):
+                self.node.connect(("127.0.0.1", self.proxy.target))
+                responses.start()
+                self.pass_requests(reader)
+            self.shut_down()
+            if responses.is_alive():
+                responses.join()
+            self.proxy.connections.discard(self)
+
+    def read_request(self, reader):
+        lines = []
+        while line := reader.readline().rstrip():
+            lines.append(line.decode("latin-1"))
+        if not lines:
+            return None
+        headers = {name.lower(): value.strip() for name, _, value in (line.partition(":") for line in lines[1:])}
+        body = reader.read(int(headers.get("content-length", 0)))
+        if self.proxy.record:
+            method, path, _ = lines[0].split(" ")
+            self.proxy.requests.append({"method": method, "path": path, "headers": headers, "body": body.decode(errors="replace"),
+                                        "time": time.monotonic(), "port": self.client.getpeername()[1]})
+        return "\r\n".join([*lines, "", ""]).encode("latin-1") + body
+
+    def pass_requests(self, reader):
+        while request := self.read_request(reader):
+            self.fault, self.passed = self.proxy.admit(request), 0
+            if not self.fault.forward:
+                if self.fault.status:
+                    self.client.sendall(self.fault.response())
+                return
+            self.node.sendall(request)
+
+    def pass_responses(self):
+        with contextlib.suppress(OSError):
+            while data := self.node.recv(65536):
+                fault, passed = self.fault, self.passed
+                if fault.status:
+                    self.client.sendall(fault.response())
+                    break
+                self.passed += len(data)
+                limit = fault.stall_after if fault.cut_after is None else fault.cut_after
+                self.client.sendall(data if limit is None else data[:max(0, limit - passed)])
+                if fault.cut_after is not None and passed + len(data) >= limit:
+                    break
+        if self.fault.stall_after is None:
+            self.shut_down()
+
+
+def shut_down(end):
+    with contextlib.suppress(OSError):
+        end.shutdown(socket.SHUT_RDWR)
