@@ -16,7 +16,7 @@
  * whose last digit a library or a processor may choose, nothing left from before `create`; the locale is C, always. What
  * `apply` may use is the state, `index`, the command and its `stamp`. It cannot fail: a command that makes no sense
  * gets MACHINE_REFUSED, on every node alike, and changes nothing. A new version of a machine must apply what is in the log
- * as the old one did, or carry another name.
+ * as the old one did, or declare another `version`, or carry another name.
  *
  * Time. A machine that ends things by itself (locks, sessions, offers) has `advance`, `due` and `expire`. Their clock is
  * the cluster's: it stands in the log, so it says the same on every node at the same entry. It never jumps or goes back,
@@ -219,6 +219,12 @@ struct machine {
      * snapshot need not hold it. It is not called for a command that entered the log below MACHINE_LEVEL_STAMPS. If `level`
      * is NULL, every command needs that level. NULL: the leader stores no stamps. */
     void (*stamp)(void *state, const struct machine_stamp *stamp);
+
+    /* Returns the version of whatever decides the effect of a command, such as a library of the system. It has the form of
+     * `name`, and is constant in a process. A node then takes a snapshot when it stops, and never replays its log under
+     * another version. Versions that run in one cluster must restore each other's snapshots. NULL: all versions apply
+     * commands alike. */
+    const char *(*version)(void);
 };
 
 /* What a shared library exports: its table, which stays where it is. */

@@ -88,6 +88,11 @@ static const struct machine *take(const char *path, const struct machine *machin
              machine->name);
         return NULL;
     }
+    if (whole.version != NULL && (whole.version() == NULL || !machine_name_valid(whole.version()))) {
+        fail(out_message, "%s: the machine's version must be 1 to %d letters, digits, '.', '_' or '-'", path,
+             MACHINE_NAME_SIZE_MAX);
+        return NULL;
+    }
     return machine_guard(&whole);
 }
 

@@ -278,7 +278,8 @@ static bool refuse_functions(struct connection *connection) {
     while (code == SQLITE_OK && sqlite3_step(list) == SQLITE_ROW) {
         const char *name = (const char *)sqlite3_column_text(list, 0);
         found++;
-        int count = sqlite3_column_int(list, 1);
+        /* Newer versions list -3 or -4 for a minimum number of arguments, which sqlite3_create_function rejects. */
+        int count = sqlite3_column_int(list, 1) < 0 ? -1 : sqlite3_column_int(list, 1);
         /* A restored database may have the function in an index, and must still open. */
         int flags =
             SQLITE_UTF8 | (connection->role != ROLE_UNSTAMPED ? sqlite3_column_int(list, 2) & SQLITE_DETERMINISTIC : 0);

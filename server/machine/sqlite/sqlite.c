@@ -76,7 +76,9 @@ static void *create(void) {
     struct state *state = get_memory(sizeof *state);
     state->reader = get_memory(sizeof *state->reader);
     create_image(state);
-    if (!open_both(state)) {
+    bool opens = connection_open(&state->writer, state->image, ROLE_UNSTAMPED); /* open_writer relies on this test. */
+    connection_close(&state->writer);
+    if (!opens || !open_both(state)) {
         stop("the database cannot be opened");
     }
     return state;
@@ -301,6 +303,9 @@ static bool open_writer(struct state *state, enum role role, struct text *why) {
     }
     connection_close(&state->writer);
     if (!connection_open(&state->writer, state->image, role)) {
+        if (role != ROLE_UNSTAMPED) {
+            stop("the database cannot be opened");
+        }
         connection_fail(&state->writer, why);
         connection_close(&state->writer);
     }
@@ -500,6 +505,7 @@ const struct machine *raftd_machine(void) {
         .growth = estimate_growth,
         .size_max = get_size_max,
         .stamp = set_stamp,
+        .version = sqlite3_libversion,
     };
     pthread_once(&once, set_up_process);
     return &machine;
