@@ -12,30 +12,30 @@ const nameFailure = ({ status, reason }) => `${status}, ${reason}`;
 
 // Returns the failures of all nodes by status and reason, the most frequent first.
 export function listFailures(nodes) {
-    const all = nodes.flatMap((node) => node.status?.clients?.failures ?? []);
-    return [...new Set(all.map(nameFailure))].map((id) => {
-        const same = all.filter((one) => nameFailure(one) === id);
-        return { ...same[0], id, per_second: sum(same, "per_second"), total: sum(same, "total") };
-    }).sort((a, b) => b.per_second - a.per_second || b.total - a.total);
+	const all = nodes.flatMap((node) => node.status?.clients?.failures ?? []);
+	return [...new Set(all.map(nameFailure))].map((id) => {
+		const same = all.filter((one) => nameFailure(one) === id);
+		return { ...same[0], id, per_second: sum(same, "per_second"), total: sum(same, "total") };
+	}).sort((a, b) => b.per_second - a.per_second || b.total - a.total);
 }
 
 // Returns null if no node counts requests, as before 0.4.0. `before` is the previous result, which keeps the words steady.
 // `amount` is "" unless clients are failing; then it is "some", "most" or "all".
 export function judgeClients(nodes, before, now) {
-    const counts = nodes.flatMap((node) => node.status?.clients ?? []);
-    if (counts.length === 0) return null;
-    const failed = sum(counts, "failed_per_second");
-    const all = failed + sum(counts, "served_per_second");
-    const rates = { all, failed, where: counts.length === nodes.length ? "" : ` on ${plural(counts.length, "node")}`, amount: "" };
-    const times = counts.flatMap((count) => count.failing_ms ?? []);
-    if (times.length === 0) return rates;
-    const failures = listFailures(nodes);
-    const cause = failures.find((one) => one.id === before?.cause?.id && 1.5 * one.per_second > failures[0].per_second) ?? failures[0];
-    const isAll = failed / all >= 0.995;
-    const mostMs = 2 * failed >= all ? now : before?.mostMs;
-    const leftAllMs = before?.amount === "all" && !isAll ? now : before?.leftAllMs;
-    const amount = isAll && !(now - leftAllMs < mixedMs) ? "all" : now - mostMs < holdMs ? "most" : "some";
-    return { ...rates, amount, cause, mostMs, leftAllMs, failingMs: Math.max(...times) };
+	const counts = nodes.flatMap((node) => node.status?.clients ?? []);
+	if (counts.length === 0) return null;
+	const failed = sum(counts, "failed_per_second");
+	const all = failed + sum(counts, "served_per_second");
+	const rates = { all, failed, where: counts.length === nodes.length ? "" : ` on ${plural(counts.length, "node")}`, amount: "" };
+	const times = counts.flatMap((count) => count.failing_ms ?? []);
+	if (times.length === 0) return rates;
+	const failures = listFailures(nodes);
+	const cause = failures.find((one) => one.id === before?.cause?.id && 1.5 * one.per_second > failures[0].per_second) ?? failures[0];
+	const isAll = failed / all >= 0.995;
+	const mostMs = 2 * failed >= all ? now : before?.mostMs;
+	const leftAllMs = before?.amount === "all" && !isAll ? now : before?.leftAllMs;
+	const amount = isAll && !(now - leftAllMs < mixedMs) ? "all" : now - mostMs < holdMs ? "most" : "some";
+	return { ...rates, amount, cause, mostMs, leftAllMs, failingMs: Math.max(...times) };
 }
 
 // Returns true if the doctor takes the failures for the application's own errors.
@@ -43,9 +43,9 @@ export const isHint = (clients, causes) => clients?.amount === "some" && causes?
 
 // Returns the figures that follow the headline.
 export function describeClients({ all, failed, where, amount, cause, failingMs }) {
-    // "Most" outlasts its share, which would contradict it.
-    const share = amount === "all" || (amount === "most" && 2 * failed < all) ? "" : ` (${percent(failed / all)} of ${rate(all)}/s)`;
-    if (amount) return `: ${cause.id}, for ${duration(failingMs / 1000)}${share}`;
-    if (all === 0) return `, no requests${where}`;
-    return `, ${rate(all)} requests/s${where}, ${failed > 0 ? `${rate(failed)}/s` : "none"} failing`;
+	// "Most" outlasts its share, which would contradict it.
+	const share = amount === "all" || (amount === "most" && 2 * failed < all) ? "" : ` (${percent(failed / all)} of ${rate(all)}/s)`;
+	if (amount) return `: ${cause.id}, for ${duration(failingMs / 1000)}${share}`;
+	if (all === 0) return `, no requests${where}`;
+	return `, ${rate(all)} requests/s${where}, ${failed > 0 ? `${rate(failed)}/s` : "none"} failing`;
 }
