@@ -1,4 +1,5 @@
 /* The stream of the page, with a second server as node 2 and nobody as node 3, on a clock that the test moves. */
+#include "api/http/internal.h"
 #include "api/routes/cluster/cluster.h"
 
 #include "api/routes/cluster/members_live.h"
@@ -207,6 +208,7 @@ START_TEST(nobody_is_asked_when_nobody_follows_any_more) {
         harness_turn(now.first);
     }
     harness_until_idle(now.first);
+    ck_assert_ptr_null(now.first->api->members_live);
     open_stream(&now);
     now.stream.size = 0;
     until(&now, "event: cluster\n", 1);

@@ -244,6 +244,7 @@ START_TEST(a_client_that_hangs_up_leaves_nothing_behind) {
             pair.first->now_ms += 100;
             harness_turn(pair.first);
         }
+        harness_until(pair.first, none_is_in, pair.first);
         end(&pair);
     }
 }
