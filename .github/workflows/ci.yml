@@ -20,7 +20,7 @@ jobs:
       matrix:
         include:
           - { name: quick, steps: quick, minutes: 20 }
-          - { name: full, steps: "", minutes: 60 }
+          - { name: full, steps: "", minutes: 90 }
     runs-on: ubuntu-latest
     timeout-minutes: ${{ matrix.minutes }}
     container:
