@@ -24,6 +24,7 @@ function fail(message, status) {
 // Returns {headers, bytes, text}. Throws an Error with a sentence for the user, and with the HTTP status if there is one.
 export async function send({ method = "GET", path, headers = {}, body }, stop = new AbortController().signal) {
 	const isWrite = "Idempotency-Key" in headers;
+	if (!isWrite) headers = { ...headers, "Raft-Probe": "1" }; // Keeps these reads out of the verdict and the charts.
 	let response, bytes;
 	try {
 		response = await fetch(path, { method, body, headers: { ...headers, ...authorization() }, cache: "no-store", signal: AbortSignal.any([stop, AbortSignal.timeout(timeoutMs)]) });

@@ -4,6 +4,9 @@
 
 #include "api/client/client.h"
 
+/* Marks a read that the library makes for itself, so that the node counts it as neither served nor failed. */
+#define CALL_PROBE_HEADER "Raft-Probe: 1"
+
 struct call {
     const char *method;
     const char *path; /* With its query string. */

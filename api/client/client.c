@@ -172,6 +172,7 @@ static const struct raftclient_answer *run_request(struct raftclient *client, co
                               .silence_ms = asked.sink != NULL ? RAFTCLIENT_SILENCE_MS : 0,
                               .only = only,
                               .once = once,
+                              .header = once ? CALL_PROBE_HEADER : NULL,
                               .sink = asked.sink,
                               .sink_context = asked.sink_context,
                               .deadline_ms = call_deadline(client)};

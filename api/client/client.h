@@ -38,7 +38,7 @@ static inline const struct verdict_problem *client_problem_of(const struct raftc
 /* Closes the session, if there is one and a node responds within RAFTCLIENT_CLOSE_MS. */
 void propose_close(struct raftclient *client);
 
-/* Like raftclient_call, but returns after the first attempt. */
+/* Like raftclient_call, but returns after the first attempt, and marks the request as a probe. */
 const struct raftclient_answer *client_call_once(struct raftclient *client, const struct raftclient_request *request);
 
 /* Follows the stream of /v1/kv at `path`, and continues on another node when one fails. Passes every event except `end` to

@@ -205,6 +205,7 @@ static bool find_now(struct raftclient *client, uint64_t *out_next) {
                               .path = "/v1/query",
                               .body = "null",
                               .body_size = 4,
+                              .header = CALL_PROBE_HEADER,
                               .kind = VERDICT_READ,
                               .takes_timeout = true,
                               .deadline_ms = call_deadline(client)};

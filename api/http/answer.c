@@ -242,7 +242,7 @@ void answer_count(const struct request *request, unsigned status, const char *co
     http_metrics_count_response(&request->api->http_metrics, class, status, taken_us);
     /* /v1/kv is an unknown path for most state machines. The leader counts a redirected request. */
     const bool is_unknown = request->route == NULL || (code != NULL && strcmp(code, problem_name(PROBLEM_NOT_FOUND)) == 0);
-    if (!is_unknown && !request->route->is_monitoring && status != 307) {
+    if (!is_unknown && !request_is_probe(request) && status != 307) {
         api_count_request(request->api, class, clients_classify(code, status, request->head.authorization.count > 0));
     }
 }

@@ -32,6 +32,7 @@ static struct head_value *field(struct head *head, const char *name, size_t size
         FIELD("accept-language", accept_language),
         FIELD("access-control-request-method", preflight_method),
         FIELD("raft-cluster", cluster),
+        FIELD("raft-probe", probe),
     };
 #undef FIELD
 #pragma GCC unroll 32 /* The sizes become constants. */

@@ -36,6 +36,7 @@ struct head {
     struct head_value accept_language;  /* All browsers send it, and no page can leave it out; other nodes do not. */
     struct head_value preflight_method; /* Access-Control-Request-Method. */
     struct head_value cluster;          /* Raft-Cluster: the request is meant for this cluster and no other. */
+    struct head_value probe;            /* Raft-Probe; see request_is_probe. */
     uint64_t body_bytes;                /* Content-Length, 0 without one. */
     const char *malformation;           /* Why an HTTP/2 request is malformed; NULL: it is not. */
     bool has_browser_password;          /* A browser sends Basic credentials, which are meant for a proxy. */

@@ -413,7 +413,8 @@ static void cancel(struct request *request) {
     if (undo != NULL && request->stage == REQUEST_WAITING) {
         auditing_record_disconnect(request);
         request->api->http_metrics.abandoned++;
-        if (request->revoke == NULL && request->route->class != ROUTE_CLASS_WATCH) { /* The others wait on purpose. */
+        const bool waits_on_purpose = request->revoke != NULL || request->route->class == ROUTE_CLASS_WATCH;
+        if (!waits_on_purpose && !request_is_probe(request)) {
             api_count_request(request->api, request->route->class, CLIENTS_ABANDONED);
         }
     }

@@ -130,4 +130,11 @@ bool request_check_json_encoding(struct request *request);
 char *request_take_bytes(struct request *request);
 /* Hands the body over as a counted buffer with one reference, the caller's. */
 struct buffer *request_take_body(struct request *request);
+
+/* Returns true for a read of a tool, such as the page, which does not count as a client's. The request must have a route.
+ */
+static inline bool request_is_probe(const struct request *request) {
+    return request->route->is_monitoring || (request->head.probe.count > 0 && !request->route->changing);
+}
+
 #endif

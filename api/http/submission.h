@@ -9,6 +9,7 @@
 enum submission_metrics {
     SUBMISSION_UNCOUNTED,
     SUBMISSION_COUNTED, /* Each outcome, and the latency of a success. */
+    SUBMISSION_PROBE,   /* Each outcome of a read. The latencies are those of clients only. */
     SUBMISSION_BATCH    /* Each outcome. The latency stays out of the histogram, which is for single commands. */
 };
 

@@ -166,7 +166,7 @@ static void start_query(struct request *request, struct buffer *body, struct jso
     const struct query_format *format = request->format;
     const struct api_read read = {.query = make_query(request, body, query),
                                   .reads_state = format->reads_state,
-                                  .metrics = SUBMISSION_COUNTED,
+                                  .metrics = request_is_probe(request) ? SUBMISSION_PROBE : SUBMISSION_COUNTED,
                                   .done = on_query_done,
                                   .context = request};
     if (api_read(api_prepare_submission(request), read, &problem)) {
@@ -330,8 +330,9 @@ static void begin_wait(struct request *request, struct buffer *body, struct json
     http_set_due(request, request->parameters.poll_ms);
     const struct node_query_watcher watcher = {
         .context = wait, .client = request->client, .result = on_result, .ended = on_watch_ended};
-    const struct api_read read = {
-        .query = make_query(request, body, query), .metrics = SUBMISSION_COUNTED, .watcher = &watcher};
+    const struct api_read read = {.query = make_query(request, body, query),
+                                  .metrics = request_is_probe(request) ? SUBMISSION_PROBE : SUBMISSION_COUNTED,
+                                  .watcher = &watcher};
     if (!api_read(api_prepare_submission(request), read, &problem)) {
         on_watch_ended(wait, &problem);
     }

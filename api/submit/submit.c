@@ -86,7 +86,7 @@ static void on_read(void *context, const struct node_query_answer *response) {
     struct submission *submission = context;
     struct http_metrics *metrics = &submission->api->http_metrics;
     end_submission(submission);
-    if (submission->metrics == SUBMISSION_COUNTED) {
+    if (submission->metrics != SUBMISSION_UNCOUNTED) {
         metrics->queries[http_metrics_outcome(&response->problem, false)]++;
     }
     if (submission->metrics == SUBMISSION_COUNTED && response->problem.code == PROBLEM_NONE) {

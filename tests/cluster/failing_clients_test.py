@@ -14,6 +14,7 @@ from harness import RAFTD, ClusterTest, wait_for
 from permissions.transports import Grpc, Http1, Http2, varint
 
 NDJSON = {"Content-Type": "application/x-ndjson"}
+PROBE = {"Raft-Probe": "1"}
 SET = '{"op":"set","key":"k","value":1}\n'
 PUT = "/etcdserverpb.KV/Put"
 
@@ -71,7 +72,7 @@ class FailingClients(ClusterTest):
         return connection
 
     def test_own_api(self):
-        cluster = self.start(3, "--max-command-bytes", "8KiB")
+        cluster = self.start(3, "--max-command-bytes", "8KiB", "--audit-log", os.devnull)
         leader, node = cluster.leader(), cluster.followers()[0]
         stranger = {"Host": "db.example.com", **bearer("guessed")}
         self.check_rows(node, (
@@ -89,6 +90,9 @@ class FailingClients(ClusterTest):
             ("422 invalid_command", 422, "POST", "/v1/propose", '{"op":"nope"}', None),
             ("413 too_large", 413, "PUT", "/v1/kv/k", "1" * 9000, None),
             ("504 timeout", 504, "GET", "/v1/kv/k?timeout=1ms&min_index=99999", None, None),
+            ("served", 200, "PUT", "/v1/kv/k", "1", PROBE),
+            (None, 200, "GET", "/v1/kv/k", None, PROBE),
+            (None, 422, "POST", "/v1/query", "null", PROBE),
             (None, 307, "PUT", "/v1/kv/k?forward=false", "1", None),
             (None, 404, "GET", "/wp-login.php", None, None),
             (None, 421, "GET", "/.env", None, stranger),
@@ -121,6 +125,7 @@ class FailingClients(ClusterTest):
         finding = doctor.result().json()["findings"][0]
         self.assertEqual(finding["code"], "clients_failing")
         self.assertRegex(finding["problem"], r"requests fail: 401, unknown token, for \d+ s")
+        self.assertIn("the audit log has their addresses", finding["command"])
         self.assertIsNone(leader.status()["clients"]["failing_ms"])
         self.assertTrue(node.ready())
         wait_for(lambda: "requests of clients are failing: 4" in node.log(), "the log has a line")

@@ -7,8 +7,7 @@
 static const char *find_advice(const struct checkup_failure *failure) {
     switch (failure->status) {
     case 401:
-        return "give the clients a token of the token file, which must be the same on all nodes; the audit log has their "
-               "addresses";
+        return "give the clients a token of the token file, which must be the same on all nodes";
     case 403:
         return "give the clients a token with the role or the prefixes that they need; the response names what is missing";
     case 404:
@@ -106,5 +105,6 @@ void checkup_clients(const struct checkup *checkup, struct checkup_findings *fin
                 cause->status, cause->reason, longest->clients.failing_ms / 1000);
     checkup_say(found->evidence, "%.2f of %.2f requests a second fail; it began on node %s", failed, total,
                 longest->label.text);
-    checkup_say(found->command, "%s", find_advice(cause));
+    checkup_say(found->command, "%s%s", find_advice(cause),
+                cause->status == 401 && checkup->has_audit_log ? "; the audit log has their addresses" : "");
 }
