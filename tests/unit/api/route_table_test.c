@@ -94,7 +94,7 @@ START_TEST(everything_described_is_a_route) {
             char target[128];
             fill_in(path->string, target);
             ck_assert_msg(route_find(name, target, strlen(target), allow) != NULL, "%s %s", name, path->string);
-            count++;
+            count += strcmp(target, ROUTE_KEY_PREFIX) != 0 ? 1 : 0; /* With ?key=, it is the route of ROUTE_KEY. */
         }
     }
     ck_assert_uint_eq(count, route_count);

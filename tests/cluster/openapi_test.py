@@ -1,0 +1,96 @@
+"""The schemas for `hashmap` in /openapi.json, against what a node accepts and returns."""
+
+import unittest
+
+from harness import ClusterTest
+
+TYPES = {"object": dict, "array": list, "string": str, "integer": int, "boolean": bool}
+HOUR = 3600000
+COMMANDS = [
+    ("Put", {"op": "put", "key": "a", "value": None}),
+    ("Cas", {"op": "cas", "key": "a", "expected": None, "value": [1]}),
+    ("Cas", {"op": "cas", "key": "absent", "expected": 1, "value": 2}),
+    ("Set", {"op": "set", "key": "b", "value": "long", "ttl_ms": HOUR, "if": {"absent": True}}),
+    ("Set", {"op": "set", "key": "absent", "value": 1, "if": {"equals": 1, "modified": 1}}),
+    ("Touch", {"op": "touch", "key": "b", "ttl_ms": 3153600000000}),
+    ("Add", {"op": "add", "key": "c/n", "by": -2**60, "ttl_ms": HOUR}),
+    ("Delete", {"op": "delete", "key": "a", "quiet": False}),
+    ("DeletePrefix", {"op": "delete", "prefix": "z"}),
+]
+TRANSACTIONS = [
+    ("Txn", {"op": "txn", "then": [command for _, command in COMMANDS]}),
+    ("Txn", {"op": "txn", "if": [{"key": "a", "absent": False, "equals": 1, "modified": 1}, {"key": "a", "modified": [1, 2]}], "else": []}),
+]
+QUERIES = [
+    ("Get", {"op": "get", "key": "absent"}),
+    ("Get", {"op": "get", "key": "b", "meta": True}),
+    ("List", {"op": "list", "prefix": "", "after": "a", "limit": 1000, "meta": True}),
+    ("List", {"op": "list", "folders": "/", "longest": 1}),
+    ("List", {"op": "list", "contains": "", "limit": 1}),
+    ("Count", {"op": "count", "prefix": "c/"}),
+]
+CASES = [("propose", "Command", *case) for case in COMMANDS + TRANSACTIONS] + [("query", "Query", *case) for case in QUERIES]
+
+
+class OpenapiTest(ClusterTest):
+    def setUp(self):
+        self.node = self.cluster(1).start().nodes[0]
+        self.document = self.node.ask("GET", "/openapi.json").json()
+        self.schemas = self.document["components"]["schemas"]
+        self.seen = set()
+
+    def is_a(self, name, value):
+        valid = self.matches(self.schemas[name], value)
+        if valid and isinstance(value, dict):
+            self.seen.update((name, member) for member in value)
+        return valid
+
+    def matches(self, schema, value):
+        """Validates as JSON Schema does, but also rejects members that the schema does not describe."""
+        checks = {
+            "$ref": lambda target: self.is_a(target.rsplit("/", 1)[1], value),
+            "type": lambda name: type(value) is TYPES[name],
+            "const": lambda constant: value == constant,
+            "minimum": lambda bound: value >= bound,
+            "maximum": lambda bound: value <= bound,
+            "required": lambda names: set(names) <= set(value),
+            "properties": lambda members: all(name in members and self.matches(members[name], value[name]) for name in value),
+            "items": lambda item: all(self.matches(item, element) for element in value),
+            "oneOf": lambda choices: sum(self.matches(choice, value) for choice in choices) == 1,
+            "anyOf": lambda choices: any(self.matches(choice, value) for choice in choices),
+        }
+        return all(checks[keyword](argument) for keyword, argument in schema.items() if keyword not in ("description", "format"))
+
+    def test_schemas_have_exactly_the_members_of_requests_and_results(self):
+        for method, union, name, body in CASES:
+            self.assertTrue(self.is_a(f"Hashmap{union}", body) and self.is_a(f"Hashmap{name}", body), body)
+            for _ in range(2):  # The second result of most commands has other members.
+                response = getattr(self.node, method)(body)
+                self.assertEqual((response.status, response.headers["Raft-Ignored"]), (200, None), response)
+                self.assertTrue(self.is_a(f"Hashmap{name}Result", response.json()["result"]), response)
+        described = {(name, member) for name, schema in self.schemas.items() if name.startswith("Hashmap") for member in schema.get("properties", ())}
+        self.assertEqual(described - self.seen, set())
+
+    def test_schemas_and_node_reject_the_same_changes_of_a_member(self):
+        for method, union, _, body in CASES:
+            for member in sorted(set(body) - {"quiet"}):  # The node takes a `quiet` of another type for false.
+                variants = [{**body, member: value} for value in ("ptu", -1, 1.5, 1001, 2**32 - 1, 2**32, 3153600000001, True, [1])]
+                if member not in ("then", "else"):  # A txn needs one of them, which only its description states.
+                    variants.append({other: value for other, value in body.items() if other != member})
+                for variant in variants:
+                    with self.subTest(variant):
+                        if body["op"] == "add":  # It rejects the values that other commands have left.
+                            self.node.propose({"op": "delete", "prefix": ""})
+                        response = getattr(self.node, method)(variant)
+                        self.assertEqual(response.status, 200 if self.is_a(f"Hashmap{union}", variant) else 422, response)
+
+    def test_key_as_a_parameter_is_described_like_the_key_in_the_path(self):
+        for method, by_path in self.document["paths"]["/v1/kv/{key}"].items():
+            by_parameter = self.document["paths"]["/v1/kv/"][method]
+            self.assertEqual(by_parameter["parameters"], [{"$ref": "#/components/parameters/key_in_query"}, *by_path["parameters"][1:]])
+            for part in ("security", "requestBody", "responses"):
+                self.assertEqual(by_parameter.get(part), by_path.get(part))
+
+
+if __name__ == "__main__":
+    unittest.main()
