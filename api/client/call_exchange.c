@@ -98,7 +98,8 @@ static bool rejects_key_parameter(const struct exchange_answer *response) {
 static bool probe_path(struct raftclient *client, struct nodes_entry *node, const char *path, unsigned changed_status,
                        uint64_t deadline_ms) {
     struct exchange_answer *response = &client->exchange;
-    send_call(client, node, &(struct call){.method = "GET", .path = path, .takes_timeout = true}, deadline_ms);
+    const bool reads_key = strncmp(path, KEY_PATH, strlen(KEY_PATH)) == 0;
+    send_call(client, node, &(struct call){.method = "GET", .path = path, .takes_timeout = reads_key}, deadline_ms);
     if (response->end != EXCHANGE_ANSWERED) {
         response->end = response->end == EXCHANGE_REFUSED ? EXCHANGE_REFUSED : EXCHANGE_NOT_SENT;
     } else if (!response->has_leader && (response->status >= 500 || response->status == 429)) {

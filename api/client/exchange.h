@@ -20,6 +20,7 @@ struct exchange_setting {
     char *tls_cert;
     char *tls_key;
     atomic_bool stopped;
+    void (*on_ignored)(const char *names, size_t size); /* Receives the value of each Raft-Ignored. May be NULL. */
 };
 
 struct exchange_request {

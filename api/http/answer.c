@@ -8,6 +8,7 @@
 
 #include "server/base/fatal_message.h"
 #include "server/base/memory.h"
+#include "server/base/text.h"
 #include "server/peers/message.h"
 
 #include <assert.h>
@@ -282,7 +283,7 @@ void answer_send(struct request *request, const struct answer *answer) {
 
 void answer_written(struct request *request, const struct answer *answer, struct json_writer *writer) {
     struct answer whole = *answer;
-    if (request->v1 &&
+    if ((request->v1 || (request->other_api == NULL && !is_to_peer(request))) &&
         (strcmp(answer->content_type, ANSWER_JSON) == 0 || strcmp(answer->content_type, ANSWER_PROBLEM) == 0)) {
         json_write_bytes(writer, "\n", 1);
     }
@@ -355,10 +356,22 @@ void answer_reject(struct request *request, enum problem_code code, const char *
     answer_problem(request, &problem);
 }
 
+/* Returns advice if a text that stops being JSON at `offset` looks like a form, or else "". */
+static const char *explain_form(struct json_span text, size_t offset) {
+    if (text.size > 2 && memcmp(text.data, "--", 2) == 0) {
+        return "; send a file as the whole body, not in a form: curl --data-binary @FILE, not -F";
+    }
+    if (offset == 0 && text.size > 0 && memchr(text.data, '=', text.size) != NULL &&
+        text_is_visible(text.data, text.size)) {
+        return "; if it is a form, encode the object as JSON instead: json= in Python, ConvertTo-Json in PowerShell";
+    }
+    return "";
+}
+
 void answer_explain_bad_json(const char *subject, struct json_span text, size_t offset, const char *hint,
                              struct problem *out_problem) {
     problem_set(out_problem, PROBLEM_BAD_JSON, false, "%s stops being JSON at byte %zu%s%s", subject, offset,
-                json_reason(text.data, text.size, offset), hint);
+                json_reason(text.data, text.size, offset), hint[0] != '\0' ? hint : explain_form(text, offset));
     out_problem->cause.limit = json_is_too_deep(text.data, text.size, offset) ? LIMIT_JSON_DEPTH : LIMIT_NONE;
 }
 

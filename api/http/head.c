@@ -1,6 +1,7 @@
 #include "api/http/head.h"
 
 #include <stddef.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -145,25 +146,48 @@ bool head_is_json(const struct head *head) {
     return has_media_type(head->content_type, "application/json");
 }
 
-static bool has_zero_quality(struct head_value media_range) {
-    while (media_range.size > 0) {
-        const struct head_value parameter = head_take_item(&media_range, ';');
-        if (parameter.size >= strlen("q=0") && parameter.size <= strlen("q=0.000") &&
-            strncasecmp(parameter.text, "q=0.000", parameter.size) == 0) {
-            return true;
+/* Returns the weight among the parameters of a media range, in thousandths (RFC 9110 §12.4.2). Java writes "q=.2". */
+static size_t read_weight(struct head_value parameters) {
+    while (parameters.size > 0) {
+        struct head_value digits = head_take_item(&parameters, ';');
+        const struct head_value start = head_take_item(&digits, '.');
+        if (head_equals(&start, "q=0") || (head_equals(&start, "q=") && digits.size > 0)) {
+            char thousandths[] = "000";
+            memcpy(thousandths, digits.text, digits.size < 3 ? digits.size : 3);
+            return strtoul(thousandths, NULL, 10);
         }
     }
-    return false;
+    return 1000;
 }
 
-bool head_accepts_json(const struct head *head) {
-    for (struct head_value list = head->accept; list.size > 0;) {
-        const struct head_value media_range = head_take_item(&list, ',');
-        if (has_media_type(media_range, "application/json")) {
-            return !has_zero_quality(media_range);
+/* Returns the client's preference for a media type, or 0 if it does not accept the type. The most specific range that
+ * matches has the weight (RFC 9110 §12.5.1). Among equal weights, the more specific range wins, then the earlier one. */
+static uint64_t rank_media_type(struct head_value accept, const char *media_type, const char *wildcard) {
+    const char *const ranges[] = {"*/*", wildcard, media_type};
+    for (uint64_t specificity = sizeof ranges / sizeof ranges[0]; specificity > 0; specificity--) {
+        for (struct head_value rest = accept; rest.size > 0;) {
+            const struct head_value range = head_take_item(&rest, ',');
+            if (has_media_type(range, ranges[specificity - 1])) {
+                const uint64_t weight = read_weight(range);
+                return weight > 0 ? weight << 40 | specificity << 32 | rest.size : 0;
+            }
         }
     }
-    return false;
+    return 0;
+}
+
+bool head_prefers_json(const struct head *head) {
+    return head->accept.size > strlen("*/*") && rank_media_type(head->accept, "application/json", "application/*") >
+                                                    rank_media_type(head->accept, "text/plain", "text/*");
+}
+
+const char *head_choose_stream_type(const struct head *head) {
+    bool is_bare = head->accept.count == 0;
+    for (struct head_value rest = head->accept; rest.size > 0 && !is_bare;) {
+        const struct head_value range = head_take_item(&rest, ',');
+        is_bare = head_equals(&range, "text/event-stream");
+    }
+    return is_bare ? "text/event-stream" : "text/event-stream; charset=utf-8";
 }
 
 bool head_is_grpc(const struct head *head) {

@@ -129,6 +129,7 @@ bool parameters_parse(const struct target *target, unsigned known, struct parame
     while (target_next_pair(&at, target->query + target->query_size, &pair)) {
         const struct parameter *row = find(&pair, known);
         if (row == NULL) {
+            parameters.has_unknown = (known & PARAMETER_KEYS) == 0;
             continue;
         }
         unsigned bit = 1U << (unsigned)(row - rows);
@@ -145,6 +146,18 @@ bool parameters_parse(const struct target *target, unsigned known, struct parame
     }
     *out_parameters = parameters;
     return true;
+}
+
+void parameters_list_ignored(struct request *request) {
+    const struct target *target = &request->target;
+    const char *at = target->query;
+    for (struct target_pair pair; target_next_pair(&at, target->query + target->query_size, &pair);) {
+        if (find(&pair, request->route->parameters) == NULL) {
+            char name[IGNORED_MEMBERS_SIZE];
+            const size_t size = pair.name_size <= sizeof name ? target_decode(pair.name, pair.name_size, name) : 0;
+            ignored_members_add_name(&request->ignored, "?", name, size);
+        }
+    }
 }
 
 bool once_check(const struct request *request, struct problem *out_problem) {

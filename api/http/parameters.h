@@ -31,6 +31,7 @@ struct parameters {
     bool has_timeout; /* It was given. */
     uint32_t poll_ms; /* Of wait=; 0: not given. */
     bool trace;
+    bool has_unknown; /* The route ignores one of the parameters. */
     enum node_consistency consistency;
     raft_index min_index;
     raft_index from;
@@ -49,6 +50,9 @@ bool parameters_parse(const struct target *target, unsigned known, struct parame
 
 /* Returns true if the parameter is one of the PARAMETER_ bits in `known`. */
 bool parameters_include(unsigned known, const struct target_pair *pair);
+
+/* Adds the parameters that the route does not know to the request's Raft-Ignored. */
+void parameters_list_ignored(struct request *request);
 
 /* What makes a retry of a propose known (docs/clients.md): the parameters session and seq, or the header field
  * Idempotency-Key. */

@@ -193,6 +193,8 @@ static void judge_route(struct request *request) {
         !parameters_parse(&request->target, request->route->parameters, &request->parameters, &request->problem) ||
         ((request->route->parameters & PARAMETER_SESSION) != 0 && !once_check(request, &request->problem))) {
         request->refused = true;
+    } else if (request->parameters.has_unknown && request->v1) {
+        parameters_list_ignored(request);
     }
 }
 

@@ -82,6 +82,12 @@ static void check_type(struct request *request, const char *name, struct head_va
     bool is_json = head_equals(&type, "application/json");
     if (head_equals(&type, "multipart/byteranges")) {
         reject(request, PROBLEM_BAD_REQUEST, name, "names parts, but raftd writes no parts; send the whole value");
+    } else if (head_equals(&type, "multipart/form-data") && request->body.size > 2 &&
+               memcmp(request->body.data, "--", 2) == 0) {
+        /* A body without a boundary at its start is a plain value under a wrong label. */
+        reject(
+            request, PROBLEM_BAD_REQUEST, name,
+            "names a form, whose boundaries would become part of the value; send a file as the whole body: curl -T FILE, not -F");
     } else if (stores_text(request) && is_json != head_is_json(&request->head)) {
         reject(request, PROBLEM_BAD_REQUEST, name, "is given twice, as JSON and as text; send one");
     } else if (stores_text(request) && !is_json && request->body.size > 0 && has_misleading_charset(value)) {

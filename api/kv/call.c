@@ -75,7 +75,7 @@ static const struct parameter {
     const char *rule; /* Completes "the parameter NAME must". */
 } parameters[] = {
     {"key", FOR(GET) | FOR(PUT) | FOR(DELETE), read_key, "replace the key of the path: /v1/kv/?key=KEY"},
-    {"prefix", FOR(GET) | FOR(DELETE), read_prefix, "stand alone; the prefix belongs in the path: /v1/kv/PREFIX?prefix"},
+    {"prefix", FOR(GET) | FOR(DELETE), read_prefix, FLAG "; the prefix belongs in the path: /v1/kv/PREFIX?prefix"},
     {"all", FOR(DELETE), read_all, FLAG},
     {"watch", FOR(GET), read_watch, FLAG},
     {"meta", FOR(GET), read_meta, FLAG},

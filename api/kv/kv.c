@@ -68,7 +68,7 @@ static bool write_text(struct json_span string, struct json_writer *body) {
 /* Writes the value, and returns its media type. A browser runs none of these types. */
 static const char *write_value(const struct request *request, const struct kv_entry *entry, struct json_writer *body) {
     static const char text[] = "text/plain; charset=utf-8";
-    if (entry->is_json && json_type(entry->value) == JSON_STRING && !head_accepts_json(&request->head) &&
+    if (entry->is_json && json_type(entry->value) == JSON_STRING && !head_prefers_json(&request->head) &&
         write_text(entry->value, body)) {
         return text;
     }
@@ -325,8 +325,8 @@ static bool read_value(struct request *request, const struct kv_dialect *dialect
     }
     if (dialect->is_json && !is_json && !json_is_utf8(body)) {
         reject_value(request, PROBLEM_BAD_REQUEST,
-                     "the value is not UTF-8, and hashmap stores only text and JSON; encode it as base64, or use "
-                     "--machine etcd, which stores any bytes");
+                     "the value is not UTF-8, and hashmap stores only text and JSON; send text with charset=utf-8. "
+                     "Encode other bytes as base64, or use --machine etcd, which stores any bytes");
         return false;
     }
     return true;

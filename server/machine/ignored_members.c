@@ -13,10 +13,7 @@ static bool is_plain(char byte) {
            byte == '.' || byte == '_';
 }
 
-/* Percent-encodes the name in a string literal of at most IGNORED_MEMBERS_SIZE bytes. */
-static void encode_name(struct json_span literal, char out_name[3 * IGNORED_MEMBERS_SIZE]) {
-    char bytes[IGNORED_MEMBERS_SIZE];
-    size_t size = json_string_decode(literal, bytes);
+static void encode_name(const char *bytes, size_t size, char *out_name) {
     for (size_t i = 0; i < size; i++) {
         out_name += snprintf(out_name, sizeof "%FF", is_plain(bytes[i]) ? "%c" : "%%%02X", (unsigned char)bytes[i]);
     }
@@ -34,12 +31,12 @@ static bool has_name(const char *list, const char *name) {
     return false;
 }
 
-static void add_name(struct ignored_members *ignored, struct json_span literal) {
+void ignored_members_add_name(struct ignored_members *ignored, const char *mark, const char *bytes, size_t name_size) {
     char name[3 * IGNORED_MEMBERS_SIZE] = "";
-    if (literal.size <= IGNORED_MEMBERS_SIZE) {
-        encode_name(literal, name);
+    if (name_size > 0 && name_size < IGNORED_MEMBERS_SIZE) {
+        encode_name(bytes, name_size, stpcpy(name, mark));
     }
-    if (has_name(ignored->text, name)) {
+    if (has_name(ignored->text, name) || has_name(ignored->text, others)) {
         return;
     }
     size_t size = strlen(ignored->text);
@@ -55,7 +52,8 @@ void ignored_members_add(struct ignored_members *ignored, const struct operation
     struct json_cursor cursor = json_open(operation->object);
     for (struct json_span name, value; strstr(ignored->text, others) == NULL && json_next_member(&cursor, &name, &value);) {
         if ((used & UINT32_C(1) << operation_find_member(name)) == 0) {
-            add_name(ignored, name);
+            char bytes[IGNORED_MEMBERS_SIZE];
+            ignored_members_add_name(ignored, "", bytes, name.size <= sizeof bytes ? json_string_decode(name, bytes) : 0);
         }
     }
 }

@@ -2,6 +2,7 @@
 #ifndef RAFTD_MACHINE_IGNORED_MEMBERS_H
 #define RAFTD_MACHINE_IGNORED_MEMBERS_H
 
+#include <stddef.h>
 #include <stdint.h>
 
 struct operation;
@@ -14,6 +15,9 @@ struct ignored_members {
      * A last "*" stands for the names that are empty or do not fit. */
     char text[IGNORED_MEMBERS_SIZE];
 };
+
+/* Adds one name. `mark` precedes it unencoded: "?" for a parameter of the URL, or else "". */
+void ignored_members_add_name(struct ignored_members *ignored, const char *mark, const char *bytes, size_t name_size);
 
 /* Adds the members of `operation` that are not in `used`, a set of FORM_MEMBER. */
 void ignored_members_add(struct ignored_members *ignored, const struct operation *operation, uint32_t used);

@@ -296,6 +296,10 @@ static bool text_is(struct text text, const char *word) {
     return text.size == strlen(word) && strncasecmp(text.at, word, text.size) == 0;
 }
 
+static bool is_stream(struct text type) {
+    return text_is(type, "text/event-stream") || text_is(type, "text/event-stream; charset=utf-8");
+}
+
 struct answer_head {
     unsigned status;
     size_t size; /* With the empty line. */
@@ -462,7 +466,7 @@ static void check_body(const struct answer_head *head, struct text body) {
         (void)scanned(body);
     } else if (text_is(head->type, "application/x-ndjson")) {
         check_lines(body);
-    } else if (text_is(head->type, "text/event-stream")) {
+    } else if (is_stream(head->type)) {
         check_events(body);
     }
 }
@@ -554,7 +558,7 @@ static size_t check_answer(const struct world *world, const char *bytes, size_t 
         size_t used = 0;
         size_t body_size = 0;
         bool whole = read_chunks(rest, left, &used, &body, &body_size);
-        bool stream = text_is(head.type, "text/event-stream");
+        bool stream = is_stream(head.type);
         require(whole || stream || world->reset, "chunks without an end");
         if (whole || stream) {
             check_body(&head, (struct text){body, body_size});
@@ -563,8 +567,7 @@ static size_t check_answer(const struct world *world, const char *bytes, size_t 
         return head.size + used;
     }
     if (head.length.at == NULL) {
-        require(head.closing || text_is(head.type, "text/event-stream"),
-                "a body without a length, and the connection goes on");
+        require(head.closing || is_stream(head.type), "a body without a length, and the connection goes on");
         check_body(&head, (struct text){rest, left});
         return size;
     }
