@@ -1,8 +1,14 @@
 # Real workloads on nodes with little memory (tests/small_nodes/README.md).
 small_nodes = RAFTD=$(abspath $(or $(RAFTD),$(BUILD)/raftd)) TEST_LIBRARIES=$(abspath $(BUILD)/tests/cluster) tests/small_nodes/run
 
-.PHONY: small-nodes small-nodes-short
-small-nodes: all $(BUILD)/tests/cluster/small_cgroup.so ## run workloads on nodes of 128 to 512 MiB, also with each release: ONLY='--size 128'
+.PHONY: small-nodes small-nodes-short memory-tests
+# The safeguards overlap, so a workload can survive the loss of one. These tests check each by itself.
+memory_units := $(patsubst %,$(BUILD)/tests/unit/server/%_test,common/account common/heap machine/etcd/checkpoints node/snapshots/snapshot_taking)
+memory-tests: all preloads $(memory_units)
+	@tests/run-units $(memory_units)
+	@tests/run-cluster-tests $(BUILD)/raftd $(BUILD)/tests/cluster account
+
+small-nodes: memory-tests ## run workloads on nodes of 128 to 512 MiB, also with each release: ONLY='--size 128'
 	@BUILD=$(BUILD)/optimized PREVIOUS_OPTIMIZE=-O2 tests/cluster/upgrade/run --build
 	@$(small_nodes) --previous $$(find $(BUILD) -path '$(BUILD)/optimized/previous/*/raftd') $(ONLY)
 small-nodes-short: all $(BUILD)/tests/cluster/small_cgroup.so ## run most of them on nodes of 128 MiB, without the releases

@@ -51,8 +51,8 @@ WORKLOADS = {
     "restart": Workload(writes.restart_nodes, FILLED),
 }
 # The one exception to the comparison. It excuses only a rejection.
-EXCEPTED_WORKLOAD, EXCEPTED_MIB, EXCEPTED_DATA = "connections", 128, ["small", "expiring"]
-EXCEPTION = "1,000 idle connections may not fit beside a full quota of small keys; the smaller buffers of 0.3.0 broke pipelining"
+EXCEPTED_WORKLOAD, EXCEPTED_MIB, EXCEPTED_DATA = "connections", 128, "expiring"
+EXCEPTION = "1,000 idle connections may not fit beside a full quota of small keys with a TTL; the smaller buffers of 0.3.0 broke pipelining"
 
 
 def inspect_program(path):
@@ -162,7 +162,7 @@ def run_scenario(scenario, options):
     rows = [[name, *(format_result(name, column.get(name)) for _, column in columns)] for name in ["fill", *names]]
     for row in [["", *(name for name, _ in columns)], *rows]:
         print("".join(f"{cell:20}" for cell in row).rstrip(), flush=True)
-    excepted = scenario.mib == EXCEPTED_MIB and scenario.data in EXCEPTED_DATA and results.get(EXCEPTED_WORKLOAD)
+    excepted = scenario.mib == EXCEPTED_MIB and scenario.data == EXCEPTED_DATA and results.get(EXCEPTED_WORKLOAD)
     if excepted and excepted.outcome == "rejected":
         print(f"known exception: {EXCEPTION} ({results.pop(EXCEPTED_WORKLOAD).detail})", flush=True)
 
