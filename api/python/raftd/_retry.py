@@ -1,0 +1,108 @@
+"""Chooses the node, the pause and the timeout of each attempt. All times are in seconds."""
+
+import math
+import random
+import ssl
+import time
+from dataclasses import dataclass
+
+from ._errors import Rejected, Unavailable
+from ._scope import Scope
+from ._settings import Node
+
+MIN_PAUSE, MAX_PAUSE = 0.02, 1.0
+FIRST_TIMEOUT, MAX_TIMEOUT = 2.0, 60.0
+MIN_GRACE = 0.1  # Time for the response to a very short attempt, whose outcome would otherwise be unknown.
+
+_random = random.SystemRandom()  # Leaves the application's seeded generator alone.
+
+
+def choose_pause(failures: int) -> float:
+    longest = min(MAX_PAUSE, MIN_PAUSE * 2 ** min(failures, 10))
+    return _random.uniform(longest / 2, longest)
+
+
+class Failure(Exception):
+    """The failure of one attempt. `unknown` is true if a write may have been applied nevertheless."""
+
+    def __init__(self, code: str, detail: str, status: int | None = None, *, unknown: bool = False, retry_after: float = 0) -> None:
+        super().__init__(f"{code}: {detail}")
+        self.code = code
+        self.detail = detail
+        self.status = status
+        self.unknown = unknown
+        self.retry_after = retry_after
+
+    @classmethod
+    def from_exception(cls, node: Node, error: Exception, *, connected: bool) -> "Failure":
+        code = "bad_certificate" if isinstance(error, ssl.SSLCertVerificationError) else "unreachable"
+        return cls(code, f"{node.url}: {error}", unknown=connected)
+
+    @property
+    def transient(self) -> bool:
+        return self.status is None or self.status == 429 or (self.status >= 500 and self.status != 507)
+
+
+@dataclass
+class Rotation:
+    """The nodes of a client, and the position of the one at which calls start."""
+
+    nodes: list[Node]
+    position: int = 0
+
+
+@dataclass(frozen=True)
+class Attempt:
+    node: Node
+    timeout_ms: int  # How long the node may work on the request.
+    deadline: float  # When the client hangs up.
+
+
+class Retry:
+    """The attempts of one call. Their timeout doubles with each round of the nodes, unless `attempt_timeout` fixes it."""
+
+    def __init__(self, rotation: Rotation, timeout: float, attempt_timeout: float | None = None) -> None:
+        self._rotation = rotation
+        self._position = rotation.position
+        self._deadline = time.monotonic() + timeout
+        self._attempt_timeout = attempt_timeout
+        self._failures = 0
+        self._retry_after = 0.0
+        self._untrusted: set[int] = set()
+        self._cause = Failure("timeout", "the call has timed out")
+
+    def begin_attempt(self) -> Attempt:
+        """Returns the next attempt, or raises Unavailable if no time is left."""
+        now = time.monotonic()
+        if now >= self._deadline:
+            raise Unavailable(self._cause.code, self._cause.detail, self._cause.status)
+        rounds = min(self._failures // len(self._rotation.nodes), 10)
+        timeout = min(self._attempt_timeout or FIRST_TIMEOUT * 2**rounds, MAX_TIMEOUT, self._deadline - now)
+        return Attempt(self._rotation.nodes[self._position], math.ceil(timeout * 1000), now + timeout + max(timeout / 4, MIN_GRACE))
+
+    def raise_if_final(self, failure: Failure) -> None:
+        """Raises Rejected if no other attempt can succeed."""
+        if failure.code == "bad_certificate":
+            self._untrusted.add(self._position)
+        if not failure.transient or len(self._untrusted) == len(self._rotation.nodes):
+            raise Rejected(failure.code, failure.detail, failure.status) from None
+
+    def back_off(self, failure: Failure, scope: Scope) -> None:
+        """Moves on to the next node, and pauses."""
+        if failure.status is not None or self._cause.status is None:  # A node's error explains more than a dead node.
+            self._cause = failure
+        count = len(self._rotation.nodes)
+        failed, self._position = self._position, (self._position + 1) % count
+        if self._rotation.position == failed:  # Otherwise another call has moved on already.
+            self._rotation.position = self._position
+        self._failures += 1
+        self._retry_after = max(self._retry_after, failure.retry_after)
+        pause = choose_pause(self._failures)
+        if self._failures % count == 0:
+            pause, self._retry_after = max(pause, self._retry_after), 0
+        scope.sleep(min(pause, self._deadline - time.monotonic()))
+
+    def renew(self, timeout: float) -> None:
+        """Starts over at the present node, after a stream has worked there."""
+        self._deadline = time.monotonic() + timeout
+        self._failures = 0

@@ -1,0 +1,70 @@
+"""Tokens and TLS."""
+
+import ssl
+import traceback
+
+import raftd
+from support import ClientTest, start, until_synced
+
+TOKEN = "secret-token-of-the-app"
+REVOKED = "secret-token-to-revoke"
+
+
+class TokensTest(ClientTest):
+    options = {"count": 1, "tokens": [f"write:app/ {TOKEN}", f"read {REVOKED}"]}
+
+    def test_limited_token_works_and_stays_out_of_urls(self):
+        db = self.client(token=TOKEN)
+        with db.lock("app/lock"):
+            db.update("app/n", lambda n: n + 1, default=0)
+        self.assertEqual(db.mirror("app/"), {"app/n": 1})
+        self.assertEqual(self.rig.requests(TOKEN), [])
+        self.assertNotIn(TOKEN, repr(db) + repr(vars(db)))
+
+    def test_rejected_calls_and_streams_raise(self):
+        for db, code in ((self.db, "unauthorized"), (self.client(token=TOKEN), "forbidden")):
+            self.fails(raftd.Rejected, code, db.put, "k", 1)
+            self.fails(raftd.Rejected, code, next, db.watch("k"))
+            self.fails(raftd.Rejected, code, db.mirror, "k")
+
+    def test_revocation_ends_streams(self):
+        db = self.client(token=REVOKED)
+        watch, mirror = db.watch("k"), db.mirror("k")
+        until_synced(watch)
+        self.rig.set_tokens(self.options["tokens"][:1])
+        for call in (lambda: list(watch), mirror.changed, mirror.copy):
+            self.fails(raftd.Rejected, "unauthorized", call)
+        self.assertEqual(len(self.rig.requests()), 2)
+
+    def test_errors_omit_the_token(self):
+        for options in ({"token": TOKEN + "\nx"}, {"token": TOKEN + "x"}, {"headers": {"Authorization": TOKEN + "\r"}},
+                        {"urls": self.rig.urls[0].replace("//", f"//user:{TOKEN}@")}):
+            with self.assertRaises((ValueError, raftd.Rejected)) as caught:
+                self.client(**options).get("k")
+            self.assertNotIn(TOKEN, "".join(traceback.format_exception(caught.exception)) + repr(caught.exception))
+
+
+class TlsTest(ClientTest):
+    options = {"count": 1, "tls": True}
+
+    def test_own_authority(self):
+        db = self.client(self.rig.urls, ssl=ssl.create_default_context(cafile=self.rig.ca))
+        db.put("k", "x" * 100_000)
+        self.fails(raftd.Rejected, "too_large", db.put, "k", "x" * (2 << 20))
+        self.assertEqual(db.mirror(""), {"k": db.get("k")})
+        watch = db.watch("k")
+        until_synced(watch)
+        loop = start(list, watch)
+        db.close()
+        self.assertEqual(loop(), [])
+
+    def test_fails_at_once_if_no_certificate_is_valid(self):
+        db = self.client(self.rig.urls * 2, timeout=600)
+        self.fails(raftd.Rejected, "bad_certificate", db.put, "k", 1)
+        self.fails(raftd.Rejected, "bad_certificate", db.mirror, "k")
+
+    def test_node_with_a_wrong_name_is_skipped(self):
+        context = ssl.create_default_context(cafile=self.rig.ca)
+        alias = self.rig.urls[0].replace("127.0.0.1", "0x7f.1")  # The same address, under a name that the certificate lacks.
+        self.fails(raftd.Rejected, "bad_certificate", self.client(alias, ssl=context).get, "k")
+        self.assertEqual(self.client([alias, *self.rig.urls], ssl=context).add("n", 1), 1)
