@@ -1,0 +1,187 @@
+/**
+ * A client of one cluster. It retries on other nodes, and applies each write at most once.
+ *
+ * Values are JSON; integers beyond 2^53 are `bigint`. A type argument `T` is not checked at run time.
+ * An invalid argument or an unknown option causes a `TypeError`, and a time that is out of range a `RangeError`.
+ */
+export class Client {
+  /** Opens no connection. */
+  constructor(options?: ClientOptions);
+
+  /** Returns the value, or `undefined` if the key is absent. */
+  get<T = any>(key: string, options?: ReadOptions): Promise<T | undefined>;
+  /** Returns the value with its version, or `undefined` if the key is absent. */
+  entry<T = any>(key: string, options?: ReadOptions): Promise<Entry<T> | undefined>;
+  /** Yields the entries in byte order of their keys. Each page of up to 1,000 is a separate read. */
+  list<T = any>(prefix?: string, options?: ReadOptions): AsyncGenerator<Entry<T>, void, void>;
+
+  /** Stores a value, and returns its `modified`. */
+  put(key: string, value: unknown, options?: WriteOptions & Expiry & Condition): Promise<number>;
+  /** Stores a value, and returns its `modified`. Throws `Conflict` if the key exists. */
+  create(key: string, value: unknown, options?: WriteOptions & Expiry): Promise<number>;
+  /** Deletes a key. Returns whether it existed. */
+  delete(key: string, options?: WriteOptions & Condition): Promise<boolean>;
+  /** Atomically deletes all keys with a prefix, which must not be empty. Returns their number. */
+  deletePrefix(prefix: string, options?: WriteOptions): Promise<number>;
+  /** Lets a key expire `ttlMs` from now. Returns whether it exists. */
+  touch(key: string, ttlMs: number, options?: WriteOptions): Promise<boolean>;
+  /** Adds an integer, by default 1, and returns the sum. An absent key counts as 0. */
+  add(key: string, by?: number | bigint, options?: WriteOptions): Promise<number | bigint>;
+
+  /**
+   * Atomically replaces a value with the result of `change`, and returns that. If another write comes in between, `change` runs
+   * again; after the timeout, the call throws `Conflict`. `default` stands for an absent key. A key that expires needs `ttlMs`.
+   */
+  update<T = any>(key: string, change: (value: T) => T | Promise<T>, options: UpdateOptions<T> & { default: T }): Promise<T>;
+  update<T = any>(key: string, change: (value: T | undefined) => T | Promise<T>, options?: UpdateOptions<T>): Promise<T>;
+
+  /**
+   * Yields the present state of a key, and then its changes. The timeout covers the first connection; after it, the watch resumes
+   * for as long as the token is valid. A web page can have four streams at once: watches, mirrors and waits for a lock.
+   */
+  watch<T = any>(key: string, options?: ReadOptions): AsyncGenerator<WatchEvent<T>, void, void>;
+  /** Watches all keys with a prefix. */
+  watchPrefix<T = any>(prefix: string, options?: ReadOptions): AsyncGenerator<WatchEvent<T>, void, void>;
+  /** Loads all keys with a prefix, and keeps that copy up to date. The options apply only to the loading. */
+  mirror<T = any>(prefix: string, options?: CallOptions): Promise<Mirror<T>>;
+
+  /**
+   * Runs `block` while holding a lock, and returns its result. If the lock was lost meanwhile, throws `LockLost` after the block
+   * has ended, unless the block throws. The lock is that of `raftctl lock`. It is neither reentrant nor fair.
+   */
+  lock<T>(name: string, block: (lock: Lock) => T | Promise<T>, options?: LockOptions): Promise<T>;
+
+  /** Sends a command to any state machine. */
+  propose<T = any>(command: unknown, options?: WriteOptions): Promise<Result<T>>;
+  /** Sends a query to any state machine. */
+  query<T = any>(query: unknown, options?: ReadOptions): Promise<Result<T>>;
+
+  /** Ends all calls, watches and mirrors. Signals and releases all locks, without waiting for their blocks. Can be repeated. */
+  close(): Promise<void>;
+}
+
+export interface ClientOptions {
+  /** The nodes; in a string, separated by commas or spaces. Default: `RAFTD_URLS`, or ports 8001 to 8003 of 127.0.0.1. */
+  urls?: string | readonly string[] | undefined;
+  /** Default: `RAFTD_TOKEN`. */
+  token?: string | undefined;
+  /** Replaces the global `fetch`, for example to present a client certificate. It must obey `init.signal`, and must not retry. */
+  fetch?: (url: string, init: RequestInit) => Promise<Response>;
+  /** Further headers of each request. */
+  headers?: Record<string, string>;
+  /** The timeout of calls that have none of their own. Default: 30,000. */
+  timeoutMs?: number;
+}
+
+export interface CallOptions {
+  /** How long to retry; for writes, at most 10 minutes. A silent node can add a quarter. */
+  timeoutMs?: number;
+  /** Ends the call with the signal's reason, or with `UnknownOutcome` if a write was already sent. */
+  signal?: AbortSignal | undefined;
+}
+
+export interface ReadOptions extends CallOptions {
+  /** Default: `linearizable`. A `stale` read still reflects all that this client has written or read. */
+  consistency?: "linearizable" | "lease" | "stale";
+}
+
+export interface WriteOptions extends CallOptions {
+  /** Default: a random one. See `UnknownOutcome`. */
+  idempotencyKey?: string;
+}
+
+export interface Expiry {
+  /** The key expires after this time. Without it, the write removes any expiry. */
+  ttlMs?: number;
+}
+
+export interface Condition {
+  /** The write throws `Conflict` unless the key has this `modified`. */
+  ifModified?: number;
+}
+
+export interface UpdateOptions<T> extends CallOptions, Expiry {
+  default?: T;
+}
+
+export interface LockOptions extends CallOptions {
+  /** How long the lock outlives a holder that has died. Default: 10,000; at least 1,000. */
+  ttlMs?: number;
+  /** How long to wait for other holders before throwing `Conflict`; 0 tries once. Default: no limit. */
+  waitMs?: number;
+}
+
+export interface Entry<T = any> {
+  key: string;
+  value: T;
+  /** The log index of the key's last change. */
+  modified: number;
+}
+
+export interface Result<T = any> {
+  index: number;
+  term: number;
+  result: T;
+}
+
+/** After `reset`, all present keys follow as `put`. At `synced`, the events so far add up to the state at `index`. */
+export type WatchEvent<T = any> =
+  | { type: "reset" }
+  | ({ type: "put" } & Entry<T>)
+  | { type: "delete"; key: string }
+  | { type: "synced"; index: number };
+
+/** A live copy of a prefix. It may lag, but never shows part of a transaction. Once its token is revoked, reading it throws. */
+export interface Mirror<T = any> extends ReadonlyMap<string, T> {
+  /** False from a failure of the connection until the copy has caught up again. */
+  readonly connected: boolean;
+  /** Waits until the copy has all writes that were acknowledged before the call. */
+  sync(options?: CallOptions): Promise<void>;
+  /** Waits for a change since `changed` last returned. Returns false once closed, or after `timeoutMs`, which has no default. */
+  changed(options?: CallOptions): Promise<boolean>;
+  /** Stops the updates. Later reads throw `Rejected`. */
+  close(): void;
+}
+
+export interface Lock {
+  /** The fencing token: each later holder has a higher one. */
+  readonly fence: number;
+  /** Aborts when the block must stop: the lock is lost, or the caller's signal has aborted. Needs a running event loop. */
+  readonly signal: AbortSignal;
+}
+
+/** The base class of the errors below. */
+export class RaftdError extends Error {}
+
+/** The call had no effect, and never will. */
+export class Rejected extends RaftdError {
+  constructor(code: string, detail: string, status?: number);
+  /** A code of raftd or of the client. Codes are stable, while the words of `detail` may change. */
+  readonly code: string;
+  readonly detail: string;
+  /** The HTTP status, if a response reported the error. */
+  readonly status: number | undefined;
+}
+
+/** A condition did not hold (`condition_failed`), or the wait for a lock is over (`locked`). */
+export class Conflict extends Rejected {}
+
+/** No node served the call in time. `code` is that of the last failure. */
+export class Unavailable extends Rejected {}
+
+/** The write may have been applied, or still may be. Repeat it with `idempotencyKey`: only a success settles the outcome. */
+export class UnknownOutcome extends RaftdError {
+  constructor(idempotencyKey: string, cause: unknown);
+  readonly idempotencyKey: string;
+}
+
+/** The command was applied at `index`, but the response was lost, and the cluster has not kept the result. */
+export class ResultOmitted extends RaftdError {
+  constructor(index: number);
+  readonly index: number;
+}
+
+/** The lock was lost before its block ended, so another holder may have run at the same time. */
+export class LockLost extends RaftdError {
+  constructor(lockName: string, cause: unknown);
+}

@@ -1,0 +1,47 @@
+// Classifies a failed attempt: can a retry help, and can a write have taken effect?
+import { Rejected, Unavailable } from "./errors.js";
+import { IS_BROWSER } from "./platform.js";
+
+export class Failure extends Error {
+  /**
+   * @param {Rejected} error The error for the caller if no attempt follows. Only `Unavailable` is worth a retry.
+   * @param {boolean} isUnknown A write may have taken effect.
+   */
+  constructor(error, isUnknown, retryAfterMs = 0) {
+    super(error.message);
+    this.error = error;
+    this.isUnknown = isUnknown;
+    this.retryAfterMs = retryAfterMs;
+  }
+}
+
+/**
+ * Classifies an error response of a node or a proxy, or the `end` event of a stream.
+ * @param {string} url @param {number} status @param {any} problem The body, if it is JSON. @param {string | null} [retryAfter]
+ */
+export function classifyProblem(url, status, problem, retryAfter) {
+  const isTransient = status === 429 || (status >= 500 && status !== 507);
+  const isFromNode = typeof problem?.code === "string";
+  const code = isFromNode ? problem.code : "bad_response";
+  const detail = isFromNode ? problem.detail : `${url} responded with ${status < 400 ? "a redirect" : `status ${status}`}`;
+  const outcome = problem?.outcome ?? (status >= 500 ? "unknown" : "rejected");
+  // If a reused connection breaks, a browser silently resends the request. The outcome then covers only the second copy.
+  const isUnknown = outcome !== "rejected" || (IS_BROWSER && isTransient);
+  const retryAfterMs = Number(retryAfter) * 1000 || 0;
+  return new Failure(new (isTransient ? Unavailable : Rejected)(code, detail, status), isUnknown, retryAfterMs);
+}
+
+/**
+ * Classifies whatever an attempt has thrown. Only Node reveals why `fetch` failed.
+ * @param {string} url @param {any} thrown
+ */
+export function classifyException(url, thrown) {
+  if (thrown instanceof Failure) return thrown;
+  if (thrown instanceof SyntaxError) return new Failure(new Unavailable("bad_response", `${url} sent an invalid response`), true);
+  const cause = thrown?.cause?.errors?.[0] ?? thrown?.cause ?? thrown; // A name with several addresses has several errors.
+  const hint = IS_BROWSER && thrown instanceof TypeError ? "; is the node running, and this site in its --allow-origin?" : "";
+  const detail = `${url}: ${cause?.name === "AbortError" ? "no response in time" : cause?.message}${hint}`;
+  if (/CERT|UNABLE_TO_VERIFY/.test(cause?.code)) return new Failure(new Unavailable("bad_certificate", detail), false);
+  const neverConnected = ["connect", "getaddrinfo"].includes(cause?.syscall) || cause?.code === "UND_ERR_CONNECT_TIMEOUT";
+  return new Failure(new Unavailable("unreachable", detail), !neverConnected);
+}

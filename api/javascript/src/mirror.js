@@ -1,0 +1,176 @@
+// A live copy of a prefix. raftd.d.ts documents its interface.
+import { CALL_OPTIONS, checkOptions } from "./arguments.js";
+import { Rejected, Unavailable } from "./errors.js";
+import { startStopwatch } from "./platform.js";
+import { Scope, sleep } from "./scope.js";
+import { KeyStream } from "./stream.js";
+
+/** @typedef {import("../raftd.js").CallOptions} CallOptions */
+/** @typedef {import("./transport.js").Transport} Transport */
+
+export class Mirror {
+  /** @type {Map<string, any>} */
+  #copy = new Map();
+  #scope;
+  #stream;
+  #timeoutMs;
+  /** Aborts at the next `synced`, to wake all waiting calls. */
+  #wakeUp = new AbortController();
+  /** The connection that delivered the last `synced`. */
+  #generation = 0;
+  /** Counts the changes of the copy. The loading is the first, and `changed` does not report it. */
+  #version = 0;
+  #reportedVersion = 1;
+
+  /** @param {Transport} transport @param {string} prefix @param {CallOptions} options */
+  static async load(transport, prefix, { timeoutMs = transport.timeoutMs, signal }) {
+    const mirror = new Mirror(transport, prefix);
+    try {
+      await mirror.#syncAfter(0, timeoutMs, signal);
+      return mirror;
+    } catch (error) {
+      mirror.close();
+      throw error;
+    }
+  }
+
+  /** @param {Transport} transport @param {string} prefix */
+  constructor(transport, prefix) {
+    this.#timeoutMs = transport.timeoutMs;
+    this.#scope = new Scope(transport.closed);
+    this.#stream = new KeyStream(transport, { key: prefix, prefix: "true" }, { timeoutMs: Infinity, signal: this.#scope.signal });
+    this.#followStream().catch((error) => this.#scope.abort(error));
+  }
+
+  get connected() {
+    return !this.#stream.error && !this.#scope.signal.aborted;
+  }
+
+  /** @param {CallOptions} options */
+  async sync(options = {}) {
+    checkOptions(options, CALL_OPTIONS);
+    await this.#syncAfter(this.#stream.generation, options.timeoutMs ?? this.#timeoutMs, options.signal);
+  }
+
+  /** @param {CallOptions} options */
+  async changed(options = {}) {
+    checkOptions(options, CALL_OPTIONS);
+    const reported = this.#reportedVersion;
+    try {
+      const hasChanged = await this.#waitUntil(() => this.#version > reported, options.timeoutMs ?? Infinity, options.signal);
+      if (hasChanged) this.#reportedVersion = this.#version;
+      return hasChanged;
+    } catch (error) {
+      if (error instanceof Rejected && error.code === "closed") return false;
+      throw error;
+    }
+  }
+
+  close() {
+    this.#scope.abort(new Rejected("closed", "the mirror is closed"));
+  }
+
+  async #followStream() {
+    /** @type {Map<string, unknown>} The changes since the last `synced`; undefined stands for a deletion. */
+    let pending = new Map();
+    for await (const event of this.#stream) {
+      if (event.type === "reset") {
+        pending = new Map(Array.from(this.#copy.keys(), (key) => [key, undefined]));
+      } else if (event.type === "synced") {
+        this.#publishChanges(pending);
+        pending.clear();
+      } else {
+        pending.set(event.key, event.type === "put" ? event.value : undefined);
+      }
+    }
+  }
+
+  /** @param {Map<string, unknown>} changes */
+  #publishChanges(changes) {
+    for (const [key, value] of changes) {
+      if (value === undefined) this.#copy.delete(key);
+      else this.#copy.set(key, value);
+    }
+    if (changes.size > 0 || this.#version === 0) this.#version++;
+    this.#generation = this.#stream.generation;
+    this.#wakeUp.abort();
+    this.#wakeUp = new AbortController();
+  }
+
+  /**
+   * Waits for a `synced` of a later connection, since only the first one of a connection is linearizable.
+   * @param {number} generation @param {number} timeoutMs @param {AbortSignal} [signal]
+   */
+  async #syncAfter(generation, timeoutMs, signal) {
+    const poll = () => {
+      if (this.#generation > generation) return true;
+      // A connection may first reach its `synced`. Otherwise, frequent calls would starve each other.
+      if (this.#generation === this.#stream.generation) this.#stream.reconnect();
+      return false;
+    };
+    if (await this.#waitUntil(poll, timeoutMs, signal)) return;
+    throw this.#stream.error ?? new Unavailable("timeout", "the mirror did not catch up in time");
+  }
+
+  /**
+   * Checks a condition now and after each `synced`. Returns false after the timeout.
+   * @param {() => boolean} condition @param {number} timeoutMs @param {AbortSignal} [signal]
+   */
+  async #waitUntil(condition, timeoutMs, signal) {
+    const elapsedMs = startStopwatch();
+    for (;;) {
+      signal?.throwIfAborted();
+      this.#scope.signal.throwIfAborted();
+      if (condition()) return true;
+      if (elapsedMs() >= timeoutMs) return false;
+      await sleep(timeoutMs - elapsedMs(), this.#wakeUp.signal, this.#scope.signal, signal);
+    }
+  }
+
+  // -- ReadonlyMap. Iterators use a snapshot, so that a loop that awaits still sees one state. --
+
+  get #current() {
+    this.#scope.signal.throwIfAborted();
+    return this.#copy;
+  }
+
+  get size() {
+    return this.#current.size;
+  }
+
+  /** @param {string} key */
+  get(key) {
+    return this.#current.get(key);
+  }
+
+  /** @param {string} key */
+  has(key) {
+    return this.#current.has(key);
+  }
+
+  keys() {
+    return new Map(this.#current).keys();
+  }
+
+  values() {
+    return new Map(this.#current).values();
+  }
+
+  entries() {
+    return new Map(this.#current).entries();
+  }
+
+  [Symbol.iterator]() {
+    return this.entries();
+  }
+
+  /** @param {(value: any, key: string, map: ReadonlyMap<string, any>) => void} callback @param {unknown} [thisArg] */
+  forEach(callback, thisArg) {
+    for (const [key, value] of this.#current) callback.call(thisArg, value, key, this);
+  }
+
+  /** Lets Node's `console.log` print the keys. */
+  [Symbol.for("nodejs.util.inspect.custom")]() {
+    return new Map(this.#copy);
+  }
+}

@@ -1,0 +1,23 @@
+// The differences between browsers and Node.
+
+export const IS_BROWSER = "document" in globalThis || "importScripts" in globalThis;
+
+/** @param {string} name @returns {string | undefined} */
+export function readEnvironment(name) {
+  return Reflect.get(globalThis, "process")?.env?.[name] || undefined;
+}
+
+/** Returns 128 random bits as hex digits. Pages without TLS have no `randomUUID`. */
+export function makeRandomId() {
+  return Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, "0")).join("");
+}
+
+/**
+ * Returns a function that returns the milliseconds since this call. The monotonic clock may stop while the machine is suspended,
+ * and the wall clock may be set back, so the one that has advanced more counts.
+ */
+export function startStopwatch() {
+  const monotonic = performance.now();
+  const wall = Date.now();
+  return () => Math.max(performance.now() - monotonic, Date.now() - wall);
+}

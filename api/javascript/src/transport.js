@@ -1,0 +1,161 @@
+// Sends commands and queries to a cluster, and remembers its ID and the highest index seen.
+import { checkDuration, makeHeaders, parseUrls } from "./arguments.js";
+import { ResultOmitted, UnknownOutcome } from "./errors.js";
+import { classifyException, classifyProblem } from "./failure.js";
+import { decode, encode } from "./json.js";
+import { makeRandomId, readEnvironment, startStopwatch } from "./platform.js";
+import { Retry } from "./retry.js";
+import { Scope } from "./scope.js";
+
+/**
+ * @typedef {object} InternalOptions
+ * @property {number} [attemptMs] A fixed timeout for each attempt.
+ * @property {boolean} [survivesClose] The call works while the client closes.
+ * @property {AbortSignal} [sameCluster] The transport's `sameCluster` at an earlier call that this one depends on.
+ */
+/** @typedef {import("../raftd.js").ReadOptions & import("../raftd.js").WriteOptions & InternalOptions} Options */
+/** @typedef {import("../raftd.js").Result & {ageMs: () => number}} Success `ageMs` counts from the start of its attempt. */
+/** @typedef {{path: string, parameters?: Record<string, string>, headers: Record<string, string>, body?: string}} HttpRequest */
+
+const DEFAULT_URLS = "http://127.0.0.1:8001 http://127.0.0.1:8002 http://127.0.0.1:8003";
+const DEFAULT_TIMEOUT_MS = 30_000;
+const WRITE_TIMEOUT_MAX_MS = 600_000; // Idempotency keys expire, and a later retry would be applied again.
+
+export class Transport {
+  #fetch;
+  #headers;
+  #cluster = new ClusterState();
+
+  /** @param {import("../raftd.js").ClientOptions} options @param {AbortSignal} closed Aborts when the client closes. */
+  constructor(options, closed) {
+    this.#fetch = options.fetch;
+    this.#headers = makeHeaders(options.headers, options.token ?? readEnvironment("RAFTD_TOKEN"));
+    this.nodes = { urls: parseUrls(options.urls ?? readEnvironment("RAFTD_URLS") ?? DEFAULT_URLS), preferred: 0 };
+    this.timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
+    this.closed = closed;
+  }
+
+  /** A signal that aborts when the URLs turn out to lead to another cluster. */
+  get sameCluster() {
+    return this.#cluster.replaced.signal;
+  }
+
+  /** @param {number} index */
+  recordIndex(index) {
+    this.#cluster.index = Math.max(this.#cluster.index, index);
+  }
+
+  /** @param {unknown} query @param {Options} options */
+  read(query, options) {
+    return this.post("/v1/query", query, options);
+  }
+
+  /** @param {unknown} command @param {Options} options */
+  write(command, options) {
+    checkDuration("timeoutMs of a write", options.timeoutMs ?? this.timeoutMs, 1, WRITE_TIMEOUT_MAX_MS);
+    return this.post("/v1/propose", command, { ...options, idempotencyKey: options.idempotencyKey ?? makeRandomId() });
+  }
+
+  /**
+   * Retries a request until it succeeds. Without an idempotency key, it must be safe to repeat.
+   * @param {string} path @param {unknown} message @param {Options} options @returns {Promise<Success>}
+   */
+  async post(path, message, options) {
+    const { idempotencyKey, consistency, timeoutMs = this.timeoutMs, sameCluster = this.sameCluster } = options;
+    /** @type {HttpRequest} */
+    const request = { path, body: encode(message), headers: { "Content-Type": "application/json" } };
+    if (idempotencyKey) request.headers["Idempotency-Key"] = idempotencyKey;
+    request.parameters = this.makeReadParameters(consistency);
+
+    const retry = new Retry(this.nodes, timeoutMs, options.attemptMs);
+    const call = new Scope(options.signal, sameCluster, options.survivesClose ? undefined : this.closed);
+    let isUnknown = false;
+    try {
+      for (;;) {
+        call.signal.throwIfAborted();
+        try {
+          return await this.#postOnce(request, retry, call.signal);
+        } catch (thrown) {
+          const failure = classifyException(retry.url, thrown);
+          isUnknown ||= failure.isUnknown; // The rejection of a retry does not undo an earlier attempt.
+          retry.throwIfFinal(failure);
+          await retry.advance(failure, call.signal);
+        }
+      }
+    } catch (error) {
+      throw isUnknown && idempotencyKey ? new UnknownOutcome(idempotencyKey, error) : error;
+    } finally {
+      call.abort();
+    }
+  }
+
+  /** @param {HttpRequest} request @param {Retry} retry @param {AbortSignal} signal */
+  async #postOnce(request, retry, signal) {
+    const ageMs = startStopwatch();
+    const attempt = new Scope(signal);
+    attempt.abortAfter(retry.hangUpMs);
+    try {
+      const response = await this.open(request, retry, attempt.signal);
+      const { index, term, result, result_omitted: isOmitted } = decode(await response.text());
+      if (typeof index !== "number") throw new SyntaxError("the response has no index");
+      if (!signal.aborted) this.recordIndex(index); // Otherwise it may be an index of the former cluster.
+      return { index, term, result: isOmitted ? undefined : result, ageMs };
+    } finally {
+      attempt.abort();
+    }
+  }
+
+  /** @param {Options["consistency"]} consistency @returns {Record<string, string>} */
+  makeReadParameters(consistency) {
+    if (consistency === "stale") return { consistency, min_index: String(this.#cluster.index) };
+    return consistency ? { consistency } : {};
+  }
+
+  /**
+   * Sends one request. Returns a successful response with its body unread; throws a `Failure` for any other.
+   * @param {HttpRequest} request @param {Retry} retry @param {AbortSignal} signal
+   */
+  async open(request, retry, signal) {
+    const cluster = this.#cluster;
+    const headers = new Headers(this.#headers);
+    for (const [name, value] of Object.entries(request.headers)) headers.set(name, value);
+    if (cluster.id) headers.set("Raft-Cluster", cluster.id);
+    const parameters = new URLSearchParams({ ...request.parameters, timeout: `${retry.attemptMs}ms` });
+
+    const response = await (this.#fetch ?? fetch)(`${retry.url}${request.path}?${parameters}`, {
+      method: request.body === undefined ? "GET" : "POST",
+      headers: Object.fromEntries(headers),
+      body: request.body,
+      redirect: "manual",
+      signal,
+    });
+    if (response.ok) {
+      cluster.id ??= response.headers.get("Raft-Cluster");
+      return response;
+    }
+
+    const problem = await response.json().catch(() => undefined);
+    const failure = classifyProblem(retry.url, response.status, problem, response.headers.get("Retry-After"));
+    if (failure.error.code === "wrong_cluster" && cluster === this.#cluster) {
+      this.#cluster = new ClusterState();
+      cluster.replaced.abort(failure.error);
+    }
+    throw failure;
+  }
+}
+
+class ClusterState {
+  /** @type {string | null} */
+  id = null;
+  index = 0;
+  replaced = new AbortController();
+}
+
+/**
+ * Returns the result of a write. The response to a retry may lack it.
+ * @param {Success} success
+ */
+export function requireResult({ index, result }) {
+  if (result === undefined) throw new ResultOmitted(index);
+  return result;
+}
