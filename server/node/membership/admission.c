@@ -88,8 +88,24 @@ bool admission_check_record(struct node *node, const struct message_request *req
 
 /* -- Admitting -- */
 
+/* Returns true if this cluster may have added node `id` before the number `since`. This node's configuration may be
+ * outdated unless it has a single member, so only later responses of all listed nodes rule that out. */
+static bool may_be_member(const struct node *node, raft_node_id id, uint64_t since) {
+    const struct members *list = &node->options.cluster;
+    for (size_t i = 0; node_members(node)->count > 1 && i < list->count; i++) {
+        const struct peer *peer = peer_table_find(node, list->list[i].url);
+        const bool is_fresh = peer != NULL && peer->response_number > since;
+        const bool has_member = is_fresh && strcmp(peer->response.cluster_id, node->identity.cluster_id) == 0 &&
+                                members_find(&peer->response.members, id) != NULL;
+        if (list->list[i].id != node->options.id && (!is_fresh || has_member)) {
+            return true;
+        }
+    }
+    return members_find(node_members(node), id) != NULL;
+}
+
 /* Probes a listed node, which may be in another cluster, or have completed the restore with a shorter list. */
-static void poll_listed(struct node *node, const struct members_member *listed) {
+static void poll_listed(struct node *node, const struct members_member *listed, struct admission_rival *rival) {
     struct admission *admission = node->admission;
     const struct peer *peer = peer_table_probe(node, listed->url, 0, PROBE_MS);
     const struct message_probe_answer *other = &peer->response;
@@ -101,7 +117,11 @@ static void poll_listed(struct node *node, const struct members_member *listed) 
                                   other->list.count > 0 && find_missing(node, &other->list, 0) == NULL;
         return;
     }
-    const bool is_member = members_find(node_members(node), listed->id) != NULL;
+    if (strcmp(rival->cluster_id, other->cluster_id) != 0) {
+        memcpy(rival->cluster_id, other->cluster_id, sizeof rival->cluster_id);
+        rival->since = node_new_number(node);
+    }
+    const bool is_member = may_be_member(node, listed->id, rival->since);
     admission->must_start_over |=
         node->options.can_start_over && peer->id == listed->id && rules_must_give_up(&node->options, other, is_member);
     if (admission->must_start_over || !admission->has_warned) {
@@ -125,7 +145,7 @@ void admission_turn(struct node *node) {
         members_history_is_committed(&node->members_history, node->core) && find_missing(node, list, 0) == NULL;
     for (size_t i = 0; !has_all && admission_blocks_commands(node) && i < list->count; i++) {
         if (list->list[i].id != node->options.id && !admission->is_complete && !admission->must_start_over) {
-            poll_listed(node, &list->list[i]);
+            poll_listed(node, &list->list[i], &admission->rivals[i]);
         }
     }
     if ((has_all || admission->is_complete) && ensure_record(node, 0, node->options.provisional.cluster_id, NULL)) {

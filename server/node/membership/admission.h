@@ -17,6 +17,12 @@
 
 #include "server/node/node.h"
 
+/* Another cluster that a listed node has reported. */
+struct admission_rival {
+    char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1];
+    uint64_t since; /* When it first did (node_new_number). */
+};
+
 struct admission {
     enum node_founding kind; /* NODE_FOUNDING_NONE once all listed nodes are voters in a committed configuration. */
     bool must_raise_level;   /* The level of the new cluster still has to be raised (server/node/clients/level_raise.h). */
@@ -32,6 +38,8 @@ struct admission {
     bool is_complete;                    /* Another member has shown that the cluster accepts commands. */
     bool must_start_over;                /* See node_must_start_over. */
     bool has_warned;                     /* The log names a listed node that is in another cluster. */
+
+    struct admission_rival rivals[RAFT_MEMBERS_MAX]; /* In the order of options.cluster. */
 };
 
 /* Returns false with a problem if this node must reject the request because of its sender. Takes MESSAGE_CHANGE,

@@ -65,7 +65,7 @@ enum rules_next rules_founding(const struct rules_own *own, const enum rules_fou
 uint32_t rules_first_level(const struct rules_own *own, const uint64_t *levels, size_t count);
 
 /* Returns true if a member of a provisional cluster must give it up, because a listed node is in the cluster `other`.
- * `is_member` is true if the member's own configuration has that node. */
+ * `is_member` is true if the member's own cluster may have added that node. */
 bool rules_must_give_up(const struct node_options *own, const struct message_probe_answer *other, bool is_member);
 
 enum rules_join {
