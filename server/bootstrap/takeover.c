@@ -39,7 +39,21 @@ bool takeover_prepare(struct options *options, bool has_store, struct storage_me
     struct json_writer members = {0};
     const bool is_restored = etcd_wal_read_restored(directory, &members);
     json_writer_discard(&members);
-    if (has_store && !(is_restored && marks_has_text(directory, MARK_TAKEOVER, stamp))) {
+    char snap[PATH_MAX];
+    char creating[PATH_MAX]; /* Exists if the node was interrupted in storage_renew. */
+    snprintf(snap, sizeof snap, "%s/" DIRECTORY_ETCD, directory);
+    snprintf(creating, sizeof creating, "%s/" DIRECTORY_CREATING, directory);
+    const bool is_used = is_restored && marks_has(snap, MARK_TAKEOVER);
+    const bool has_changed = has_store && !(is_restored && marks_has_text(directory, MARK_TAKEOVER, stamp));
+    if (has_changed && is_used) {
+        return fail(
+            out_message,
+            "the time of %.150s/member/snap/db has changed since raftd took it over: it was copied, as by cp -r, or "
+            "overwritten. To go on with raftd's data, move `member` away. To use a snapshot instead, restore it "
+            "into empty directories",
+            directory);
+    }
+    if (has_changed) {
         return fail(out_message,
                     "%s raftd's data directory %.150s, and raftd does not have what is in its subdirectory `member`. To go "
                     "on with raftd's data, move `member` away. To use etcd's instead, %s, on every member",
@@ -47,11 +61,7 @@ bool takeover_prepare(struct options *options, bool has_store, struct storage_me
                     is_restored ? "move everything else away"
                                 : "save a snapshot from etcd, and restore it into an empty directory");
     }
-    char snap[PATH_MAX];
-    char creating[PATH_MAX]; /* Exists if the node was interrupted in storage_renew. */
-    snprintf(snap, sizeof snap, "%s/" DIRECTORY_ETCD, directory);
-    snprintf(creating, sizeof creating, "%s/" DIRECTORY_CREATING, directory);
-    if (is_restored && !has_store && marks_has(snap, MARK_TAKEOVER) && access(creating, F_OK) != 0) {
+    if (is_used && !has_store && access(creating, F_OK) != 0) {
         return fail(
             out_message,
             "%.150s/member is outdated: raftd has taken it over, and its own files beside it are missing. Copy or mount the "

@@ -181,6 +181,18 @@ class TakeoverTest(unittest.TestCase):
             shutil.copytree(f"{directory}.old/member/{part}", f"{directory}/member/{part}")
         self.expect_rejection(installation, "member is outdated")
 
+    def test_copy_without_times_names_the_cause_and_the_remedy(self):
+        installation = self.restore()
+        directory = installation.nodes[0].directory
+        os.utime(os.path.join(directory, "member/snap/db"), (0, 1_000_000))
+        self.expect_cluster(installation, self.restored)
+        installation.kill()
+        os.rename(directory, directory + ".old")
+        subprocess.run(["cp", "-r", directory + ".old", directory], check=True)
+        self.expect_rejection(installation, "it was copied")
+        shutil.rmtree(os.path.join(directory, "member"))
+        self.expect_cluster(installation, self.restored)
+
     def test_takeover_continues_after_a_crash_while_the_store_is_replaced(self):
         installation = self.restore()
         self.expect_cluster(installation, self.restored)
