@@ -268,7 +268,8 @@ static void print_report(const struct ctl *ctl, const struct backup *backup, con
 /* Checks a file in raftd's format. Returns NULL, or the error. */
 static const char *check_raftd_file(const char *path, struct backup *backup) {
     if (sqlite_file_is_database(path)) {
-        return "is an SQLite database, which only `raftd --machine sqlite --restore FILE` checks and restores";
+        return shell_damage_explain(
+            path, "is an SQLite database, which only `raftd --machine sqlite --restore FILE` checks and restores");
     }
     struct stat info;
     FILE *file = fopen(path, "r");

@@ -4,6 +4,7 @@
 #include "server/base/fail.h"
 #include "server/machine/registry.h"
 #include "server/node/applier.h"
+#include "storage/snapshot/shell_damage.h"
 #include "storage/snapshot/sqlite_file.h"
 
 #include <errno.h>
@@ -49,6 +50,10 @@ static bool load(const char *path, FILE *file, const struct machine *machine, vo
     bool loaded = machine->restore(state, (struct machine_input){read_file, file}, applier_output(&why)) ||
                   fail(out_message, "%.*s", (int)why.size, why.data);
     json_writer_discard(&why);
+    const char *cause = loaded ? NULL : shell_damage_explain(path, NULL);
+    if (cause != NULL) {
+        fail(out_message, "it %s", cause);
+    }
     return check_complete(path, file, &status, out_message) && loaded; /* An incomplete file may seem damaged. */
 }
 

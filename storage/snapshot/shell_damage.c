@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { SAMPLE_BYTES = 1 << 20, END_BYTES = 8 };
+enum { SAMPLE_BYTES = 1 << 20, END_BYTES = 8, SQLITE_PAGE_MIN = 512 };
 
-#define DAMAGE(cause)               "seems damaged by a shell: " cause ". Save the backup with `snapshot save FILE`, and copy that file"
+#define DAMAGE(cause)               "seems damaged by a shell: " cause ". Write it directly to a file, as `snapshot save FILE` does"
 #define FIND(bytes, size, literal)  ((const char *)memmem(bytes, size, literal, sizeof(literal) - 1))
 #define STARTS_WITH(bytes, literal) (memcmp(bytes, literal, sizeof(literal) - 1) == 0)
 
@@ -34,6 +34,8 @@ static const char *explain(const char *start, size_t size, const char end[END_BY
     const char *backup = FIND(start, size, "raftsnap");
     const char *page = FIND(start, size, "\0\0\0\0\0\0\0\0\4\0\0\0\0\0\0\0"); /* The header of bbolt's first page. */
     backup = backup == NULL || (page != NULL && page < backup) ? page : backup;
+    const char *database = FIND(start, backup != NULL ? (size_t)(backup - start) : size, "SQLite format 3");
+    backup = database != NULL ? database : backup;
     if (!is_binary) {
         const bool has_magic = backup == start || STARTS_WITH(start, "\4\xed\xda\x0c\xed"); /* bbolt's, without zeros. */
         return has_magic ? DAMAGE("its zero bytes are missing, as after $(...)") : NULL;
@@ -60,7 +62,9 @@ const char *shell_damage_explain(const char *path, const char *fallback) {
     char end[END_BYTES];
     const bool is_read = size >= SNAPSHOT_FORMAT_HEAD && file->operations->read(file, 0, start, size) &&
                          file->operations->read(file, file->size - sizeof end, end, sizeof end);
-    const char *cause = is_read ? explain(start, size, end) : NULL;
+    /* A database may contain and end with any text, so only its size shows that bytes were added. */
+    const bool has_whole_pages = STARTS_WITH(start, "SQLite format 3\0") && file->size % SQLITE_PAGE_MIN == 0;
+    const char *cause = is_read && !has_whole_pages ? explain(start, size, end) : NULL;
     free(start);
     file->operations->close_blob(file);
     return cause != NULL ? cause : fallback;

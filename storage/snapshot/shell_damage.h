@@ -1,4 +1,4 @@
-/* Recognizes a backup, in raftd's format or etcd's, that a shell or a terminal has treated as text. */
+/* Recognizes a backup, in raftd's, etcd's or SQLite's format, that a shell or a terminal has treated as text. */
 #ifndef RAFTD_SHELL_DAMAGE_H
 #define RAFTD_SHELL_DAMAGE_H
 

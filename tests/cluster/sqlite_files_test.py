@@ -116,6 +116,18 @@ class FileTest(SqliteTest):
         self.reject(self.folder / "app.db", "--machine sqlite$", machine="hashmap")
         self.assertIn("--machine sqlite --restore", self.ctl("snapshot", "verify", self.folder / "app.db", code=FAILED))
 
+    def test_damage_by_a_shell_is_named(self):
+        whole = self.create("app.db", ROWS).read_bytes()
+        path = self.folder / "bad.db"
+        for content, cause in [(whole.decode("cp437").encode("utf-16"), "converted to text"), (whole.replace(b"\n", b"\r\n"), "line ends"),
+                               (whole.decode(errors="replace").encode(), "converted to text"), (whole.replace(b"\0", b""), "zero bytes"),
+                               (b"Welcome\n" + whole, "text precedes"), (whole + b"a warning\n", "or follows")]:
+            path.write_bytes(content)
+            self.reject(path, "damaged by a shell.*" + cause)
+            self.assertIn(cause, self.ctl("snapshot", "verify", path, code=FAILED))
+        intact = self.create("text.db", "CREATE TABLE t (a); INSERT INTO t VALUES ('ends with a line\r\n')")
+        self.assertNotIn("shell", self.ctl("snapshot", "verify", intact, code=FAILED))
+
     def test_messages_name_a_machine_that_starts(self):
         self.begin()
         self.assertIn("is empty", self.ctl("snapshot", "export", self.folder / "out.db", code=FAILED))
