@@ -161,13 +161,13 @@ static const char *machine_option(const struct checkup *checkup) {
 /* Writes the command that starts the `nth` new node, counted from 1. Only this machine can reach a cluster on loopback,
  * so there the node gets a port and a directory of its own. */
 static void write_start_command(const struct checkup *checkup, unsigned nth, char out[CHECKUP_TEXT_SIZE]) {
-    enum { GENERATED_ID_MIN = 10000, DEFAULT_PORT = 8001 };
+    enum { DEFAULT_PORT = 8001 };
     raft_node_id id = nth;
     unsigned port = DEFAULT_PORT;
     for (size_t i = 0; i < checkup->count; i++) {
         const struct checkup_node *node = &checkup->nodes[i];
         struct options_address address;
-        if (node->id < GENERATED_ID_MIN && node->id + nth > id) {
+        if (node->id < members_id_of(0) && node->id + nth > id) { /* Skips generated IDs. */
             id = node->id + nth;
         }
         if (parse_url(node->url, &address) && address.port + nth > port && address.port + nth <= UINT16_MAX) {
