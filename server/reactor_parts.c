@@ -199,27 +199,8 @@ static bool start_io(struct reactor *reactor, struct storage_message *out_messag
     return true;
 }
 
-static bool on_provisional_entry(void *context, const struct raft_entry *entry) {
-    struct node_provisional *record = context;
-    record->version = entry->type == RAFT_COMMAND ? 0 : record->version;
-    return record->version != 0;
-}
-
-/* Reads the record. Version 0.4.0 does not update it, so it may lie beside commands, or the store of another cluster. */
-static struct node_provisional read_provisional(struct storage *storage, const struct storage_identity *identity) {
-    struct storage_message ignored; /* node_create reads the log again, and reports damage. */
-    struct node_provisional record = marks_read_provisional(storage_directory(storage));
-    if (record.version != 0) {
-        (void)storage_visit(storage, 0, on_provisional_entry, &record, &ignored);
-    }
-    return identity->formed && strcmp(record.cluster_id, identity->cluster_id) != 0 ? (struct node_provisional){0} : record;
-}
-
 static bool start_node(struct reactor *reactor, uint64_t now_ms, struct storage_message *out_message) {
     const struct options *options = reactor->options;
-    const char *directory = storage_directory(reactor->storage);
-    struct storage_state state;
-    storage_state(reactor->storage, &state);
     struct node_options node_options = {
         .id = options->id,
         .url = options->advertise_url,
@@ -234,8 +215,6 @@ static bool start_node(struct reactor *reactor, uint64_t now_ms, struct storage_
         .is_reserved = options->member.is_reserved,
         .founding_delay_ms = options->member.founding_delay_ms,
         .backup_version = options->backup_version,
-        .founding = marks_founding(directory),
-        .provisional = read_provisional(reactor->storage, &state.identity),
         .can_start_over = reactor->owns_process,
         .machine = options->machine,
         .founding_level = machine_traits_of(options->machine)->founding_level,
@@ -245,14 +224,8 @@ static bool start_node(struct reactor *reactor, uint64_t now_ms, struct storage_
         .limits = options->limits,
         .snapshot_entries = options->snapshot_entries,
     };
+    marks_load(storage_directory(reactor->storage), reactor->storage, options->has_list, &node_options);
     reactor->has_marks = node_options.founding != NODE_FOUNDING_NONE;
-    /* Only a member's own list can shorten the awaited one. A blank node must not found a cluster by itself. */
-    const bool uses_stored_list = !options->has_list || options->cluster.count == 0 ||
-                                  (!state.identity.formed && node_options.provisional.version != 0);
-    if (node_options.founding == NODE_FOUNDING_RESTORED && uses_stored_list &&
-        !marks_read_members(directory, MARK_RESTORING, &node_options.cluster)) {
-        (void)marks_read_members(directory, MARK_AWAITED, &node_options.cluster);
-    }
     fill_random(NULL, &node_options.seed, sizeof node_options.seed);
     const struct node_io io = {
         .transport = peers_transport(reactor->peers),

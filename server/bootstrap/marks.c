@@ -121,6 +121,33 @@ struct node_provisional marks_read_provisional(const char *directory) {
     return record;
 }
 
+static bool on_provisional_entry(void *context, const struct raft_entry *entry) {
+    struct node_provisional *record = context;
+    record->version = entry->type == RAFT_COMMAND ? 0 : record->version;
+    return record->version != 0;
+}
+
+void marks_load(const char *directory, struct storage *storage, bool has_list, struct node_options *options) {
+    struct storage_state state;
+    struct storage_message ignored; /* node_create reads the log again, and reports damage. */
+    storage_state(storage, &state);
+    options->founding = marks_founding(directory);
+    options->provisional = marks_read_provisional(directory);
+    /* Version 0.4.0 does not update the record, so it may lie beside the store of another cluster, or beside commands. */
+    if (state.identity.formed && strcmp(options->provisional.cluster_id, state.identity.cluster_id) != 0) {
+        options->provisional = (struct node_provisional){0};
+    } else if (options->provisional.version != 0) {
+        (void)storage_visit(storage, 0, on_provisional_entry, &options->provisional, &ignored);
+    }
+    /* Only a member's own list can shorten the awaited one. A blank node must not found a cluster by itself. */
+    const bool uses_stored_list =
+        !has_list || options->cluster.count == 0 || (!state.identity.formed && options->provisional.version != 0);
+    if (options->founding == NODE_FOUNDING_RESTORED && uses_stored_list &&
+        !marks_read_members(directory, MARK_RESTORING, &options->cluster)) {
+        (void)marks_read_members(directory, MARK_AWAITED, &options->cluster);
+    }
+}
+
 /* -- The state machine's name -- */
 
 /* Reads the name from the file `machine`, or "" if there is none. */

@@ -38,6 +38,9 @@ void marks_remove(const char *directory, enum mark mark, const struct diagnostic
 
 /* Returns how the cluster was founded, according to MARK_RECOVERED and MARK_RESTORING. */
 enum node_founding marks_founding(const char *directory);
+/* Sets `founding` and `provisional`, and replaces `cluster` if an incomplete restore awaits other members. `has_list` is
+ * true if `cluster` was given, and is no default. */
+void marks_load(const char *directory, struct storage *storage, bool has_list, struct node_options *options);
 
 /* Checks that the log belongs to the state machine `machine`, by the name in the file `machine`. Another state machine
  * would apply commands that are not its own, and the nodes could diverge. Snapshots also name their state machine, but a

@@ -4,10 +4,12 @@
  * may miss any cluster, so no guarantee can depend on them. */
 #include "verdict.h"
 
+#include "server/bootstrap/marks.h"
 #include "server/bootstrap/new_cluster.h"
 #include "server/node/snapshots/snapshot_sends.h"
 
 #include <stdarg.h>
+#include <sys/stat.h>
 
 enum { VERSIONS = 3, NODES_MAX = 5, ADVICE_MS = 10000, SETTLE_MS = 150000, STEP_MS = 100, STEPS_AFTER_COMMAND = 60 };
 
@@ -19,7 +21,9 @@ struct restores {
     bool has_commands[NODES_MAX];          /* A command was written to the node's current store. */
     char writer_id[STORAGE_CLUSTER_ID_SIZE + 1]; /* The cluster that has appended a command. */
     size_t listed;                               /* The first so many nodes must join. */
+    size_t given[NODES_MAX];                     /* The size of the list in each node's options; 0 with --join. */
     bool has_lost_disk;
+    bool was_complete;      /* That disk was lost after the first command. */
     bool may_need_operator; /* Something has happened that nodes cannot resolve by themselves. */
 };
 
@@ -35,6 +39,44 @@ static void print_trace(void *context, const char *format, ...) {
     va_end(arguments);
     putchar('\n');
     fflush(stdout);
+}
+
+/* -- Marker files -- */
+
+static const char *const directories[NODES_MAX] = {"node1", "node2", "node3", "node4", "node5"};
+
+/* Also keeps the record in the member's options, for the checks. */
+static void store_record(void *context, const struct node_provisional *record, const struct members *awaited) {
+    struct member *member = context;
+    struct storage_message message;
+    ck_assert_msg(marks_set_provisional(directories[member->at], record, awaited, &message), "%s", message.text);
+    member_store_provisional(member, record, awaited);
+}
+
+static void remove_marks(struct member *member) {
+    if (member->options.founding != NODE_FOUNDING_NONE) {
+        marks_remove(directories[member->at], MARK_RESTORING, NULL);
+        marks_remove(directories[member->at], MARK_PROVISIONAL, NULL);
+        marks_remove(directories[member->at], MARK_AWAITED, NULL);
+    }
+    member->options.founding = NODE_FOUNDING_NONE;
+    member->options.cluster.count = member->options.join_url != NULL ? 0 : member->options.cluster.count;
+    member->options.provisional = (struct node_provisional){0};
+}
+
+/* Starts the node with the list that follows from its options and markers. A member sometimes restarts without a list. */
+static void start_node(struct restores *run, size_t at) {
+    struct member *member = &run->cluster->members[at];
+    struct members *list = &member->options.cluster;
+    const bool omits_list = run->given[at] == run->cluster->count && member->storage->state.identity.formed &&
+                            member->options.provisional.version != 0 && run->cluster->now_ms % 2 == 0;
+    *list = cluster_list(run->given[at]);
+    if (omits_list) {
+        *list = (struct members){.count = 1, .list = {list->list[at]}};
+    }
+    marks_load(directories[at], member->storage, !omits_list && run->given[at] > 0, &member->options);
+    cluster_start(run->cluster, at);
+    member->node->io.store_provisional = store_record;
 }
 
 /* -- Backups -- */
@@ -61,7 +103,8 @@ static void restore_backup(struct restores *run, struct member *member) {
         .snapshot_changed = true, .hard_state_changed = true, .cluster_changed = true, .formed = true};
     snprintf(write.cluster_id, sizeof write.cluster_id, "%016" PRIx64 "%016" PRIx64,
              cluster_random(run->cluster, UINT64_MAX), version);
-    struct members self = {.count = 1, .list = {member->options.cluster.list[member->at]}};
+    const struct members list = cluster_list(run->given[member->at]);
+    struct members self = {.count = 1, .list = {list.list[member->at]}};
     memcpy(self.list[0].incarnation, member->incarnation, sizeof member->incarnation);
     struct snapshot_file *file;
     struct storage_message message;
@@ -72,9 +115,10 @@ static void restore_backup(struct restores *run, struct member *member) {
     write.replaced_by = write.snapshot.id;
     write.hard_state.term = write.snapshot.id.term;
     ck_assert(storage_write(member->storage, &write, &message) == STORAGE_OK);
-    member->options.founding = NODE_FOUNDING_RESTORED;
-    member->options.provisional.version = version;
-    memcpy(member->options.provisional.cluster_id, write.cluster_id, sizeof write.cluster_id);
+    struct node_provisional record = {.version = version};
+    memcpy(record.cluster_id, write.cluster_id, sizeof write.cluster_id);
+    ck_assert(marks_set_members(directories[member->at], MARK_AWAITED, &list, &message));
+    store_record(member, &record, &(struct members){0});
     CLUSTER_TELL(run->cluster, "node %zu restores cluster %s", member->at + 1, write.cluster_id);
 }
 
@@ -149,17 +193,11 @@ static void start_process(struct restores *run, size_t at, bool misses_others) {
         restore_backup(run, member);
     } else if (member->options.backup_version > find_newest_stored(run) && run->options->seed % 3 == 0) {
         /* The node has exited for its newer file, and starts again without the option. */
-        member->options.founding = NODE_FOUNDING_RESTORED;
-        member->options.provisional = (struct node_provisional){run->files[at], "00000000000000000000000000000000"};
+        const struct node_provisional record = {run->files[at], "00000000000000000000000000000000"};
+        store_record(member, &record, &(struct members){0});
         member->options.backup_version = 0;
     }
-    cluster_start(run->cluster, at);
-}
-
-static void remove_marks(struct member *member) {
-    member->options.founding = NODE_FOUNDING_NONE;
-    member->options.cluster.count = member->options.join_url != NULL ? 0 : member->options.cluster.count;
-    member->options.provisional = (struct node_provisional){0};
+    start_node(run, at);
 }
 
 static void stop_process(struct restores *run, size_t at) {
@@ -180,10 +218,12 @@ static void start_over(struct restores *run, size_t at) {
     const uint64_t newest = find_newest_stored(run);
     CLUSTER_TELL(run->cluster, "node %zu starts over", at + 1);
     ck_assert_msg(!run->has_commands[at], "node %zu gives up a store with commands", at + 1);
+    ck_assert_msg(!run->was_complete || strcmp(cluster_node(run->cluster, at)->identity.cluster_id, run->writer_id) != 0,
+                  "node %zu leaves a complete cluster", at + 1);
     cluster_kill(run->cluster, at);
     cluster_blank_disk(run->cluster, at);
     ck_assert_msg(run->has_lost_disk || find_newest_stored(run) == newest, "node %zu gives up the newest backup", at + 1);
-    cluster_start(run->cluster, at);
+    start_node(run, at);
 }
 
 /* Lets time pass, and then does what the event loop does after a turn. */
@@ -210,6 +250,12 @@ static void set_partition(struct cluster *cluster, uint64_t side, bool is_one_wa
     }
 }
 
+static void lose_disk(struct restores *run, size_t at) {
+    run->has_lost_disk = run->may_need_operator = true;
+    run->was_complete = run->writer_id[0] != '\0';
+    empty_directory(run, at);
+}
+
 static void run_step(struct restores *run, size_t present, bool loses_disk) {
     struct cluster *cluster = run->cluster;
     const size_t at = cluster_random(cluster, present);
@@ -229,8 +275,7 @@ static void run_step(struct restores *run, size_t present, bool loses_disk) {
         cluster_kill(cluster, at);
         cluster_lose_commit_index(cluster, at);
     } else if (loses_disk && !run->has_lost_disk && happens(run, FAULT_WIPE, 60)) {
-        run->has_lost_disk = run->may_need_operator = true;
-        empty_directory(run, at);
+        lose_disk(run, at);
     } else {
         member->hold_jobs = happens(run, FAULT_STALL, 8);
         member->hold_writes = happens(run, FAULT_STALL, 16);
@@ -287,7 +332,8 @@ static void follow_advice(struct restores *run) {
             empty_directory(run, i);
         } else if (cluster_node(run->cluster, i)->core == NULL) {
             run->cluster->members[i].options.replace = true;
-            cluster_restart(run->cluster, i);
+            stop_process(run, i);
+            start_node(run, i);
         }
     }
     for (size_t i = 0; run->writer_id[0] == '\0' && i < run->listed; i++) {
@@ -322,8 +368,28 @@ static void shorten_list(struct restores *run) {
     check_query(run, 0);
     stop_process(run, 0);
     run_processes(run, cluster_random(run->cluster, 4 * ELECTION_MS));
-    run->cluster->members[0].options.cluster = cluster_list(--run->listed);
+    run->given[0] = --run->listed;
     start_process(run, 0, false);
+}
+
+/* The last node joins while a member is cut off. It then loses its disk, and restores the same backup again. */
+static void join_late_and_restore_again(struct restores *run) {
+    struct cluster *cluster = run->cluster;
+    const size_t last = cluster->count - 1;
+    const uint64_t lagging = 1U << cluster_random(cluster, last);
+    run_processes(run, 10 * ELECTION_MS);
+    set_partition(cluster, lagging, false, cluster->refused);
+    run->files[last] = run->files[0];
+    start_process(run, last, false);
+    for (uint64_t ms = 0; ms < ADVICE_MS && run->writer_id[0] == '\0'; ms += STEP_MS) {
+        cluster_propose(cluster, last, PUT("b", "1"));
+        run_processes(run, STEP_MS);
+    }
+    lose_disk(run, last);
+    set_partition(cluster, lagging | 1U << last, false, cluster->refused);
+    start_process(run, last, true);
+    run_processes(run, cluster_random(cluster, 4 * ELECTION_MS));
+    end_faults(run, cluster->count);
 }
 
 static bool is_behind(struct restores *run, size_t at) {
@@ -366,16 +432,16 @@ void restores_run(const struct simulation_options *options, struct verdict *out_
     for (uint64_t version = 1; version <= versions; version++) {
         run.sources[version] = create_source(version, (uint32_t)cluster_random(cluster, 2));
     }
-    for (size_t i = 0; i < present; i++) {
+    for (size_t i = 0; i < cluster->count; i++) {
         struct node_options *node = &cluster->members[i].options;
+        ck_assert(mkdir(directories[i], 0700) == 0);
         run.files[i] =
             i == first || (!lacks_node && cluster_random(cluster, 3) != 0) ? 1 + cluster_random(cluster, versions) : 0;
         node->can_start_over = true;
-        node->snapshot_entries = 4 + cluster_random(cluster, 100);
-        if (run.files[i] == 0 && cluster_random(cluster, 3) == 0) {
-            node->join_url = cluster->members[first].url;
-            node->cluster.count = 0;
-        }
+        node->snapshot_entries = 4 + (i < present ? cluster_random(cluster, 100) : 0);
+        node->join_url =
+            i < present && run.files[i] == 0 && cluster_random(cluster, 3) == 0 ? cluster->members[first].url : NULL;
+        run.given[i] = node->join_url != NULL ? 0 : cluster->count;
         if (has_names) {
             snprintf(node->profile.name, sizeof node->profile.name, "name%zu", i + 1);
         }
@@ -394,7 +460,9 @@ void restores_run(const struct simulation_options *options, struct verdict *out_
     }
     out_verdict->at_end = true;
     end_faults(&run, present);
-    if (lacks_node) {
+    if (lacks_node && cluster->count > 3 && happens(&run, FAULT_WIPE, 2)) {
+        join_late_and_restore_again(&run);
+    } else if (lacks_node) {
         shorten_list(&run);
     }
     check_outcome(&run);

@@ -5,6 +5,7 @@
 #include "retries.h"
 
 #include <assert.h>
+#include <ftw.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <sys/mman.h>
@@ -162,6 +163,11 @@ static void judge(int status) {
     }
 }
 
+static int remove_entry(const char *path, const struct stat *status, int kind, struct FTW *place) {
+    (void)status, (void)kind, (void)place;
+    return remove(path);
+}
+
 void verdict_run(const struct simulation_options *options, struct verdict *out_verdict) {
     if (shared == NULL) {
         shared = mmap(NULL, sizeof *shared, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
@@ -169,10 +175,15 @@ void verdict_run(const struct simulation_options *options, struct verdict *out_v
     }
     *shared = (struct verdict){0};
     fflush(stdout);
+    char directory[64]; /* In memory if possible, because LevelDB syncs its files. */
+    snprintf(directory, sizeof directory, "%s/raftd-simulate-XXXXXX", access("/dev/shm", W_OK) == 0 ? "/dev/shm" : "/tmp");
+    const bool has_directory = options->restores && mkdtemp(directory) != NULL;
     pid_t child = fork();
     if (child == 0) {
         alarm(HANGS_SECONDS);
         if (options->restores) {
+            ck_assert(has_directory && chdir(directory) == 0);
+            starts_run(options);
             restores_run(options, shared);
         } else {
             run(options);
@@ -183,6 +194,9 @@ void verdict_run(const struct simulation_options *options, struct verdict *out_v
     if (child < 0 || waitpid(child, &status, 0) != child) {
         perror("simulate");
         exit(SIMULATION_USAGE);
+    }
+    if (has_directory) {
+        (void)nftw(directory, remove_entry, 8, FTW_DEPTH | FTW_PHYS);
     }
     judge(status);
     *out_verdict = *shared;

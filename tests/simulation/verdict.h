@@ -23,8 +23,10 @@ const char *simulation_end_name(enum simulation_end end);
 /* Runs one seed in a process of its own. */
 void verdict_run(const struct simulation_options *options, struct verdict *out_verdict);
 
-/* Runs one seed of --restores in this process, and sets the counts in `out_verdict`. */
+/* Runs one seed of --restores in this process, and sets the counts in `out_verdict`. Writes to the working directory. */
 void restores_run(const struct simulation_options *options, struct verdict *out_verdict);
+/* Runs the part of that seed that starts a member on a real data directory (starts.c). */
+void starts_run(const struct simulation_options *options);
 
 /* Tries to make the failure smaller, and answers the smallest one found: fewer steps, fewer kinds of faults. */
 void shrink(struct simulation_options *options, const struct verdict *failure, bool quiet);

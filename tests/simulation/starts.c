@@ -1,0 +1,240 @@
+/* --restores: the start of one member with etcd's options, on a real data directory. README.md lists the checks.
+ *
+ * Each start is a process that runs server/bootstrap and the store, and may die at any fsync. Only the readers of etcd's
+ * formats and the probes are replaced: no other member responds. A list is given by its size, and starts with this member.
+ */
+#include "verdict.h"
+
+#include "server/bootstrap/cluster_probe.h"
+#include "server/bootstrap/marks.h"
+#include "server/bootstrap/named_member.h"
+#include "server/etcd_backup/import.h"
+#include "server/etcd_backup/wal.h"
+
+#include <fcntl.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+enum { STARTS = 5, LIST_MAX = 4, SYNCS_MAX = 32, REVISION = 7, EXIT_KILLED = 100, EXIT_REJECTED };
+
+struct started {
+    struct storage_message message;
+    struct storage_state state;
+    struct node_options node;
+};
+
+/* Global, because the replaced functions have no context. */
+static struct {
+    uint64_t random;
+    bool is_directory; /* The source is a directory that etcd has restored, not a file. */
+    bool has_removed;  /* The snapshot records a removed member. */
+    size_t recorded;   /* The members in the snapshot. */
+    size_t given;      /* --initial-cluster; 0: none. */
+    bool keeps_list;
+    bool has_etcd_run;
+    time_t restores;     /* How often etcd has restored; also the time of its database. */
+    uint64_t syncs_left; /* The process dies at that fsync; 0: at none. */
+} world;
+
+static uint64_t choose(uint64_t bound) {
+    return random_next(&world.random) % bound;
+}
+
+/* -- Replaced functions -- */
+
+__typeof__(fsync) __wrap_fsync;
+int __wrap_fsync(int descriptor) {
+    (void)descriptor;
+    if (world.syncs_left > 0 && --world.syncs_left == 0) {
+        _exit(EXIT_KILLED);
+    }
+    return 0;
+}
+
+__typeof__(cluster_probe_fetch) __wrap_cluster_probe_fetch;
+bool __wrap_cluster_probe_fetch(const struct cluster_probe_request *request, cluster_probe_on_members *on_members,
+                                void *context, char out_text[CLUSTER_PROBE_TEXT_SIZE]) {
+    (void)request, (void)on_members, (void)context;
+    out_text[0] = '\0';
+    return true;
+}
+
+__typeof__(etcd_wal_read_restored) __wrap_etcd_wal_read_restored;
+bool __wrap_etcd_wal_read_restored(const char *directory, struct json_writer *out_members) {
+    (void)directory, (void)out_members;
+    return !world.has_etcd_run;
+}
+
+__typeof__(etcd_import_recognizes) __wrap_etcd_import_recognizes;
+bool __wrap_etcd_import_recognizes(const char *path) {
+    (void)path;
+    return true;
+}
+
+__typeof__(etcd_import_file) __wrap_etcd_import_file;
+struct etcd_import *__wrap_etcd_import_file(const char *path, const struct etcd_import_options *options,
+                                            struct storage_message *out_message) {
+    (void)path, (void)options, (void)out_message;
+    struct etcd_import *import = memory_alloc(sizeof *import);
+    *import = (struct etcd_import){.store = store_create(),
+                                   .is_directory = world.is_directory,
+                                   .removed_count = world.has_removed ? 1 : 0,
+                                   .head = {.id = {1, 1}, .machine = "etcd", .level = LEVEL_NEWEST}};
+    import->store->revision = REVISION;
+    json_write_array_begin(&import->members);
+    for (size_t i = 0; i < world.recorded; i++) {
+        char record[128];
+        snprintf(record, sizeof record, "{\"name\":\"m%zu\",\"peerURLs\":[\"http://m%zu:2380\"]}", i, i);
+        json_write_value(&import->members, json_span_of(record));
+    }
+    json_write_array_end(&import->members);
+    return import;
+}
+
+/* -- The process -- */
+
+/* Takes the steps of server/raftd.c up to node_create. Returns false with a message if one fails. */
+static bool run_bootstrap(struct started *out) {
+    static char *const lists[LIST_MAX + 1] = {NULL, "m0=http://m0:2380", "m1=http://m1:2380,m0=http://m0:2380",
+                                              "m0=http://m0:2380,m1=http://m1:2380,m2=http://m2:2380",
+                                              "m3=http://m3:2380,m2=http://m2:2380,m1=http://m1:2380,m0=http://m0:2380"};
+    struct options options = {.data_dir = "data",
+                              .machine = machine_etcd(),
+                              .restore_file = world.is_directory ? NULL : "snapshot.db",
+                              .member = {.name = "m0",
+                                         .peer_urls = "http://m0:2380",
+                                         .client_urls = "http://m0:2379",
+                                         .initial_cluster = lists[world.given],
+                                         .keeps_list = world.keeps_list}};
+    if (!named_member_prepare(&options, &out->message)) {
+        return false;
+    }
+    struct diagnostics diagnostics = {.descriptor = open("/dev/null", O_WRONLY | O_CLOEXEC)};
+    struct restore_check check = {0};
+    const struct restore_request request = {.file = options.restore_file,
+                                            .takes_over = options.member.takes_over,
+                                            .machine = options.machine,
+                                            .cluster = &options.cluster,
+                                            .id = options.id,
+                                            .check = &check};
+    struct storage *storage;
+    if (restore_prepare(&request, options.data_dir, &diagnostics, &out->message) != RESTORE_WELL ||
+        storage_open(options.data_dir, options.id, NULL, NULL, &storage, &out->message) != STORAGE_OK) {
+        return false;
+    }
+    const enum restore_end end = named_member_start(&options, request, &storage, &diagnostics, &out->message);
+    if (end != RESTORE_WELL && end != RESTORE_LEFT) {
+        return false;
+    }
+    storage_state(storage, &out->state);
+    out->node.cluster = options.cluster;
+    marks_load(options.data_dir, storage, options.has_list, &out->node);
+    return true;
+}
+
+/* Starts the member until it is not killed. Returns false if it rejects the start. `out` must be shared memory. */
+static bool start_member(const struct simulation_options *options, struct started *out) {
+    int status;
+    do {
+        const uint64_t syncs = choose(2) == 0 && !options->without[FAULT_CRASH] ? 1 + choose(SYNCS_MAX) : 0;
+        if (options->trace) {
+            printf("start | directory %d, recorded %zu, given %zu, keeps list %d, dies at fsync %" PRIu64 "\n",
+                   world.is_directory, world.recorded, world.given, world.keeps_list, syncs);
+            fflush(stdout);
+        }
+        const pid_t child = fork();
+        if (child == 0) {
+            world.syncs_left = syncs;
+            _exit(run_bootstrap(out) ? 0 : EXIT_REJECTED);
+        }
+        ck_assert(child > 0 && waitpid(child, &status, 0) == child && WIFEXITED(status));
+    } while (WEXITSTATUS(status) == EXIT_KILLED);
+    ck_assert(WEXITSTATUS(status) == 0 || WEXITSTATUS(status) == EXIT_REJECTED);
+    return WEXITSTATUS(status) == 0;
+}
+
+/* -- The operator -- */
+
+static void restore_with_etcd(void) {
+    world.restores++;
+    const struct timespec times[] = {{.tv_sec = world.restores}, {.tv_sec = world.restores}};
+    ck_assert(mkdir("data/member", 0700) == 0 && mkdir("data/member/snap", 0700) == 0);
+    const int database = creat("data/member/snap/db", 0600);
+    ck_assert(database >= 0 && futimens(database, times) == 0 && close(database) == 0);
+}
+
+/* Makes etcd's directory and the store disagree. Returns words of the expected rejection. */
+static const char *mix_up_directories(void) {
+    switch (choose(4)) {
+    case 0:
+        ck_assert(rename("data", "old") == 0 && mkdir("data", 0700) == 0 && rename("old/member", "data/member") == 0);
+        return "member is outdated";
+    case 1:
+        ck_assert(rename("data/member", "old") == 0);
+        restore_with_etcd();
+        return "a snapshot was restored into";
+    case 2:
+        ck_assert(utimensat(AT_FDCWD, "data/member/snap/db", NULL, 0) == 0);
+        return "it was copied";
+    default:
+        world.has_etcd_run = true;
+        return "etcd has run";
+    }
+}
+
+/* -- Checks -- */
+
+/* Returns the list that "Members after a restore" in docs/etcd-differences.md promises. */
+static size_t predict_list(void) {
+    if (world.keeps_list) {
+        return world.given > 0 ? world.given : 1;
+    }
+    return world.given > world.recorded && !world.has_removed && !world.is_directory ? world.given : world.recorded;
+}
+
+static void check_list(const struct members *list, size_t expected) {
+    ck_assert_msg(list->count == expected, "the member awaits %zu members instead of %zu", list->count, expected);
+    for (size_t i = 0; i < expected; i++) {
+        ck_assert_ptr_nonnull(members_find_by_name(list, (char[]){'m', (char)('0' + i), '\0'}));
+    }
+}
+
+void starts_run(const struct simulation_options *options) {
+    struct started *started = mmap(NULL, sizeof *started, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    ck_assert(started != MAP_FAILED && mkdir("data", 0700) == 0);
+    world.random = options->seed;
+    world.is_directory = choose(2) == 0;
+    world.has_removed = choose(2) == 0;
+    world.recorded = 1 + choose(LIST_MAX);
+    world.given = choose(LIST_MAX + 1);
+    world.keeps_list = choose(4) == 0;
+    if (world.is_directory) {
+        restore_with_etcd();
+    }
+    size_t awaited = predict_list();
+    const uint64_t version = awaited > 1 ? REVISION : 0;
+    struct storage_identity first = {0};
+    for (uint64_t i = 0, count = 1 + choose(STARTS); i < count; i++) {
+        ck_assert_msg(start_member(options, started), "the member does not start: %s", started->message.text);
+        first = i == 0 ? started->state.identity : first;
+        ck_assert_msg(strcmp(first.cluster_id, started->state.identity.cluster_id) == 0, "a backup is restored twice");
+        ck_assert_msg(started->state.snapshot.length > 0, "the member starts without the backup");
+        ck_assert_msg(started->node.founding == NODE_FOUNDING_RESTORED && started->node.provisional.version == version,
+                      "a restored store has no record");
+        check_list(&started->node.cluster, awaited);
+        if (i + 2 == count && choose(3) == 0) {
+            world.keeps_list = true;
+            world.given = awaited = 1 + choose(awaited);
+        } else if (choose(3) == 0) {
+            world.given = 0;
+        }
+    }
+    if (world.is_directory) {
+        const char *words = mix_up_directories();
+        ck_assert_msg(!start_member(options, started) && strstr(started->message.text, words) != NULL,
+                      "the start is not rejected with '%s'", words);
+    }
+    munmap(started, sizeof *started);
+}
