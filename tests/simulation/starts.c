@@ -149,7 +149,8 @@ static bool start_member(const struct simulation_options *options, struct starte
             world.syncs_left = syncs;
             _exit(run_bootstrap(out) ? 0 : EXIT_REJECTED);
         }
-        ck_assert(child > 0 && waitpid(child, &status, 0) == child && WIFEXITED(status));
+        ck_assert(child > 0 && waitpid(child, &status, 0) == child);
+        ck_assert_msg(WIFEXITED(status), "the start crashes with signal %d", WTERMSIG(status));
     } while (WEXITSTATUS(status) == EXIT_KILLED);
     ck_assert(WEXITSTATUS(status) == 0 || WEXITSTATUS(status) == EXIT_REJECTED);
     return WEXITSTATUS(status) == 0;
