@@ -76,6 +76,12 @@ void file_close(int descriptor) {
     errno = error;
 }
 
+bool file_exists(const char *directory, const char *name) {
+    char path[PATH_MAX];
+    struct stat status;
+    return snprintf(path, sizeof path, "%s/%s", directory, name) < (int)sizeof path && stat(path, &status) == 0;
+}
+
 bool file_sync_parent(const char *path) {
     char copy[PATH_MAX];
     snprintf(copy, sizeof copy, "%s", path);

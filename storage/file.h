@@ -22,6 +22,8 @@ bool file_replace(int directory, const char *name, const char *temporary, const 
 
 /* Syncs the directory that contains `path`. */
 bool file_sync_parent(const char *path);
+/* Returns true if `directory` has the entry `name`. A failed lookup sets errno. */
+bool file_exists(const char *directory, const char *name);
 
 /* Calls `each` with every name in an open directory. */
 bool file_each_name(int directory, void (*each)(void *context, int directory, const char *name), void *context);

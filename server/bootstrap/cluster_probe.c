@@ -62,15 +62,10 @@ static void on_response(void *context, uint64_t token, enum transport_end end, c
 
 static void send_probe(const struct cluster_probe *probes, const struct cluster_probe_request *request,
                        struct transport transport, size_t i) {
-    struct message_request probe;
-    probe.kind = MESSAGE_PROBE;
-    probe.round = i + 1;
+    struct message_request probe = {.kind = MESSAGE_PROBE, .round = i + 1, .probe = {.machine = request->machine}};
     probe.address = (struct message_address){.from = request->self->node_id, .to = probes->list[i].member->id};
     memcpy(probe.address.from_incarnation, request->self->incarnation, sizeof probe.address.from_incarnation);
     probe.probe.list = *request->list;
-    probe.probe.machine = request->machine;
-    probe.traced_count = 0;
-    probe.probe.level = 0;
     transport.send(transport.context, probes->list[i].member->url, &probe, CLUSTER_PROBE_TIMEOUT_MS, i);
 }
 

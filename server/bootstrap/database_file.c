@@ -47,13 +47,10 @@ static bool load(const char *path, FILE *file, const struct machine *machine, vo
         return fail(out_message, "it is too large for this machine's memory. Add memory, or shrink it with VACUUM");
     }
     struct json_writer why = {0};
-    bool loaded = machine->restore(state, (struct machine_input){read_file, file}, applier_output(&why)) ||
-                  fail(out_message, "%.*s", (int)why.size, why.data);
+    bool loaded = machine->restore(state, (struct machine_input){read_file, file}, applier_output(&why));
+    json_write_bytes(&why, "", 1); /* Terminates the text. */
+    loaded = loaded || fail(out_message, "%s", shell_damage_explain(path, why.data));
     json_writer_discard(&why);
-    const char *cause = loaded ? NULL : shell_damage_explain(path, NULL);
-    if (cause != NULL) {
-        fail(out_message, "it %s", cause);
-    }
     return check_complete(path, file, &status, out_message) && loaded; /* An incomplete file may seem damaged. */
 }
 

@@ -24,10 +24,7 @@ static int open_directory(const char *path) {
 }
 
 bool marks_has(const char *directory, enum mark mark) {
-    int descriptor = open_directory(directory);
-    bool exists = descriptor >= 0 && faccessat(descriptor, names[mark], F_OK, 0) == 0;
-    file_close(descriptor);
-    return exists;
+    return directory != NULL && file_exists(directory, names[mark]);
 }
 
 bool marks_set_text(const char *directory, enum mark mark, struct json_span text, struct storage_message *out_message) {

@@ -17,6 +17,7 @@
 #include "server/sessions/sessions.h"
 #include "storage/directory.h"
 #include "storage/failure.h"
+#include "storage/file.h"
 #include "storage/identity.h"
 #include "storage/snapshot/sqlite_file.h"
 
@@ -34,20 +35,6 @@ enum {
     SIGNAL_CHECK_BYTES = 4 << 20, /* The work between two checks for a signal. */
     MEMORY_PERCENT = 80           /* The share of the process's memory beyond which a state cannot be served. */
 };
-
-/* Returns false with a message if `directory` is a data directory of etcd. */
-static bool check_not_etcd_directory(const char *directory, struct storage_message *out_message) {
-    if (!etcd_is_data_directory(directory)) {
-        return true;
-    }
-    failure_tell(
-        out_message, STORAGE_UNUSABLE,
-        "%.150s is a data directory of etcd. raftd takes one over only if `snapshot restore` has made it and etcd "
-        "has not run since, with etcd's options and no --restore. Otherwise start etcd, run `etcdctl snapshot save "
-        "FILE`, stop etcd, move the directory away, and start raftd with --restore FILE",
-        directory);
-    return false;
-}
 
 /* -- A snapshot in etcd's format -- */
 
@@ -422,23 +409,21 @@ static enum restore_end found_cluster(const struct restore_request *request, str
                                       struct storage_message *out_message) {
     struct snapshot_directory *directory;
     struct storage_snapshot snapshot;
-    char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1];
-    if (!new_cluster_id(cluster_id, out_message) ||
+    struct node_provisional record = {.version = request->cluster->count > 1 ? request->check->revision : 0};
+    if (!new_cluster_id(record.cluster_id, out_message) ||
         snapshot_directory_open(storage_directory(storage), &state->snapshot, &directory, out_message) != STORAGE_OK) {
         return RESTORE_FAILED;
     }
-    bool copied = copy_backup(request, state, cluster_id, directory, &snapshot, out_message);
+    bool copied = copy_backup(request, state, record.cluster_id, directory, &snapshot, out_message);
     snapshot_directory_close(directory);
-    struct node_provisional record = {.version = request->cluster->count > 1 ? request->check->revision : 0};
-    memcpy(record.cluster_id, cluster_id, sizeof record.cluster_id);
     const struct members *awaited = request->keeps_cluster ? request->cluster : &(struct members){0};
     if (!copied || !marks_set_members(storage_directory(storage), MARK_AWAITED, request->cluster, out_message) ||
         !marks_set_provisional(storage_directory(storage), &record, awaited, out_message) ||
-        !write_cluster(storage, cluster_id, &snapshot, out_message)) {
+        !write_cluster(storage, record.cluster_id, &snapshot, out_message)) {
         return RESTORE_FAILED;
     }
     diagnostics_write(diagnostics, DIAGNOSTICS_INFO, "restore", "creates cluster %s from %s, as of index %" PRIu64,
-                      cluster_id, request->file, snapshot.id.index);
+                      record.cluster_id, request->file, snapshot.id.index);
     if (request->cluster->count == 1 && request->check->member_count > 1) {
         diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore",
                           "the backup has %zu members, but this node lists no other, so it is a cluster of its own. Any "
@@ -480,15 +465,9 @@ enum restore_end restore_check_file(const struct restore_request *request, const
     return RESTORE_WELL;
 }
 
-static bool has_file(const char *directory, const char *name) {
-    char path[4096];
-    snprintf(path, sizeof path, "%s/%s", directory, name);
-    return access(path, F_OK) == 0;
-}
-
 enum restore_end restore_prepare(const struct restore_request *request, const char *directory,
                                  const struct diagnostics *diagnostics, struct storage_message *out_message) {
-    if (has_file(directory, IDENTITY_NAME)) {
+    if (file_exists(directory, IDENTITY_NAME)) {
         return RESTORE_WELL;
     }
     if (request->takes_over) {
@@ -497,10 +476,16 @@ enum restore_end restore_prepare(const struct restore_request *request, const ch
         enum restore_end end = restore_check_file(request, diagnostics, out_message);
         return end != RESTORE_WELL || takeover_mark(directory, out_message) ? end : RESTORE_FAILED;
     }
-    if (!check_not_etcd_directory(directory, out_message)) {
+    if (etcd_is_data_directory(directory)) {
+        failure_tell(
+            out_message, STORAGE_UNUSABLE,
+            "%.150s is a data directory of etcd. raftd takes one over only if `snapshot restore` has made it and etcd "
+            "has not run since, with etcd's options and no --restore. Otherwise start etcd, run `etcdctl snapshot save "
+            "FILE`, stop etcd, move the directory away, and start raftd with --restore FILE",
+            directory);
         return RESTORE_FAILED;
     }
-    bool is_unused = !has_file(directory, DIRECTORY_LOCK); /* A custom store has a lock file, but no identity file. */
+    bool is_unused = !file_exists(directory, DIRECTORY_LOCK); /* A custom store has a lock file, but no identity file. */
     return is_unused && request->file != NULL ? restore_check_file(request, diagnostics, out_message) : RESTORE_WELL;
 }
 

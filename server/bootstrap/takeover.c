@@ -6,6 +6,7 @@
 #include "server/etcd_backup/import.h"
 #include "server/etcd_backup/wal.h"
 #include "storage/directory.h"
+#include "storage/file.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -40,9 +41,7 @@ bool takeover_prepare(struct options *options, bool has_store, struct storage_me
     const bool is_restored = etcd_wal_read_restored(directory, &members);
     json_writer_discard(&members);
     char snap[PATH_MAX];
-    char creating[PATH_MAX]; /* Exists if the node was interrupted in storage_renew. */
     snprintf(snap, sizeof snap, "%s/" DIRECTORY_ETCD, directory);
-    snprintf(creating, sizeof creating, "%s/" DIRECTORY_CREATING, directory);
     const bool is_used = is_restored && marks_has(snap, MARK_TAKEOVER);
     const bool has_changed = has_store && !(is_restored && marks_has_text(directory, MARK_TAKEOVER, stamp));
     if (has_changed && is_used) {
@@ -61,7 +60,8 @@ bool takeover_prepare(struct options *options, bool has_store, struct storage_me
                     is_restored ? "move everything else away"
                                 : "save a snapshot from etcd, and restore it into an empty directory");
     }
-    if (is_used && !has_store && access(creating, F_OK) != 0) {
+    /* DIRECTORY_CREATING exists if the node was interrupted in storage_renew. */
+    if (is_used && !has_store && !file_exists(directory, DIRECTORY_CREATING)) {
         return fail(
             out_message,
             "%.150s/member is outdated: raftd has taken it over, and its own files beside it are missing. Copy or mount the "

@@ -13,6 +13,7 @@
 #include "storage/bytes.h"
 #include "storage/directory.h"
 #include "storage/failure.h"
+#include "storage/file.h"
 #include "storage/snapshot/shell_damage.h"
 #include "storage/snapshot/snapshot_format.h"
 
@@ -400,16 +401,10 @@ enum { CHUNK_BYTES = 256 * 1024, SECTOR_BYTES = 512 };
 
 #define SAVE_ADVICE "Start etcd, run `etcdctl snapshot save FILE`, and use that file"
 
-static bool has_entry(const char *directory, const char *name) {
-    char path[PATH_MAX];
-    struct stat status;
-    return snprintf(path, sizeof path, "%s/%s", directory, name) < (int)sizeof path && stat(path, &status) == 0;
-}
-
 bool etcd_is_data_directory(const char *path) {
     /* etcd lets no other user enter `member`. */
-    return (has_entry(path, "member") && (has_entry(path, DIRECTORY_ETCD) || errno == EACCES)) ||
-           has_entry(path, "member/wal") || has_entry(path, "snap/db");
+    return (file_exists(path, "member") && (file_exists(path, DIRECTORY_ETCD) || errno == EACCES)) ||
+           file_exists(path, "member/wal") || file_exists(path, "snap/db");
 }
 
 bool etcd_import_recognizes(const char *path) {
