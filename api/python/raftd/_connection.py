@@ -69,7 +69,7 @@ class Connection:
         """Sends a POST, or a GET if there is no body. Returns when the head of the response has arrived."""
         self.idle = False
         self._set_deadline(deadline)
-        # A node may reject a large body and close the connection without reading it. Its response has the reason.
+        # A node or proxy may reject a large body and close the connection without reading it. Its response has the reason.
         with suppress(ConnectionError, ssl.SSLEOFError):
             self._http.request("GET" if body is None else "POST", self._node.path + target, body, headers)
         self._set_deadline(deadline)

@@ -74,8 +74,7 @@ class KeysTest(ClientTest):
     def test_errors_of_the_node(self):
         self.assertEqual(self.fails(raftd.Rejected, "invalid_command", self.db.propose, {"op": "ptu"}).status, 422)
         self.assertEqual(len(self.rig.requests()), 1)
-        for size in (2 << 20, 40 << 20):
-            self.fails(raftd.Rejected, "too_large", self.direct.put, "k", "x" * size)
+        self.fails(raftd.Rejected, "too_large", self.direct.put, "k", "x" * (2 << 20))
 
     def test_invalid_arguments_send_nothing(self):
         db, cycle = self.db, []

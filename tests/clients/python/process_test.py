@@ -6,6 +6,7 @@ import socket
 import subprocess
 import sys
 import threading
+from unittest import mock
 
 import raftd
 from harness import DEADLINE
@@ -13,6 +14,7 @@ from support import ClientTest, problem, start, until_synced
 
 
 class ProcessTest(ClientTest):
+    @mock.patch("raftd._stream.MAX_SILENCE", 600)
     def test_close_ends_everything(self):
         lock, mirror = self.db.lock("l", ttl=600), self.db.mirror("p/")
         blocked, idle = self.db.watch("w"), self.db.watch("w")
@@ -26,7 +28,8 @@ class ProcessTest(ClientTest):
         for match in ("silent", "paused", "key=taken"):
             self.wait_requests(match)
         threads = [lock._thread, mirror._thread]
-        self.db.close()
+        self.rig.silence()
+        start(self.db.close)()
         self.db.close()
         self.assertEqual([thread for thread in threads if thread.is_alive()], [])
         self.wait_disconnected()

@@ -2,10 +2,11 @@
 
 import itertools
 import re
+import socket
 from unittest import mock
 
 import raftd
-from support import ClientTest, dead_url, problem
+from support import ClientTest, dead_url, problem, start
 
 
 def without_pauses():
@@ -66,6 +67,14 @@ class OutcomeTest(ClientTest):
         self.rig.fault(status=307, forward=False, headers={"Location": self.rig.urls[0] + "/v1/propose"})
         self.assertEqual(self.fails(raftd.Rejected, "bad_response", self.db.put, "k", 1).status, 307)
         self.assertIsNone(self.db.get("k"))
+
+    def test_rejection_is_read_although_the_body_was_not(self):
+        with socket.create_server(("127.0.0.1", 0)) as server:
+            write = start(self.client(f"http://127.0.0.1:{server.getsockname()[1]}").put, "k", "x" * (16 << 20))
+            with server.accept()[0] as peer:
+                peer.recv(1)
+                peer.sendall(b"HTTP/1.1 413 Too Large\r\nContent-Length: 0\r\n\r\n")
+            self.assertEqual(self.fails(raftd.Rejected, "bad_response", write).status, 413)
 
     def test_only_a_raw_command_loses_its_result_to_a_large_value(self):
         large = "x" * 1_100_000
