@@ -67,6 +67,7 @@ cluster: all ## start three nodes on ports 8001-8003 (PORT=9001: 9001-9003); Ctr
 # -- What else there is to make ---------------------------------------------------------------------------------------------
 include server/make/machines.mk
 include server/make/install.mk
+include server/make/clients.mk
 # An image is built without the tests.
 -include tests/tests.mk
 

@@ -233,7 +233,12 @@ test-all: test sanitized-tests soak ## run the long tests, too: simulation, fuzz
 	@tests/cluster/upgrade/run
 	@$(MAKE) --no-print-directory small-nodes
 	@tests/packaging/kubernetes/run
+	@$(MAKE) --no-print-directory client-tests
 	@.ci/browser $(BUILD)/raftd
+
+.PHONY: client-tests
+client-tests: all | $(SETUP)-clients ## test the clients for Python and JavaScript, and their packages
+	@RAFTD=$(BUILD)/raftd tests/clients/run
 
 .PHONY: kubernetes-test
 kubernetes-test: all ## run unmodified kube-apiservers on raftd, and raftd on Kubernetes; without micromamba, the first time builds them, which takes ten minutes or more

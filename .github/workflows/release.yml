@@ -1,4 +1,5 @@
-# A tag such as v0.5.0 creates a draft release with the files of `make dist` and `make dist-image`. .ci/run tests each target of make here.
+# A tag such as v0.5.0 creates a draft release with the files of `make dist`, `make dist-clients` and `make dist-image`.
+# .ci/run tests each target of make here.
 name: Release
 
 on:
@@ -27,6 +28,8 @@ jobs:
       - name: Compare the tag with VERSION
         run: test "$GITHUB_REF_NAME" = "v$(cat VERSION)"
       - run: make dist
+      - run: make dist-clients
+        if: runner.arch == 'X64' # They are the same for all architectures.
       - uses: actions/upload-artifact@v4
         with:
           name: packages-${{ matrix.runner }}

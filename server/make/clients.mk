@@ -1,0 +1,18 @@
+# The packages of the clients for Python and JavaScript. Each is built from a copy, so that the tools leave nothing in the tree.
+.PHONY: dist-clients dist-python dist-javascript
+dist-clients: dist-python dist-javascript ## write the packages of both clients to build/dist (DIST=)
+
+# Debian's interpreter has the modules that .ci/setup installs.
+WHEEL_PYTHON ?= $(or $(wildcard /usr/bin/python3),python3)
+copy_client = rm -rf $(BUILD)/clients/$(1) && mkdir -p $(BUILD)/clients/$(1) $(DIST) && cp -R LICENSE $(2) $(BUILD)/clients/$(1)
+check_version = grep -q 'version.* "$(VERSION)"' $(1) || { echo '$(1): the version must be $(VERSION), as in VERSION' >&2; exit 1; }
+
+dist-python: | $(SETUP)-wheel ## write the wheel of the Python client to build/dist
+	@$(call check_version,api/python/raftd/__init__.py)
+	@$(call copy_client,python,$(addprefix api/python/,README.md pyproject.toml raftd))
+	SOURCE_DATE_EPOCH=$(SOURCE_DATE_EPOCH) $(WHEEL_PYTHON) -m pip wheel --quiet --no-index --no-build-isolation -w $(DIST) $(BUILD)/clients/python
+
+dist-javascript: | $(SETUP)-npm ## write the npm package of the JavaScript client to build/dist
+	@$(call check_version,api/javascript/package.json)
+	@$(call copy_client,javascript,api/javascript/*)
+	npm pack --offline --no-update-notifier --loglevel warn --pack-destination $(DIST) '$(abspath $(BUILD)/clients/javascript)'

@@ -1,0 +1,97 @@
+"""Builds the packages of both clients, installs them outside the checkout, and runs the manual's examples with them."""
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+from rig import Rig
+
+ROOT = Path(__file__).resolve().parents[2]
+VERSION = (ROOT / "VERSION").read_text().strip()
+LICENSE = (ROOT / "LICENSE").read_text()
+
+
+def examples(language):
+    """Returns the manual's ten lines, and the later examples, which use a client `db`."""
+    first, *others = re.findall(rf"^```{language}\n(.*?)^```$", (ROOT / "docs/clients.md").read_text(), re.MULTILINE | re.DOTALL)
+    return first, others
+
+
+class InstallTest(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(tempfile.mkdtemp(prefix="raftd-install-"))
+        self.addCleanup(shutil.rmtree, self.folder)
+        rig = Rig(1)
+        self.addCleanup(rig.close)
+        self.environment = {name: value for name, value in os.environ.items() if not name.startswith(("PYTHON", "MAKE", "GIT_", "RAFTD_"))}
+        self.environment["RAFTD_URLS"] = rig.urls[0]
+
+    def call(self, *command, status=0):
+        result = subprocess.run(command, cwd=self.folder, env=self.environment, capture_output=True, text=True, timeout=150, check=False)
+        self.assertEqual(result.returncode, status, f"{command}\n{result.stdout}{result.stderr}")
+        return result.stdout + result.stderr
+
+    def write(self, name, text):
+        (self.folder / name).write_text(text)
+        return name
+
+    def make(self, *arguments, status=0):
+        return self.call("make", "-C", ROOT, f"DIST={self.folder}/dist", *arguments, status=status)
+
+    def check_ten_lines(self, interpreter, name, text):
+        self.assertLessEqual(len(text.splitlines()), 10)
+        output = self.call(interpreter, self.write(name, text))
+        self.assertRegex(output, r"\A\{ ?'?workers'?: 8, '?debug'?: [Tt]rue ?\} 1\n0 (\d+)\n1 \1\n2 \1\n\Z")
+
+    def install_python(self, source):
+        """Installs into a virtual environment that uses the system's pip and setuptools. Returns its interpreter."""
+        self.call(sys.executable, "-m", "venv", "--without-pip", "--system-site-packages", "venv")
+        python = self.folder / "venv/bin/python"
+        self.call(python, "-m", "pip", "install", "--no-index", "--no-build-isolation", "--no-cache-dir", source)
+        self.assertEqual([file.read_text() for file in self.folder.glob(f"venv/lib/**/raftd_client-{VERSION}.dist-info/**/LICENSE")], [LICENSE])
+        self.check_ten_lines(python, "first.py", examples("python")[0])
+        return python
+
+    def test_python_from_the_wheel(self):
+        self.make("dist-python")
+        python = self.install_python(f"dist/raftd_client-{VERSION}-py3-none-any.whl")
+        self.call(python, self.write("others.py", "import raftd\ndb = raftd.Client()\n" + "".join(examples("python")[1])))
+        self.write("wrong.py", "import raftd\nraftd.Client().put('k', 1, ttl='1s')\n")
+        errors = self.call("mypy", "--strict", "--no-error-summary", "--python-executable", python, "first.py", "others.py", "wrong.py", status=1)
+        self.assertRegex(errors, r"\Awrong.py:2: .*ttl.*\n\Z")
+
+    def test_python_from_a_git_url(self):
+        shutil.copytree(ROOT / "api/python", self.folder / "clone/api/python")
+        for command in (["init"], ["add", "."], ["commit", "--no-gpg-sign", "-m", "release"], ["tag", "--no-sign", f"v{VERSION}"]):
+            self.call("git", "-C", "clone", "-c", "user.name=test", "-c", "user.email=test@example.invalid", *command)
+        self.install_python(f"git+file://{self.folder}/clone@v{VERSION}#subdirectory=api/python")
+
+    def test_javascript(self):
+        self.make("dist-javascript")
+        self.write("package.json", "{}")
+        self.call("npm", "install", "--offline", "--no-audit", "--no-update-notifier", "--cache", "cache", f"./dist/raftd-client-{VERSION}.tgz")
+        package = self.folder / "node_modules/raftd-client"
+        self.assertEqual((package / "LICENSE").read_text(), LICENSE)
+        self.assertNotIn("dependencies", json.loads((package / "package.json").read_text()))
+        first, others = examples("js")
+        self.check_ten_lines("node", "first.mjs", first)
+        start = 'import { Client } from "raftd-client";\nconst db = new Client();\n'
+        self.call("node", self.write("others.mjs", start + "".join(others) + "await db.close();\n"))
+        self.write("wrong.mts", start + 'await db.put("k", 1, { ttl: 1 });\n')
+        errors = self.call("tsc", "--strict", "--noEmit", "--skipDefaultLibCheck", "--module", "node16", "--target", "es2022",
+                           self.write("first.mts", first), self.write("others.mts", start + "".join(others)), "wrong.mts", status=2)
+        self.assertEqual(re.findall(r"^(\S+)\((\d+),", errors, re.MULTILINE), [("wrong.mts", "3")], errors)
+
+    def test_no_package_is_built_with_another_version(self):
+        errors = self.make("-k", "dist-clients", "VERSION=9.9.9", f"BUILD={self.folder}/build", status=2)
+        self.assertEqual(errors.count("the version must be 9.9.9"), 2)
+
+
+if __name__ == "__main__":
+    unittest.main()
