@@ -139,14 +139,14 @@ export interface Mirror<T = any> extends ReadonlyMap<string, T> {
   sync(options?: CallOptions): Promise<void>;
   /** Waits for a change since `changed` last returned. Returns false once closed, or after `timeoutMs`, which has no default. */
   changed(options?: CallOptions): Promise<boolean>;
-  /** Stops the updates. Later reads throw `Rejected`. */
+  /** Stops the updates. The last state stays readable. */
   close(): void;
 }
 
 export interface Lock {
   /** The fencing token: each later holder has a higher one. */
   readonly fence: number;
-  /** Aborts when the block must stop: the lock is lost, or the caller's signal has aborted. Needs a running event loop. */
+  /** Aborts when the block must stop: the lock is lost or released, or the caller's signal has aborted. */
   readonly signal: AbortSignal;
 }
 

@@ -61,13 +61,17 @@ export class Mirror {
       if (hasChanged) this.#reportedVersion = this.#version;
       return hasChanged;
     } catch (error) {
-      if (error instanceof Rejected && error.code === "closed") return false;
+      if (this.#isClosed) return false;
       throw error;
     }
   }
 
   close() {
     this.#scope.abort(new Rejected("closed", "the mirror is closed"));
+  }
+
+  get #isClosed() {
+    return this.#scope.signal.reason?.code === "closed";
   }
 
   async #followStream() {
@@ -130,7 +134,7 @@ export class Mirror {
   // -- ReadonlyMap. Iterators use a snapshot, so that a loop that awaits still sees one state. --
 
   get #current() {
-    this.#scope.signal.throwIfAborted();
+    if (!this.#isClosed) this.#scope.signal.throwIfAborted();
     return this.#copy;
   }
 

@@ -1,0 +1,118 @@
+// Processes, the environment and TLS.
+import { execFile } from "node:child_process";
+import { getEventListeners, once } from "node:events";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { inspect, promisify } from "node:util";
+import { startRig } from "../rig.mjs";
+import { check, collect, Conflict, equal, hold, mustNotRun, Rejected, rejects, repeat, TOKEN } from "../support.mjs";
+
+export const rigOptions = { count: 1, tokens: [`write ${TOKEN}`] };
+
+/** Runs a program with a client `db` in a new process, which must exit by itself and without a warning. Returns its output. */
+async function runProgram(urls, source, variables) {
+  const head = `import { Client, hold, repeat, waitFor } from "${new URL("../support.mjs", import.meta.url)}"; const db = new Client();`;
+  const options = { env: { ...process.env, RAFTD_URLS: urls.join(", "), RAFTD_TOKEN: TOKEN, ...variables }, timeout: 40_000 };
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", head + source], options);
+  equal(stderr, "");
+  return stdout.trim();
+}
+
+const PYTHON_HOLDER = `
+import raftd, sys
+try:
+    with raftd.Client(sys.argv[1], token="${TOKEN}") as db, db.lock("l", wait=0) as lock:
+        print(lock.fence, flush=True)
+        sys.stdin.read()
+except raftd.Conflict:
+    sys.exit(4)`;
+
+/** Returns functions that each start a process. It prints its fence and holds the lock until its input ends, or exits with 4. */
+function listOtherHolders(url) {
+  const env = { ...process.env, RAFTCTL_TOKEN: TOKEN, PYTHONPATH: fileURLToPath(new URL("../../../../api/python", import.meta.url)) };
+  const raftctl = join(dirname(process.env.RAFTD), "raftctl");
+  return [
+    ["python3", "-B", "-c", PYTHON_HOLDER, url],
+    [raftctl, "lock", "--endpoints", url, "--timeout", "0s", "l", "--", "sh", "-c", "echo $RAFTCTL_LOCK_TOKEN; cat"],
+  ].map(([program, ...rest]) => () => promisify(execFile)(program, rest, { env, timeout: 40_000 }));
+}
+
+export const tests = {
+  async "the locks of JavaScript, Python and raftctl exclude each other"({ db, urls }) {
+    const others = listOtherHolders(urls[0]);
+    const checkAllExcluded = async () => {
+      await rejects(db.lock("l", mustNotRun, { waitMs: 0 }), Conflict, "locked");
+      await Promise.all(others.map((start) => rejects(start(), Error, 4)));
+    };
+    await db.lock("l", checkAllExcluded);
+    for (const start of others) {
+      const holder = start();
+      const [fence] = await once(holder.child.stdout, "data");
+      const next = hold(db, "l");
+      await checkAllExcluded();
+      holder.child.stdin.end();
+      const [lock] = await Promise.all([next, holder]);
+      check(lock.fence > Number(fence));
+      await lock.release();
+    }
+  },
+
+  async "close leaves nothing that keeps the process alive"({ urls }) {
+    const source = `
+      const { signal } = await hold(db, "l", { ttlMs: 600_000 });
+      await repeat(20, () => db.add("n", 1, { signal }));
+      hold(db, "l", { waitMs: 600_000 }).catch(() => {});
+      const [mirror] = await repeat(12, () => db.mirror(""));
+      mirror.changed({ timeoutMs: 600_000 });
+      await db.watch("n").next();
+      await db.close();
+      console.log(process.getActiveResourcesInfo().includes("Timeout"));`;
+    equal(await runProgram(urls, source), "false");
+  },
+
+  async "a lock is lost after a suspension, which only the wall clock counts"({ urls }) {
+    const source = `
+      const suspend = () => {
+        const { now } = Date;
+        Date.now = () => now() + 480_000;
+      };
+      for (const block of [suspend, ({ signal }) => (suspend(), waitFor(() => signal.aborted))]) {
+        await db.lock("l", block, { ttlMs: 600_000 }).catch((error) => console.log(error.name));
+      }`;
+    equal(await runProgram(urls, source), "LockLost\nLockLost");
+  },
+
+  async "calls remove their listeners"({ db }) {
+    const { signal } = new AbortController();
+    await db.update("k", () => 1, { signal });
+    await rejects(db.propose({}, { signal }), Rejected);
+    await collect(db.list("", { signal }));
+    await db.lock("l", () => {}, { signal });
+    await (await db.mirror("", { signal })).sync({ signal });
+    for await (const { type } of db.watch("k", { signal })) if (type === "synced") break;
+    equal(getEventListeners(signal, "abort").length, 0);
+  },
+
+  async "the token appears only in its header"({ connect, requests }) {
+    const token = "a-wrong-and-secret-token";
+    const db = connect({ token, headers: { "X-Trace": "7" } });
+    const error = await rejects(db.put("k", 1), Rejected, "unauthorized");
+    const [{ path, headers }] = await requests();
+    check(!inspect([db, error, path], { depth: null, showHidden: true }).includes(token));
+    equal([headers.authorization, headers["x-trace"]], [`Bearer ${token}`, "7"]);
+  },
+
+  async "a call fails at once if no certificate is valid"({ connect, urls: plain }) {
+    const rig = await startRig({ count: 1, tls: true });
+    try {
+      const { urls, ca } = rig.addresses;
+      const db = connect({ urls: [...urls, ...urls], timeoutMs: 600_000 });
+      const calls = [db.add("n"), db.watch("n").next(), db.mirror("")];
+      await repeat(calls.length, (i) => rejects(calls[i], Rejected, "bad_certificate"));
+      equal(await connect({ urls: [...urls, ...plain] }).add("n"), 1);
+      equal(await runProgram(urls, 'console.log(await db.add("n"))', { NODE_EXTRA_CA_CERTS: ca }), "1");
+    } finally {
+      await rig.close();
+    }
+  },
+};

@@ -1,0 +1,170 @@
+// Watches and mirrors.
+import { Rejected, Unavailable } from "../support.mjs";
+import { check, collect, equal, IN_BROWSER, PAGE_HEADERS, problem, readChanges, rejects, repeat, TOKEN, waitFor } from "../support.mjs";
+
+const REVOKED = "token-that-gets-revoked";
+export const rigOptions = { tokens: [`write ${TOKEN}`, `read:app/ ${REVOKED}`] };
+
+/** Returns a fault that replaces the next stream with this text. */
+const cannedStream = (body) => ({ match: "GET /v1/kv", forward: false, status: 200, headers: PAGE_HEADERS, body });
+
+/** Returns a `fetch` that delivers its first response byte by byte, and ends it after `limit` bytes. */
+function cutFirstResponse(limit) {
+  const cut = async (url, init) => {
+    const response = await fetch(url, init);
+    if (cut.requests++ > 0) return response;
+    const reader = response.body.getReader();
+    let bytes = [];
+    const pull = async (controller) => {
+      if (limit-- === 0) return controller.close();
+      while (bytes.length === 0) bytes = [...(await reader.read()).value];
+      controller.enqueue(Uint8Array.of(bytes.shift()));
+    };
+    return new Response(new globalThis.ReadableStream({ pull }), response);
+  };
+  return Object.assign(cut, { requests: 0 });
+}
+
+export const tests = {
+  async "a watch reports that an empty prefix is loaded, and then each change"({ db }) {
+    const watch = db.watchPrefix("app/");
+    equal(await readChanges(watch), ["reset"]);
+    await db.put("other", 1);
+    const modified = await db.put("app/a", null);
+    equal((await watch.next()).value, { type: "put", key: "app/a", value: null, modified });
+    await db.delete("app/a");
+    equal(await readChanges(watch), ["delete app/a"]);
+  },
+
+  async "a watch resumes after a broken connection and a clean end, and replays nothing"({ db, direct, rig, requests }) {
+    await direct.put("a", 1);
+    const watch = db.watchPrefix("");
+    equal(await readChanges(watch), ["reset", "put a 1"]);
+    await rig("disconnect");
+    await direct.put("b", 2);
+    equal(await readChanges(watch), ["put b 2"]);
+    await rig("stop", { node: (await requests()).at(-1).node });
+    await direct.put("c", 3);
+    equal(await readChanges(watch), ["put c 3"]);
+  },
+
+  async "a stream may be cut at any byte"({ connect, direct, urls }) {
+    await direct.put("a", "é\u2028😀");
+    for (let limit = 0, wasCut = true; wasCut; ) {
+      await repeat(4, async () => {
+        const fetch = cutFirstResponse(limit);
+        limit += IN_BROWSER ? 13 : 1; // The parser is the same, and a browser's requests are slow.
+        const watch = connect({ urls, fetch }).watchPrefix("");
+        equal(await readChanges(watch), ["reset", "put a é\u2028😀"]);
+        await watch.return();
+        wasCut &&= fetch.requests > 1;
+      });
+      check(wasCut || limit > 200);
+    }
+  },
+
+  async "an id counts when its block is complete, also without an event"({ db, rig, requests }) {
+    await rig("fault", { node: 0, ...cannedStream("event: future\ndata: ?\n\nid: complete\n\nid: partial\n") });
+    await rejects(db.watch("k").next(), Rejected, "bad_request");
+    equal((await requests()).map(({ node, headers }) => [node, headers["last-event-id"]]), [[0, undefined], [1, "complete"]]);
+  },
+
+  async "the first connection obeys the timeout, and retries pause"({ db, rig, requests }) {
+    await rig("fault", { ...cannedStream("id: 0\n\n"), times: null });
+    await rejects(db.watch("k", { timeoutMs: 500 }).next(), Unavailable);
+    check((await requests()).length <= 12);
+    await rig("clear");
+    await rig("fault", { match: "GET /", hold: true, forward: false, times: null });
+    await rejects(db.watch("k", { timeoutMs: 100 }).next(), Unavailable);
+    await rejects(db.mirror("k", { timeoutMs: 100 }), Unavailable);
+  },
+
+  async "later connections never give up"({ db, direct, rig }) {
+    const watch = db.watch("k", { timeoutMs: 3000 });
+    await readChanges(watch);
+    await rig("fault", problem(404, "", { match: "GET /", body: "", headers: { "Retry-After": "3" } }));
+    await rig("disconnect");
+    await direct.put("k", 1);
+    equal(await readChanges(watch), ["put k 1"]);
+  },
+
+  async "a watch reads only as fast as its caller"({ connect, direct }) {
+    let reads = 0;
+    const countReads = async (url, init) => {
+      const reader = (await fetch(url, init)).body.getReader();
+      const pull = async (controller) => (reads++, controller.enqueue((await reader.read()).value));
+      return new Response(new globalThis.ReadableStream({ pull }, { highWaterMark: 0 }));
+    };
+    await readChanges(connect({ fetch: countReads }).watch("k"));
+    const before = reads;
+    for (let i = 0; i < 5; i++) await direct.put("k", i);
+    equal(reads, before);
+  },
+
+  async "a signal and close end the loops"({ db }) {
+    const controller = new AbortController();
+    const [aborted, waiting, paused] = [db.watch("k", { signal: controller.signal }), db.watch("k"), db.watch("k")];
+    const [mirror] = await Promise.all([db.mirror("k"), readChanges(aborted), readChanges(waiting), paused.next()]);
+    globalThis.gc?.(); // Node's fetch follows its signal through a weak reference.
+    const ends = [collect(waiting), mirror.changed()];
+    const next = aborted.next();
+    controller.abort(new EvalError());
+    await rejects(next, EvalError);
+    await db.close();
+    equal([await Promise.all(ends), await collect(paused), mirror.connected, mirror.size], [[[], false], [], false, 0]);
+    await rejects(mirror.sync(), Rejected, "closed");
+  },
+
+  async "a mirror shows nothing before its synced"({ db, direct, rig, requests }) {
+    await direct.put("a", 1);
+    const mirror = await db.mirror("");
+    await rig("fault", cannedStream('event: reset\nid: 0\ndata: {}\n\nevent: put\ndata: {"key":"half","value":1,"modified":1}\n\n'));
+    await rig("fault", { match: "GET /", hold: true, times: null });
+    await rig("disconnect");
+    await waitFor(async () => (await requests()).length >= 5);
+    equal([[...mirror], mirror.connected], [[["a", 1]], false]);
+    await rejects(mirror.sync({ timeoutMs: 50 }), Unavailable);
+    await direct.propose({ op: "txn", then: [{ op: "delete", key: "a" }, { op: "set", key: "b", value: 2 }] });
+    await rig("clear");
+    equal([await mirror.changed(), [...mirror], mirror.connected], [true, [["b", 2]], true]);
+  },
+
+  async "after sync, a mirror has all earlier writes"({ db, direct, rig }) {
+    const mirror = await db.mirror("");
+    await rig("silence");
+    await repeat(4, async (writer) => {
+      for (let i = 0; i < 5; i++) {
+        await direct.put(`k${writer}`, i);
+        await mirror.sync({ timeoutMs: 15_000 });
+        equal(mirror.get(`k${writer}`), i);
+      }
+    });
+  },
+
+  async "changed misses no change, and an iterator sees one state"({ db }) {
+    await db.put("a", 1);
+    const mirror = await db.mirror("");
+    await mirror.sync();
+    equal(await mirror.changed({ timeoutMs: 20 }), false);
+    const keys = mirror.keys();
+    await db.put("b", 2);
+    await mirror.sync();
+    equal([await mirror.changed(), await mirror.changed({ timeoutMs: 20 })], [true, false]);
+    const visited = [];
+    mirror.forEach((value, key) => visited.push(key + value));
+    equal([[...keys], visited, mirror.has("b"), mirror.has("c")], [["a"], ["a1", "b2"], true, false]);
+  },
+
+  async "a missing permission is raised, also in an open stream"({ connect, rig, requests }) {
+    const db = connect({ token: REVOKED });
+    await rejects(db.watch("other").next(), Rejected, "forbidden");
+    await rejects(db.mirror("other"), Rejected, "forbidden");
+    const [watch, mirror] = [db.watch("app/a"), await db.mirror("app/")];
+    await readChanges(watch);
+    await rig("set_tokens", { tokens: [`write ${TOKEN}`] });
+    await rejects(collect(watch), Rejected, "unauthorized");
+    await rejects(mirror.changed(), Rejected, "unauthorized");
+    await rejects((async () => mirror.get("app/a"))(), Rejected, "unauthorized");
+    equal(await requests(REVOKED), []);
+  },
+};

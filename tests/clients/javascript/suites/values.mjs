@@ -1,0 +1,113 @@
+// Keys, values and arguments.
+import { check, collect, Conflict, equal, mustNotRun, readChanges, Rejected, rejects, repeat, waitFor } from "../support.mjs";
+
+export const rigOptions = { count: 1 };
+
+export const tests = {
+  async "get, list and mirror return what put has stored"({ db }) {
+    const values = [
+      null, false, 0, "", "5", '"quoted"', "Århus \u2028\u2029\r\n\0 😀", [], { a: [{ b: null }] }, 0.1 + 0.2, 1e20, -1e300, 2 ** 53,
+      2 ** 53 - 1, 2n ** 53n + 1n, -(10n ** 30n), ["12345678901234567890", '\\"12345678901234567890\\', 2n ** 64n, "$1"],
+      JSON.parse('{"__proto__":{"12345678901234567890":1}}'), [2n ** 60n, '"'.repeat(200_000)],
+    ];
+    await repeat(values.length, (i) => db.put(`v/${100 + i}`, values[i]));
+    equal(await repeat(values.length, (i) => db.get(`v/${100 + i}`)), values);
+    equal((await collect(db.list("v/"))).map(({ value }) => value), values);
+    equal([...(await db.mirror("v/")).values()], values);
+    equal([await db.get("absent"), await db.entry("absent")], [undefined, undefined]);
+    await db.put("object", { date: new Date(0), omitted: undefined });
+    equal(await db.get("object"), { date: "1970-01-01T00:00:00.000Z" });
+  },
+
+  async "a key is never normalized"({ db }) {
+    const keys = ["a/b", "a//b", "/a//b/", "..", ".", "a/../b", "a+b c?#%2F&prefix", "é\u2028\n😀", "__proto__", "é".repeat(2048)];
+    await repeat(keys.length, (i) => db.put(keys[i], i));
+    for (const [i, key] of keys.entries()) {
+      equal(await db.get(key), i);
+      const watch = db.watch(key);
+      equal(await readChanges(watch), ["reset", `put ${key} ${i}`]);
+      await watch.return();
+    }
+    equal((await db.mirror("")).size, keys.length);
+  },
+
+  async "invalid arguments cause no request"({ db, connect, requests }) {
+    const cycle = [];
+    cycle.push(cycle);
+    const bytes = globalThis.Buffer?.from("a") ?? new Uint8Array(1);
+    for (const value of [undefined, NaN, { a: Infinity }, [undefined], bytes, new ArrayBuffer(1), new Map(), () => 1, cycle]) {
+      await rejects(db.put("k", value), TypeError);
+    }
+    for (const key of ["", "a\0", "\ud800", 5, undefined]) {
+      const calls = [db.get(key), db.put(key, 1), db.create(key, 1), db.delete(key), db.deletePrefix(key), db.touch(key, 1)];
+      calls.push(db.add(key), db.update(key, mustNotRun), db.watch(key).next(), db.lock(key, mustNotRun));
+      await Promise.all(calls.map((call) => rejects(call, TypeError)));
+    }
+    for (const options of [{ ttl: 5 }, 5, { ttlMs: "5s" }, { ifModified: null }, { idempotencyKey: "" }, { timeoutMs: NaN }]) {
+      await rejects(db.put("k", 1, options), TypeError);
+    }
+    for (const options of [{ ttlMs: 0 }, { timeoutMs: 0 }, { timeoutMs: 600_001 }]) await rejects(db.put("k", 1, options), RangeError);
+    await rejects(db.lock("k", mustNotRun, { ttlMs: 10 }), RangeError);
+    await rejects(db.lock("k", { ttlMs: 1000 }), TypeError);
+    await rejects(db.add("k", 0.5), TypeError);
+    for (const options of [{ urls: [] }, { urls: "node:1" }, { urls: "http://a:secret@node" }, { url: "" }, { token: "secret\n1" }]) {
+      const error = await rejects((async () => connect(options))(), TypeError);
+      check(!error.message.includes("secret"));
+    }
+    equal(await requests(), []);
+  },
+
+  async "conditions compare the version"({ db }) {
+    const first = await db.create("k", null);
+    await rejects(db.create("k", 2), Conflict, "condition_failed");
+    const modified = await db.put("k", 3, { ifModified: first });
+    await rejects(db.put("k", 4, { ifModified: first }), Conflict);
+    await rejects(db.put("k", 4, { ifModified: modified + 2 ** 32 }), Conflict);
+    await rejects(db.delete("k", { ifModified: first }), Conflict);
+    equal(await db.entry("k"), { key: "k", value: 3, modified });
+    equal(await db.delete("k", { ifModified: modified }), true);
+    await db.put("k", 5);
+    equal([await db.delete("k"), await db.delete("k")], [true, false]);
+  },
+
+  async "a list has all pages"({ db }) {
+    const keys = Array.from({ length: 2100 }, (_, i) => `p/${1000 + i}`);
+    await repeat(21, (i) => db.propose({ op: "txn", then: keys.slice(100 * i, 100 * i + 100).map((key) => ({ op: "set", key, value: 1 })) }));
+    const modified = await db.put("q", 1);
+    equal((await collect(db.list("p/"))).map(({ key }) => key), keys);
+    equal((await db.query({ op: "count" })).result, { count: 2101 });
+    equal(await db.deletePrefix("p/"), 2100);
+    equal(await collect(db.list()), [{ key: "q", value: 1, modified }]);
+  },
+
+  async "counters are exact"({ db }) {
+    equal([await db.add("n"), await db.add("n", 2n ** 62n), await db.add("n", -2)], [1, 2n ** 62n + 1n, 2n ** 62n - 1n]);
+    equal((await rejects(db.add("n", 2n ** 63n - 1n), Rejected, "invalid_command")).status, 422);
+  },
+
+  async "keys expire"({ db }) {
+    await db.put("a", 1, { ttlMs: 100 / 3 });
+    await db.create("b", 1, { ttlMs: 30 });
+    await db.put("c", 1);
+    equal([await db.touch("c", 30.5), await db.touch("absent", 30)], [true, false]);
+    await db.put("d", 1, { ttlMs: 600_000 });
+    await rejects(db.update("d", mustNotRun), Rejected, "ttl_required");
+    equal(await db.update("d", (n) => n + 1, { ttlMs: 30 }), 2);
+    await waitFor(async () => (await collect(db.list())).length === 0);
+  },
+
+  async "update runs again after another write, with a fresh default"({ db }) {
+    const others = [() => db.put("k", null), () => db.delete("k")];
+    const seen = [];
+    const change = async (list) => {
+      seen.push(JSON.stringify(list));
+      await others.shift()?.();
+      list?.push(1);
+      return list;
+    };
+    equal([await db.update("k", change, { default: [] }), await db.get("k")], [[1], [1]]);
+    equal(seen, ["[]", "null", "[]"]);
+    await rejects(db.update("k", () => {}), TypeError);
+    await rejects(db.update("k", () => db.put("k", 0), { timeoutMs: 2000 }), Conflict);
+  },
+};

@@ -1,0 +1,27 @@
+// Compiled, never run: the implementation matches the declarations, which accept correct programs and reject wrong ones.
+import * as declared from "../../../api/javascript/raftd.js";
+import { Client } from "../../../api/javascript/src/client.js";
+import * as errors from "../../../api/javascript/src/errors.js";
+
+export const implemented: typeof declared = { Client, ...errors };
+export const allMethodsAreDeclared = (name: keyof Client): keyof declared.Client => name;
+
+const db = new declared.Client({ urls: ["http://node1:8001"], fetch });
+await db.update("config", (config) => ({ ...config, debug: true }));
+export const count: number = await db.update("count", (n) => n + 1, { default: 0 });
+export const fence: number = await db.lock("lock", async ({ fence, signal }) => db.put("key", fence, { signal }));
+export const copy: Map<string, number> = new Map(await db.mirror<number>("counts/"));
+
+for await (const event of db.watch<string>("key")) {
+  if (event.type === "put") event.value.toUpperCase();
+  // @ts-expect-error: Only a put has a value.
+  event.value;
+}
+// @ts-expect-error: The key may be absent.
+(await db.get<string>("key")).length;
+// @ts-expect-error: The key may be absent, and there is no default.
+await db.update<number>("count", (n) => n + 1);
+// @ts-expect-error: The option is ttlMs.
+await db.put("key", 1, { ttl: 5 });
+// @ts-expect-error: A mirror is read-only.
+(await db.mirror("app/")).set("key", 1);
