@@ -281,6 +281,18 @@ void answer_send(struct request *request, const struct answer *answer) {
     http_queue(request, answer->status, respond_cached(request, answer, &fields), answer->size, waiting);
 }
 
+const char *answer_choose_stream_type(const struct request *request) {
+    bool may_compare = request->head.accept.count == 0;
+    for (struct head_value rest = request->head.accept; rest.size > 0 && !may_compare;) {
+        const struct head_value range = head_take_item(&rest, ',');
+        may_compare = head_equals(&range, "text/event-stream");
+    }
+    struct head_value agent = {0};
+    agent.text = http_field(request, "User-Agent", &agent.size);
+    const bool needs_charset = head_has_prefix(&agent, "python-requests/");
+    return may_compare && !needs_charset ? "text/event-stream" : "text/event-stream; charset=utf-8";
+}
+
 void answer_written(struct request *request, const struct answer *answer, struct json_writer *writer) {
     struct answer whole = *answer;
     if ((request->v1 || (request->other_api == NULL && !is_to_peer(request))) &&

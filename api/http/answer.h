@@ -60,6 +60,10 @@ bool answer_has_room(struct request *request, size_t size);
 /* Answers a request, whether it waits or not. */
 void answer_send(struct request *request, const struct answer *answer);
 
+/* Returns the Content-Type for Server-Sent Events. Python's requests takes text without a charset for Latin-1. But other
+ * clients reject a type with parameters; they list the bare type in Accept, or send no Accept. */
+const char *answer_choose_stream_type(const struct request *request);
+
 /* Responds with the writer's contents as the body, and empties the writer. Below /v1, adds a newline to JSON. */
 void answer_written(struct request *request, const struct answer *answer, struct json_writer *writer);
 

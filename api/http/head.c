@@ -160,10 +160,11 @@ static size_t read_weight(struct head_value parameters) {
     return 1000;
 }
 
-/* Returns the client's preference for a media type, or 0 if it does not accept the type. The most specific range that
- * matches has the weight (RFC 9110 §12.5.1). Among equal weights, the more specific range wins, then the earlier one. */
+/* Returns the client's preference for a media type, or 0 if it excludes the type. The most specific range that matches
+ * has the weight (RFC 9110 §12.5.1). Among equal weights, the more specific range wins, then the earlier one. The range
+ * of all types is only a fallback, whatever its weight: a client expects the type that it names. */
 static uint64_t rank_media_type(struct head_value accept, const char *media_type, const char *wildcard) {
-    const char *const ranges[] = {"*/*", wildcard, media_type};
+    const char *const ranges[] = {wildcard, media_type};
     for (uint64_t specificity = sizeof ranges / sizeof ranges[0]; specificity > 0; specificity--) {
         for (struct head_value rest = accept; rest.size > 0;) {
             const struct head_value range = head_take_item(&rest, ',');
@@ -173,21 +174,12 @@ static uint64_t rank_media_type(struct head_value accept, const char *media_type
             }
         }
     }
-    return 0;
+    return 1;
 }
 
 bool head_prefers_json(const struct head *head) {
     return head->accept.size > strlen("*/*") && rank_media_type(head->accept, "application/json", "application/*") >
                                                     rank_media_type(head->accept, "text/plain", "text/*");
-}
-
-const char *head_choose_stream_type(const struct head *head) {
-    bool is_bare = head->accept.count == 0;
-    for (struct head_value rest = head->accept; rest.size > 0 && !is_bare;) {
-        const struct head_value range = head_take_item(&rest, ',');
-        is_bare = head_equals(&range, "text/event-stream");
-    }
-    return is_bare ? "text/event-stream" : "text/event-stream; charset=utf-8";
 }
 
 bool head_is_grpc(const struct head *head) {

@@ -72,11 +72,6 @@ bool head_is_json(const struct head *head);
 /* Returns true if Accept ranks application/json above text/plain. */
 bool head_prefers_json(const struct head *head);
 
-/* Returns the Content-Type for Server-Sent Events. Python's requests, which accepts any type, takes text without a charset
- * for Latin-1. But several libraries for these events reject a type with parameters; they list the bare type in Accept, or
- * send no Accept. */
-const char *head_choose_stream_type(const struct head *head);
-
 /* Returns true if the media type is application/grpc, with or without a suffix such as "+proto". */
 bool head_is_grpc(const struct head *head);
 

@@ -28,8 +28,10 @@ const char *misdirected_explain_unknown_path(const struct request *request) {
         return "there is no such path; etcd's v2 API is not served, and its keys are in no snapshot: use the v3 API, or /v1/kv/KEY";
     }
     bool is_etcd_path = target->path_size >= strlen("/v3") && memcmp(target->path, "/v3", strlen("/v3")) == 0;
-    return is_etcd_path && request->api->options.extension_api == NULL ? MISDIRECTED_NOT_ETCD
-           : request->v1 ? "there is no such path; /openapi.json lists them all"
-                         : "there is no such path; the API begins with /v1, as in /v1/kv/KEY, /v1/propose, /v1/query and "
-                           "/v1/status. /openapi.json lists all paths";
+    if (is_etcd_path && request->api->options.extension_api == NULL) {
+        return MISDIRECTED_NOT_ETCD;
+    }
+    return request->v1 ? "there is no such path; /openapi.json lists them all"
+                       : "there is no such path; the API begins with /v1, as in /v1/kv/KEY, /v1/propose, /v1/query and "
+                         "/v1/status. /openapi.json lists all paths";
 }

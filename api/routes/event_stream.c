@@ -202,7 +202,7 @@ bool event_stream_is_open(const struct event_stream *stream) {
 
 bool event_stream_open(struct event_stream *stream, const char *consistency, const char *id, const char *comment) {
     struct request *request = stream->request;
-    const char *type = head_choose_stream_type(&request->head);
+    const char *type = answer_choose_stream_type(request);
     http_stream(request, on_read);
     answer_send(request,
                 &(struct answer){.status = 200, .content_type = type, .fixed_body = "", .consistency = consistency});

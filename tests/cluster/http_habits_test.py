@@ -11,7 +11,7 @@ PREFER_TEXT = [
     "text/plain, application/json, application/*+json, */*",  # Spring
     "text/html, image/gif, image/jpeg, *; q=.2, */*; q=.2",  # HttpURLConnection
     "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8",  # Browsers
-    "application/json;q=0.5, text/*", "application/json;q=0.999, */*", "application/json; Q=.2, text/plain;q=0.21",
+    "application/json;q=0.5, text/*", "text/plain;q=0.5, */*", "application/json;q=0.999, text/plain", "application/json; Q=.2, text/plain;q=0.21",
     "application/json;q=0;charset=utf-8", "application/*, application/json;q=0.000", "application/jsonl", "*/*", "", ",;q=,",
 ]
 PREFER_JSON = [
@@ -19,6 +19,7 @@ PREFER_JSON = [
     "application/json, text/javascript, */*; q=0.01",  # jQuery
     "*/*, application/json", "text/*, application/json", "text/plain;q=0.09, application/json;q=0.1", "*/*, text/plain;q=0",
     "application/json;q=1.0, text/plain", "application/json;q=0.001", "application/json;q=", "application/*",
+    "application/json;q=0.9,*/*",
 ]
 COUNT = "q=%7B%22op%22:%22count%22%7D"
 PUT = '{"op":"put","key":"k","value":1,"note":1}'
@@ -50,6 +51,9 @@ class HabitsTest(ClusterTest):
             self.assertEqual(self.open_stream(path).headers["Content-Type"], bare)
             for accept, expected in (("*/*", full), (full, full), (bare, bare), ("application/json, " + bare, bare)):
                 self.assertEqual(self.open_stream(path, Accept=accept).headers["Content-Type"], expected, (path, accept))
+            for agent, expected in (("python-requests/2.32.3", full), ("Mozilla/5.0", bare), ("", bare)):
+                response = self.open_stream(path, **{"Accept": bare, "User-Agent": agent})
+                self.assertEqual(response.headers["Content-Type"], expected, (path, agent))
 
     def test_form_is_rejected_with_the_way_to_send_a_file(self):
         for method, path, code, cure in (("PUT", "/v1/kv/k", "bad_request", "-T FILE"), ("POST", "/v1/propose", "bad_json", "--data-binary")):
@@ -70,6 +74,7 @@ class HabitsTest(ClusterTest):
                 ("POST", "/v1/propose?timeout=9s", PUT, "note"),
                 ("GET", "/v1/query?stale&" + COUNT, None, "?stale"),
                 ("GET", "/v1/status?a%0D%0A,+*%FF=secret", None, "?a%0D%0A%2C%20%2A%FF"),
+                ("GET", "/v1/log?&from=1&&", None, None),
                 ("GET", "/v1/status?a&=1&=2&b", None, "?a, *"),
                 *(("GET", "/v1/status?" + "+" * size, None, "*") for size in (199, 200, 201)),
                 ("PUT", "/v1/kv/?key=k&ttl=1h", "v", None)):

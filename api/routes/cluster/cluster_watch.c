@@ -130,7 +130,7 @@ void cluster_watch_handle(struct request *request) {
     follower->moved_ms = api->now_ms;
     request->state = follower;
     members_live_begin(api);
-    const char *type = head_choose_stream_type(&request->head);
+    const char *type = answer_choose_stream_type(request);
     http_stream(request, read_on);
     answer_send(request, &(struct answer){.status = 200, .content_type = type, .fixed_body = ""});
     if (strcmp(request->method, "HEAD") == 0) {
