@@ -20,7 +20,7 @@ function cutFirstResponse(limit) {
       while (bytes.length === 0) bytes = [...(await reader.read()).value];
       controller.enqueue(Uint8Array.of(bytes.shift()));
     };
-    return new Response(new globalThis.ReadableStream({ pull }), response);
+    return new Response(new ReadableStream({ pull }), response);
   };
   return Object.assign(cut, { requests: 0 });
 }
@@ -93,7 +93,7 @@ export const tests = {
     const countReads = async (url, init) => {
       const reader = (await fetch(url, init)).body.getReader();
       const pull = async (controller) => (reads++, controller.enqueue((await reader.read()).value));
-      return new Response(new globalThis.ReadableStream({ pull }, { highWaterMark: 0 }));
+      return new Response(new ReadableStream({ pull }, { highWaterMark: 0 }));
     };
     await readChanges(connect({ fetch: countReads }).watch("k"));
     const before = reads;
