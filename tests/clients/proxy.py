@@ -67,7 +67,7 @@ class Proxy:
     def accept(self):
         with contextlib.suppress(OSError):
             while True:
-                threading.Thread(target=Connection(self, self.listener.accept()[0]).run, daemon=True).start()
+                threading.Thread(target=Connection(self, *self.listener.accept()).run, daemon=True).start()
 
     def admit(self, request):
         """Returns the fault for a request, after any wait."""
@@ -81,7 +81,8 @@ class Proxy:
 
 
 class Connection:
-    def __init__(self, proxy, client):
+    def __init__(self, proxy, client, address):
+        self.port = address[1]
         self.proxy, self.client, self.node = proxy, client, socket.socket()
         self.fault, self.passed = Fault(), 0
         for end in (self.client, self.node):
@@ -115,7 +116,7 @@ class Connection:
         if self.proxy.record:
             method, path, _ = lines[0].split(" ")
             self.proxy.requests.append({"method": method, "path": path, "headers": headers, "body": body.decode(errors="replace"),
-                                        "time": time.monotonic(), "port": self.client.getpeername()[1]})
+                                        "time": time.monotonic(), "port": self.port})
         return "\r\n".join([*lines, "", ""]).encode("latin-1") + body
 
     def pass_requests(self, reader):

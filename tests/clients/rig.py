@@ -135,6 +135,10 @@ class Rig:
     def connections(self, node=None):
         return sum(len(proxy.connections) for proxy in self.chosen(node))
 
+    def client_ports(self):
+        """Returns the `port`, as in a recorded request, of each open connection."""
+        return [connection.port for proxy in self.proxies for connection in list(proxy.connections)]
+
     def requests(self, match=""):
         """Returns the recorded requests whose path or body contains `match`, oldest first."""
         found = [{**request, "node": node} for node, proxy in enumerate(self.proxies) for request in list(proxy.requests)

@@ -122,7 +122,7 @@ export class Transport {
     if (cluster.id) headers.set("Raft-Cluster", cluster.id);
     const parameters = new URLSearchParams({ ...request.parameters, timeout: `${retry.attemptMs}ms` });
 
-    const response = await (this.#fetch ?? fetch)(`${retry.url}${request.path}?${parameters}`, {
+    const response = await this.#send(retry.url, `${request.path}?${parameters}`, {
       method: request.body === undefined ? "GET" : "POST",
       headers: Object.fromEntries(headers),
       body: request.body,
@@ -141,6 +141,20 @@ export class Transport {
       cluster.replaced.abort(failure.error);
     }
     throw failure;
+  }
+
+  /** @param {string} url @param {string} target @param {RequestInit} init */
+  async #send(url, target, init) {
+    const send = this.#fetch ?? fetch;
+    try {
+      return await send(url + target, init);
+    } catch (/** @type {any} */ error) {
+      // `fetch` repeats a request after 421, and older versions of Node then lose its body. A GET obtains the response.
+      if (error?.cause?.code !== "UND_ERR_REQ_CONTENT_LENGTH_MISMATCH") throw error;
+      const response = await send(`${url}/v1/status`, { ...init, method: "GET", body: undefined });
+      if (response.status !== 421) throw error;
+      return response;
+    }
   }
 }
 

@@ -59,15 +59,24 @@ export const tests = {
 
   async "close leaves nothing that keeps the process alive"({ urls }) {
     const source = `
+      const timers = new Set(); // The client's timers that it has not cleared. Node's fetch has some of its own.
+      const { setTimeout, clearTimeout } = globalThis;
+      globalThis.clearTimeout = (timer) => (timers.delete(timer), clearTimeout(timer));
+      globalThis.setTimeout = (...all) => {
+        const timer = setTimeout(...all);
+        if (new Error().stack.split("\\n")[2].includes("api/javascript")) timers.add(timer);
+        return timer;
+      };
       const { signal } = await hold(db, "l", { ttlMs: 600_000 });
       await repeat(20, () => db.add("n", 1, { signal }));
       hold(db, "l", { waitMs: 600_000 }).catch(() => {});
       const [mirror] = await repeat(12, () => db.mirror(""));
       mirror.changed({ timeoutMs: 600_000 });
       await db.watch("n").next();
+      const hadTimers = timers.size > 0;
       await db.close();
-      console.log(process.getActiveResourcesInfo().includes("Timeout"));`;
-    equal(await runProgram(urls, source), "false");
+      console.log(hadTimers, timers.size);`;
+    equal(await runProgram(urls, source), "true 0");
   },
 
   async "a lock is lost after a suspension, which only the wall clock counts"({ urls }) {

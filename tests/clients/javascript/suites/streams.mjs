@@ -115,6 +115,18 @@ export const tests = {
     await rejects(mirror.sync(), Rejected, "closed");
   },
 
+  async "no connection of a stream outlives it"({ db, rig, requests }) {
+    for await (const { type } of db.watch("left")) if (type === "synced") break;
+    const waitClosed = async (match) => {
+      const ports = (await requests(match)).map(({ port }) => port);
+      await waitFor(async () => !(await rig("client_ports")).some((port) => ports.includes(port)));
+    };
+    await waitClosed("left");
+    await Promise.all([db.mirror("closed"), db.watch("closed").next()]);
+    await db.close();
+    await waitClosed("closed");
+  },
+
   async "a mirror shows nothing before its synced"({ db, direct, rig, requests }) {
     await direct.put("a", 1);
     const mirror = await db.mirror("");
