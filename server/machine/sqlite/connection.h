@@ -57,6 +57,7 @@ struct connection {
 
     bool inspects;       /* Statements are only compiled, so even a connection that reads allows writes. */
     bool trigger_writes; /* While `inspects` was set, a statement had a trigger that inserts or updates rows. */
+    uint64_t row_copies; /* The most b-trees that one table has, with its indexes; 0: not counted yet. */
 };
 
 /* False: it cannot be opened; `connection` is then good for connection_close only. */

@@ -25,10 +25,11 @@
 #include <time.h>
 
 /* SQLite cannot predict what a statement will add, so it counts with its whole budget until its shape has proven to be
- * small. */
+ * small. Only a plain insert has a tighter bound from the start (bound_growth). */
 enum {
     SHAPES = 4096,
-    PROVEN_RUNS = 32 /* More than a statement that doubles a table can run before it is large. */
+    ROW_PAGES_BYTES = 1024 * 1024, /* The pages that a row of VALUE_BYTES_MAX adds to one b-tree. */
+    PROVEN_RUNS = 32               /* More than a statement that doubles a table can run before it is large. */
 };
 
 struct state {
@@ -188,6 +189,9 @@ static bool record_run(void *context, struct value statement, struct text *why) 
     char *sql = copy_sql(statement);
     uint8_t *runs = &record->state->small_runs[find_shape(sql)];
     (void)why;
+    if (starts_with(sql, "CREATE")) {
+        record->state->reader->row_copies = 0;
+    }
     *runs = record->is_small ? (uint8_t)(*runs + (*runs < PROVEN_RUNS)) : 0;
     free(sql);
     return true;
@@ -275,6 +279,7 @@ static bool run_on_single(struct state *state, struct value command, struct text
     connection_close(&single);
     (void)connection_run(&state->writer, reload);
     (void)connection_run(state->reader, reload);
+    state->reader->row_copies = 0;
     return done;
 }
 
@@ -410,6 +415,31 @@ static bool may_grow(const struct state *state, const char *sql) {
     return !starts_with(sql, "SELECT");
 }
 
+static int on_row_copies(void *context, int count, char **values, char **names) {
+    (void)count, (void)names;
+    ((struct connection *)context)->row_copies = strtoull(values[0], NULL, 10);
+    return 0;
+}
+
+/* Returns the most that a statement can add. An INSERT without SELECT has a parenthesis for each row, unless triggers or
+ * the cascade of an upsert write more. A match inside a name or string only raises the result. */
+static uint64_t bound_growth(const struct state *state, const char *sql) {
+    static const char count_copies[] = "SELECT count(*) FROM sqlite_schema GROUP BY tbl_name ORDER BY 1 DESC LIMIT 1";
+    struct connection *reader = state->reader;
+    if ((!starts_with(sql, "INSERT") && !starts_with(sql, "REPLACE")) || sqlite3_strlike("%SELECT%", sql, 0) == 0 ||
+        sqlite3_strlike("%CONFLICT%UPDATE%", sql, 0) == 0 || (state->has_triggers && has_writing_trigger(reader, sql))) {
+        return BUDGET_BYTES;
+    }
+    if (reader->row_copies == 0) {
+        (void)went_well(sqlite3_exec(reader->db, count_copies, on_row_copies, reader, NULL));
+    }
+    uint64_t bytes = 0;
+    for (; *sql != '\0'; sql++) {
+        bytes += *sql == '(' ? reader->row_copies * ROW_PAGES_BYTES : 0;
+    }
+    return bytes > 0 ? bytes : BUDGET_BYTES;
+}
+
 struct estimate {
     const struct state *state;
     uint64_t growth;
@@ -421,7 +451,7 @@ static bool add_growth(void *context, struct value statement, struct text *why) 
     (void)why;
     if (sql != NULL && may_grow(estimate->state, sql)) {
         bool is_proven = estimate->state->small_runs[find_shape(sql)] == PROVEN_RUNS;
-        estimate->growth += is_proven ? get_small_growth(statement.size) : BUDGET_BYTES;
+        estimate->growth += is_proven ? get_small_growth(statement.size) : bound_growth(estimate->state, sql);
         /* A new trigger changes what later statements add. */
         estimate->growth = !is_proven && starts_with(sql, "CREATE") ? UINT64_MAX : estimate->growth;
     }

@@ -458,8 +458,8 @@ static int run_while_unbounded(struct driver *driver, const char *sql, int count
 START_TEST(growth_has_a_bound_once_a_shape_has_added_little) {
     struct driver driver = sqlite_driver();
     sqlite_apply(&driver, "{\"sql\":\"CREATE TABLE t (k, v)\"}", MACHINE_DONE);
-    ck_assert_int_eq(run_while_unbounded(&driver, "INSERT INTO t VALUES (1, 'one')", 99), 32);
-    ck_assert_int_eq(run_while_unbounded(&driver, "INSERT INTO t VALUES (22,'it''s'), (?, ?)", 1), 0);
+    ck_assert_int_eq(run_while_unbounded(&driver, "INSERT INTO t VALUES ((SELECT 1), 'one')", 99), 32);
+    ck_assert_int_eq(run_while_unbounded(&driver, "INSERT INTO t VALUES ((SELECT 22),'it''s'), (?, ?)", 1), 0);
     ck_assert_uint_gt(estimate_growth(&driver, "{\"sql\":\"INSERT INTO t VALUES (1, 1)\"}"), 1000000);
     ck_assert_int_eq(run_while_unbounded(&driver, "INSERT INTO t SELECT * FROM t", 14), 14);
     ck_assert_uint_eq(
@@ -476,10 +476,50 @@ START_TEST(growth_has_no_bound_after_a_shape_has_added_much) {
     sqlite_apply(&driver, "{\"sql\":\"CREATE TABLE a (v)\"}", MACHINE_DONE);
     sqlite_apply(&driver, "{\"sql\":\"CREATE TABLE b (v)\"}", MACHINE_DONE);
     ck_assert_int_eq(run_while_unbounded(&driver, "INSERT INTO b SELECT * FROM a", 99), 32);
-    ck_assert_int_eq(run_while_unbounded(&driver, "INSERT INTO a VALUES (zeroblob(900000))", 2), 2);
+    ck_assert_int_eq(run_while_unbounded(&driver, "INSERT INTO a SELECT zeroblob(900000)", 2), 2);
     sqlite_apply(&driver, "{\"sql\":\"INSERT INTO b SELECT * FROM a\"}", MACHINE_DONE);
     ck_assert_int_eq(run_while_unbounded(&driver, "INSERT INTO b SELECT * FROM a", 2), 2);
     driver_destroy(&driver);
+}
+END_TEST
+
+START_TEST(first_insert_adds_no_more_than_its_estimate) {
+    static const struct {
+        const char *schema, *insert;
+        bool is_plain;
+    } cases[] = {
+        {"SELECT 1", "INSERT INTO t VALUES (2, 'x')", true},
+        {"SELECT 1", "/**/ replace INTO t (k) VALUES (2), (3), (4), (5), (6), (7)", true},
+        {"SELECT 1", "INSERT INTO t (k) VALUES (2) ON CONFLICT DO NOTHING", true},
+        {"CREATE TABLE u (a DEFAULT (zeroblob(999000)), b, UNIQUE (a), UNIQUE (a, b), UNIQUE (b, a), UNIQUE (a, b, b))",
+         "INSERT INTO u (b) VALUES (1)", true},
+        {"CREATE TRIGGER g INSERT ON c BEGIN INSERT INTO t (k) VALUES (2); END", "INSERT INTO t (k) VALUES (2)", true},
+        {"CREATE TRIGGER g INSERT ON t BEGIN UPDATE c SET v = new.v; END", "INSERT INTO t (k) VALUES (2)", false},
+        {"SELECT 1", "INSERT INTO t (k) VALUES (2) UNION select NULL FROM c", false},
+        {"SELECT 1", "INSERT INTO t VALUES (1, 1) ON CONFLICT DO UPDATE SET k = zeroblob(999000)", false},
+        {"SELECT 1", "INSERT INTO t DEFAULT VALUES", false},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct driver driver = sqlite_driver();
+        const char *const statements[] = {"CREATE TABLE t (k UNIQUE, v DEFAULT (zeroblob(999000)))",
+                                          "CREATE TABLE c (k REFERENCES t (k) ON UPDATE CASCADE, v)",
+                                          "INSERT INTO t VALUES (1, 1)",
+                                          "INSERT INTO c (k) VALUES (1), (1), (1), (1), (1), (1)",
+                                          cases[i].schema,
+                                          cases[i].insert};
+        uint64_t estimate = 0;
+        for (size_t n = 0; n < sizeof statements / sizeof statements[0]; n++) {
+            uint64_t before = driver.machine->size(driver.state);
+            estimate = estimate_growth(&driver, plain(statements[n]));
+            if (_i == 1) {
+                driver.machine->stamp(driver.state, &(struct machine_stamp){.utc_ms = 1});
+            }
+            sqlite_apply(&driver, plain(statements[n]), MACHINE_DONE);
+            ck_assert_msg(driver.machine->size(driver.state) - before <= estimate, "%s", statements[n]);
+        }
+        ck_assert_msg((estimate < WHOLE_BUDGET / 32) == cases[i].is_plain, "%s", cases[i].insert);
+        driver_destroy(&driver);
+    }
 }
 END_TEST
 
@@ -496,6 +536,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, each_limit_holds);
     tcase_add_test(tcase, size_counts_the_pages_in_use_and_deletions_do_not_grow_it);
     tcase_add_test(tcase, deletion_counts_as_growth_if_it_fires_a_trigger_that_writes);
+    tcase_add_loop_test(tcase, first_insert_adds_no_more_than_its_estimate, 0, 2);
     tcase_add_test(tcase, growth_has_a_bound_once_a_shape_has_added_little);
     tcase_add_test(tcase, growth_has_no_bound_after_a_shape_has_added_much);
     tcase_add_test(tcase, a_frozen_view_stays_as_it_was);
