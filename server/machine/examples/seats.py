@@ -8,9 +8,11 @@ query   null                                          {seat: holder}
 The program enables cluster time with "time": true in its response to hello. Requests then carry "time_ms", which is the same on every node.
 Responses report the next expiry time in "due_ms". Reservations expire only in an "expire" request. See tags.py for the rest of the protocol."""
 
+import dataclasses
 import json
+import math
 import sys
-from typing import Any, Optional
+from typing import Any, Optional, Union
 
 seats: dict[str, Any] = {}  # Maps each taken seat to (holder, expiry time). The time is None once the seat is paid for.
 EXPIRE_MAX = 1000  # Reservations that one request expires. The node blocks until the program responds.
@@ -32,7 +34,7 @@ def apply(command: Any, now: int) -> dict[str, Any]:
             seats[seat] = (customer, None)
         return {"result": holder == customer}
     period = command.get("ms")
-    if not isinstance(period, float) or not 1 <= period <= 86400000:
+    if isinstance(period, bool) or not isinstance(period, (int, float)) or not 1 <= period <= 86400000:
         return {"refused": "ms must be a number from 1 to 86400000"}
     if holder is None:
         seats[seat] = (customer, now + int(period))
@@ -47,7 +49,7 @@ def expire(now: int) -> list[str]:
 
 
 def handle_request(request: dict[str, Any]) -> dict[str, Any]:
-    now = int(request.get("time_ms", 0))
+    now = request.get("time_ms", 0)
     if request["do"] == "hello":
         return {"name": "seats", "version": 1, "time": True}
     if request["do"] == "query":
@@ -59,13 +61,40 @@ def handle_request(request: dict[str, Any]) -> dict[str, Any]:
     elif request["do"] == "expire":
         response = {"result": expire(now)}
     else:
-        seats.update({seat: (customer, None if until is None else int(until)) for seat, (customer, until) in request["snapshot"].items()})
+        seats.update(request["snapshot"])
         response = {"restored": True}
     return response if next_expiry() is None else {**response, "due_ms": next_expiry()}
 
 
+@dataclasses.dataclass(frozen=True)
+class HugeNumber:
+    """A number beyond the range of a float, such as 1e999. It can be stored and returned, but has no arithmetic."""
+    text: str
+
+
+def parse_number(text: str) -> Union[int, float, HugeNumber]:
+    """Returns integers exactly. Python's default would fail on 5,000 digits, and turn 1e999 into Infinity, which is not JSON."""
+    if math.isinf(float(text)):
+        return HugeNumber(text)
+    return int(text) if text.lstrip("-").isdigit() else float(text)
+
+
+def encode(value: object) -> str:
+    """Returns the same as json.dumps, but also accepts a HugeNumber."""
+    if isinstance(value, dict):
+        return "{" + ", ".join([f"{json.dumps(str(name))}: {encode(member)}" for name, member in value.items()]) + "}"
+    if isinstance(value, (list, tuple)):
+        return "[" + ", ".join([encode(element) for element in value]) + "]"
+    return value.text if isinstance(value, HugeNumber) else json.dumps(value)
+
+
+sys.setrecursionlimit(2000)  # A command may have 512 levels.
 while line := sys.stdin.buffer.readline():
     frame = sys.stdin.buffer.read(int(line) + 1)
-    reply = json.dumps(handle_request(json.loads(frame, parse_int=float))).encode()
+    outcome = handle_request(json.loads(frame, parse_int=parse_number, parse_float=parse_number))
+    try:
+        reply = json.dumps(outcome).encode()  # Much faster than encode.
+    except TypeError:
+        reply = encode(outcome).encode()
     sys.stdout.buffer.write(b"%d\n%s\n" % (len(reply), reply))
     sys.stdout.buffer.flush()

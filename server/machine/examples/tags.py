@@ -9,8 +9,11 @@ query   {"thing": "apple"}                  its tags, in order
 server/machine/plugin/machine_exec.h says what raftd asks; what is printed to standard error goes to the node's log. The same commands must do the
 same on every node: so nothing here looks at a clock, and what has no order of its own (a set) is sorted before it is told."""
 
+import dataclasses
 import json
+import math
 import sys
+from typing import Union
 
 things = {}  # The name of each thing that has tags: a set of them.
 
@@ -63,10 +66,37 @@ def answer(question):
         return {"refused": str(refused)}
 
 
+@dataclasses.dataclass(frozen=True)
+class HugeNumber:
+    """A number beyond the range of a float, such as 1e999. It can be stored and returned, but has no arithmetic."""
+    text: str
+
+
+def parse_number(text: str) -> Union[int, float, HugeNumber]:
+    """Returns integers exactly. Python's default would fail on 5,000 digits, and turn 1e999 into Infinity, which is not JSON."""
+    if math.isinf(float(text)):
+        return HugeNumber(text)
+    return int(text) if text.lstrip("-").isdigit() else float(text)
+
+
+def encode(value: object) -> str:
+    """Returns the same as json.dumps, but also accepts a HugeNumber."""
+    if isinstance(value, dict):
+        return "{" + ", ".join([f"{json.dumps(str(name))}: {encode(member)}" for name, member in value.items()]) + "}"
+    if isinstance(value, (list, tuple)):
+        return "[" + ", ".join([encode(element) for element in value]) + "]"
+    return value.text if isinstance(value, HugeNumber) else json.dumps(value)
+
+
 # A frame is a number of bytes, a line feed, so many bytes of JSON, and a line feed. Nothing that is JSON may end the program: it would do so on every
-# node, again at each start. Python's int refuses numbers of more than 4,300 digits; float takes all.
+# node, again at each start.
+sys.setrecursionlimit(2000)  # A command may have 512 levels.
 while line := sys.stdin.buffer.readline():
     frame = sys.stdin.buffer.read(int(line) + 1)
-    reply = json.dumps(answer(json.loads(frame, parse_int=float))).encode()
+    outcome = answer(json.loads(frame, parse_int=parse_number, parse_float=parse_number))
+    try:
+        reply = json.dumps(outcome).encode()  # Much faster than encode.
+    except TypeError:
+        reply = encode(outcome).encode()
     sys.stdout.buffer.write(b"%d\n%s\n" % (len(reply), reply))
     sys.stdout.buffer.flush()

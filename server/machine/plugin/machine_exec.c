@@ -44,13 +44,32 @@ static void say_string(struct machine_output output, struct json_span string) {
     free(text);
 }
 
+/* Reads a number in any notation, rounded up, because many languages write 552 as 552.0. Returns false, and leaves
+ * `out_number` unchanged, if there is none. The node logs a wrong value once, and keeps running. */
+static bool read_number(struct json_span response, const char *member, uint64_t *out_number) {
+    static _Thread_local bool has_warned;
+    struct json_span value;
+    if (!json_member(response, member, &value) || json_type(value) == JSON_NULL) {
+        return false;
+    }
+    double number = json_type(value) == JSON_NUMBER ? strtod(value.data, NULL) : -1; /* A delimiter follows the value. */
+    if (number < 0 && !has_warned) {
+        has_warned = true;
+        fatal_message_print("raftd: the state machine's %s is ignored: it must be a number, and not negative\n", member);
+    } else if (number >= 0 && !json_number_uint64(value, UINT64_MAX, out_number)) {
+        *out_number = number >= (double)UINT64_MAX ? UINT64_MAX : (uint64_t)number + ((double)(uint64_t)number < number);
+    }
+    return number >= 0;
+}
+
 /* -- hello -- */
 
 static bool read_deadline(struct json_span answer, uint32_t *out_ms, struct program_message *out_message) {
     struct json_span value;
     uint64_t ms = MACHINE_EXEC_DEADLINE_MS;
     if (json_member(answer, "deadline_ms", &value) &&
-        (!json_number_uint64(value, MACHINE_EXEC_DEADLINE_MS_MAX, &ms) || ms < MACHINE_EXEC_DEADLINE_MS_MIN)) {
+        (!read_number(answer, "deadline_ms", &ms) || ms > MACHINE_EXEC_DEADLINE_MS_MAX ||
+         ms < MACHINE_EXEC_DEADLINE_MS_MIN)) {
         return fail(out_message, "reports a deadline_ms outside %d to %d", MACHINE_EXEC_DEADLINE_MS_MIN,
                     MACHINE_EXEC_DEADLINE_MS_MAX);
     }
@@ -86,13 +105,13 @@ struct greeting {
 };
 
 static bool greet(struct program *program, struct greeting *out_greeting, struct program_message *out_message) {
-    struct json_span answer, version;
+    struct json_span answer;
     struct json_span question = json_span_of("{\"do\":\"hello\",\"version\":1}");
     uint64_t number;
     if (!program_ask(program, &question, 1, MACHINE_EXEC_LONG_MS, &answer, out_message)) {
         return false;
     }
-    if (!json_member(answer, "version", &version) || !json_number_uint64(version, UINT32_MAX, &number)) {
+    if (!read_number(answer, "version", &number)) {
         return fail(out_message, "answers hello without a version");
     }
     if (number != MACHINE_EXEC_VERSION) {
@@ -185,16 +204,15 @@ static struct told_time tell_time(const struct exec_state *state) {
 
 /* Every answer that may have changed the state says when something ends next; nothing, when it does not. */
 static void read_due(struct exec_state *state, struct json_span answer) {
-    if (!has_time || !json_member_uint64(answer, "due_ms", UINT64_MAX, &state->due_ms)) {
+    if (!has_time || !read_number(answer, "due_ms", &state->due_ms)) {
         state->due_ms = UINT64_MAX;
     }
 }
 
 /* Keeps the last size if the response has none. */
 static void read_size(struct exec_state *state, struct json_span response) {
-    uint64_t bytes;
-    if (has_size && json_member_uint64(response, "size_bytes", UINT64_MAX, &bytes)) {
-        state->size_bytes = bytes;
+    if (has_size) {
+        (void)read_number(response, "size_bytes", &state->size_bytes);
     }
 }
 
@@ -295,7 +313,7 @@ static uint64_t request_growth(const void *opaque, const char *command, size_t s
         end_node(state->program, doing, message.text);
     }
     /* A command for which the program has no estimate counts as growing. */
-    return json_member_uint64(response, "growth_bytes", UINT64_MAX, &bytes) ? bytes : size;
+    return read_number(response, "growth_bytes", &bytes) ? bytes : size;
 }
 
 /* -- Snapshots: the JSON value as the program wrote it -- */
