@@ -141,6 +141,13 @@ class FileTest(SqliteTest):
 
 
 class CommandTest(SqliteTest):
+    def test_another_state_machine_is_named(self):
+        for machine in ("hashmap", "etcd", "sqlite"):
+            self.begin(machine=machine)
+            for sql in ("SELECT * FROM t", "DROP TABLE t", "-"):
+                error = self.ctl("sql", sql, given=b"DROP TABLE t;", code=FAILED)
+                self.assertEqual(f'but the cluster runs "{machine}' in error, machine != "sqlite", error)
+
     def test_a_table_has_exact_numbers_and_no_control_characters(self):
         self.begin()
         sql = "SELECT 'ää' AS text, -9223372036854775807 AS n, 0.1 + 0.2 AS r UNION ALL SELECT char(27, 10, 155, 0) || '%s', NULL, x'00ff'"

@@ -12,7 +12,8 @@
 #include <strings.h>
 #include <unistd.h>
 
-enum { SCRIPT_BYTES_MAX = 64 << 20 /* The highest --max-command-bytes. */, STATUS_TOO_LARGE = 413 };
+enum { SCRIPT_BYTES_MAX = 64 << 20 /* The highest --max-command-bytes. */ };
+enum { STATUS_INVALID = 400, STATUS_TOO_LARGE = 413, STATUS_REJECTED = 422 };
 
 /* -- Results -- */
 
@@ -153,6 +154,19 @@ static int run_script(struct ctl *ctl, const char *path) {
     return code;
 }
 
+/* Prints the state machine's name if it is not SQLite and has rejected the request. Returns `code`. */
+static int report_other_machine(const struct ctl *ctl, int code) {
+    const struct raftclient_answer *response = &ctl->client->answer;
+    struct json_span status, name;
+    if ((response->status == STATUS_INVALID || response->status == STATUS_REJECTED) &&
+        ctl_get(ctl, "/v1/status", &response) == CTL_DONE &&
+        json_scan(response->body, response->body_size, &status, NULL) && json_member(status, "machine", &name) &&
+        memmem(name.data, name.size, "sqlite", strlen("sqlite")) == NULL) {
+        fprintf(stderr, "raftctl: sql needs --machine sqlite, but the cluster runs %.*s\n", (int)name.size, name.data);
+    }
+    return code;
+}
+
 int sql_run(struct ctl *ctl) {
     const struct options *options = ctl->options;
     const char *sql = options->argument_count > 0 ? options->arguments[0] : "-";
@@ -164,13 +178,13 @@ int sql_run(struct ctl *ctl) {
     /* A retry restarts a query, so a slow one needs a long attempt. The rest of the timeout is for a retry. */
     ctl->client->options.attempt_ms = (ctl->client->options.timeout_ms / 2) + 1;
     if (strcmp(sql, "-") == 0) {
-        return run_script(ctl, options->file != NULL ? options->file : "-");
+        return report_other_machine(ctl, run_script(ctl, options->file != NULL ? options->file : "-"));
     }
     if (access(sql, F_OK) == 0 || !json_is_utf8(json_span_of(sql))) {
         return ctl_wrong("a statement must be SQL in UTF-8; to run a file, use --file FILE");
     }
     char *request = make_request("sql", json_span_of(sql));
-    int code = run_statement(ctl, sql, request);
+    int code = report_other_machine(ctl, run_statement(ctl, sql, request));
     free(request);
     return code;
 }
