@@ -24,7 +24,6 @@ enum {
     REACTOR_HANDSHAKES_MS = 2000, /* Longest wait for slow handshakes. It covers one lost SYN-ACK. */
     REACTOR_HANDSHAKE_POLL_MS = 20,
     REACTOR_REFRESH_MS = 1000, /* Between two looks at what is watched. */
-    REACTOR_HUNG_MS = 30000,   /* Duration of one call of the state machine after which the node stops responding. */
     REACTOR_LONG_MS = 50       /* Others may have been heard meanwhile. */
 };
 
@@ -416,7 +415,7 @@ static void run_turn(struct reactor *reactor, uint64_t until_ms) {
 }
 
 /* A node whose state machine hangs falls silent, like a frozen process. The others then elect a leader, and a liveness
- * probe or the watchdog restarts it. */
+ * probe or the watchdog restarts it. That would never end for an entry that is being replayed. */
 static void on_standby_turn(void *context, uint64_t busy_ms) {
     struct reactor *reactor = context;
     uint64_t now_ms = reactor_clock_ms();
@@ -424,14 +423,18 @@ static void on_standby_turn(void *context, uint64_t busy_ms) {
         fatal_message_print("raftd: ended during a call of the state machine\n");
         _exit(0); /* As safe as SIGKILL: the next start applies the log again. */
     }
-    if (busy_ms >= REACTOR_HUNG_MS && !reactor->is_hung) {
+    if (node_is_replaying(reactor->node)) {
+        start_progress_report_entry(&reactor->progress, busy_ms);
+        busy_ms = NODE_HUNG_MS - START_PROGRESS_INTERVAL_MS; /* Never hung, and the turn ends for the next report. */
+    }
+    if (busy_ms >= NODE_HUNG_MS && !reactor->is_hung) {
         diagnostics_write(reactor->diagnostics, DIAGNOSTICS_ERROR, "machine",
                           "%s has been in one call for %d s: this node does not respond until the call returns",
-                          reactor->options->machine->name, REACTOR_HUNG_MS / 1000);
+                          reactor->options->machine->name, NODE_HUNG_MS / 1000);
     }
-    reactor->is_hung = busy_ms >= REACTOR_HUNG_MS;
+    reactor->is_hung = busy_ms >= NODE_HUNG_MS;
     if (!reactor->is_hung && !finished(reactor, now_ms)) {
-        run_turn(reactor, now_ms + REACTOR_HUNG_MS - busy_ms);
+        run_turn(reactor, now_ms + NODE_HUNG_MS - busy_ms);
         return;
     }
     reactor->now_ms = now_ms;

@@ -107,6 +107,12 @@ static void store_provisional(void *storage, const struct node_provisional *reco
     }
 }
 
+/* Runs on the standby during node_create, when there is no loop yet. */
+static void on_start_turn(void *context, uint64_t busy_ms) {
+    start_progress_report_entry(&((struct reactor *)context)->progress, busy_ms);
+    nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL); /* Short, because the end of the call waits for it. */
+}
+
 static void on_call_begins(void *context) {
     const struct reactor *reactor = context;
     standby_begin_call(reactor->standby);
@@ -120,7 +126,7 @@ static void await_call(void *context) {
 static bool on_call_ends(void *context) {
     struct reactor *reactor = context;
     bool has_run = standby_end_call(reactor->standby);
-    if (has_run) { /* Messages may have arrived since the standby's last node_turn. */
+    if (has_run && reactor->node != NULL) { /* Messages may have arrived since the standby's last node_turn. */
         reactor->now_ms = reactor_clock_ms();
         node_turn(reactor->node, reactor->now_ms);
     }
@@ -191,7 +197,8 @@ static bool start_io(struct reactor *reactor, struct storage_message *out_messag
         peers_set_token(reactor->peers, tokens_peer(reactor->tokens));
     }
     const bool needs_standby = machine_may_block(options->machine);
-    reactor->standby = needs_standby ? standby_create() : NULL;
+    reactor->progress = start_progress_copy();
+    reactor->standby = needs_standby ? standby_create(&(struct standby_loop){reactor, on_start_turn, reactor_wake}) : NULL;
     if (reactor->peers == NULL || reactor->disk == NULL || (needs_standby && reactor->standby == NULL)) {
         return fail(out_message, "cannot create threads or sockets");
     }

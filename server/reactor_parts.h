@@ -13,6 +13,7 @@
 #include "server/node/node.h"
 #include "server/peers/peers.h"
 #include "server/standby.h"
+#include "storage/start_progress.h"
 
 #include <signal.h>
 #include <stdatomic.h>
@@ -48,11 +49,13 @@ struct reactor {
     struct standby *standby; /* NULL with a built-in state machine. */
     uint64_t now_ms;         /* The time of the current turn, on either thread. */
     bool is_hung;            /* The standby has fallen silent in its last turn. */
-    int wake_descriptor;     /* The disk's threads write here. */
-    int signal_descriptor;   /* SIGTERM, SIGINT and, in raftd, SIGHUP arrive here; -1: the program handles them. */
-    bool owns_process;       /* The program is raftd itself, not one that embeds a node. */
-    bool had_terminal;       /* The process had a terminal at its start; SIGHUP may report its loss. */
-    atomic_bool stopped;     /* By reactor_stop. */
+
+    struct start_progress progress; /* The standby's copy. */
+    int wake_descriptor;            /* The disk's threads write here. */
+    int signal_descriptor;          /* SIGTERM, SIGINT and, in raftd, SIGHUP arrive here; -1: the program handles them. */
+    bool owns_process;              /* The program is raftd itself, not one that embeds a node. */
+    bool had_terminal;              /* The process had a terminal at its start; SIGHUP may report its loss. */
+    atomic_bool stopped;            /* By reactor_stop. */
     struct file_watch *files[REACTOR_FILES]; /* Who looks at certificates and tokens; borrowed, NULL: there are none. */
     atomic_bool files_read;                  /* Certificates or tokens are there to be taken. */
     bool has_marks;                          /* The data directory marks an incomplete restore or recovery. */

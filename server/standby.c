@@ -53,9 +53,9 @@ static void *watch_calls(void *context) {
     return NULL;
 }
 
-struct standby *standby_create(void) {
+struct standby *standby_create(const struct standby_loop *loop) {
     struct standby *standby = memory_alloc(sizeof *standby);
-    *standby = (struct standby){.mutex = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
+    *standby = (struct standby){.loop = *loop, .mutex = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
     if (pthread_create(&standby->thread, NULL, watch_calls, standby) != 0) {
         free(standby);
         return NULL;

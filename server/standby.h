@@ -18,8 +18,8 @@ struct standby_loop {
 };
 
 /* Starts the thread, with the caller's signal mask. Returns NULL if that fails. */
-struct standby *standby_create(void);
-/* Sets the loop. Call it before the first standby_begin_call. */
+struct standby *standby_create(const struct standby_loop *loop);
+/* Replaces the loop, between two calls. */
 void standby_attach(struct standby *standby, const struct standby_loop *loop);
 void standby_destroy(struct standby *standby); /* NULL is a no-op. */
 

@@ -5,23 +5,17 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-static _Thread_local struct progress {
-    void (*report)(void *context, const char *line);
-    void *context;
-    uint64_t due_ms; /* The time of the next report; 0 before the first phase. */
-    const char *phase;
-    uint64_t bytes, first, last;
-} progress;
+static _Thread_local struct start_progress progress;
 
 void start_progress_observe(void (*report)(void *context, const char *line), void *context) {
-    progress = (struct progress){.report = report, .context = context};
+    progress = (struct start_progress){.report = report, .context = context};
 }
 
 void start_progress_begin(const char *phase, uint64_t bytes, uint64_t first, uint64_t last) {
     if (progress.report != NULL) {
         uint64_t due_ms =
             progress.due_ms != 0 ? progress.due_ms : (now_us(CLOCK_MONOTONIC_COARSE) / 1000) + START_PROGRESS_INTERVAL_MS;
-        progress = (struct progress){progress.report, progress.context, due_ms, phase, bytes, first, last};
+        progress = (struct start_progress){progress.report, progress.context, due_ms, phase, bytes, first, last};
     }
 }
 
@@ -34,5 +28,19 @@ void start_progress_advance(uint64_t position) {
                  progress.bytes);
         progress.due_ms = now_ms + START_PROGRESS_INTERVAL_MS;
         progress.report(progress.context, line);
+    }
+}
+
+struct start_progress start_progress_copy(void) {
+    return progress;
+}
+
+void start_progress_report_entry(struct start_progress *copy, uint64_t busy_ms) {
+    uint64_t now_ms = now_us(CLOCK_MONOTONIC_COARSE) / 1000;
+    if (copy->report != NULL && busy_ms >= START_PROGRESS_INTERVAL_MS && now_ms >= copy->due_ms) {
+        char line[128];
+        snprintf(line, sizeof line, "applying the log: one entry has taken %" PRIu64 " s so far", busy_ms / 1000);
+        copy->due_ms = now_ms + START_PROGRESS_INTERVAL_MS;
+        copy->report(copy->context, line);
     }
 }

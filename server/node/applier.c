@@ -53,7 +53,7 @@ uint64_t applier_state_bytes(const struct node *node) {
 
 void applier_begin_call(struct node *node) {
     assert(!node->applier.is_busy);
-    if (node->io.standby.begin != NULL && node->core != NULL) { /* At the start there is no loop yet. */
+    if (node->io.standby.begin != NULL) {
         node->applier.busy_bytes = applier_state_bytes(node);
         node->applier.is_busy = true;
         node->io.standby.begin(node->io.standby.context);
@@ -69,6 +69,10 @@ void applier_end_call(struct node *node) {
 
 bool node_is_busy(const struct node *node) {
     return node->applier.is_busy;
+}
+
+bool node_is_replaying(const struct node *node) {
+    return node->applier.is_busy && node->applier.is_replaying;
 }
 
 void node_await_machine(const struct node *node) {
@@ -349,7 +353,9 @@ static void run(struct node *node, raft_index commit_index) {
         }
         const struct raft_entry entry = *next; /* The cache may move or evict it while the node is busy. */
         struct buffer *kept = node->io.standby.begin != NULL ? buffer_retain(entry.buffer) : NULL;
+        applier->is_replaying = entry.id.index <= applier->last_at_start;
         was_large = apply(node, &entry);
+        applier->is_replaying = false;
         buffer_release(kept);
         begun_us = node_metrics_applied(node, begun_us);
     }

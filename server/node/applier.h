@@ -34,6 +34,8 @@ struct applier {
     size_t loaded_count;
     struct buffer *loaded_buffer; /* One reference; holds their bytes. */
     bool is_busy;                 /* Between applier_begin_call and applier_end_call. */
+    bool is_replaying;            /* A turn is applying an entry up to `last_at_start`. */
+    raft_index last_at_start;     /* The log's last index when the node started. */
     uint64_t busy_bytes;          /* The state's size when that call began. */
     uint64_t behind_ms;           /* Since when something that is committed waits here; 0: nothing does. */
     struct state_hash hash;       /* Of all answers up to `applied`. */

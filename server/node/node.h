@@ -100,7 +100,7 @@ struct node_options {
 /* Keeps the node running during a call of the state machine that may take long: apply, query, expire or freeze. Between
  * `begin` and `end`, the node is busy. The driver may then run whole turns, from any one thread, but it must hold back the
  * `done` of disk jobs, and end with node_turn. A busy node replicates, votes and times requests out. It leaves the state
- * alone, and appends no commands. */
+ * alone, and appends no commands. During node_create, the driver must run no turns. */
 struct node_standby {
     void *context;
     void (*begin)(void *context); /* NULL: the node is never busy. */
@@ -237,6 +237,9 @@ bool node_check(const struct node *node, struct json_span command, bool *out_may
 
 /* Returns true during a call of the state machine (struct node_standby). */
 bool node_is_busy(const struct node *node);
+/* Returns true if that call applies an entry that was in the log at the start. */
+bool node_is_replaying(const struct node *node);
+enum { NODE_HUNG_MS = 30000 }; /* Duration of one such call after which another node should lead. */
 /* Blocks until any long call has returned. Call it before the state machine's `level` or `keys`, because a library's
  * functions may share memory (machine.h, "Threads"). */
 void node_await_machine(const struct node *node);

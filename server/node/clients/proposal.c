@@ -94,11 +94,11 @@ static uint32_t find_level(const struct node *node, const struct proposal *propo
     for (size_t i = 0; proposal->origins != NULL && i < proposal->count; i++) {
         highest = origin_has_owner(&proposal->origins[i]) ? ORIGIN_OWNER_LEVEL : highest;
     }
-    if (machine->level != NULL) {
-        node_await_machine(node);
-    }
     for (size_t i = 0; (machine->level != NULL || implied > 0) && i < proposal->count; i++) {
         struct json_span command = proposal->commands[i];
+        if (machine->level != NULL && command.size > 0) {
+            node_await_machine(node);
+        }
         uint32_t needed = command.size == 0        ? 0
                           : machine->level == NULL ? implied
                                                    : machine->level(command.data, command.size);

@@ -363,5 +363,6 @@ struct raft *restoring_start(struct node *node, struct storage *storage, const s
     }
     start_progress_begin("applying the log", log_bytes, state->base.index, committed); /* For entries that are left. */
     raft_restore_commit(reading.core, committed);
+    node->applier.last_at_start = state->last.index;
     return reading.core;
 }

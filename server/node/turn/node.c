@@ -235,13 +235,15 @@ static bool disk_forbids_leading(const struct node *node) {
     return node->disk_watch->stalled && !(node_is_leader(node) && leader_shutdown_is_needed(node));
 }
 
-/* Its log is as good as the others', but nobody would be answered before it has applied all that. */
-static bool is_slow_follower(const struct node *node) {
-    return applier_is_slow(node) && !node_is_leader(node);
+/* Its log is as good as the others', but clients would wait until it has applied all that. A leader counts only
+ * in a long replay, which does not silence it as other long calls do. */
+static bool is_too_slow(const struct node *node) {
+    return applier_is_slow(node) &&
+           (!node_is_leader(node) || (node_is_replaying(node) && node->now_ms >= node->applier.behind_ms + NODE_HUNG_MS));
 }
 
 static bool must_not_lead(const struct node *node) {
-    bool ill = state_differs_differs(node) || is_slow_follower(node);
+    bool ill = state_differs_differs(node) || is_too_slow(node);
     return disk_forbids_leading(node) || node->own_membership.retired || (ill && !is_last_resort(node));
 }
 

@@ -2,6 +2,7 @@
 """A long start reports its progress to the log, to systemd and to `raftd health`."""
 
 import os
+import re
 import socket
 import subprocess
 import sys
@@ -10,14 +11,16 @@ import unittest
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from harness import DEADLINE, RAFTD, ClusterTest, Node, wait_for  # noqa: E402
 
-# A state machine that is slow while a file with the name of the command exists.
+# A state machine that is slow while a file with the name of the command exists. "reading" lasts until its file is deleted.
 PROGRAM = '''#!/usr/bin/env python3
 import json, os, sys, time
 while line := sys.stdin.buffer.readline():
     request = json.loads(sys.stdin.buffer.read(int(line) + 1))
-    if os.path.exists(os.path.join(os.path.dirname(__file__), request.get("command", "none"))):
+    while os.path.exists(os.path.join(os.path.dirname(__file__), request.get("command", "none"))):
         time.sleep(0.5)
-    response = json.dumps({"name": "slow", "version": 1} if request["do"] == "hello" else {"result": 0})
+        if request["command"] != "reading":
+            break
+    response = json.dumps({"name": "slow", "version": 1, "deadline_ms": 60000} if request["do"] == "hello" else {"result": 0})
     print(len(response), response, sep="\\n", flush=True)
 '''
 PROGRESS_VALID_S = 30
@@ -25,7 +28,7 @@ PROGRESS_VALID_S = 30
 
 class SlowStartTest(ClusterTest):
     def start_slowly(self) -> Node:
-        """Returns a node that reads its log slowly. It stops applying after 256 entries, and applies the rest while it serves."""
+        """Returns a node that is in its first command, and does not listen yet. It applies the rest while it serves."""
         cluster = self.cluster(1)
         node = cluster.nodes[0]
         self.directory = cluster.directory
@@ -34,7 +37,7 @@ class SlowStartTest(ClusterTest):
             file.write(PROGRAM)
         node.arguments += ["--machine", f"exec:{program}"]
         cluster.start()
-        commands = '"reading"\n' * 256 + '"applying"\n' * 200
+        commands = '"reading"\n' + '"applying"\n' * 200
         self.assertEqual(node.ask("POST", "/v1/propose", commands, {"Content-Type": "application/x-ndjson"}).status, 200)
         self.assertEqual(node.stop(), 0)
         self.assertNotIn(" info start ", node.log())
@@ -51,7 +54,7 @@ class SlowStartTest(ClusterTest):
 
     def expect_report(self) -> None:
         self.assertEqual(self.manager.recv(200), b"EXTEND_TIMEOUT_USEC=300000000")
-        self.assertRegex(self.manager.recv(200), rb"^STATUS=reading the log: \d+ of \d+ bytes$")
+        self.assertRegex(self.manager.recv(200), rb"^STATUS=applying the log: one entry has taken \d+ s so far$")
 
     def check_health(self, node: Node, *options: str) -> subprocess.Popen:
         check = self.enterContext(subprocess.Popen([RAFTD, "health", *options], env={"RAFTD_DATA_DIR": node.directory},
@@ -64,11 +67,11 @@ class SlowStartTest(ClusterTest):
         check = self.check_health(node)
         self.expect_report()
         self.assertIsNone(check.poll())
-        self.assertRegex(node.log(), r" info start reading the log: \d+ of \d+ bytes\n")
 
         os.unlink(os.path.join(self.directory, "reading"))
         self.assertEqual(check.wait(DEADLINE), 0)
-        wait_for(lambda: node.log().count(" info start applying the log: ") > 1, "the node reports the rest of its replay")
+        self.assertRegex(node.log(), r" info start reading the log: \d+ of \d+ bytes\n")
+        wait_for(lambda: len(re.findall(r" info start applying the log: \d+ of", node.log())) > 1, "the node reports the rest of its replay")
         check = self.check_health(node, "--ready")
         reports = node.log().count("applying the log")
         wait_for(lambda: node.log().count("applying the log") > reports, "the next report")

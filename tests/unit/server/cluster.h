@@ -237,7 +237,8 @@ static inline uint64_t member_utc_ms(void *context) {
 
 static inline void member_begin_call(void *context) {
     struct member *member = context;
-    member->call_was_long = !member->dying && member->cluster->on_call(member->cluster->on_call_context, member);
+    member->call_was_long =
+        member->node != NULL && !member->dying && member->cluster->on_call(member->cluster->on_call_context, member);
 }
 
 static inline bool member_end_call(void *context) {
