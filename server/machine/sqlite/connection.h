@@ -50,14 +50,16 @@ struct connection {
 
     bool needs_single;          /* The trial has ended because the command needs ROLE_SINGLE. */
     bool extends_schema;        /* The command has created or altered something. */
-    bool creates_trigger;       /* Some command has tried to create a trigger. */
+    bool adds_writes;           /* The command has tried to create a table, an index or a trigger. */
     bool foreign_keys;          /* The setting for the next statement. */
     bool runs_script;           /* BEGIN, COMMIT and savepoints are allowed. */
     bool in_script_transaction; /* The script is between its BEGIN and its COMMIT. */
 
     bool inspects;       /* Statements are only compiled, so even a connection that reads allows writes. */
     bool trigger_writes; /* While `inspects` was set, a statement had a trigger that inserts or updates rows. */
-    uint64_t row_copies; /* The most b-trees that one table has, with its indexes; 0: not counted yet. */
+    uint64_t row_copies; /* The most b-trees that one table has, with its indexes. */
+    bool has_triggers;   /* The schema has had a trigger. */
+    bool is_surveyed;    /* `row_copies` and `has_triggers` are current. */
 };
 
 /* False: it cannot be opened; `connection` is then good for connection_close only. */

@@ -38,8 +38,7 @@ struct state {
     struct connection *reader;  /* Read-only. A query changes its counters, which are not part of the state. */
     uint8_t small_runs[SHAPES]; /* The successive runs of each shape that added little. Only estimates depend on it. */
     struct machine_stamp stamp;
-    bool has_triggers; /* False: the schema has none, so estimates need not compile deletions. */
-    bool is_stamped;   /* `stamp` belongs to the next command. */
+    bool is_stamped; /* `stamp` belongs to the next command. */
 };
 
 static void stop(const char *why) {
@@ -54,17 +53,9 @@ static void create_image(struct state *state) {
     }
 }
 
-static int on_trigger(void *context, int count, char **values, char **names) {
-    (void)count, (void)values, (void)names;
-    ((struct state *)context)->has_triggers = true;
-    return 0;
-}
-
 static bool open_both(struct state *state) {
     return connection_open(&state->writer, state->image, ROLE_TRIAL) &&
-           connection_open(state->reader, state->image, ROLE_READER) &&
-           went_well(sqlite3_exec(state->reader->db, "SELECT 1 FROM sqlite_schema WHERE type = 'trigger'", on_trigger,
-                                  state, NULL));
+           connection_open(state->reader, state->image, ROLE_READER);
 }
 
 static void close_database(struct state *state) {
@@ -189,9 +180,6 @@ static bool record_run(void *context, struct value statement, struct text *why) 
     char *sql = copy_sql(statement);
     uint8_t *runs = &record->state->small_runs[find_shape(sql)];
     (void)why;
-    if (starts_with(sql, "CREATE")) {
-        record->state->reader->row_copies = 0;
-    }
     *runs = record->is_small ? (uint8_t)(*runs + (*runs < PROVEN_RUNS)) : 0;
     free(sql);
     return true;
@@ -275,11 +263,10 @@ static bool run_on_single(struct state *state, struct value command, struct text
         stop("the database cannot be opened");
     }
     bool done = run_transaction(&single, &state->stamp, command, result, why);
-    state->has_triggers |= single.creates_trigger;
     connection_close(&single);
     (void)connection_run(&state->writer, reload);
     (void)connection_run(state->reader, reload);
-    state->reader->row_copies = 0;
+    state->reader->is_surveyed = false;
     return done;
 }
 
@@ -336,7 +323,8 @@ static enum machine_verdict apply(void *opaque, uint64_t index, const char *comm
                 (state->is_stamped ? run_stamped(state, object, is_script, &result, &why)
                                    : run_transaction(&state->writer, NULL, object, &result, &why));
     state->is_stamped = false;
-    state->has_triggers |= state->writer.creates_trigger;
+    state->reader->is_surveyed &= !state->writer.adds_writes;
+    state->writer.adds_writes = false;
     if (done && !is_script) {
         (void)each_statement(object, record_run, &(struct run_record){state, image_used_bytes(state->image) <= small_bytes},
                              &why);
@@ -408,30 +396,35 @@ static bool has_writing_trigger(struct connection *reader, const char *sql) {
     return reader->trigger_writes;
 }
 
+static int on_table(void *context, int count, char **values, char **names) {
+    struct connection *reader = context;
+    (void)count, (void)names;
+    reader->row_copies = strtoull(values[0], NULL, 10); /* The largest is the last. */
+    reader->has_triggers |= values[1][0] == '1';
+    return 0;
+}
+
+/* Surveys the schema if it has changed. Returns false if it has no triggers, so that estimates need not compile. */
+static bool may_have_triggers(struct connection *reader) {
+    static const char sql[] = "SELECT count(*), max(type = 'trigger') IS 1 FROM sqlite_schema GROUP BY tbl_name ORDER BY 1";
+    reader->is_surveyed = reader->is_surveyed || went_well(sqlite3_exec(reader->db, sql, on_table, reader, NULL));
+    return reader->has_triggers || !reader->is_surveyed;
+}
+
 static bool may_grow(const struct state *state, const char *sql) {
     if (starts_with(sql, "DELETE") || starts_with(sql, "DROP")) {
-        return state->has_triggers && has_writing_trigger(state->reader, sql);
+        return may_have_triggers(state->reader) && has_writing_trigger(state->reader, sql);
     }
     return !starts_with(sql, "SELECT");
 }
 
-static int on_row_copies(void *context, int count, char **values, char **names) {
-    (void)count, (void)names;
-    ((struct connection *)context)->row_copies = strtoull(values[0], NULL, 10);
-    return 0;
-}
-
 /* Returns the most that a statement can add. An INSERT without SELECT has a parenthesis for each row, unless triggers or
  * the cascade of an upsert write more. A match inside a name or string only raises the result. */
-static uint64_t bound_growth(const struct state *state, const char *sql) {
-    static const char count_copies[] = "SELECT count(*) FROM sqlite_schema GROUP BY tbl_name ORDER BY 1 DESC LIMIT 1";
-    struct connection *reader = state->reader;
+static uint64_t bound_growth(struct connection *reader, const char *sql) {
     if ((!starts_with(sql, "INSERT") && !starts_with(sql, "REPLACE")) || sqlite3_strlike("%SELECT%", sql, 0) == 0 ||
-        sqlite3_strlike("%CONFLICT%UPDATE%", sql, 0) == 0 || (state->has_triggers && has_writing_trigger(reader, sql))) {
+        sqlite3_strlike("%CONFLICT%UPDATE%", sql, 0) == 0 ||
+        (may_have_triggers(reader) && has_writing_trigger(reader, sql))) {
         return BUDGET_BYTES;
-    }
-    if (reader->row_copies == 0) {
-        (void)went_well(sqlite3_exec(reader->db, count_copies, on_row_copies, reader, NULL));
     }
     uint64_t bytes = 0;
     for (; *sql != '\0'; sql++) {
@@ -451,7 +444,7 @@ static bool add_growth(void *context, struct value statement, struct text *why) 
     (void)why;
     if (sql != NULL && may_grow(estimate->state, sql)) {
         bool is_proven = estimate->state->small_runs[find_shape(sql)] == PROVEN_RUNS;
-        estimate->growth += is_proven ? get_small_growth(statement.size) : bound_growth(estimate->state, sql);
+        estimate->growth += is_proven ? get_small_growth(statement.size) : bound_growth(estimate->state->reader, sql);
         /* A new trigger changes what later statements add. */
         estimate->growth = !is_proven && starts_with(sql, "CREATE") ? UINT64_MAX : estimate->growth;
     }
