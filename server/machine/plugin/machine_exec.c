@@ -14,11 +14,17 @@
 #include <string.h>
 #include <unistd.h>
 
+struct greeting {
+    char name[MACHINE_NAME_SIZE_MAX + 2]; /* As large as its JSON string. */
+    uint32_t deadline_ms;
+    bool has_time;
+    bool has_size;
+    bool has_growth;
+    bool has_stamp;
+};
+
 static char *program_path;
-static char name[MACHINE_NAME_SIZE_MAX + 1];
-static uint32_t deadline_ms = MACHINE_EXEC_DEADLINE_MS;
-static bool has_time;
-static bool has_size;
+static struct greeting hello; /* The first response to hello. */
 static struct machine table;
 static const struct machine *opened; /* The table behind its guard. */
 
@@ -64,45 +70,17 @@ static bool read_number(struct json_span response, const char *member, uint64_t 
 
 /* -- hello -- */
 
-static bool read_deadline(struct json_span answer, uint32_t *out_ms, struct program_message *out_message) {
-    struct json_span value;
-    uint64_t ms = MACHINE_EXEC_DEADLINE_MS;
-    if (json_member(answer, "deadline_ms", &value) &&
-        (!read_number(answer, "deadline_ms", &ms) || ms > MACHINE_EXEC_DEADLINE_MS_MAX ||
-         ms < MACHINE_EXEC_DEADLINE_MS_MIN)) {
-        return fail(out_message, "reports a deadline_ms outside %d to %d", MACHINE_EXEC_DEADLINE_MS_MIN,
-                    MACHINE_EXEC_DEADLINE_MS_MAX);
-    }
-    *out_ms = (uint32_t)ms;
-    return true;
-}
-
 static bool read_name(struct json_span answer, char *out_name, struct program_message *out_message) {
     struct json_span string;
-    char *text = NULL;
-    bool is_one = is_string(answer, "name", &string) && string.size <= MACHINE_NAME_SIZE_MAX + 2;
-    if (is_one) {
-        text = memory_zalloc(string.size + 1);
-        size_t size = json_string_decode(string, text);
-        is_one = strlen(text) == size && machine_name_valid(text);
+    if (is_string(answer, "name", &string) && string.size <= MACHINE_NAME_SIZE_MAX + 2) {
+        size_t size = json_string_decode(string, out_name); /* At most the size without the quotes. */
+        out_name[size] = '\0';
+        if (strlen(out_name) == size && machine_name_valid(out_name)) {
+            return true;
+        }
     }
-    if (is_one) {
-        memcpy(out_name, text, strlen(text) + 1);
-    } else {
-        fail(out_message, "does not report a name of 1 to %d letters, digits, '.', '_' or '-'", MACHINE_NAME_SIZE_MAX);
-    }
-    free(text);
-    return is_one;
+    return fail(out_message, "does not report a name of 1 to %d letters, digits, '.', '_' or '-'", MACHINE_NAME_SIZE_MAX);
 }
-
-struct greeting {
-    char name[MACHINE_NAME_SIZE_MAX + 1];
-    uint32_t deadline_ms;
-    bool has_time;
-    bool has_size;
-    bool has_growth;
-    bool has_stamp;
-};
 
 static bool greet(struct program *program, struct greeting *out_greeting, struct program_message *out_message) {
     struct json_span answer;
@@ -122,8 +100,14 @@ static bool greet(struct program *program, struct greeting *out_greeting, struct
     out_greeting->has_size = json_member_true(answer, "size");
     out_greeting->has_growth = json_member_true(answer, "growth");
     out_greeting->has_stamp = json_member_true(answer, "stamp");
-    return read_name(answer, out_greeting->name, out_message) &&
-           read_deadline(answer, &out_greeting->deadline_ms, out_message);
+    uint64_t ms = MACHINE_EXEC_DEADLINE_MS;
+    if (read_number(answer, "deadline_ms", &ms) &&
+        (ms < MACHINE_EXEC_DEADLINE_MS_MIN || ms > MACHINE_EXEC_DEADLINE_MS_MAX)) {
+        return fail(out_message, "reports a deadline_ms outside %d to %d", MACHINE_EXEC_DEADLINE_MS_MIN,
+                    MACHINE_EXEC_DEADLINE_MS_MAX);
+    }
+    out_greeting->deadline_ms = (uint32_t)ms;
+    return read_name(answer, out_greeting->name, out_message);
 }
 
 /* A process that has said hello; NULL: why not. */
@@ -152,7 +136,7 @@ static void *create(void) {
     struct program_message message;
     struct greeting greeting;
     struct program *program = begin(program_path, &greeting, &message);
-    if (program != NULL && (strcmp(greeting.name, name) != 0 || greeting.has_time != has_time)) {
+    if (program != NULL && (strcmp(greeting.name, hello.name) != 0 || greeting.has_time != hello.has_time)) {
         program_end(program);
         fail(&message, "has changed since startup: it now reports the name %s, %s \"time\"", greeting.name,
              greeting.has_time ? "with" : "without");
@@ -164,6 +148,17 @@ static void *create(void) {
     struct exec_state *state = memory_alloc(sizeof *state);
     *state = (struct exec_state){.program = program, .due_ms = UINT64_MAX};
     return state;
+}
+
+/* Returns the program's response, or ends the node. */
+static struct json_span call_program(struct program *program, const struct json_span *parts, size_t count,
+                                     uint32_t timeout_ms, const char *doing) {
+    struct json_span response;
+    struct program_message message;
+    if (!program_ask(program, parts, count, timeout_ms, &response, &message)) {
+        end_node(program, doing, message.text);
+    }
+    return response;
 }
 
 static void destroy(void *opaque) {
@@ -196,22 +191,18 @@ struct told_time {
 
 static struct told_time tell_time(const struct exec_state *state) {
     struct told_time told = {.text = ""};
-    if (has_time) {
+    if (hello.has_time) {
         snprintf(told.text, sizeof told.text, ",\"time_ms\":%" PRIu64, state->time_ms);
     }
     return told;
 }
 
-/* Every answer that may have changed the state says when something ends next; nothing, when it does not. */
-static void read_due(struct exec_state *state, struct json_span answer) {
-    if (!has_time || !read_number(answer, "due_ms", &state->due_ms)) {
+/* Reads a response that may have changed the state. Without `due_ms` nothing is due; without a size the last one stays. */
+static void read_due_and_size(struct exec_state *state, struct json_span response) {
+    if (!hello.has_time || !read_number(response, "due_ms", &state->due_ms)) {
         state->due_ms = UINT64_MAX;
     }
-}
-
-/* Keeps the last size if the response has none. */
-static void read_size(struct exec_state *state, struct json_span response) {
-    if (has_size) {
+    if (hello.has_size) {
         (void)read_number(response, "size_bytes", &state->size_bytes);
     }
 }
@@ -232,16 +223,11 @@ static enum machine_verdict apply(void *opaque, uint64_t index, const char *comm
                              tell_time(state).text, state->stamp);
     state->stamp[0] = '\0';
     const struct json_span pieces[] = {{head, (size_t)head_size}, {command, size}, json_span_of("}")};
-    struct json_span answer;
-    struct program_message message;
     snprintf(doing, sizeof doing, "applying the command at index %" PRIu64, index);
-    if (!program_ask(state->program, pieces, 3, deadline_ms, &answer, &message)) {
-        end_node(state->program, doing, message.text);
-    }
+    struct json_span answer = call_program(state->program, pieces, 3, hello.deadline_ms, doing);
     enum machine_verdict verdict = pass_on(state->program, answer, doing, result);
     if (verdict == MACHINE_DONE) {
-        read_due(state, answer);
-        read_size(state, answer);
+        read_due_and_size(state, answer);
     }
     return verdict;
 }
@@ -255,11 +241,7 @@ static enum machine_verdict query(const void *opaque, const char *text, size_t s
                                        json_span_of(",\"query\":"),
                                        {text, size},
                                        json_span_of("}")};
-    struct json_span answer;
-    struct program_message message;
-    if (!program_ask(state->program, pieces, 5, deadline_ms, &answer, &message)) {
-        end_node(state->program, doing, message.text);
-    }
+    struct json_span answer = call_program(state->program, pieces, 5, hello.deadline_ms, doing);
     return pass_on(state->program, answer, doing, result);
 }
 
@@ -278,21 +260,16 @@ static uint64_t due(const void *opaque) {
 static void expire(void *opaque, uint64_t index, struct machine_output result) {
     struct exec_state *state = opaque;
     char question[96], doing[64];
-    int size =
-        snprintf(question, sizeof question, "{\"do\":\"expire\",\"index\":%" PRIu64 "%s}", index, tell_time(state).text);
-    const struct json_span piece = {question, (size_t)size};
-    struct json_span answer, value;
-    struct program_message message;
+    snprintf(question, sizeof question, "{\"do\":\"expire\",\"index\":%" PRIu64 "%s}", index, tell_time(state).text);
+    const struct json_span piece = json_span_of(question);
+    struct json_span value;
     snprintf(doing, sizeof doing, "running expire at index %" PRIu64, index);
-    if (!program_ask(state->program, &piece, 1, deadline_ms, &answer, &message)) {
-        end_node(state->program, doing, message.text);
-    }
+    struct json_span answer = call_program(state->program, &piece, 1, hello.deadline_ms, doing);
     if (!json_member(answer, "result", &value)) {
         end_node(state->program, doing, "answers without a result");
     }
     result.append(result.context, value.data, value.size);
-    read_due(state, answer);
-    read_size(state, answer);
+    read_due_and_size(state, answer);
 }
 
 /* -- The quota -- */
@@ -306,12 +283,8 @@ static uint64_t request_growth(const void *opaque, const char *command, size_t s
     static const char doing[] = "estimating the growth of a command";
     const struct exec_state *state = opaque;
     const struct json_span parts[] = {json_span_of("{\"do\":\"growth\",\"command\":"), {command, size}, json_span_of("}")};
-    struct json_span response;
-    struct program_message message;
     uint64_t bytes;
-    if (!program_ask(state->program, parts, 3, deadline_ms, &response, &message)) {
-        end_node(state->program, doing, message.text);
-    }
+    struct json_span response = call_program(state->program, parts, 3, hello.deadline_ms, doing);
     /* A command for which the program has no estimate counts as growing. */
     return read_number(response, "growth_bytes", &bytes) ? bytes : size;
 }
@@ -321,11 +294,8 @@ static uint64_t request_growth(const void *opaque, const char *command, size_t s
 static void *freeze(void *opaque) {
     static const char doing[] = "asked for its snapshot";
     const struct exec_state *state = opaque;
-    struct json_span question = json_span_of("{\"do\":\"snapshot\"}"), answer, value;
-    struct program_message message;
-    if (!program_ask(state->program, &question, 1, MACHINE_EXEC_LONG_MS, &answer, &message)) {
-        end_node(state->program, doing, message.text);
-    }
+    struct json_span question = json_span_of("{\"do\":\"snapshot\"}"), value;
+    struct json_span answer = call_program(state->program, &question, 1, MACHINE_EXEC_LONG_MS, doing);
     if (!json_member(answer, "snapshot", &value)) {
         end_node(state->program, doing, "answers without a snapshot");
     }
@@ -350,21 +320,16 @@ static void release(void *state, void *frozen) {
 static bool ask_to_restore(struct exec_state *state, struct json_span value, struct machine_output why) {
     static const char doing[] = "restoring a snapshot";
     const struct json_span pieces[] = {json_span_of("{\"do\":\"restore\",\"snapshot\":"), value, json_span_of("}")};
-    struct program *program = state->program;
-    struct json_span answer, said;
-    struct program_message message;
-    if (!program_ask(program, pieces, 3, MACHINE_EXEC_LONG_MS, &answer, &message)) {
-        end_node(program, doing, message.text);
-    }
+    struct json_span said;
+    struct json_span answer = call_program(state->program, pieces, 3, MACHINE_EXEC_LONG_MS, doing);
     if (is_string(answer, "refused", &said)) {
         say_string(why, said);
         return false;
     }
     if (!json_member(answer, "restored", &said) || json_type(said) != JSON_TRUE) {
-        end_node(program, doing, "answers with neither \"restored\":true nor \"refused\"");
+        end_node(state->program, doing, "answers with neither \"restored\":true nor \"refused\"");
     }
-    read_due(state, answer);
-    read_size(state, answer);
+    read_due_and_size(state, answer);
     return true;
 }
 
@@ -403,8 +368,8 @@ const struct machine *machine_exec_open(const char *path, struct machine_exec_me
         return opened;
     }
     if (machine_guard_taken()) {
-        snprintf(out_message->text, sizeof out_message->text,
-                 "%s%s: this process already runs another state machine, and can run only one", MACHINE_EXEC_PREFIX, path);
+        fail(out_message, "%s%s: this process already runs another state machine, and can run only one",
+             MACHINE_EXEC_PREFIX, path);
         return NULL;
     }
     struct program *program = begin(path, &greeting, &message);
@@ -414,18 +379,15 @@ const struct machine *machine_exec_open(const char *path, struct machine_exec_me
         good = fail(&message, "calls itself %s, which is the name of a built-in state machine", greeting.name);
     }
     if (!good) {
-        snprintf(out_message->text, sizeof out_message->text, "%s%s %s", MACHINE_EXEC_PREFIX, path, message.text);
+        fail(out_message, "%s%s %s", MACHINE_EXEC_PREFIX, path, message.text);
         return NULL;
     }
     program_path = memory_text(path, strlen(path));
-    memcpy(name, greeting.name, sizeof name);
-    deadline_ms = greeting.deadline_ms;
-    has_time = greeting.has_time;
-    has_size = greeting.has_size;
+    hello = greeting;
     table = (struct machine){
         .abi_version = MACHINE_ABI_VERSION,
         .table_size = sizeof table,
-        .name = name,
+        .name = hello.name,
         .create = create,
         .destroy = destroy,
         .apply = apply,
@@ -434,10 +396,10 @@ const struct machine *machine_exec_open(const char *path, struct machine_exec_me
         .write = write_frozen,
         .release = release,
         .restore = restore,
-        .advance = has_time ? advance : NULL,
-        .due = has_time ? due : NULL,
-        .expire = has_time ? expire : NULL,
-        .size = has_size ? get_size : NULL,
+        .advance = hello.has_time ? advance : NULL,
+        .due = hello.has_time ? due : NULL,
+        .expire = hello.has_time ? expire : NULL,
+        .size = hello.has_size ? get_size : NULL,
         .growth = greeting.has_growth ? request_growth : NULL,
         .stamp = greeting.has_stamp ? format_stamp : NULL,
     };

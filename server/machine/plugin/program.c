@@ -261,9 +261,8 @@ static bool check_frame(const struct program *program, size_t start, size_t whol
         return fail(out_message, "answers with a frame that does not end in a line feed after its declared length");
     }
     if (!json_scan_message(program->bytes + start, whole - start - 1, out_answer, &offset)) {
-        char first = program->bytes[start + offset];
         return fail(out_message, "answers with invalid JSON at byte %zu%s", offset,
-                    first == 'I' || first == 'N' ? " (JSON has no Infinity or NaN)" : "");
+                    memchr("IN", program->bytes[start + offset], 2) != NULL ? " (JSON has no Infinity or NaN)" : "");
     }
     return json_type(*out_answer) == JSON_OBJECT || fail(out_message, "answers with JSON that is not an object");
 }
