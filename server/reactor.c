@@ -371,7 +371,7 @@ static bool end_when_handed_over(struct reactor *reactor, uint64_t now_ms) {
 }
 
 static bool finished(const struct reactor *reactor, uint64_t now_ms) {
-    return reactor->shutting_down &&
+    return reactor->shutting_down && reactor->shutdown_deadline_ms != UINT64_MAX &&
            ((reactor->ending && api_idle(reactor->api)) || now_ms >= reactor->shutdown_deadline_ms);
 }
 
@@ -458,6 +458,10 @@ bool reactor_run(struct reactor *reactor, struct supervisor *supervisor) {
     }
     while (!finished(reactor, reactor_clock_ms())) {
         run_turn(reactor, UINT64_MAX);
+    }
+    reactor->shutdown_deadline_ms = UINT64_MAX; /* The last snapshot takes as long as the state needs. */
+    while (!node_save_state(reactor->node)) {
+        run_turn(reactor, reactor_clock_ms() + STANDBY_TICK_MS);
     }
     node_store_commit_index(reactor->node); /* The disk thread finishes all writes before it ends. */
     return reactor->starts_over;

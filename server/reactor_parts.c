@@ -222,6 +222,7 @@ static bool start_node(struct reactor *reactor, uint64_t now_ms, struct storage_
         .is_reserved = options->member.is_reserved,
         .founding_delay_ms = options->member.founding_delay_ms,
         .backup_version = options->backup_version,
+        .lineage = marks_read_lineage(storage_directory(reactor->storage)),
         .can_start_over = reactor->owns_process,
         .machine = options->machine,
         .founding_level = machine_traits_of(options->machine)->founding_level,
@@ -248,6 +249,7 @@ static bool start_node(struct reactor *reactor, uint64_t now_ms, struct storage_
         .is_memory_short = heap_is_short,
         .free_memory_bytes = heap_free_bytes,
         .store_provisional = store_provisional,
+        .store_lineage = marks_store_lineage,
         .store_context = reactor->storage,
     };
     peers_attach(reactor->peers, answered, reactor);

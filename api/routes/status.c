@@ -191,6 +191,7 @@ static void write_state(const struct node_status *status, struct json_writer *wr
         json_write_object_end(writer);
     }
     json_write_member_bool(writer, "divergence_alarm", status->divergence_alarm);
+    json_write_optional_bool(writer, "suspended", status->is_suspended);
 }
 
 /* What others compare with theirs. */
@@ -291,6 +292,9 @@ static void write_members(const struct api *api, const struct node_status *statu
     json_write_member_text(writer, "incarnation", status->incarnation);
     json_write_member_text(writer, "version", RAFTD_VERSION);
     json_write_member_text(writer, "machine", api->options.machine->name);
+    if (api->options.machine->version != NULL) {
+        json_write_member_text(writer, "machine_version", api->options.machine->version());
+    }
     json_write_member_text(writer, "role", node_role_name(status->role));
     json_write_member_uint64(writer, "term", status->raft.hard_state.term);
     json_write_member_uint64(writer, "voted_for", status->raft.hard_state.voted_for);

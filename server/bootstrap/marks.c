@@ -1,6 +1,7 @@
 #include "server/bootstrap/marks.h"
 
 #include "server/base/fail.h"
+#include "server/base/fatal_message.h"
 #include "server/machine/registry.h"
 #include "storage/directory.h"
 #include "storage/file.h"
@@ -17,7 +18,8 @@ enum { NAME_MAX_BYTES = 100, LINE_MAX_BYTES = 4096, MEMBERS_MAX_BYTES = 1 << 20 
 
 static const char *const names[] = {[MARK_RENUMBER] = DIRECTORY_RENUMBER,   [MARK_RECOVERED] = DIRECTORY_RECOVERED,
                                     [MARK_RESTORING] = DIRECTORY_RESTORING, [MARK_PROVISIONAL] = "raftd-provisional",
-                                    [MARK_AWAITED] = "raftd-awaited",       [MARK_TAKEOVER] = "raftd-takeover"};
+                                    [MARK_AWAITED] = "raftd-awaited",       [MARK_TAKEOVER] = "raftd-takeover",
+                                    [MARK_LINEAGE] = "raftd-lineage"};
 
 static int open_directory(const char *path) {
     return path == NULL ? -1 : open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -29,7 +31,8 @@ bool marks_has(const char *directory, enum mark mark) {
 
 bool marks_set_text(const char *directory, enum mark mark, struct json_span text, struct storage_message *out_message) {
     int descriptor = open_directory(directory);
-    bool set = descriptor >= 0 && file_replace(descriptor, names[mark], "raftd-mark.new", text.data, text.size);
+    const char *temporary = mark == MARK_LINEAGE ? "raftd-lineage.new" : "raftd-mark.new";
+    bool set = descriptor >= 0 && file_replace(descriptor, names[mark], temporary, text.data, text.size);
     file_close(descriptor);
     return set || fail(out_message, "%.300s/%s cannot be written: %s", directory, names[mark], strerror(errno));
 }
@@ -143,6 +146,34 @@ void marks_load(const char *directory, struct storage *storage, bool has_list, s
         !marks_read_members(directory, MARK_RESTORING, &options->cluster)) {
         (void)marks_read_members(directory, MARK_AWAITED, &options->cluster);
     }
+}
+
+void marks_store_lineage(void *storage, const struct node_lineage *record) {
+    char line[LINE_MAX_BYTES];
+    struct storage_message message;
+    const char *directory = storage_directory(storage);
+    snprintf(line, sizeof line, "%" PRIu64 " %" PRIu64 " %s\n", record->id, record->reached, record->version);
+    if (directory != NULL && !marks_set_text(directory, MARK_LINEAGE, json_span_of(line), &message)) {
+        fatal_message_print("raftd: this node stops: %s\n", message.text);
+        _exit(1);
+    }
+}
+
+struct node_lineage marks_read_lineage(const char *directory) {
+    struct node_lineage record = {0};
+    size_t size;
+    char *text = read_mark(directory, MARK_LINEAGE, &size);
+    if (text != NULL && size > 0 && text[size - 1] == '\n') {
+        char *rest;
+        text[size - 1] = '\0';
+        record.id = strtoull(text, &rest, 10);
+        record.reached = strtoull(rest, &rest, 10);
+        snprintf(record.version, sizeof record.version, "%s", *rest == ' ' ? rest + 1 : "");
+    }
+    free(text);
+    bool is_damaged =
+        marks_has(directory, MARK_LINEAGE) && (!machine_name_valid(record.version) || record.id > RAFT_NUMBER_MAX);
+    return is_damaged ? (struct node_lineage){.reached = UINT64_MAX, .version = "(unknown)"} : record;
 }
 
 /* -- The state machine's name -- */

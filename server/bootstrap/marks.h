@@ -14,6 +14,7 @@ enum mark {
     MARK_RESTORING,   /* `restoring`: like `recovered`, after --restore. */
     MARK_PROVISIONAL, /* `raftd-provisional`: struct node_provisional. Counts only beside `restoring`. */
     MARK_AWAITED,     /* `raftd-awaited`: the founder's list. Unlike one in `restoring`, any given list overrides it. */
+    MARK_LINEAGE,     /* `raftd-lineage`: struct node_lineage. */
     MARK_TAKEOVER /* `raftd-takeover`: identifies the database of etcd that was taken over (server/bootstrap/takeover.h). */
 };
 
@@ -33,6 +34,10 @@ bool marks_set_provisional(const char *directory, const struct node_provisional 
 struct node_provisional marks_read_provisional(const char *directory);
 /* Returns false, and leaves `out_members` unchanged, if the marker is missing or lists no members. */
 bool marks_read_members(const char *directory, enum mark mark, struct members *out_members);
+/* Writes MARK_LINEAGE, or ends the process. Unlike the other functions, it may run beside them. */
+void marks_store_lineage(void *storage, const struct node_lineage *record);
+/* Returns the record, which is empty if the marker is missing. A damaged one names a version that no machine has. */
+struct node_lineage marks_read_lineage(const char *directory);
 /* Removes the marker if it exists. A failure only logs a warning: the next start finds the marker again. */
 void marks_remove(const char *directory, enum mark mark, const struct diagnostics *diagnostics);
 

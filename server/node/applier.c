@@ -20,7 +20,8 @@ struct machine_output applier_output(struct json_writer *writer) {
 }
 
 void applier_init(struct applier *applier, const struct machine *machine, applier_applied applied) {
-    *applier = (struct applier){.state = machine->create(), .sessions = sessions_create(), .tell = applied};
+    *applier =
+        (struct applier){.state = machine->create(), .sessions = sessions_create(), .limit = UINT64_MAX, .tell = applied};
 }
 
 static void drop_loaded(struct applier *applier) {
@@ -341,7 +342,7 @@ static void run(struct node *node, raft_index commit_index) {
     uint64_t begun_us = turn_us;
     uint64_t slice = work_done;
     bool was_large = false;
-    while (applier->applied.index < commit_index && applier->load_token == 0) {
+    while (applier->applied.index < commit_index && applier->applied.index < applier->limit && applier->load_token == 0) {
         if (was_large || begun_us - turn_us >= APPLIER_TURN_US || work_slice_is_over(slice)) {
             node->work = true;
             return;
@@ -365,7 +366,7 @@ void applier_run(struct node *node) {
     struct applier *applier = &node->applier;
     raft_index commit_index = raft_commit_index(node->core);
     run(node, applier->is_busy ? 0 : commit_index);
-    if (applier->applied.index >= commit_index) {
+    if (applier->applied.index >= commit_index || applier->applied.index >= applier->limit) {
         applier->behind_ms = 0;
     } else if (applier->behind_ms == 0) {
         applier->behind_ms = node->now_ms;

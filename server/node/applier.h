@@ -27,6 +27,7 @@ struct applier {
     void *state;                  /* The machine's. */
     struct sessions *sessions;    /* Owned; what was answered (§6.3): the other half of the replicated state. */
     struct raft_entry_id applied; /* {0,0} before the first. */
+    raft_index limit;             /* No later entry is applied (server/node/snapshots/lineage.h). */
     uint64_t replaced;            /* How often a snapshot's state took the place of this one. */
     uint32_t level;               /* Of the cluster, as of `applied` (server/sessions/cluster_entry.h). */
     uint64_t load_token;          /* The disk is reading what comes next; 0: it is not. */

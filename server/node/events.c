@@ -136,7 +136,7 @@ static struct event_sample sample_state(const struct node *node, raft_index snap
         .snapshot_index = snapshot_index,
         .full = disk_space_is_full(node),
         .stalled = node->disk_watch->stalled,
-        .diverged = state_differs_differs(node),
+        .diverged = node->state_differs->since != 0,
         .removed = node->core != NULL && own_membership_is_removed(node),
     };
     if (node->core != NULL) {

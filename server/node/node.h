@@ -63,6 +63,13 @@ struct node_provisional {
     char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1]; /* Empty if there is no record. */
 };
 
+/* A node's record of the version that has applied its log (server/node/snapshots/lineage.h). */
+struct node_lineage {
+    uint64_t id;        /* 0: the node is suspended. */
+    raft_index reached; /* The node has applied no later command. UINT64_MAX: it may have applied any. */
+    char version[65];   /* Empty if there is no record. */
+};
+
 struct node_options {
     raft_node_id id;
     const char *url;        /* --advertise. Borrowed for the node's life, like all pointers here. */
@@ -94,6 +101,7 @@ struct node_options {
     uint32_t journal_changes;    /* For tests: replaces KEY_JOURNAL_CHANGES unless it is 0. */
 
     struct node_provisional provisional; /* The record on disk. */
+    struct node_lineage lineage;         /* The record on disk. */
     bool can_start_over;                 /* The driver acts on node_must_start_over. */
 };
 
@@ -132,6 +140,8 @@ struct node_io {
     /* Writes and syncs the record, in a disk job. Unless `awaited` is NULL, also stores NODE_FOUNDING_RESTORED with that
      * list. */
     void (*store_provisional)(void *context, const struct node_provisional *record, const struct members *awaited);
+    /* Writes and syncs the record before it returns. Only a machine with `version` needs it. */
+    void (*store_lineage)(void *context, const struct node_lineage *record);
     void *store_context;
 };
 
@@ -547,6 +557,9 @@ void node_shut_down(struct node *node);
  * committed what it needed this node for; or none of that will be. Until then other nodes must be able to reach this one.
  */
 bool node_may_end(const struct node *node);
+/* Stops applying and takes a last snapshot, if the state machine has a version. Returns true once that is done, has failed
+ * or is needless. Until then, call it again after each turn. */
+bool node_save_state(struct node *node);
 /* Writes the commit index, so that the next start restores the state that was served. Call it after the last turn, or
  * after the actions of a turn. */
 void node_store_commit_index(struct node *node);

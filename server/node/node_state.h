@@ -52,6 +52,7 @@ enum { NODE_SHUT_DOWN_GRACE_MS = 2000 };
     PART(reservations)                                                                                                     \
     PART(state_differs)                                                                                                    \
     PART(state_repair)                                                                                                     \
+    PART(lineage)                                                                                                          \
     PART(events)                                                                                                           \
     PART(node_metrics)                                                                                                     \
     PART(traces)                                                                                                           \

@@ -97,6 +97,7 @@ struct node_status {
     struct node_disk_status disk;
     struct node_quota_status quota;
     struct state_hash_report state_hash; /* The newest report; index 0: none yet. */
+    bool is_suspended;                   /* See server/node/snapshots/lineage.h. */
     raft_index diverged_since;           /* This node's state differs from the majority's; 0: not that it knows. */
     bool divergence_alarm;               /* It leads, and no majority of voters agrees on the state. */
     uint32_t level;                      /* Of the cluster, as far as this node has applied the log. */

@@ -6,10 +6,15 @@
 #include <inttypes.h>
 
 bool state_differs_differs(const struct node *node) {
-    return node->state_differs->since != 0;
+    return node->state_differs->since != 0 || node->state_differs->is_suspended;
 }
 
 void state_differs_problem(const struct node *node, struct problem *out_problem) {
+    if (node->state_differs->is_suspended) {
+        problem_set(out_problem, PROBLEM_NOT_READY, false,
+                    "the version of the state machine has changed, and this node waits for another member's state");
+        return;
+    }
     problem_set(out_problem, PROBLEM_NOT_READY, false,
                 "this node's state differs from the majority's since index %" PRIu64 "; a snapshot will repair it",
                 node->state_differs->since);
@@ -17,7 +22,7 @@ void state_differs_problem(const struct node *node, struct problem *out_problem)
 
 bool state_differs_begin(struct node *node, raft_index since) {
     assert(since != 0);
-    if (state_differs_differs(node)) {
+    if (node->state_differs->since != 0) {
         return false;
     }
     node->state_differs->since = since;
@@ -40,7 +45,7 @@ static void end_divergence(struct node *node) {
 
 void state_differs_agrees(struct node *node) {
     const struct state_differs *own = node->state_differs;
-    if (state_differs_differs(node) && node->applier.applied.index >= own->reached &&
+    if (own->since != 0 && node->applier.applied.index >= own->reached &&
         state_hash_newest(&node->applier.hash).index >= own->since) {
         end_divergence(node);
     }
@@ -72,9 +77,9 @@ bool state_differs_told(struct node *node, const struct message_request *request
 
 void state_differs_complete_answer(struct node *node, struct message_answer *response) {
     struct state_differs *own = node->state_differs;
-    response->diverged = state_differs_differs(node);
+    response->diverged = own->since != 0;
     /* Report about once per heartbeat, so that it costs nothing under load. */
-    if (node->now_ms < own->report_ms + node->options.heartbeat_ms / 2) {
+    if (own->is_suspended || node->now_ms < own->report_ms + node->options.heartbeat_ms / 2) {
         return;
     }
     own->report_ms = node->now_ms;
@@ -95,7 +100,7 @@ bool state_differs_is_news(const struct node *node, raft_index index) {
 }
 
 void state_differs_doubt(const struct node *node, struct message_outcome *outcome) {
-    if (!state_differs_differs(node)) {
+    if (node->state_differs->since == 0) {
         return;
     }
     problem_set(&outcome->problem, PROBLEM_LEADERSHIP_LOST, true,

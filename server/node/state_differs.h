@@ -20,9 +20,11 @@ struct state_differs {
     raft_term term;     /* Of the leader that last said how it is, */
     raft_round round;   /* in this request of its. */
     uint64_t report_ms; /* When the last report went to a leader. */
+    bool is_suspended;  /* The node is out of service after a change of version (snapshots/lineage.h). */
     bool report_round;  /* Which one is to go next: the roundest, or the newest. */
 };
 
+/* Returns true if the node is out of service: its state differs, or it is suspended. */
 bool state_differs_differs(const struct node *node);
 void state_differs_problem(const struct node *node, struct problem *out_problem);
 

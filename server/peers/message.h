@@ -104,6 +104,7 @@ struct message_request {
     /* APPEND_ENTRIES: what the leader knows of the receiver's state, and since when it differs. */
     enum state_votes_verdict state;
     raft_index diverged_since;
+    uint64_t lineage;   /* APPEND_ENTRIES: the leader's (server/node/snapshots/lineage.h); 0: none. */
     bool majority_full; /* APPEND_ENTRIES: no majority of the voters has room for commands. */
     bool state_full;    /* APPEND_ENTRIES: the leader's state has reached its quota. */
     bool survey;        /* APPEND_ENTRIES: the receiver is to check its links to all voters (server/node/links.h). */
@@ -172,8 +173,9 @@ struct message_answer {
     bool storage_full; /* APPEND_ENTRIES: its sender's disk has no room for commands. */
     struct state_hash_report state_hash; /* APPEND_ENTRIES: what its sender reports of its state; index 0: nothing. */
     bool diverged;                       /* APPEND_ENTRIES: its sender has been told that its state differs. */
-    uint64_t retry_bytes;                /* APPEND_ENTRIES: its sender's `retry_bytes` (server/base/limits.h). */
-    size_t cannot_call_count;            /* APPEND_ENTRIES: the number of voters that its sender cannot call. */
+    raft_index suspended_at;  /* APPEND_ENTRIES: its sender is suspended, and has applied no command from here on. */
+    uint64_t retry_bytes;     /* APPEND_ENTRIES: its sender's `retry_bytes` (server/base/limits.h). */
+    size_t cannot_call_count; /* APPEND_ENTRIES: the number of voters that its sender cannot call. */
     raft_node_id cannot_call[RAFT_MEMBERS_MAX];
     uint64_t leaderless; /* APPEND_ENTRIES: the number of voters without a leader that its sender is linked with. */
     union {

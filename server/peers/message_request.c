@@ -10,7 +10,7 @@
 
 enum {
     HEAD_FIELDS = 6,
-    FIELDS_MAX = HEAD_FIELDS + 13 /* Of AppendEntries. */
+    FIELDS_MAX = HEAD_FIELDS + 14 /* Of AppendEntries. */
 };
 
 /* What all requests begin with, and the table that is being made for one object. */
@@ -220,6 +220,7 @@ static void write_append_entries(const struct message_request *request, struct m
     if (request->state == STATE_VOTES_DIFFERS) {
         json_write_member_uint64(writer, "diverged_since", request->diverged_since);
     }
+    json_write_optional_uint64(writer, "lineage", request->lineage);
     json_write_optional_bool(writer, "majority_full", request->majority_full);
     json_write_optional_bool(writer, "state_full", request->state_full);
     json_write_optional_bool(writer, "survey", request->survey);
@@ -403,6 +404,7 @@ static bool read_append_entries(struct json_span value, struct head *head, struc
     add_field(head, "majority_full", MESSAGE_FIELD_BOOL, true, &request->majority_full);
     struct json_span full_members = {0};
     add_field(head, "full_members", MESSAGE_FIELD_ARRAY, true, &full_members);
+    add_field(head, "lineage", MESSAGE_FIELD_NUMBER, true, &request->lineage);
     add_field(head, "state_full", MESSAGE_FIELD_BOOL, true, &request->state_full);
     add_field(head, "survey", MESSAGE_FIELD_BOOL, true, &request->survey);
     struct json_span awaiting = {0};
@@ -545,7 +547,7 @@ bool message_request_read(enum message_kind kind, struct json_span value, struct
     struct message_request request;
     request.kind = kind;
     request.state = STATE_VOTES_UNKNOWN;
-    request.diverged_since = 0;
+    request.diverged_since = request.lineage = 0;
     request.majority_full = false;
     request.full_count = 0;
     request.state_full = request.survey = false;

@@ -48,6 +48,7 @@ static const char *const names[FAULT_COUNT] = {
     [FAULT_STREAM] = "stream",
     [FAULT_BUSY] = "busy",
     [FAULT_STAMPS] = "stamps",
+    [FAULT_VERSIONS] = "versions",
 };
 
 static const char *const streams[STREAM_COUNT - FAULT_COUNT] = {
@@ -79,7 +80,7 @@ static void draw_rates(struct simulation *simulation) {
         [FAULT_RESTORE] = 4000,   [FAULT_COLD] = 8000,        [FAULT_EXTREMES] = 10000,    [FAULT_WATCH] = 8000,
         [FAULT_LEVELS] = 10000,   [FAULT_QUOTA] = 1000,       [FAULT_RESERVATIONS] = 3000, [FAULT_STREAM] = 10000,
         [FAULT_BUSY] = 1000,      [FAULT_STAMPS] = 10000,     [FAULT_RETRIES] = 1000,      [FAULT_FIREWALL] = 100,
-        [FAULT_NO_CONNECT] = 100, [FAULT_WRONG_URL] = 100,
+        [FAULT_NO_CONNECT] = 100, [FAULT_WRONG_URL] = 100,    [FAULT_VERSIONS] = 10000,
     };
     for (enum fault fault = 0; fault < FAULT_COUNT; fault++) {
         simulation->plan.rate[fault] = draw_rate(simulation, fault, most[fault]);
@@ -247,6 +248,7 @@ struct simulation *simulation_create(const struct simulation_options *options) {
         world_create(simulation);
     }
     holders_draw(simulation);
+    versions_draw(simulation);
     busy_draw(simulation);
     copies_create(simulation);
     if (simulation->etcd == NULL) {

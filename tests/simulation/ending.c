@@ -50,6 +50,10 @@ static const char *unrest(struct simulation *simulation) {
         if (member->node->snapshots->holds > 0 || member->node->snapshot_receipt->installing.length != 0) {
             return "a member holds on to a snapshot";
         }
+        if (member->node->state_differs->is_suspended ||
+            member->options.lineage.id != cluster->members[leader].options.lineage.id) {
+            return "a member lacks the leader's lineage";
+        }
         if (member->node->applier.hash.chain != leading->applier.hash.chain) {
             ck_abort_msg("node %zu has another state than the leader after %" PRIu64, member->at + 1,
                          leading->applier.applied.index);
@@ -62,6 +66,7 @@ static const char *await_rest(struct simulation *simulation) {
     const char *why = NULL;
     for (uint64_t ms = 0; ms < calm_ms(simulation) && (why = unrest(simulation)) != NULL;
          ms += simulation->plan.heartbeat_ms) {
+        versions_go_back(simulation);
         reservations_follow(simulation);
         cluster_run(simulation->cluster, simulation->plan.heartbeat_ms);
     }
@@ -198,6 +203,7 @@ void ending_run(struct simulation *simulation) {
     struct cluster *cluster = simulation->cluster;
     TELL(simulation, "all faults end");
     faults_end(simulation);
+    simulation->keeps_versions = true;
     cluster_run(cluster, 15 * (uint64_t)simulation->plan.election_ms);
     reservations_follow(simulation);
     await_leader(simulation);

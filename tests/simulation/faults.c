@@ -174,7 +174,7 @@ void faults_start(struct simulation *simulation, size_t at) {
         cluster_lose_commit_index(simulation->cluster, at);
     }
     holders_upgrade(simulation, at);
-    cluster_start(simulation->cluster, at);
+    versions_start(simulation, at);
 }
 
 bool faults_is_lost(const struct cluster *cluster, const struct members_member *member) {
@@ -335,7 +335,8 @@ static void stop_one(struct simulation *simulation, size_t at, bool begins) {
         TELL(simulation, "node %zu is told to end", at + 1);
         node_shut_down(node);
         *stops_ms = simulation->cluster->now_ms + NODE_SHUT_DOWN_GRACE_MS;
-    } else if (*stops_ms != 0 && !node_is_busy(node) && (node_may_end(node) || simulation->cluster->now_ms >= *stops_ms)) {
+    } else if (*stops_ms != 0 && !node_is_busy(node) && (node_may_end(node) || simulation->cluster->now_ms >= *stops_ms) &&
+               node_save_state(node)) {
         stop_cleanly(simulation, at);
     }
 }

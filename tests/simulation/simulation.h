@@ -83,6 +83,7 @@ enum fault {
     FAULT_RESERVATIONS, /* Nodes have names, and members are added before they run (reservations.c). */
     FAULT_BUSY,         /* Calls of the state machine take several steps (busy.c). */
     FAULT_STAMPS,       /* The state machine of FAULT_LEVELS uses stamps. */
+    FAULT_VERSIONS,     /* It has a version, which changes at restarts (versions.c). */
     FAULT_COUNT
 };
 
@@ -221,6 +222,7 @@ struct simulation {
     struct world *etcd;    /* Owned; NULL unless the nodes run `etcd`. It then replaces all other clients (etcd/etcd.h). */
     struct copies *copies; /* Owned; NULL if the seed has no streams of keys. */
     uint64_t step;
+    bool keeps_versions; /* FAULT_VERSIONS has ended. */
     uint64_t busy_steps; /* The steps that have run inside calls of the state machine. */
     bool had_quota;      /* A node has had a quota, so leaders may have proposed compactions. */
 
@@ -341,6 +343,14 @@ void holders_step(struct simulation *simulation);
 void holders_check_beginning(struct simulation *simulation);
 /* A member that does not run may get a newer program. */
 void holders_upgrade(struct simulation *simulation, size_t at);
+
+/* -- versions.c -- */
+
+void versions_draw(struct simulation *simulation);
+/* Starts a node, perhaps with another version of the state machine. */
+void versions_start(struct simulation *simulation, size_t at);
+/* Acts like the operator in docs/upgrade.md if no member has the state. */
+void versions_go_back(struct simulation *simulation);
 
 /* -- quota.c -- */
 void quota_step(struct simulation *simulation);

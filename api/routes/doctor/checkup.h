@@ -100,6 +100,8 @@ struct checkup_node {
     char said_incarnation[STORAGE_INCARNATION_SIZE + 1];
     char version[32];
     char machine[64];
+    char machine_version[65]; /* Empty if the node reports none. */
+    bool is_suspended;
     uint64_t level;        /* The newest of the cluster's levels that its program knows. */
     char upgrade_adds[96]; /* What `raftctl upgrade` would add; empty: nothing. */
 

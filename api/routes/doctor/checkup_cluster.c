@@ -263,24 +263,36 @@ static void look_at_voters(const struct checkup *checkup, struct checkup_finding
     }
 }
 
-static void look_at_versions(const struct checkup *checkup, struct checkup_findings *findings) {
-    const struct checkup_node *first = NULL;
+/* Lists each node's version of raftd, or of its state machine. Returns true if they differ. */
+static bool list_versions(const struct checkup *checkup, bool of_machine, char list[CHECKUP_TEXT_SIZE]) {
+    const char *first = NULL;
     bool mixed = false;
-    char list[CHECKUP_TEXT_SIZE] = "";
     size_t size = 0;
     for (size_t i = 0; i < checkup->count; i++) {
         const struct checkup_node *node = &checkup->nodes[i];
-        if (!checkup_is_ours(checkup, node) || node->version[0] == '\0') {
+        const char *version = of_machine ? node->machine_version : node->version;
+        if (!checkup_is_ours(checkup, node) || version[0] == '\0') {
             continue;
         }
-        first = first == NULL ? node : first;
-        mixed = mixed || strcmp(first->version, node->version) != 0;
-        if (size < sizeof list) {
-            size += (size_t)snprintf(list + size, sizeof list - size, "%snode %s runs %s", size > 0 ? ", " : "",
-                                     node->label.text, node->version);
+        first = first == NULL ? version : first;
+        mixed = mixed || strcmp(first, version) != 0;
+        if (size < CHECKUP_TEXT_SIZE) {
+            size += (size_t)snprintf(list + size, CHECKUP_TEXT_SIZE - size, "%snode %s runs %s", size > 0 ? ", " : "",
+                                     node->label.text, version);
         }
     }
-    if (mixed) {
+    return mixed;
+}
+
+static void look_at_versions(const struct checkup *checkup, struct checkup_findings *findings) {
+    char list[CHECKUP_TEXT_SIZE] = "";
+    if (list_versions(checkup, true, list)) {
+        struct checkup_finding *found = checkup_add(findings, &finding_mixed_machines, 0);
+        checkup_say(found->problem, "nodes run different versions of the state machine: a write may differ between them");
+        checkup_say(found->evidence, "%s", list);
+        checkup_say(found->command, "upgrade the others, one at a time; all nodes then receive the leader's state");
+    }
+    if (list_versions(checkup, false, list)) {
         struct checkup_finding *found = checkup_add(findings, &finding_mixed_versions, 0);
         checkup_say(found->problem, "nodes run different versions: an upgrade is not finished");
         checkup_say(found->evidence, "%s", list);

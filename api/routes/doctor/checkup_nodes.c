@@ -220,6 +220,12 @@ static void look_at_state(const struct checkup *checkup, const struct checkup_no
         checkup_say(found->command, "nothing: a snapshot repairs it; if it happens again, test the memory of its machine "
                                     "(memtest86+)");
     }
+    if (node->is_suspended) {
+        struct checkup_finding *found = checkup_add(findings, &finding_suspended, node->id);
+        checkup_say(found->problem, "node %s waits for another member's state, and serves no queries", node->label.text);
+        checkup_say(found->evidence, "the state machine's version has changed; this node runs %s", node->machine_version);
+        checkup_say(found->command, "start all voters; if it lasts, see docs/upgrade.md: \"If no member has the state\"");
+    }
     if (node->divergence_alarm) {
         struct checkup_finding *found = checkup_add(findings, &finding_divergence_alarm, 0);
         checkup_say(found->problem, "states differ, and no majority agrees on one");

@@ -180,6 +180,8 @@ bool checkup_take_status(struct checkup *checkup, size_t place, size_t time, con
     read_text(status, "incarnation", node->said_incarnation, sizeof node->said_incarnation);
     read_text(status, "version", node->version, sizeof node->version);
     read_text(status, "machine", node->machine, sizeof node->machine);
+    read_text(status, "machine_version", node->machine_version, sizeof node->machine_version);
+    node->is_suspended = response_json_is_true(status, "suspended");
     node->url_problem[0] = '\0';
     read_text(status, "url_problem", node->url_problem, sizeof node->url_problem);
     read_text(status, "role", node->role, sizeof node->role);

@@ -5,6 +5,7 @@
 #include "server/common/heap.h"
 #include "server/machine/registry.h"
 #include "server/node/node_state.h"
+#include "server/node/snapshots/lineage.h"
 #include "server/node/snapshots/snapshots.h"
 #include "storage/failure.h"
 #include "storage/start_progress.h"
@@ -299,7 +300,7 @@ static void replay(struct log_reading *reading, const struct raft_entry *entry) 
     }
     if (entry->id.index <= node->applier.applied.index) {
         snapshots_applied(node, entry);
-    } else if (entry->id.index <= reading->replay_through) {
+    } else if (entry->id.index <= reading->replay_through && entry->id.index <= node->applier.limit) {
         applier_replay(node, entry);
     }
 }
@@ -326,6 +327,7 @@ static bool restore_entry(void *context, const struct raft_entry *entry) {
         return false;
     }
     cluster_level_appended(reading->node, entry);
+    lineage_record_entries(reading->node, entry, 1);
     cluster_clock_see(&reading->node->clock, entry->time_ms);
     raft_restore_entry(reading->core, &restored);
     start_progress_advance(entry->id.index);
@@ -357,7 +359,7 @@ struct raft *restoring_start(struct node *node, struct storage *storage, const s
                  reading.newer);
         well = false;
     }
-    if (!well) {
+    if (!well || !lineage_start(node, out_message)) {
         raft_destroy(reading.core);
         return NULL;
     }

@@ -4,6 +4,7 @@
 #include "server/machine/traits.h"
 #include "server/node/clients/proposals.h"
 #include "server/node/node_state.h"
+#include "server/node/snapshots/lineage.h"
 #include "server/node/snapshots/restoring.h"
 #include "server/node/snapshots/snapshots.h"
 #include "server/node/state_differs.h"
@@ -163,11 +164,12 @@ static void installed(void *context, bool ran) {
 }
 
 /* From here on no piece is stored: the file is to be checked by another thread. */
-static void end_storing(struct node *node, const struct storage_snapshot *snapshot, bool mends) {
+static void end_storing(struct node *node, const struct storage_snapshot *snapshot, raft_term term, bool mends) {
     struct snapshot_receipt *receipt = node->snapshot_receipt;
     if (receipt->installing.length == 0 && (mends || snapshot->id.index > raft_commit_index(node->core))) {
         receipt->installing = *snapshot;
         receipt->mends = mends;
+        receipt->term = term;
         receipt->write = 0;
         receipt->begun = false;
         receipt->in_place_ms = 0;
@@ -212,7 +214,10 @@ void snapshot_receipt_written(struct node *node) {
     struct snapshot_receipt *receipt = node->snapshot_receipt;
     if (receipt->write != 0 && node->writes_done >= receipt->write) {
         receipt->write = 0;
-        receipt->mended = receipt->mends ? receipt->installing : receipt->mended;
+        if (receipt->mends) {
+            receipt->mended = receipt->installing;
+            lineage_adopt(node, receipt->term);
+        }
         give_up(node); /* Of the hold: it counts now. */
     }
 }
@@ -269,7 +274,7 @@ static void stored(void *context, bool ran) {
         refuse_piece(node, piece, PROBLEM_STORAGE_FULL, storing->message.text);
     } else {
         if (piece->install.done && storing->stored == piece->install.snapshot.length) {
-            end_storing(node, &piece->install.snapshot, is_to_mend(node, &piece->install));
+            end_storing(node, &piece->install.snapshot, piece->install.term, is_to_mend(node, &piece->install));
         }
         answer_piece(node, piece, storing->stored, false);
     }

@@ -35,6 +35,7 @@ struct snapshot_receipt {
      * that keep the old state alive. */
     uint64_t in_place_ms;
     uint64_t write;                  /* The write that names it; 0: not begun. */
+    raft_term term;                  /* The term of the leader that sent it. */
     bool mends;                      /* It takes the place of a state that differs (server/node/state_differs.h). */
     struct storage_snapshot mended;  /* The last one that did, on disk; length 0: none. */
     struct storage_snapshot refused; /* Whole, but of no use here; length 0: none. */

@@ -80,11 +80,14 @@ void snapshot_sends_begin(struct node *node, const struct raft_message *request)
     make_due(node, request->to, request->term, request->round, NULL);
 }
 
-void snapshot_sends_mend(struct node *node, raft_node_id to, snapshot_sends_sent sent) {
-    const struct snapshot_send *send = find(node, to);
+void snapshot_sends_mend(struct node *node, raft_node_id to, raft_index index_min, snapshot_sends_sent sent) {
+    struct snapshot_send *send = find(node, to);
     bool under_way = send != NULL && send->state != SNAPSHOT_SEND_FOLLOWING &&
                      !(send->sent != NULL && send->state == SNAPSHOT_SEND_IDLE);
     if (!under_way) {
+        if (send != NULL && send->index < index_min) {
+            let_go(node, send);
+        }
         make_due(node, to, raft_current_term(node->core), 0, sent);
         node->work = true;
     }

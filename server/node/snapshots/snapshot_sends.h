@@ -79,8 +79,8 @@ void snapshot_sends_clear(struct snapshot_sends *sends);
 /* The consensus module's RAFT_INSTALL_SNAPSHOT: begins, or goes on with, a transfer in this turn. */
 void snapshot_sends_begin(struct node *node, const struct raft_message *request);
 /* Sends the newest snapshot to a node whose state differs from the majority's, whatever its log has. No-op while one is on
- * its way there. A failed one goes on when this is called again. */
-void snapshot_sends_mend(struct node *node, raft_node_id to, snapshot_sends_sent sent);
+ * its way there. A failed one goes on when this is called again, unless its index is below `index_min`. */
+void snapshot_sends_mend(struct node *node, raft_node_id to, raft_index index_min, snapshot_sends_sent sent);
 /* Takes every transfer a step further, where there is one; after the turn's actions. */
 void snapshot_sends_turn(struct node *node);
 /* The end of a piece's call. `answer` is NULL unless answered; `why` says why. */

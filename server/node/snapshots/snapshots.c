@@ -161,14 +161,15 @@ static bool disk_wants_one(const struct node *node) {
 
 static bool is_due(const struct node *node) {
     const struct snapshots *snapshots = node->snapshots;
-    if (node->applier.applied.index <= covered(snapshots) || node->io.snapshots == NULL || state_differs_differs(node)) {
+    if (node->applier.applied.index <= covered(snapshots) || node->io.snapshots == NULL ||
+        node->state_differs->since != 0) {
         return false;
     }
     /* A log in which nobody is named can only come from a peer that lies: nobody could start from its snapshot. */
     if (members_history_as_of(&node->members_history, node->applier.applied.index)->index == 0) {
         return false;
     }
-    if (snapshots->asked > covered(snapshots)) {
+    if (snapshots->asked > covered(snapshots) || snapshots->is_last_due) {
         return true;
     }
     return node->now_ms >= snapshots->retry_ms &&
@@ -214,7 +215,7 @@ static void taken(struct node *node, const struct snapshot_taken *taken) {
     snapshots->duration_ms = node->now_ms - snapshots->taking_since_ms;
     snapshots->taken++;
     /* One from the leader was quicker; or it is of a wrong state, and was whole before that was known. */
-    if (taken->id.index <= covered(snapshots) || state_differs_differs(node)) {
+    if (taken->id.index <= covered(snapshots) || node->state_differs->since != 0) {
         snapshots->clean_due = true;
         return;
     }
@@ -475,7 +476,7 @@ static void wait_for_all(const struct node *node) {
 static bool is_idle(const struct node *node) {
     const struct snapshots *snapshots = node->snapshots;
     return snapshots->taking == NULL && snapshots->fresh.length == 0 && snapshots->naming_write == 0 &&
-           snapshots->holds == 0 && !node->shutting_down;
+           snapshots->holds == 0 && (!node->shutting_down || snapshots->is_last_due);
 }
 
 void snapshots_take_if_due(struct node *node) {

@@ -56,6 +56,7 @@ struct snapshots {
     uint64_t fitting;                /* Entries like those before it, in as much of the log as there may be. */
     raft_index wanted;               /* One that covers this is wanted; 0: none. */
     raft_index asked;                /* The same, and by somebody who waits: a failure before does not matter. */
+    bool is_last_due;                /* node_save_state waits for a snapshot. */
 
     uint64_t state_bytes;     /* The size of the state when the last snapshot was begun or loaded. */
     struct log_window recent; /* The entries that an idle node keeps in its log. */

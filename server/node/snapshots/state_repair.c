@@ -24,7 +24,7 @@ static bool sync_leadership(struct node *node) {
     return true;
 }
 
-static const struct state_repair_peer *find_peer(const struct state_repair *repair, raft_node_id id) {
+const struct state_repair_peer *state_repair_find_peer(const struct state_repair *repair, raft_node_id id) {
     for (size_t i = 0; i < repair->peer_count; i++) {
         if (repair->peers[i].id == id) {
             return &repair->peers[i];
@@ -34,7 +34,7 @@ static const struct state_repair_peer *find_peer(const struct state_repair *repa
 }
 
 static struct state_repair_peer *find_or_add_peer(struct state_repair *repair, raft_node_id id) {
-    struct state_repair_peer *peer = (struct state_repair_peer *)find_peer(repair, id);
+    struct state_repair_peer *peer = (struct state_repair_peer *)state_repair_find_peer(repair, id);
     if (peer == NULL && repair->peer_count < RAFT_MEMBERS_MAX) {
         peer = &repair->peers[repair->peer_count++];
         *peer = (struct state_repair_peer){.id = id};
@@ -60,6 +60,7 @@ void state_repair_on_response(struct node *node, raft_node_id from, raft_round r
     }
     peer->round = round;
     peer->out_of_service = response->diverged;
+    peer->suspended_at = response->suspended_at;
     if (response->state_hash.index == 0) {
         return;
     }
@@ -72,7 +73,7 @@ void state_repair_on_response(struct node *node, raft_node_id from, raft_round r
 }
 
 void state_repair_complete_request(const struct node *node, raft_node_id to, struct message_request *request) {
-    const struct state_repair_peer *peer = find_peer(node->state_repair, to);
+    const struct state_repair_peer *peer = state_repair_find_peer(node->state_repair, to);
     request->state = STATE_VOTES_UNKNOWN;
     if (peer == NULL || node->state_repair->term != request->raft.term) {
         return;
@@ -132,7 +133,7 @@ static void watch_dispute(struct node *node) {
 /* -- Repair -- */
 
 static void on_snapshot_sent(struct node *node, raft_node_id to, bool installed) {
-    struct state_repair_peer *peer = (struct state_repair_peer *)find_peer(node->state_repair, to);
+    struct state_repair_peer *peer = (struct state_repair_peer *)state_repair_find_peer(node->state_repair, to);
     if (peer == NULL) {
         return;
     }
@@ -153,7 +154,7 @@ static void send_snapshot(struct node *node, struct state_repair_peer *peer) {
     if (snapshots_current(node)->id.index < peer->wanted) {
         return; /* The snapshot is still being taken. */
     }
-    snapshot_sends_mend(node, peer->id, on_snapshot_sent);
+    snapshot_sends_mend(node, peer->id, peer->wanted, on_snapshot_sent);
     peer->next_ms = node->now_ms + node->options.heartbeat_ms; /* The retry time if the transfer fails. */
 }
 
@@ -176,8 +177,10 @@ void state_repair_turn(struct node *node) {
     for (size_t i = 0; i < repair->peer_count; i++) {
         struct state_repair_peer *peer = &repair->peers[i];
         update_peer_verdict(node, peer);
-        if (peer->differs && peer->out_of_service && !state_differs_differs(node) && node->now_ms >= peer->next_ms &&
-            state_votes_find(&repair->judged, peer->id) != NULL) {
+        bool waits = (peer->differs && peer->out_of_service) || peer->suspended_at != 0;
+        /* The snapshot must cover all earlier terms, whose leaders may have run another version. */
+        if (waits && !state_differs_differs(node) && node->applier.applied.term == repair->term &&
+            node->now_ms >= peer->next_ms && members_find(node_members(node), peer->id) != NULL) {
             send_snapshot(node, peer);
         }
     }

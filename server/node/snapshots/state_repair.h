@@ -1,7 +1,7 @@
 /* Repairs diverged states, on the leader. The leader collects the state hashes of all nodes including its own, compares
  * them, and notifies each node that differs. Once that node has acknowledged, the leader sends it a fresh snapshot,
  * regardless of its log. If the leader itself differs, it marks itself and transfers leadership, and the next leader
- * repairs it. */
+ * repairs it. A suspended node (lineage.h) gets a snapshot in the same way. */
 #ifndef RAFTD_STATE_REPAIR_H
 #define RAFTD_STATE_REPAIR_H
 
@@ -17,12 +17,13 @@ enum {
 
 struct state_repair_peer {
     raft_node_id id;
-    raft_round round;    /* The round of the newest request that the peer has responded to. */
-    bool out_of_service; /* The peer reported that it is out of service. */
-    bool differs;        /* The last logged verdict was that its state differs. */
-    raft_index wanted;   /* The minimum index of the snapshot to send; 0 if none is pending. */
-    unsigned sent;       /* Snapshots installed since the peer last agreed for a long time. */
-    uint64_t next_ms;    /* The earliest time for the next snapshot. */
+    raft_round round;        /* The round of the newest request that the peer has responded to. */
+    bool out_of_service;     /* The peer reported that it is out of service. */
+    raft_index suspended_at; /* As in its newest response. */
+    bool differs;            /* The last logged verdict was that its state differs. */
+    raft_index wanted;       /* The minimum index of the snapshot to send; 0 if none is pending. */
+    unsigned sent;           /* Snapshots installed since the peer last agreed for a long time. */
+    uint64_t next_ms;        /* The earliest time for the next snapshot. */
 };
 
 struct state_repair {
@@ -34,6 +35,8 @@ struct state_repair {
     bool alarm;           /* No majority has agreed for an election timeout. */
 };
 
+/* Returns NULL if the peer has not responded in this term. */
+const struct state_repair_peer *state_repair_find_peer(const struct state_repair *repair, raft_node_id id);
 /* Records the state report in an AppendEntries response from node `from`. */
 void state_repair_on_response(struct node *node, raft_node_id from, raft_round round,
                               const struct message_answer *response);

@@ -39,6 +39,7 @@ struct node *node_create(const struct node_options *options, const struct node_i
     applier_init(&node->applier, options->machine, applied);
     key_streams_init(node);
     snapshots_init(node, storage, &state.snapshot);
+    lineage_init(node);
     struct raft *core = restoring_start(node, storage, &state, out_message);
     if (core == NULL) {
         node_parts_destroy(node);
@@ -79,6 +80,7 @@ static void forget_entries(struct node *node, raft_index next, bool all) {
     members_history_truncate(&node->members_history, next);
     cluster_level_truncated(node, all ? 0 : next);
     cluster_time_truncated(node);
+    lineage_truncate(node, next);
 }
 
 /* The node's own copies of what the log now ends with. */
@@ -90,6 +92,7 @@ static void keep_entries(struct node *node, const struct raft_actions *actions) 
     if (actions->truncate_from != 0) {
         forget_entries(node, actions->truncate_from, false);
     }
+    lineage_record_entries(node, actions->entries, actions->entry_count);
     for (size_t i = 0; i < actions->entry_count; i++) {
         entry_cache_append(&node->cache, &actions->entries[i]);
         cluster_clock_see(&node->clock, actions->entries[i].time_ms);
@@ -243,7 +246,7 @@ static bool is_too_slow(const struct node *node) {
 }
 
 static bool must_not_lead(const struct node *node) {
-    bool ill = state_differs_differs(node) || is_too_slow(node);
+    bool ill = node->state_differs->since != 0 || lineage_lacks_state(node) || is_too_slow(node);
     return disk_forbids_leading(node) || node->own_membership.retired || (ill && !is_last_resort(node));
 }
 
@@ -251,6 +254,7 @@ static bool must_not_lead(const struct node *node) {
 static void check_fitness(struct node *node) {
     disk_watch_turn(node);
     state_repair_turn(node);
+    lineage_turn(node);
     if (node->core != NULL) {
         raft_set_unfit(node->core, must_not_lead(node));
     }

@@ -31,6 +31,7 @@
 #include "server/node/node_state.h"
 #include "server/node/peer_table.h"
 #include "server/node/requests_in_flight.h"
+#include "server/node/snapshots/lineage.h"
 #include "server/node/snapshots/snapshot_receipt.h"
 #include "server/node/snapshots/snapshot_requests.h"
 #include "server/node/snapshots/snapshot_sends.h"

@@ -118,6 +118,7 @@ void node_status(const struct node *node, struct node_status *out_status) {
     out_status->elections = node->events->elections;
     out_status->events = node->events->count;
     out_status->state_hash = state_hash_newest(&node->applier.hash);
+    out_status->is_suspended = node->state_differs->is_suspended;
     out_status->diverged_since = node->state_differs->since;
     out_status->divergence_alarm = node->state_repair->alarm;
     out_status->level = node->applier.level;

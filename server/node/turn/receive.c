@@ -137,6 +137,7 @@ static void receive_raft(struct node *node, const struct message_request *reques
         disk_space_heard_leader(node, request);
         state_quota_receive(node, request);
         admission_receive(node, request);
+        lineage_receive(node, request);
         if (state_differs_told(node, request)) {
             snapshots_distrust(node);
         }

@@ -13,6 +13,10 @@ static bool is_fault(const char *name) {
     return fault != NULL && strcmp(fault, name) == 0;
 }
 
+static const char *get_invalid_version(void) {
+    return "1 beta";
+}
+
 static void say(struct machine_output output, const char *text) {
     output.append(output.context, text, strlen(text));
 }
@@ -167,6 +171,7 @@ const struct machine *raftd_machine(void) {
                                                 : machine->table_size;
     machine->table_size += is_fault("longer") || is_fault("later") ? 8 : 0;
     machine->due = is_fault("time") ? NULL : machine->due;
+    machine->version = is_fault("release") ? get_invalid_version : NULL;
     table.later = is_fault("later") ? abort : NULL;
     machine->name = is_fault("shipped")    ? "hashmap"
                     : is_fault("name")     ? "a b"

@@ -255,6 +255,7 @@ static inline void cluster_blank_disk(struct cluster *cluster, size_t at) {
     }
     member->storage = storage_memory_create(at + 1, member->incarnation);
     member->snapshots = snapshot_directory_memory();
+    member->options.lineage = (struct node_lineage){0};
 }
 
 static inline struct members cluster_list(size_t count) {
@@ -312,7 +313,12 @@ static inline void member_store_provisional(void *context, const struct node_pro
     options->founding = awaited != NULL ? NODE_FOUNDING_RESTORED : options->founding;
 }
 
-static inline void cluster_start(struct cluster *cluster, size_t at) {
+static inline void member_store_lineage(void *context, const struct node_lineage *record) {
+    struct member *member = context;
+    member->options.lineage = member->dying ? member->options.lineage : *record;
+}
+
+static inline bool cluster_try_start(struct cluster *cluster, size_t at, struct storage_message *out_message) {
     struct member *member = &cluster->members[at];
     ck_assert_ptr_null(member->node);
     member->life++;
@@ -333,16 +339,21 @@ static inline void cluster_start(struct cluster *cluster, size_t at) {
         .utc_ms = member_utc_ms,
         .clock_context = member,
         .store_provisional = member_store_provisional,
+        .store_lineage = member_store_lineage,
         .store_context = member,
         .standby = {member, cluster->on_call != NULL ? member_begin_call : NULL, member_end_call, NULL},
         /* CLUSTER_LOG=1 in the environment shows what the nodes decide. */
         .diagnostics = getenv("CLUSTER_LOG") == NULL ? NULL : &member->diagnostics,
     };
     member->diagnostics = (struct diagnostics){.descriptor = 2, .node_id = at + 1};
-    struct storage_message message;
-    member->node = node_create(&member->options, &io, member->storage, member_now_ms(member), &message);
-    ck_assert_msg(member->node != NULL, "%s", message.text);
+    member->node = node_create(&member->options, &io, member->storage, member_now_ms(member), out_message);
     CLUSTER_TELL(cluster, "node %zu starts", at + 1);
+    return member->node != NULL;
+}
+
+static inline void cluster_start(struct cluster *cluster, size_t at) {
+    struct storage_message message;
+    ck_assert_msg(cluster_try_start(cluster, at, &message), "%s", message.text);
 }
 
 /* Ends the node. Nobody hears of it: writes under way are lost, and so is everything it says from now on. The way out is

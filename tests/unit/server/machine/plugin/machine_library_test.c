@@ -59,6 +59,7 @@ START_TEST(a_table_that_does_not_fit_is_refused) {
         {"shipped", "calls itself hashmap, which is the name of a built-in state machine"},
         {"function", "lacks a function"},
         {"time", "has only some of advance, due and expire"},
+        {"release", "version must be 1 to 64"},
         {"table", "returned NULL"},
     };
     setenv("TEST_FAULT", faults[_i][0], 1);
@@ -254,7 +255,7 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, what_is_no_library_is_refused);
-    tcase_add_loop_test(tcase, a_table_that_does_not_fit_is_refused, 0, 11);
+    tcase_add_loop_test(tcase, a_table_that_does_not_fit_is_refused, 0, 12);
     tcase_add_test(tcase, a_process_runs_one_machine);
     tcase_add_test(tcase, a_table_of_a_later_version_may_be_longer);
     tcase_add_test(tcase, a_table_of_an_earlier_version_may_be_shorter);

@@ -1,0 +1,47 @@
+/* Keeps the state the same on all nodes when the version of the state machine changes (`version` in machine.h).
+ *
+ * Two versions may apply one command differently, even with the same result, so the state hash cannot detect it. A state
+ * therefore belongs to a lineage, which names a version and the term from which leaders have run it.
+ *
+ * 1. A leader whose version is not that of its lineage begins a new lineage.
+ * 2. A node is suspended if it starts with another version, or if the leader has another lineage. It then applies no new
+ *    entry and serves no query. It still stores, acknowledges and votes, and its log stays as it is.
+ * 3. A suspended follower resumes with a fresh snapshot from the leader (state_repair.h), in the leader's lineage.
+ * 4. A suspended leader resumes if its state has every command that any voter may have applied. Otherwise it transfers
+ *    leadership. A node takes a snapshot when it stops, so that its next start has that state without a replay.
+ *
+ * A follower with another version than the leader's applies new commands itself, and may drift. Rules 1 and 2 replace its
+ * state by the time that all nodes run one version. */
+#ifndef RAFTD_LINEAGE_H
+#define RAFTD_LINEAGE_H
+
+#include "server/node/node.h"
+
+struct lineage {
+    struct node_lineage stored; /* The record on disk. */
+    uint32_t version_hash;      /* Identifies the running version; the low bits of its lineages. */
+    raft_index last_command;    /* No later entry of the log reaches the state machine. */
+    raft_index reached;         /* This node applied no later command before it started, or was suspended. */
+    uint64_t offered;           /* The lineage of the leader of `offered_term`. */
+    raft_term offered_term;
+    size_t next_place; /* The place among the members at which the search for a successor begins. */
+};
+
+/* Limits what the start replays. Call it before the log is read, and lineage_start afterwards. */
+void lineage_init(struct node *node);
+/* Returns false with a message if the state is incomplete, and no other node can have it. */
+bool lineage_start(struct node *node, struct storage_message *out_message);
+/* These follow the log. `next` is the first index that it has lost. */
+void lineage_record_entries(struct node *node, const struct raft_entry *entries, size_t count);
+void lineage_truncate(struct node *node, raft_index next);
+
+/* Returns true if the node is suspended, and its state lacks commands that it may have applied before. */
+bool lineage_lacks_state(const struct node *node);
+/* Suspends the node if the leader's AppendEntries request names another lineage. */
+void lineage_receive(struct node *node, const struct message_request *request);
+/* Resumes the node. Call it once a repair by the leader of `term` is on disk. */
+void lineage_adopt(struct node *node, raft_term term);
+/* Applies rules 1 and 4. Call it after state_repair_turn. */
+void lineage_turn(struct node *node);
+
+#endif

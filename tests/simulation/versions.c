@@ -1,0 +1,105 @@
+/* Nodes restart with other versions of the state machine (server/node/snapshots/lineage.h). The versions compute the same,
+ * so all other checks hold. Checks that no node applies one command under two versions. */
+#include "simulation.h"
+
+#include "server/node/snapshots/lineage.h"
+#include "server/node/state_differs.h"
+#include "tests/unit/server/leases.h"
+
+static struct simulation *running;
+static struct machine machines[2];
+static size_t starting;                    /* The member inside node_create. */
+static raft_index applied[CLUSTER_MAX][2]; /* The last command that each member has applied with each version. */
+
+static const char *get_first_version(void) {
+    return "0";
+}
+
+static const char *get_second_version(void) {
+    return "1";
+}
+
+static enum machine_verdict apply(void *state, uint64_t index, const char *command, size_t size,
+                                  struct machine_output result) {
+    for (size_t i = 0; i < running->cluster->count; i++) {
+        const struct member *member = &running->cluster->members[i];
+        if (!member->dying && (member->node == NULL ? i == starting : member->node->applier.state == state)) {
+            size_t version = (size_t)(member->options.machine - machines);
+            ck_assert_msg(index > applied[i][1 - version], "node %zu replays %" PRIu64 " with another version", i + 1,
+                          index);
+            applied[i][version] = index > applied[i][version] ? index : applied[i][version];
+        }
+    }
+    return machine_leases()->apply(state, index, command, size, result);
+}
+
+void versions_draw(struct simulation *simulation) {
+    struct member *members = simulation->cluster->members;
+    if (simulation->plan.rate[FAULT_VERSIONS] == 0 || members[0].options.machine->create != machine_leases()->create) {
+        return;
+    }
+    running = simulation;
+    starting = CLUSTER_MAX;
+    memset(applied, 0, sizeof applied);
+    for (size_t i = 0; i < 2; i++) {
+        machines[i] = *members[0].options.machine;
+        machines[i].apply = apply;
+        machines[i].version = i == 0 ? get_first_version : get_second_version;
+    }
+    for (size_t i = 0; i < simulation->cluster->count; i++) {
+        members[i].options.machine = &machines[0];
+    }
+}
+
+void versions_start(struct simulation *simulation, size_t at) {
+    struct node_options *options = &simulation->cluster->members[at].options;
+    if (options->machine->version == NULL) {
+        cluster_start(simulation->cluster, at);
+        return;
+    }
+    if (options->lineage.version[0] == '\0') {
+        memset(applied[at], 0, sizeof applied[at]);
+    }
+    if (!simulation->keeps_versions && fault_happens(simulation, FAULT_VERSIONS)) {
+        options->machine = &machines[options->machine == &machines[0]];
+        TELL(simulation, "node %zu has version %s", at + 1, options->machine->version());
+    }
+    struct storage_message message;
+    starting = at;
+    if (!cluster_try_start(simulation->cluster, at, &message)) {
+        ck_assert_msg(strstr(message.text, "was applied by version") != NULL, "%s", message.text);
+        options->machine = &machines[options->machine == &machines[0]];
+        cluster_start(simulation->cluster, at);
+    }
+    starting = CLUSTER_MAX;
+}
+
+/* Returns true if the leader is suspended, and so is every other voter that has its disk. */
+static bool is_state_missing(const struct cluster *cluster) {
+    size_t leader = cluster_leader(cluster);
+    if (leader == CLUSTER_MAX || !cluster->members[leader].node->state_differs->is_suspended) {
+        return false;
+    }
+    const struct members *members = &members_history_current(&cluster->members[leader].node->members_history)->members;
+    for (size_t i = 0; i < members->count; i++) {
+        const struct members_member *listed = &members->list[i];
+        if (listed->voter && !faults_is_lost(cluster, listed) &&
+            !cluster->members[listed->id - 1].node->state_differs->is_suspended) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void versions_go_back(struct simulation *simulation) {
+    struct cluster *cluster = simulation->cluster;
+    bool is_missing = is_state_missing(cluster);
+    for (size_t i = 0; is_missing && i < cluster->count; i++) {
+        struct member *member = &cluster->members[i];
+        if (lineage_lacks_state(member->node)) {
+            TELL(simulation, "node %zu goes back to version %s", i + 1, member->options.lineage.version);
+            member->options.machine = &machines[member->options.machine == &machines[0]];
+            faults_restart(simulation, i);
+        }
+    }
+}

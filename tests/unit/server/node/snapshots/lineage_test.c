@@ -1,0 +1,185 @@
+#include "tests/unit/server/cluster.h"
+#include "tests/support/check_main.h"
+
+enum { SEEDS = 8 };
+
+/* Like hashmap, but the newer version stores 2 where a command has 1. The result does not show it. */
+static struct machine older, newer;
+
+static const char *get_older(void) {
+    return "1.0";
+}
+
+static const char *get_newer(void) {
+    return "2.0";
+}
+
+static enum machine_verdict apply_newer(void *state, uint64_t index, const char *command, size_t size,
+                                        struct machine_output result) {
+    command = json_span_is((struct json_span){command, size}, PUT("a", "1")) ? PUT("a", "2") : command;
+    return older.apply(state, index, command, size, result);
+}
+
+static struct cluster *form(size_t count, int seed) {
+    older = newer = *machine_hashmap();
+    older.version = get_older;
+    newer.version = get_newer;
+    newer.apply = apply_newer;
+    struct cluster *cluster = cluster_create(count, (uint64_t)seed + 1);
+    for (size_t i = 0; i < count; i++) {
+        cluster->members[i].options.machine = &older;
+    }
+    cluster_form(cluster);
+    return cluster;
+}
+
+static void put(struct cluster *cluster) {
+    assert_result(client_await(cluster_propose(cluster, cluster_await_leader(cluster), PUT("a", "1"))), "{}");
+}
+
+static void stop(struct cluster *cluster, size_t at) {
+    node_shut_down(cluster_node(cluster, at));
+    while (!node_save_state(cluster_node(cluster, at))) {
+        cluster_run(cluster, 1);
+    }
+    cluster_kill(cluster, at);
+}
+
+static void start(struct cluster *cluster, size_t at, const struct machine *machine) {
+    cluster->members[at].options.machine = machine;
+    cluster_start(cluster, at);
+    cluster_run(cluster, 30 * ELECTION_MS);
+}
+
+static void assert_kept(struct cluster *cluster) {
+    for (size_t i = 0; i < cluster->count; i++) {
+        assert_result(client_await(QUERY(cluster, i, .consistency = NODE_STALE)), "{\"found\":true,\"value\":1}");
+    }
+}
+
+static void assert_suspended(struct cluster *cluster, size_t at) {
+    ck_assert(cluster_status(cluster, at).is_suspended);
+    ck_assert_int_eq(client_await(QUERY(cluster, at, .consistency = NODE_STALE))->lines[0].problem.code, PROBLEM_NOT_READY);
+}
+
+START_TEST(rolling_upgrade_keeps_the_state_after_stops_and_crashes) {
+    struct cluster *cluster = form(3, _i);
+    put(cluster);
+    for (size_t i = 0; i < 3; i++) {
+        ((_i >> i & 1) != 0 ? stop : cluster_kill)(cluster, i);
+        start(cluster, i, &newer);
+        assert_kept(cluster);
+    }
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(node_does_not_apply_what_it_has_missed) {
+    struct cluster *cluster = form(3, _i);
+    stop(cluster, 0);
+    put(cluster);
+    start(cluster, 0, &newer);
+    assert_kept(cluster);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(drift_ends_with_the_upgrade) {
+    struct cluster *cluster = form(3, _i);
+    for (size_t i = 0; i < 3; i++) {
+        stop(cluster, i);
+        start(cluster, i, &newer);
+        if (i == 0) {
+            put(cluster);
+        }
+    }
+    assert_machines_equal(cluster);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(majority_waits_for_the_only_node_that_applied_a_command) {
+    struct cluster *cluster = form(3, _i);
+    size_t leader = cluster_leader(cluster), second = (leader + 1) % 3, third = (leader + 2) % 3;
+    ck_assert(node_save_state(cluster_node(cluster, second)) && node_save_state(cluster_node(cluster, third)));
+    put(cluster);
+    stop(cluster, second);
+    stop(cluster, third);
+    stop(cluster, leader);
+    start(cluster, second, &newer);
+    start(cluster, third, &newer);
+    assert_suspended(cluster, second);
+    assert_suspended(cluster, third);
+    start(cluster, leader, &newer);
+    assert_kept(cluster);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(command_that_no_node_applied_does_not_block) {
+    struct cluster *cluster = form(3, _i);
+    for (size_t i = 0; i < 3; i++) {
+        ck_assert(node_save_state(cluster_node(cluster, i)));
+    }
+    cluster_propose(cluster, cluster_leader(cluster), PUT("a", "1"));
+    cluster_run(cluster, ELECTION_MS);
+    for (size_t i = 0; i < 3; i++) {
+        stop(cluster, i);
+    }
+    for (size_t i = 0; i < 3; i++) {
+        start(cluster, i, &newer);
+    }
+    assert_result(client_await(QUERY(cluster, 0, .consistency = NODE_STALE)), "{\"found\":true,\"value\":2}");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(after_a_crash_of_all_one_node_must_go_back) {
+    struct cluster *cluster = form(3, _i);
+    put(cluster);
+    cluster_run(cluster, ELECTION_MS);
+    for (size_t i = 0; i < 3; i++) {
+        cluster_kill(cluster, i);
+        cluster_lose_commit_index(cluster, i);
+    }
+    for (size_t i = 0; i < 3; i++) {
+        start(cluster, i, &newer);
+    }
+    for (size_t i = 0; i < 3; i++) {
+        assert_suspended(cluster, i);
+    }
+    stop(cluster, 0);
+    start(cluster, 0, &older);
+    assert_kept(cluster);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(single_node_needs_a_clean_stop) {
+    struct cluster *cluster = form(1, 0);
+    struct storage_message message;
+    put(cluster);
+    cluster_kill(cluster, 0);
+    cluster->members[0].options.machine = &newer;
+    ck_assert(!cluster_try_start(cluster, 0, &message));
+    ck_assert_ptr_nonnull(strstr(message.text, "applied by version 1.0"));
+    start(cluster, 0, &older);
+    stop(cluster, 0);
+    start(cluster, 0, &newer);
+    assert_kept(cluster);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_set_timeout(tcase, 60);
+    tcase_add_loop_test(tcase, rolling_upgrade_keeps_the_state_after_stops_and_crashes, 0, SEEDS);
+    tcase_add_loop_test(tcase, node_does_not_apply_what_it_has_missed, 0, SEEDS);
+    tcase_add_loop_test(tcase, drift_ends_with_the_upgrade, 0, SEEDS);
+    tcase_add_loop_test(tcase, majority_waits_for_the_only_node_that_applied_a_command, 0, SEEDS);
+    tcase_add_loop_test(tcase, command_that_no_node_applied_does_not_block, 0, SEEDS);
+    tcase_add_loop_test(tcase, after_a_crash_of_all_one_node_must_go_back, 0, SEEDS);
+    tcase_add_test(tcase, single_node_needs_a_clean_stop);
+}
+
+CHECK_MAIN(add_tests)
