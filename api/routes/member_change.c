@@ -73,15 +73,6 @@ static bool read_add(struct json_span body, struct change *change, struct proble
     return true;
 }
 
-static bool has_url(const struct members *members, const char *url) {
-    for (size_t i = 0; i < members->count; i++) {
-        if (strcmp(members->list[i].url, url) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool read_list(struct json_span array, bool voters, struct members *members, struct problem *out_problem) {
     if (json_type(array) != JSON_ARRAY) {
         return problem_reject(out_problem, PROBLEM_BAD_REQUEST, "\"voters\" and \"learners\" must be arrays of members");
@@ -93,7 +84,7 @@ static bool read_list(struct json_span array, bool voters, struct members *membe
         if (!read_member(value, &member, out_problem)) {
             return false;
         }
-        if (members_find(members, member.id) != NULL || has_url(members, member.url)) {
+        if (members_find(members, member.id) != NULL || members_has_url(members, member.url)) {
             return problem_reject(out_problem, PROBLEM_BAD_REQUEST, "a member is listed twice, by its id or its URL");
         }
         if (!members_add(members, &member)) {

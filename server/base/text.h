@@ -1,8 +1,10 @@
-/* Checks on text that is given by its size, and need not end with a NUL. */
+/* Helpers for text. One that is given by its size need not end with a NUL. */
 #ifndef RAFTD_BASE_TEXT_H
 #define RAFTD_BASE_TEXT_H
 
+#include <stdarg.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <string.h>
 
 static inline bool text_equals(const char *text, size_t size, const char *wanted) {
@@ -38,6 +40,14 @@ static inline size_t text_without_partial_character(const char *text, size_t siz
         }
     }
     return size;
+}
+
+/* Appends to the string in a buffer of `capacity` bytes, as far as it fits. */
+__attribute__((format(printf, 3, 4))) static inline void text_append(char *text, size_t capacity, const char *format, ...) {
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(text + strlen(text), capacity - strlen(text), format, arguments);
+    va_end(arguments);
 }
 
 #endif

@@ -20,6 +20,15 @@ const struct members_member *members_find(const struct members *members, raft_no
     return NULL;
 }
 
+bool members_has_url(const struct members *members, const char *url) {
+    for (size_t i = 0; i < members->count; i++) {
+        if (strcmp(members->list[i].url, url) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct json_span members_derive_name(raft_node_id id, const char *url) {
     const char *host = id >= GENERATED_ID_MIN && id < 10 * GENERATED_ID_MIN ? strstr(url, "://") : NULL;
     host = host != NULL ? host + 3 : "";
@@ -359,10 +368,8 @@ static bool parse_item(const char *item, size_t size, struct members *members, c
     if (!members_url_read(url, url_size, member.url)) {
         return fail_text(out_why, why_size, "the URL of '%.*s' is not of the form http://host:port (no path)", shown, item);
     }
-    for (size_t i = 0; i < members->count; i++) {
-        if (strcmp(members->list[i].url, member.url) == 0) {
-            return fail_text(out_why, why_size, "%s is listed twice", member.url);
-        }
+    if (members_has_url(members, member.url)) {
+        return fail_text(out_why, why_size, "%s is listed twice", member.url);
     }
     if (members_find(members, member.id) != NULL) {
         return fail_text(out_why, why_size, "id %llu is listed twice", (unsigned long long)member.id);

@@ -55,6 +55,7 @@ struct members {
 
 /* The member with that id; NULL when there is none. Borrowed. */
 const struct members_member *members_find(const struct members *members, raft_node_id id);
+bool members_has_url(const struct members *members, const char *url);
 
 /* Returns the first member with that name, or NULL. */
 const struct members_member *members_find_by_name(const struct members *members, const char *name);

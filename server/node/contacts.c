@@ -100,15 +100,6 @@ void contacts_prefer_listed(struct node *node, raft_node_id id) {
     }
 }
 
-static bool lists_url(const struct members *members, const char *url) {
-    for (size_t i = 0; i < members->count; i++) {
-        if (strcmp(members->list[i].url, url) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 const char *node_secure_url(const struct node *node, raft_node_id id, const char *url, char buffer[MEMBERS_URL_SIZE]) {
     if (node->own_membership.is_added || node->core == NULL ||
         members_history_self(&node->members_history, node->options.id, node->identity.incarnation) != NULL) {
@@ -119,7 +110,7 @@ const char *node_secure_url(const struct node *node, raft_node_id id, const char
         return contacts_is_downgrade(node, known->url, url) ? known->url : url;
     }
     /* The member was removed, or a restart has emptied `known`. */
-    const bool is_current = lists_url(&node->contacts->known, url) || lists_url(&node->options.cluster, url) ||
+    const bool is_current = members_has_url(&node->contacts->known, url) || members_has_url(&node->options.cluster, url) ||
                             (node->options.join_url != NULL && strcmp(node->options.join_url, url) == 0);
     if (is_current || !contacts_is_downgrade(node, node->options.url, url)) {
         return url;

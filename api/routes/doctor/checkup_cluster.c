@@ -1,5 +1,6 @@
 #include "api/routes/doctor/checkup.h"
 
+#include "server/base/text.h"
 #include "server/machine/registry.h"
 #include "server/options/option_value.h"
 #include "server/members/urls.h"
@@ -46,15 +47,11 @@ static void say_whom_to_start(const struct checkup_voters *voters, const char *u
 static bool advise_start_of_stopped_voters(const struct checkup *checkup, const struct checkup_voters *voters,
                                            struct checkup_finding *found) {
     char ids[CHECKUP_TEXT_SIZE / 4] = "";
-    size_t size = 0;
     size_t stopped = 0;
     for (size_t i = 0; i < checkup->count; i++) {
         const struct checkup_node *node = &checkup->nodes[i];
         if (node->voter && !node->answered && node->failure == PEERS_REFUSED) {
-            if (size < sizeof ids) {
-                size +=
-                    (size_t)snprintf(ids + size, sizeof ids - size, "%snode %s", stopped > 0 ? ", " : "", node->label.text);
-            }
+            text_append(ids, sizeof ids, "%snode %s", stopped > 0 ? ", " : "", node->label.text);
             stopped++;
         }
     }
@@ -93,14 +90,14 @@ static void look_at_leader(const struct checkup *checkup, struct checkup_finding
     }
     struct checkup_finding *found = checkup_add(findings, &finding_no_leader, 0);
     checkup_say(found->problem, "there is no leader, so nothing can be written");
-    size_t size = (size_t)snprintf(found->evidence, sizeof found->evidence,
-                                   "node %s knows no leader in term %" PRIu64 "; %zu of %zu voters answer it",
-                                   checkup_label(checkup, checkup->self).text, checkup->term, voters.here, voters.all);
+    snprintf(found->evidence, sizeof found->evidence,
+             "node %s knows no leader in term %" PRIu64 "; %zu of %zu voters answer it",
+             checkup_label(checkup, checkup->self).text, checkup->term, voters.here, voters.all);
     if (voters.refusing > 0) { /* They may have a leader. */
         checkup_say(found->problem, "node %s knows no leader, so nothing can be written there",
                     checkup_label(checkup, checkup->self).text);
-        snprintf(found->evidence + size, sizeof found->evidence - size,
-                 "; %zu are running, but a token or certificate is rejected between them", voters.refusing);
+        text_append(found->evidence, sizeof found->evidence,
+                    "; %zu are running, but a token or certificate is rejected between them", voters.refusing);
     }
     const struct checkup_node *leader = find_blocked_leader(checkup);
     if (leader != NULL) {
@@ -267,7 +264,7 @@ static void look_at_voters(const struct checkup *checkup, struct checkup_finding
 static bool list_versions(const struct checkup *checkup, bool of_machine, char list[CHECKUP_TEXT_SIZE]) {
     const char *first = NULL;
     bool mixed = false;
-    size_t size = 0;
+    list[0] = '\0';
     for (size_t i = 0; i < checkup->count; i++) {
         const struct checkup_node *node = &checkup->nodes[i];
         const char *version = of_machine ? node->machine_version : node->version;
@@ -276,10 +273,7 @@ static bool list_versions(const struct checkup *checkup, bool of_machine, char l
         }
         first = first == NULL ? version : first;
         mixed = mixed || strcmp(first, version) != 0;
-        if (size < CHECKUP_TEXT_SIZE) {
-            size += (size_t)snprintf(list + size, CHECKUP_TEXT_SIZE - size, "%snode %s runs %s", size > 0 ? ", " : "",
-                                     node->label.text, version);
-        }
+        text_append(list, CHECKUP_TEXT_SIZE, "%snode %s runs %s", list[0] != '\0' ? ", " : "", node->label.text, version);
     }
     return mixed;
 }

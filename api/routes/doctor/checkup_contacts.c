@@ -1,5 +1,6 @@
 #include "api/routes/doctor/checkup.h"
 
+#include "server/base/text.h"
 #include "server/members/urls.h"
 
 #include <inttypes.h>
@@ -20,8 +21,7 @@ struct view {
 };
 
 static void add_name(char list[LIST_SIZE], const struct checkup_node *node) {
-    size_t size = strlen(list);
-    snprintf(list + size, LIST_SIZE - size, "%snode %s", size > 0 ? ", " : "", node->label.text);
+    text_append(list, LIST_SIZE, "%snode %s", list[0] != '\0' ? ", " : "", node->label.text);
 }
 
 static struct view view_of(const struct checkup *checkup, size_t to) {
@@ -37,9 +37,8 @@ static struct view view_of(const struct checkup *checkup, size_t to) {
             continue;
         }
         add_name(view.missed_by, &checkup->nodes[from]);
-        const size_t size = strlen(view.reasons);
-        snprintf(view.reasons + size, sizeof view.reasons - size, "; node %.64s does not reach it at %s: %s",
-                 checkup->nodes[from].label.text, checkup->nodes[to].url, checkup->reach_why[from][to]);
+        text_append(view.reasons, sizeof view.reasons, "; node %.64s does not reach it at %s: %s",
+                    checkup->nodes[from].label.text, checkup->nodes[to].url, checkup->reach_why[from][to]);
         view.caller = view.refusal == CHECKUP_NOT_TRIED ? from : view.caller;
         if (reach > CHECKUP_NOT_REACHED && (view.refusal == CHECKUP_NOT_TRIED || view.refusal == reach)) {
             view.refusal = reach;
@@ -57,13 +56,12 @@ static bool is_heard(const struct checkup *checkup, const struct checkup_node *n
 
 /* Offers removal only while a leader has a majority, and after a long silence: a short one is most often a restart. */
 static void offer_removal(const struct checkup *checkup, const struct checkup_node *node, struct checkup_finding *found) {
-    size_t size = strlen(found->command);
     struct checkup_voters voters = checkup_voters(checkup);
     if (checkup->leader != 0 && voters.here >= voters.majority && checkup_may_be_lost(checkup, node->id)) {
-        snprintf(found->command + size, sizeof found->command - size,
-                 "; if it is lost for good: curl -X DELETE %s/v1/members/%" PRIu64
-                 "   # or replace it, by starting a new node with its ID and %s",
-                 checkup->client_url, node->id, checkup_name_flag(checkup, "replace").text);
+        text_append(found->command, sizeof found->command,
+                    "; if it is lost for good: curl -X DELETE %s/v1/members/%" PRIu64
+                    "   # or replace it, by starting a new node with its ID and %s",
+                    checkup->client_url, node->id, checkup_name_flag(checkup, "replace").text);
     }
 }
 
@@ -229,9 +227,8 @@ static void tell_silent(const struct checkup *checkup, size_t place, const struc
             checkup_command(checkup, found, SERVICE_STATUS).text, checkup_command(checkup, found, SERVICE_RESTART).text);
     }
     if (checkup->has_etcd_options) {
-        const size_t size = strlen(found->command);
-        snprintf(found->command + size, sizeof found->command - size,
-                 "; if it has a new address: etcdctl member update %" PRIx64 " --peer-urls URL", node->id);
+        text_append(found->command, sizeof found->command,
+                    "; if it has a new address: etcdctl member update %" PRIx64 " --peer-urls URL", node->id);
     }
     offer_removal(checkup, node, found);
 }

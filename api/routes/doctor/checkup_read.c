@@ -1,5 +1,6 @@
 #include "api/routes/doctor/checkup.h"
 
+#include "server/base/text.h"
 #include "server/replies/response_json.h"
 #include "server/common/problem.h"
 
@@ -67,12 +68,8 @@ static void translate_flag(const struct checkup *checkup, char why[PROBLEM_DETAI
 
 static void read_waiting(const struct checkup *checkup, const cJSON *status, struct checkup_node *node) {
     const cJSON *element;
-    size_t size = 0;
     node->waits_for[0] = '\0';
     cJSON_ArrayForEach(element, response_json_array(status, "waiting_for")) {
-        if (size >= sizeof node->waits_for - 1) {
-            return;
-        }
         uint64_t id = response_json_uint64(element, "id");
         char why[PROBLEM_DETAIL_SIZE] = "";
         char name[MEMBERS_URL_SIZE] = "";
@@ -84,9 +81,7 @@ static void read_waiting(const struct checkup *checkup, const cJSON *status, str
         } else { /* A joining node knows only the URL. */
             read_text(element, "url", name, sizeof name);
         }
-        int added =
-            snprintf(node->waits_for + size, sizeof node->waits_for - size, "%s%s: %s", size > 0 ? "; " : "", name, why);
-        size += added > 0 ? (size_t)added : 0;
+        text_append(node->waits_for, sizeof node->waits_for, "%s%s: %s", node->waits_for[0] != '\0' ? "; " : "", name, why);
     }
 }
 
@@ -106,9 +101,9 @@ static void read_open_urls(const cJSON *status, struct checkup_node *node) {
     const cJSON *url;
     node->open_urls[0] = '\0';
     cJSON_ArrayForEach(url, response_json_array(status, "open_urls")) {
-        size_t size = strlen(node->open_urls);
         if (cJSON_IsString(url)) {
-            snprintf(node->open_urls + size, sizeof node->open_urls - size, "%s%s", size > 0 ? ", " : "", url->valuestring);
+            text_append(node->open_urls, sizeof node->open_urls, "%s%s", node->open_urls[0] != '\0' ? ", " : "",
+                        url->valuestring);
         }
     }
 }

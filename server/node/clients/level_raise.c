@@ -1,5 +1,6 @@
 #include "server/node/clients/level_raise.h"
 
+#include "server/base/text.h"
 #include "server/machine/traits.h"
 #include "server/node/clients/cluster_time.h"
 #include "server/node/clients/proposals.h"
@@ -179,13 +180,11 @@ static void start_probing(struct node *node, uint32_t wanted) {
 
 static void describe_blockers(const struct member_levels *levels, uint32_t wanted, struct problem *out_problem) {
     char names[PROBLEM_DETAIL_SIZE] = "";
-    size_t size = 0;
-    for (size_t i = 0; i < levels->count && size < sizeof names; i++) {
+    for (size_t i = 0; i < levels->count; i++) {
         const struct member_levels_member *member = &levels->list[i];
         if (!member->responded || member->level < wanted) {
-            int written = snprintf(names + size, sizeof names - size, "%snode %" PRIu64 " %s", size == 0 ? "" : ", ",
-                                   member->id, member->responded ? "runs an older raftd" : "does not respond");
-            size += written > 0 ? (size_t)written : 0;
+            text_append(names, sizeof names, "%snode %" PRIu64 " %s", names[0] == '\0' ? "" : ", ", member->id,
+                        member->responded ? "runs an older raftd" : "does not respond");
         }
     }
     problem_set(out_problem, PROBLEM_LEVEL_TOO_LOW, false, "this needs feature level %" PRIu32 ", but %s", wanted, names);

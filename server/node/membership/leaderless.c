@@ -34,12 +34,9 @@ static bool is_plain_hint(const struct node *node, const char *url) {
     const struct members *members = node_members(node);
     bool is_downgrade = false;
     for (size_t i = 0; i < members->count; i++) {
-        if (strcmp(members->list[i].url, url) == 0) {
-            return false;
-        }
         is_downgrade = is_downgrade || contacts_is_downgrade(node, members->list[i].url, url);
     }
-    return is_downgrade;
+    return is_downgrade && !members_has_url(members, url);
 }
 
 /* Selects the node to probe: the leader if the last response named one, otherwise round-robin the members, the --cluster

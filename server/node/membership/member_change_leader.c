@@ -1,6 +1,7 @@
 /* Performs membership changes on the leader. member_change_leader.h describes the steps. */
 #include "server/node/membership/member_change_leader.h"
 
+#include "server/base/text.h"
 #include "server/machine/registry.h"
 #include "server/node/contacts.h"
 #include "server/node/disk_space.h"
@@ -18,12 +19,9 @@
 
 static void log_members(const struct node *node, const char *what, const struct members *members) {
     char list[512] = "";
-    size_t size = 0;
-    for (size_t i = 0; i < members->count && size < sizeof list; i++) {
-        int written =
-            snprintf(list + size, sizeof list - size, "%s%s%s", i == 0 ? "" : ",",
-                     members_label(members, members->list[i].id).text, members->list[i].voter ? "" : " (learner)");
-        size += written > 0 ? (size_t)written : 0;
+    for (size_t i = 0; i < members->count; i++) {
+        text_append(list, sizeof list, "%s%s%s", i == 0 ? "" : ",", members_label(members, members->list[i].id).text,
+                    members->list[i].voter ? "" : " (learner)");
     }
     diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "members", "%s: %s", what, list);
 }
@@ -176,11 +174,8 @@ static struct majority_check_result poll_majority(struct node *node, struct majo
 static void set_silent_problem(const struct node *node, const raft_node_id *silent, size_t count,
                                struct problem *out_problem) {
     char list[PROBLEM_DETAIL_SIZE] = "";
-    size_t size = 0;
-    for (size_t i = 0; i < count && size < sizeof list; i++) {
-        int written =
-            snprintf(list + size, sizeof list - size, "%s%s", i == 0 ? "" : ", ", node_label(node, silent[i]).text);
-        size += written > 0 ? (size_t)written : 0;
+    for (size_t i = 0; i < count; i++) {
+        text_append(list, sizeof list, "%s%s", i == 0 ? "" : ", ", node_label(node, silent[i]).text);
     }
     problem_set(out_problem, PROBLEM_CONFLICT, false,
                 "after the change, no majority of the voters would respond; silent: %s", list);

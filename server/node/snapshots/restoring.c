@@ -1,5 +1,7 @@
 #include "server/node/snapshots/restoring.h"
 
+#include "server/base/fail.h"
+#include "server/base/text.h"
 #include "server/base/fatal_message.h"
 #include "server/base/memory.h"
 #include "server/common/heap.h"
@@ -12,14 +14,10 @@
 
 #include <assert.h>
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-static bool fail(struct storage_message *out_message, const struct snapshot_head *head, const char *what) {
-    snprintf(out_message->text, sizeof out_message->text, "the snapshot of index %" PRIu64 " %s", head->id.index, what);
-    return false;
-}
+#define SNAPSHOT "the snapshot of index %" PRIu64
 
 /* -- Reading -- */
 
@@ -43,11 +41,6 @@ static size_t read_section(void *context, void *bytes, size_t capacity) {
     return section->is_cut ? 0 : snapshot_file_read(section->file, section->section, bytes, capacity);
 }
 
-static bool is_read_through(struct snapshot_file *file, enum snapshot_section section) {
-    char byte;
-    return snapshot_file_read(file, section, &byte, 1) == 0;
-}
-
 static bool read_members(struct snapshot_file *file, struct members *out_members) {
     struct json_writer text = {0};
     char bytes[4096];
@@ -61,56 +54,39 @@ static bool read_members(struct snapshot_file *file, struct members *out_members
     return sense;
 }
 
-static bool read_sessions(struct section *section, struct restored *restored, struct storage_message *out_message) {
-    section->section = SNAPSHOT_SESSIONS;
+/* Loads the table of sessions or the state. The texts describe its two failures. */
+static bool load_section(struct section *section, struct restored *restored, const char *if_invalid, const char *if_longer,
+                         struct storage_message *out_message) {
     struct json_writer why = {0};
-    bool sense = sessions_restore(restored->sessions, (struct machine_input){read_section, section}, applier_output(&why));
-    if (!sense) {
-        char what[256];
-        snprintf(what, sizeof what, "has an invalid table of sessions and idempotency keys: %.*s", (int)why.size,
-                 why.size == 0 ? "" : why.data);
-        fail(out_message, &restored->head, what);
-    } else if (!is_read_through(section->file, SNAPSHOT_SESSIONS)) {
-        sense = fail(out_message, &restored->head, "has trailing bytes after its table of sessions and idempotency keys");
+    const struct machine_input input = {read_section, section};
+    bool is_valid = section->section == SNAPSHOT_SESSIONS
+                        ? sessions_restore(restored->sessions, input, applier_output(&why))
+                        : restored->machine->restore(restored->state, input, applier_output(&why));
+    if (!is_valid) {
+        fail(out_message, SNAPSHOT " %s: %.*s", restored->head.id.index, if_invalid, (int)why.size,
+             why.size == 0 ? "" : why.data);
+    } else if (snapshot_file_read(section->file, section->section, &(char){0}, 1) != 0) {
+        is_valid = fail(out_message, SNAPSHOT " %s", restored->head.id.index, if_longer);
     }
     json_writer_discard(&why);
-    return sense;
-}
-
-static bool read_state(struct section *section, struct restored *restored, struct storage_message *out_message) {
-    section->section = SNAPSHOT_STATE;
-    struct json_writer why = {0};
-    bool sense =
-        restored->machine->restore(restored->state, (struct machine_input){read_section, section}, applier_output(&why));
-    if (!sense) {
-        char what[256];
-        snprintf(what, sizeof what, "cannot be read by this version of the state machine: %.*s", (int)why.size,
-                 why.size == 0 ? "" : why.data);
-        fail(out_message, &restored->head, what);
-    } else if (!is_read_through(section->file, SNAPSHOT_STATE)) {
-        sense = fail(out_message, &restored->head, "has bytes that this version of the state machine does not read");
-    }
-    json_writer_discard(&why);
-    return sense;
+    return is_valid;
 }
 
 static bool judge_head(const struct restored *restored, const char *cluster_id, struct storage_message *out_message) {
     const struct snapshot_head *head = &restored->head;
-    char what[256];
     if (strcmp(head->machine, restored->machine->name) != 0) {
-        snprintf(what, sizeof what, "belongs to the state machine %s, but this node runs --machine %.64s",
-                 machine_find_argument(head->machine), machine_find_argument(restored->machine->name));
-        return fail(out_message, head, what);
+        return fail(out_message, SNAPSHOT " belongs to the state machine %s, but this node runs --machine %.64s",
+                    head->id.index, machine_find_argument(head->machine), machine_find_argument(restored->machine->name));
     }
     if (strcmp(head->cluster_id, cluster_id) != 0) {
-        snprintf(what, sizeof what, "is from cluster %s, but this node belongs to %s", head->cluster_id, cluster_id);
-        return fail(out_message, head, what);
+        return fail(out_message, SNAPSHOT " is from cluster %s, but this node belongs to %s", head->id.index,
+                    head->cluster_id, cluster_id);
     }
     if (head->hash_index > head->id.index) {
-        return fail(out_message, head, "has the hash of a later state");
+        return fail(out_message, SNAPSHOT " has the hash of a later state", head->id.index);
     }
     if (head->configuration_index == 0 || head->configuration_index > head->id.index) {
-        return fail(out_message, head, "has no configuration");
+        return fail(out_message, SNAPSHOT " has no configuration", head->id.index);
     }
     return true;
 }
@@ -131,7 +107,7 @@ bool restoring_begin(struct snapshot_file *file, const struct machine *machine, 
         return false;
     }
     if (!read_members(file, &restored.members)) {
-        return fail(out_message, &restored.head, "has an invalid configuration");
+        return fail(out_message, SNAPSHOT " has an invalid configuration", restored.head.id.index);
     }
     restored.state = machine->create();
     restored.sessions = sessions_create();
@@ -144,7 +120,12 @@ enum restoring_result restoring_load(struct restored *restored, bool (*is_memory
     struct section section = {
         .file = restored->unread, .is_memory_short = is_memory_short, .unchecked_bytes = MEMORY_CHECK_BYTES};
     restored->unread = NULL;
-    if (!read_sessions(&section, restored, out_message) || !read_state(&section, restored, out_message)) {
+    section.section = SNAPSHOT_SESSIONS;
+    bool has_table = load_section(&section, restored, "has an invalid table of sessions and idempotency keys",
+                                  "has trailing bytes after its table of sessions and idempotency keys", out_message);
+    section.section = SNAPSHOT_STATE;
+    if (!has_table || !load_section(&section, restored, "cannot be read by this version of the state machine",
+                                    "has bytes that this version of the state machine does not read", out_message)) {
         restoring_discard(restored);
         return section.is_cut ? RESTORING_NO_MEMORY : RESTORING_INVALID;
     }
@@ -240,8 +221,7 @@ static bool read_snapshot(struct node *node, const struct storage_state *state, 
     assert(node->io.snapshots != NULL);
     enum storage_error error = snapshot_file_open(node->io.snapshots, &state->snapshot, &file, out_message);
     if (error == STORAGE_DAMAGED) {
-        size_t size = strlen(out_message->text);
-        snprintf(out_message->text + size, sizeof out_message->text - size, "%s", FAILURE_CURE);
+        text_append(out_message->text, sizeof out_message->text, "%s", FAILURE_CURE);
     }
     if (error != STORAGE_OK) {
         return false;
@@ -349,15 +329,12 @@ struct raft *restoring_start(struct node *node, struct storage *storage, const s
         well = storage_visit(storage, state->base.index + 1, restore_entry, &reading, out_message) == STORAGE_OK;
     }
     if (well && !reading.ok) {
-        snprintf(out_message->text, sizeof out_message->text,
-                 "a configuration entry of the log cannot be read" FAILURE_CURE);
-        well = false;
+        well = fail(out_message, "a configuration entry of the log cannot be read" FAILURE_CURE);
     }
     if (well && reading.newer != 0) {
-        snprintf(out_message->text, sizeof out_message->text,
-                 "entry %" PRIu64 " was written by a newer version of raftd: start this node with that version",
-                 reading.newer);
-        well = false;
+        well = fail(out_message,
+                    "entry %" PRIu64 " was written by a newer version of raftd: start this node with that version",
+                    reading.newer);
     }
     if (!well || !lineage_start(node, out_message)) {
         raft_destroy(reading.core);

@@ -140,7 +140,7 @@ static void advance_request(struct node *node, struct snapshot_request *request)
         pending_fail(&request->pending, &problem);
         return;
     }
-    if (request->index == 0 && reads_is_catching_up(node->reads, request->mark)) {
+    if (request->opening || (request->index == 0 && reads_is_catching_up(node->reads, request->mark))) {
         return;
     }
     if (request->open && node_is_new(node)) {
@@ -185,14 +185,8 @@ void snapshot_requests_turn(struct node *node) {
     }
     for (size_t i = 0; i < node->snapshot_requests->list.count; i++) {
         struct snapshot_request *request = node->snapshot_requests->list.items[i];
-        struct problem problem;
-        if (request->pending.state == PENDING_ENDED) {
-            continue;
-        }
-        if (!request->opening) {
+        if (request->pending.state != PENDING_ENDED) {
             advance_request(node, request);
-        } else if (must_end(node, request, &problem)) {
-            pending_fail(&request->pending, &problem);
         }
     }
 }
