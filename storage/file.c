@@ -49,25 +49,6 @@ bool file_read_at(int descriptor, void *bytes, size_t size, size_t offset) {
     return true;
 }
 
-/* Fills `bytes` as far as the file goes; -1 on failure. */
-static ssize_t read_up_to(int descriptor, char *bytes, size_t size) {
-    size_t filled = 0;
-    while (filled < size) {
-        ssize_t count = read(descriptor, bytes + filled, size - filled);
-        if (count < 0 && errno == EINTR) {
-            continue;
-        }
-        if (count < 0) {
-            return -1;
-        }
-        if (count == 0) {
-            break;
-        }
-        filled += (size_t)count;
-    }
-    return (ssize_t)filled;
-}
-
 void file_close(int descriptor) {
     int error = errno;
     if (descriptor >= 0) {
@@ -122,11 +103,10 @@ bool file_read(int directory, const char *name, size_t max_bytes, char **out_byt
     }
     if (ok) {
         char *bytes = memory_alloc((size_t)status.st_size);
-        ssize_t size = read_up_to(descriptor, bytes, (size_t)status.st_size);
-        ok = size >= 0;
+        ok = file_read_at(descriptor, bytes, (size_t)status.st_size, 0);
         if (ok) {
             *out_bytes = bytes;
-            *out_size = (size_t)size;
+            *out_size = (size_t)status.st_size;
         } else {
             free(bytes);
         }

@@ -19,7 +19,7 @@ enum { NAME_MAX_BYTES = 100, LINE_MAX_BYTES = 4096, MEMBERS_MAX_BYTES = 1 << 20 
 static const char *const names[] = {[MARK_RENUMBER] = DIRECTORY_RENUMBER,   [MARK_RECOVERED] = DIRECTORY_RECOVERED,
                                     [MARK_RESTORING] = DIRECTORY_RESTORING, [MARK_PROVISIONAL] = "raftd-provisional",
                                     [MARK_AWAITED] = "raftd-awaited",       [MARK_TAKEOVER] = "raftd-takeover",
-                                    [MARK_LINEAGE] = "raftd-lineage"};
+                                    [MARK_LINEAGE] = "raftd-lineage",       [MARK_MACHINE] = DIRECTORY_MACHINE};
 
 static int open_directory(const char *path) {
     return path == NULL ? -1 : open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -31,7 +31,9 @@ bool marks_has(const char *directory, enum mark mark) {
 
 bool marks_set_text(const char *directory, enum mark mark, struct json_span text, struct storage_message *out_message) {
     int descriptor = open_directory(directory);
-    const char *temporary = mark == MARK_LINEAGE ? "raftd-lineage.new" : "raftd-mark.new";
+    const char *temporary = mark == MARK_LINEAGE   ? "raftd-lineage.new"
+                            : mark == MARK_MACHINE ? DIRECTORY_MACHINE_NEW
+                                                   : "raftd-mark.new";
     bool set = descriptor >= 0 && file_replace(descriptor, names[mark], temporary, text.data, text.size);
     file_close(descriptor);
     return set || fail(out_message, "%.300s/%s cannot be written: %s", directory, names[mark], strerror(errno));
@@ -67,6 +69,15 @@ static char *read_mark(const char *directory, enum mark mark, size_t *out_size) 
     bool exists = descriptor >= 0 && file_read(descriptor, names[mark], MEMBERS_MAX_BYTES, &text, out_size);
     file_close(descriptor);
     return exists ? text : NULL;
+}
+
+/* Reads the marker's first line, as far as it fits, or "" if the marker is missing. */
+static void read_line(const char *directory, enum mark mark, char *out_line, size_t capacity) {
+    size_t size;
+    char *text = read_mark(directory, mark, &size);
+    snprintf(out_line, capacity, "%.*s", text != NULL ? (int)size : 0, text != NULL ? text : "");
+    out_line[strcspn(out_line, "\n")] = '\0';
+    free(text);
 }
 
 bool marks_has_text(const char *directory, enum mark mark, const char *expected) {
@@ -160,17 +171,12 @@ void marks_store_lineage(void *storage, const struct node_lineage *record) {
 }
 
 struct node_lineage marks_read_lineage(const char *directory) {
-    struct node_lineage record = {0};
-    size_t size;
-    char *text = read_mark(directory, MARK_LINEAGE, &size);
-    if (text != NULL && size > 0 && text[size - 1] == '\n') {
-        char *rest;
-        text[size - 1] = '\0';
-        record.id = strtoull(text, &rest, 10);
-        record.reached = strtoull(rest, &rest, 10);
-        snprintf(record.version, sizeof record.version, "%s", *rest == ' ' ? rest + 1 : "");
-    }
-    free(text);
+    char line[LINE_MAX_BYTES];
+    char *rest;
+    read_line(directory, MARK_LINEAGE, line, sizeof line);
+    struct node_lineage record = {.id = strtoull(line, &rest, 10)};
+    record.reached = strtoull(rest, &rest, 10);
+    snprintf(record.version, sizeof record.version, "%s", *rest == ' ' ? rest + 1 : "");
     bool is_damaged =
         marks_has(directory, MARK_LINEAGE) && (!machine_name_valid(record.version) || record.id > RAFT_NUMBER_MAX);
     return is_damaged ? (struct node_lineage){.reached = UINT64_MAX, .version = "(unknown)"} : record;
@@ -178,38 +184,21 @@ struct node_lineage marks_read_lineage(const char *directory) {
 
 /* -- The state machine's name -- */
 
-/* Reads the name from the file `machine`, or "" if there is none. */
-static void read_machine(int directory, char out_name[NAME_MAX_BYTES + 1]) {
-    char *line;
-    size_t size;
-    out_name[0] = '\0';
-    if (directory >= 0 && file_read(directory, DIRECTORY_MACHINE, LINE_MAX_BYTES, &line, &size)) {
-        snprintf(out_name, NAME_MAX_BYTES + 1, "%.*s", (int)size, line);
-        out_name[strcspn(out_name, "\n")] = '\0';
-        free(line);
-    }
-}
-
-static bool write_machine(int directory, const char *machine) {
-    char line[NAME_MAX_BYTES + 2];
-    int size = snprintf(line, sizeof line, "%.*s\n", NAME_MAX_BYTES, machine);
-    return file_replace(directory, DIRECTORY_MACHINE, DIRECTORY_MACHINE_NEW, line, (size_t)size);
-}
-
 bool marks_check_machine(const char *directory, bool has_log, const char *machine, const struct diagnostics *diagnostics,
                          struct storage_message *out_message) {
     if (directory == NULL) {
         return true;
     }
     char marked[NAME_MAX_BYTES + 1];
-    int descriptor = open_directory(directory);
-    read_machine(descriptor, marked);
+    char line[NAME_MAX_BYTES + 2];
+    struct storage_message message;
+    read_line(directory, MARK_MACHINE, marked, sizeof marked);
+    snprintf(line, sizeof line, "%.*s\n", NAME_MAX_BYTES, machine);
     bool is_other = marked[0] != '\0' && strncmp(marked, machine, NAME_MAX_BYTES) != 0;
-    if ((marked[0] == '\0' || (is_other && !has_log)) && !write_machine(descriptor, machine)) {
-        diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "raftd", "%s/machine cannot be written: %s", directory,
-                          strerror(errno));
+    if ((marked[0] == '\0' || (is_other && !has_log)) &&
+        !marks_set_text(directory, MARK_MACHINE, json_span_of(line), &message)) {
+        diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "raftd", "%s", message.text);
     }
-    file_close(descriptor);
     if (is_other && has_log) {
         return fail(out_message,
                     "the data in %.200s belongs to the state machine %.100s, but this node runs --machine "

@@ -14,6 +14,7 @@ enum mark {
     MARK_RESTORING,   /* `restoring`: like `recovered`, after --restore. */
     MARK_PROVISIONAL, /* `raftd-provisional`: struct node_provisional. Counts only beside `restoring`. */
     MARK_AWAITED,     /* `raftd-awaited`: the founder's list. Unlike one in `restoring`, any given list overrides it. */
+    MARK_MACHINE,     /* `machine`: the name of the state machine. */
     MARK_LINEAGE,     /* `raftd-lineage`: struct node_lineage. */
     MARK_TAKEOVER /* `raftd-takeover`: identifies the database of etcd that was taken over (server/bootstrap/takeover.h). */
 };

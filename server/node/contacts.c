@@ -4,7 +4,6 @@
 #include "server/members/urls.h"
 #include "server/node/node_state.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

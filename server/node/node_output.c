@@ -5,7 +5,6 @@
 #include "server/node/node_state.h"
 
 #include <assert.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,8 +1,9 @@
 #include "server/peers/message.h"
 
+#include "server/base/text.h"
+
 #include <assert.h>
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 const char *message_kind_name(enum message_kind kind) {
@@ -27,13 +28,9 @@ static const char traced[] = "traced=";
 enum { TRACED_SIZE = sizeof traced - 1 };
 
 void message_traced_write(const struct message_request *request, char out_query[MESSAGE_TRACED_SIZE]) {
-    size_t size = 0;
     out_query[0] = '\0';
     for (size_t i = 0; i < request->traced_count; i++) {
-        int written = snprintf(out_query + size, MESSAGE_TRACED_SIZE - size, "%s%" PRIu64, i == 0 ? "?traced=" : ",",
-                               request->traced[i]);
-        assert(written > 0);
-        size += (size_t)written;
+        text_append(out_query, MESSAGE_TRACED_SIZE, "%s%" PRIu64, i == 0 ? "?traced=" : ",", request->traced[i]);
     }
 }
 

@@ -1,28 +1,16 @@
 #include "server/node/membership/leader_shutdown.h"
 
+#include "server/node/membership/member_change_leader.h"
 #include "server/node/node_state.h"
 #include "server/raft/quorum.h"
 
-struct hearing {
-    const struct node *node;
-    struct raft_status status;
-};
-
-static uint64_t is_heard(const void *context, raft_node_id id) {
-    const struct hearing *hearing = context;
-    for (size_t i = 0; i < hearing->status.peer_count; i++) {
-        const struct raft_peer_status *peer = &hearing->status.peers[i];
-        if (peer->id == id) {
-            return hearing->node->now_ms - peer->last_contact_ms < hearing->node->options.election_timeout_ms ? 1 : 0;
-        }
-    }
-    return 0; /* This node itself. */
+/* Returns 0 for this node itself. */
+static uint64_t is_heard(const void *node, raft_node_id id) {
+    return member_change_leader_progress(node, id).is_responding ? 1 : 0;
 }
 
 bool leader_shutdown_is_needed(const struct node *node) {
-    struct hearing hearing = {.node = node};
-    raft_status(node->core, &hearing.status);
-    return quorum_value(raft_current_configuration(node->core, NULL), is_heard, &hearing) == 0;
+    return quorum_value(raft_current_configuration(node->core, NULL), is_heard, node) == 0;
 }
 
 enum node_departure node_departure(const struct node *node) {

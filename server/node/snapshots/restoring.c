@@ -220,10 +220,8 @@ static bool read_snapshot(struct node *node, const struct storage_state *state, 
     struct snapshot_file *file;
     assert(node->io.snapshots != NULL);
     enum storage_error error = snapshot_file_open(node->io.snapshots, &state->snapshot, &file, out_message);
-    if (error == STORAGE_DAMAGED) {
-        text_append(out_message->text, sizeof out_message->text, "%s", FAILURE_CURE);
-    }
     if (error != STORAGE_OK) {
+        text_append(out_message->text, sizeof out_message->text, "%s", error == STORAGE_DAMAGED ? FAILURE_CURE : "");
         return false;
     }
     /* Every byte is as it was written: what makes no sense now is not the disk's doing. */

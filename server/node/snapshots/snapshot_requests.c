@@ -53,9 +53,7 @@ struct opening {
 
 static void open_file(void *context) {
     struct opening *opening = context;
-    if (snapshot_file_open(opening->directory, &opening->snapshot, &opening->file, &opening->why) != STORAGE_OK) {
-        opening->file = NULL;
-    }
+    (void)snapshot_file_open(opening->directory, &opening->snapshot, &opening->file, &opening->why);
 }
 
 static void on_opened(void *context, bool ran) {
@@ -179,9 +177,9 @@ static void fail_covered(struct node *node, const struct snapshot_taken *taken) 
 }
 
 void snapshot_requests_turn(struct node *node) {
-    struct snapshot_taken failure;
-    if (snapshots_take_failure(node, &failure)) {
-        fail_covered(node, &failure);
+    if (node->snapshots->is_failure_new) {
+        node->snapshots->is_failure_new = false;
+        fail_covered(node, &node->snapshots->failure);
     }
     for (size_t i = 0; i < node->snapshot_requests->list.count; i++) {
         struct snapshot_request *request = node->snapshot_requests->list.items[i];

@@ -56,10 +56,7 @@ struct opening {
 
 static void open_reader(void *context) {
     struct opening *opening = context;
-    if (snapshot_file_open(opening->node->io.snapshots, &opening->snapshot, &opening->reader, &opening->message) !=
-        STORAGE_OK) {
-        opening->reader = NULL;
-    }
+    (void)snapshot_file_open(opening->node->io.snapshots, &opening->snapshot, &opening->reader, &opening->message);
 }
 
 static void opened(void *context, bool ran) {

@@ -12,6 +12,7 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 void snapshots_init(struct node *node, struct storage *storage, const struct storage_snapshot *current) {
     *node->snapshots = (struct snapshots){.storage = storage, .current = *current, .fitting = UINT64_MAX};
@@ -50,17 +51,13 @@ static raft_index covered(const struct snapshots *snapshots) {
     return snapshots->lost ? 0 : snapshots->current.id.index;
 }
 
-static uint64_t larger(uint64_t a, uint64_t b) {
-    return a > b ? a : b;
-}
-
 /* How much of the log there may be between two snapshots, if the state takes that much. */
 static uint64_t log_bytes_max(const struct node *node, uint64_t state_bytes) {
     uint64_t least = node->options.snapshot_log_bytes;
     if (least == 0) {
-        least = larger(SNAPSHOTS_LOG_BYTES, SNAPSHOTS_LOG_ENTRY_BYTES * node->options.snapshot_entries);
+        least = MAX(SNAPSHOTS_LOG_BYTES, SNAPSHOTS_LOG_ENTRY_BYTES * node->options.snapshot_entries);
     }
-    return larger(state_bytes, least);
+    return MAX(state_bytes, least);
 }
 
 /* How many entries there may be between two snapshots, if they are as large as they were. */
@@ -107,10 +104,10 @@ void snapshots_record_state_size(struct node *node) {
 static void on_idle(struct node *node) {
     struct snapshots *snapshots = node->snapshots;
     uint64_t state_bytes = measure_state(node);
-    uint64_t log_bytes = larger(snapshots->bytes, 2 * get_step_bytes(node));
-    uint64_t shrinkage = larger(snapshots->state_bytes, state_bytes) - state_bytes;
+    uint64_t log_bytes = MAX(snapshots->bytes, 2 * get_step_bytes(node));
+    uint64_t shrinkage = MAX(snapshots->state_bytes, state_bytes) - state_bytes;
     /* A snapshot may be much larger than the size that the state machine reports. */
-    uint64_t cost = larger(state_bytes + shrinkage, snapshots->current.length) - shrinkage;
+    uint64_t cost = MAX(state_bytes + shrinkage, snapshots->current.length) - shrinkage;
     if (log_bytes + shrinkage > cost + log_bytes_max(node, 0)) {
         snapshots_want(node);
     }
@@ -190,13 +187,6 @@ static void fail(struct node *node, const struct snapshot_taken *taken) {
     snapshots->is_failure_new = true;
 }
 
-bool snapshots_take_failure(struct node *node, struct snapshot_taken *out_failure) {
-    bool is_new = node->snapshots->is_failure_new;
-    *out_failure = node->snapshots->failure;
-    node->snapshots->is_failure_new = false;
-    return is_new;
-}
-
 static void taken(struct node *node, const struct snapshot_taken *taken) {
     struct snapshots *snapshots = node->snapshots;
     snapshots->taking = NULL;
@@ -255,7 +245,7 @@ static raft_index cut_goal(const struct node *node) {
     if (disk_space_is_full(node)) {
         tail = 0;
     }
-    raft_index first = larger(index > tail ? index - tail + 1 : 1, node->snapshots->idle_first);
+    raft_index first = MAX(index > tail ? index - tail + 1 : 1, node->snapshots->idle_first);
     return first > index ? index : first - 1;
 }
 

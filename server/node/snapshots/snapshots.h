@@ -104,8 +104,6 @@ void snapshots_take_if_due(struct node *node);
 /* Returns true if the applier must wait for the snapshot that is being written. That snapshot keeps alive what commands
  * replace. So they wait if memory is short, and they have replaced a considerable part of the state. */
 bool snapshots_blocks_applier(const struct node *node);
-/* True, once: a snapshot could not be written since this was asked last. */
-bool snapshots_take_failure(struct node *node, struct snapshot_taken *out_failure);
 /* There is a name for this turn's write, even if nothing else is. */
 bool snapshots_has_name(const struct node *node);
 /* Completes the turn's write, and has been told its number. */
