@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 static enum node_role role_of(const struct node *node) {
     if (node->core == NULL) {
@@ -152,8 +153,7 @@ void node_status(const struct node *node, struct node_status *out_status) {
     raft_status(node->core, &out_status->raft);
     omit_unstarted_peers(node, &out_status->raft);
     if (node->ready_known && out_status->raft.leader != 0) {
-        const raft_index own = out_status->raft.commit_index;
-        out_status->cluster_commit_index = own > node->leader_commit ? own : node->leader_commit;
+        out_status->cluster_commit_index = MAX(out_status->raft.commit_index, node->leader_commit);
     }
     fill_log_terms(node->core, out_status);
     for (size_t i = 0; i < out_status->raft.peer_count; i++) {
