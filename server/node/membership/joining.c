@@ -77,14 +77,16 @@ static void choose_target(struct node *node) {
     }
 }
 
-static void send_join_request(struct node *node, enum change_kind kind) {
+static void send_join_request(struct node *node, enum change_kind kind, const struct message_probe_answer *cluster) {
     struct joining *joining = node->joining;
     /* A claim does not wait for the node to catch up, so it is repeated sooner if the leader has died silently. */
     uint32_t timeout_ms = kind == CHANGE_CLAIM ? RAFT_CATCH_UP_SILENCE_MS + NODE_TIMEOUT_DEFAULT_MS : NODE_TIMEOUT_MAX_MS;
     struct message_request request = member_requests_own_request(node, kind, timeout_ms);
     joining->request = node_new_number(node);
     requests_in_flight_send(node, &joining->asked, &request, joining->request, timeout_ms);
-    if (!joining->refused) {
+    if (cluster->backup_version != 0 && cluster->leader == 0) {
+        set_why(node, "was asked to add this node" RULES_RESTORE_REMEDY);
+    } else if (!joining->refused) {
         set_why(node, "was asked to add this node");
     }
 }
@@ -141,11 +143,9 @@ static void handle_probe(struct node *node, const struct peer *peer) {
     }
     joining->since = 0;
     joining->is_cut_off = may_request && why[0] != '\0';
-    next = joining->is_cut_off ? RULES_JOIN_WAIT : next;
-    if (next == RULES_JOIN_CLAIM) {
-        send_join_request(node, CHANGE_CLAIM);
-    } else if (next == RULES_JOIN_ADD || next == RULES_JOIN_REPLACE) {
-        send_join_request(node, next == RULES_JOIN_ADD ? CHANGE_ADD : CHANGE_REPLACE);
+    if (may_request && !joining->is_cut_off) {
+        const enum change_kind kind = next == RULES_JOIN_ADD ? CHANGE_ADD : CHANGE_REPLACE;
+        send_join_request(node, next == RULES_JOIN_CLAIM ? CHANGE_CLAIM : kind, &peer->response);
     } else {
         const size_t turn = joining->turn;
         set_why(node, why);
