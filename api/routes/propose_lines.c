@@ -107,7 +107,7 @@ static struct verdict judge(struct request *request, const char *line, size_t si
         verdict.cause = problem.cause;
         verdict.detail = memory_text(problem.detail, strlen(problem.detail));
     } else if (may_ignore) {
-        machine_list_ignored(request->api->options.machine, *out_command, &request->ignored);
+        machine_list_ignored(request->api->options.machine, *out_command, false, &request->ignored);
     }
     return verdict;
 }

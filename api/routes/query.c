@@ -141,7 +141,7 @@ static bool parse_query(struct request *request, struct buffer *body, const char
                         struct json_span *out_query) {
     size_t offset;
     if (json_scan(body->data, body->size, out_query, &offset)) {
-        machine_list_ignored(request->api->options.machine, *out_query, &request->ignored);
+        machine_list_ignored(request->api->options.machine, *out_query, true, &request->ignored);
         return true;
     }
     struct problem problem;

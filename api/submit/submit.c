@@ -360,7 +360,7 @@ bool api_propose(struct submission *submission, struct api_write write, struct p
         write.rejection == NULL &&
         (write.checked != API_UNCHECKED || node_check(submission->api->node, write.commands[0], &may_ignore, out_problem));
     if (may_ignore && write.ignored != NULL) {
-        machine_list_ignored(submission->api->options.machine, write.commands[0], write.ignored);
+        machine_list_ignored(submission->api->options.machine, write.commands[0], false, write.ignored);
     }
     if (!is_valid) {
         return reject_write(submission, &write, out_problem);

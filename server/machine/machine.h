@@ -128,6 +128,7 @@ enum {
                                * putexpiring and deleteprefix. `hashmap`: add, and delete by prefix. */
     MACHINE_LEVEL_LEASES = 4, /* `etcd`: lease IDs that no client can compute. */
     MACHINE_LEVEL_STAMPS = 4, /* Commands carry a stamp. `sqlite`: scripts, time, randomness and higher limits. */
+    MACHINE_LEVEL_SQL = 5,    /* `sqlite`: real transactions in scripts, checked schemas, and a cost for large rows. */
     MACHINE_LEVEL_SORTS = 5   /* `etcd`: a txn may sort more keys. */
 };
 
@@ -225,6 +226,10 @@ struct machine {
      * another version. Versions that run in one cluster must restore each other's snapshots. NULL: all versions apply
      * commands alike. */
     const char *(*version)(void);
+
+    /* Reports the parts of a command or query that have no effect, for the response header Raft-Ignored: one name with each
+     * `append`. It may run beside any other call, and for a request that `check` rejects. NULL: none are reported. */
+    void (*ignored)(const char *request, size_t size, bool is_query, struct machine_output names);
 };
 
 /* What a shared library exports: its table, which stays where it is. */

@@ -1,6 +1,7 @@
 #include "server/machine/registry.h"
 
 #include "server/base/fatal_message.h"
+#include "server/machine/ignored_members.h"
 #include "server/machine/operation.h"
 
 #include <inttypes.h>
@@ -90,11 +91,19 @@ bool machine_write_compaction(const struct machine *machine, const void *state, 
     return traits->write_compaction != NULL && traits->write_compaction(state, keep_bytes, writer);
 }
 
-void machine_list_ignored(const struct machine *machine, struct json_span request, struct ignored_members *ignored) {
+static bool on_ignored_name(void *ignored, const void *name, size_t size) {
+    ignored_members_add_name(ignored, "", name, size);
+    return true;
+}
+
+void machine_list_ignored(const struct machine *machine, struct json_span request, bool is_query,
+                          struct ignored_members *ignored) {
     const struct machine_traits *traits = machine_traits_of(machine);
     struct operation operation;
     if (traits->list_ignored != NULL && operation_read(request.data, request.size, &operation)) {
         traits->list_ignored(&operation, ignored);
+    } else if (machine->ignored != NULL) {
+        machine->ignored(request.data, request.size, is_query, (struct machine_output){on_ignored_name, ignored});
     }
 }
 

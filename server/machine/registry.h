@@ -21,7 +21,8 @@ enum machine_verdict machine_query(const struct machine *machine, const void *st
 struct json_span machine_skip_scope(const struct machine *machine, struct json_span command);
 
 /* Adds the members of a command or query that have no effect, if the state machine reports them. */
-void machine_list_ignored(const struct machine *machine, struct json_span request, struct ignored_members *ignored);
+void machine_list_ignored(const struct machine *machine, struct json_span request, bool is_query,
+                          struct ignored_members *ignored);
 
 /* -- Limits. For a state machine without the trait, these functions do nothing. -- */
 

@@ -128,6 +128,26 @@ class FileTest(SqliteTest):
         intact = self.create("text.db", "CREATE TABLE t (a); INSERT INTO t VALUES ('ends with a line\r\n')")
         self.assertNotIn("shell", self.ctl("snapshot", "verify", intact, code=FAILED))
 
+    def test_rules_of_the_level_outlast_a_snapshot(self):
+        cluster = self.begin()
+        self.ctl("sql", "CREATE TABLE t (name)")
+        self.ctl("snapshot", "save", self.folder / "backup")
+        cluster.nodes[0].stop()
+        cluster.start()
+        self.assertIn("md5", self.ctl("sql", "ALTER TABLE t ADD h AS (md5(name))", code=FAILED))
+
+    def test_header_names_what_has_no_effect(self):
+        node = self.begin().nodes[0]
+        select, pragma = {"sql": "SELECT 1"}, {"sql": "/* a */ pragma main.recursive_triggers (1);"}
+        for command, names in (({**select, "args": []}, None), ({**select, "params": [1]}, "params"), (pragma, "recursive_triggers"),
+                               ({"batch": [pragma, {**select, "id": 1}], "args": []}, "args, id"), ({"batch": [select, pragma]}, "recursive_triggers"),
+                               ({"batch": [{"sql": "PRAGMA journal_mode=WAL"}, select]}, "journal_mode"), ({"sql": "PRAGMA user_version=1"}, None),
+                               ({"sql": "PRAGMA foreign_keys"}, None), ({"script": "PRAGMA foreign_keys=OFF;\n"}, "foreign_keys"),
+                               ({"script": "PRAGMA foreign_keys=ON; SELECT 1"}, None)):
+            response = node.propose(command)
+            self.assertEqual((response.status, response.headers.get("raft-ignored")), (200, names), command)
+        self.assertEqual(node.query({**select, "batch": []}).headers.get("raft-ignored"), "batch")
+
     def test_messages_name_a_machine_that_starts(self):
         self.begin()
         self.assertIn("is empty", self.ctl("snapshot", "export", self.folder / "out.db", code=FAILED))

@@ -53,10 +53,10 @@ static void set_limits(sqlite3 *db, enum role role) {
     }
 }
 
-bool connection_open(struct connection *connection, const struct image *image, enum role role) {
+bool connection_open(struct connection *connection, const struct image *image, enum role role, bool is_exact) {
     /* To overwrite freed pages, SQLite would hold all of them in memory, and no large table could be dropped. */
     static const char single_settings[] = "PRAGMA secure_delete=FAST; PRAGMA cache_size=-65536; PRAGMA analysis_limit=1000";
-    *connection = (struct connection){.image = image, .role = role, .foreign_keys = true, .why = ""};
+    *connection = (struct connection){.image = image, .role = role, .is_exact = is_exact, .foreign_keys = true, .why = ""};
     int flags = role == ROLE_READER ? SQLITE_OPEN_READONLY : SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE;
     char settings[300];
     /* No page is written before the commit (cache_spill): a rollback would not restore those that were free. */
@@ -73,6 +73,14 @@ bool connection_open(struct connection *connection, const struct image *image, e
     sqlite3_db_config(connection->db, SQLITE_DBCONFIG_DEFENSIVE, 1, NULL);
     set_limits(connection->db, role);
     set_limits(connection->plain, role);
+    if (is_exact) { /* printf returns NULL at this limit. The one of `db` rejects the result instead. */
+        sqlite3_limit(connection->plain, SQLITE_LIMIT_LENGTH, INT32_MAX);
+    }
+    connection->is_plain_utf16 = is_exact && image_encoding(image) > SQLITE_UTF8;
+    if (connection->is_plain_utf16) {
+        const char *sql = image_encoding(image) == SQLITE_UTF16LE ? "PRAGMA encoding=UTF16le" : "PRAGMA encoding=UTF16be";
+        (void)went_well(sqlite3_exec(connection->plain, sql, NULL, NULL, NULL));
+    }
     sqlite3_progress_handler(connection->db, STEPS_UNIT, count, connection);
     return rules_install(connection) && connection_run(connection, settings) &&
            (role != ROLE_SINGLE || connection_run(connection, single_settings));
@@ -92,6 +100,7 @@ void connection_begin(struct connection *connection, const struct machine_stamp 
     sqlite3_db_status(connection->db, SQLITE_DBSTATUS_CACHE_HIT, &pages, &highest, true);
     connection->random.blocks = 0;
     connection->needs_single = false;
+    connection->has_inserted = false;
     connection->steps = 0;
     connection->why[0] = '\0';
     sqlite3_set_last_insert_rowid(connection->db, 0);
@@ -116,6 +125,5 @@ bool connection_fail(const struct connection *connection, struct text *why) {
     why->is_limit =
         budget_get_error() != NULL ||
         (connection->why[0] != '\0' ? connection->steps >= STEPS_MAX : code == SQLITE_TOOBIG || code == SQLITE_FULL);
-    text_say(why, connection_why(connection));
-    return false;
+    return text_fail(why, connection_why(connection));
 }

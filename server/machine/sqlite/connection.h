@@ -20,8 +20,7 @@ enum {
     VALUE_BYTES_MAX = 1000000,    /* Of one text, blob or row. */
     SQL_BYTES_MAX = 100000,       /* Of one statement. */
     PARAMETERS_MAX = 1000,        /* Of one statement. */
-    PAGE_BYTES = 4096,
-    PAGES_MAX = 262144 /* Of the database, for a command without a stamp: 1 GiB. */
+    PAGES_MAX = 262144            /* Of the database, for a command without a stamp: 1 GiB. */
 };
 
 /* No result may depend on a connection's past, which differs between nodes. But opening a connection takes far longer than
@@ -38,22 +37,26 @@ struct connection {
     sqlite3 *plain; /* Functions that are wrapped are asked of this one, which follows no rules. */
     const struct image *image;
     enum role role;
-    bool free;     /* What runs is the machine's own. */
-    bool counts;   /* Steps of what runs count. */
-    int64_t steps; /* Since connection_begin, for ROLE_UNSTAMPED. */
-    char why[200]; /* The rule that was broken; "": none. */
+    bool is_exact;       /* The rules of MACHINE_LEVEL_SQL apply, which follow SQLite more closely. */
+    bool is_plain_utf16; /* `plain` has the encoding of a database in UTF-16. */
+    bool free;           /* What runs is the machine's own. */
+    bool counts;         /* Steps of what runs count. */
+    int64_t steps;       /* Since connection_begin, for ROLE_UNSTAMPED. */
+    char why[200];       /* The rule that was broken; "": none. */
 
     struct {
         uint8_t seed[MACHINE_SEED_BYTES];
         uint64_t blocks; /* The number of blocks that were derived from the seed. */
     } random;
 
-    bool needs_single;          /* The trial has ended because the command needs ROLE_SINGLE. */
-    bool extends_schema;        /* The command has created or altered something. */
-    bool adds_writes;           /* The command has tried to create a table, an index or a trigger. */
-    bool foreign_keys;          /* The setting for the next statement. */
-    bool runs_script;           /* BEGIN, COMMIT and savepoints are allowed. */
-    bool in_script_transaction; /* The script is between its BEGIN and its COMMIT. */
+    struct image_frozen *before; /* The database before a command that may have to be reverted after its commit; or NULL. */
+    bool needs_single;           /* The trial has ended because the command needs ROLE_SINGLE. */
+    bool extends_schema;         /* The command has created or altered something. */
+    bool has_inserted;           /* The command has inserted a row, or has run an INSERT. */
+    bool adds_writes;            /* The command has tried to create a table, an index or a trigger. */
+    bool foreign_keys;           /* The setting for the next statement. */
+    bool runs_script;            /* BEGIN, COMMIT and savepoints are allowed. */
+    bool in_script_transaction;  /* The script has begun a transaction, and not ended it. */
 
     bool inspects;       /* Statements are only compiled, so even a connection that reads allows writes. */
     bool trigger_writes; /* While `inspects` was set, a statement had a trigger that inserts or updates rows. */
@@ -63,7 +66,7 @@ struct connection {
 };
 
 /* False: it cannot be opened; `connection` is then good for connection_close only. */
-bool connection_open(struct connection *connection, const struct image *image, enum role role);
+bool connection_open(struct connection *connection, const struct image *image, enum role role, bool is_exact);
 void connection_close(struct connection *connection);
 /* A command or query begins: nothing of earlier ones is left. `stamp` may be NULL. */
 void connection_begin(struct connection *connection, const struct machine_stamp *stamp);
@@ -81,6 +84,8 @@ bool connection_fail(const struct connection *connection, struct text *why);
 
 /* rules.c: what the connection asks at each statement. False: this SQLite does not tell which functions it has. */
 bool rules_install(struct connection *connection);
+/* rules.c: reports the name of a pragma that has no effect. `is_last`: no statement follows `sql` in its command. */
+void rules_report_ignored(const char *sql, bool is_last, struct machine_output names);
 /* functions.c: wraps those that are looked at before they run. */
 bool functions_install(struct connection *connection);
 

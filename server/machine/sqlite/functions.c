@@ -37,10 +37,12 @@ static bool prepare(struct wrapped *wrapped, int count) {
     if (wrapped->statement != NULL && wrapped->count == count) {
         return true;
     }
-    char sql[40 + 2 * 100 + 1];
+    /* As text, a bound blob is UTF-8. The result of a function has the database's encoding, as a stored blob does. */
+    const char *argument = wrapped->connection->is_plain_utf16 ? "nullif(?,NULL)" : "?";
+    char sql[40 + (100 * sizeof ",nullif(?,NULL)")];
     int size = snprintf(sql, sizeof sql, "SELECT %s(", wrapped->function->name);
     for (int i = 0; i < count && i < 100; i++) {
-        size += snprintf(sql + size, sizeof sql - (size_t)size, i == 0 ? "?" : ",?");
+        size += snprintf(sql + size, sizeof sql - (size_t)size, "%s%s", i == 0 ? "" : ",", argument);
     }
     snprintf(sql + size, sizeof sql - (size_t)size, ")");
     sqlite3_finalize(wrapped->statement);
@@ -172,11 +174,22 @@ static void call_randomblob(sqlite3_context *context, int count, sqlite3_value *
     sqlite3_result_blob(context, bytes, (int)size, sqlite3_free);
 }
 
-static bool install_random(struct connection *connection) {
-    int flags = SQLITE_UTF8 | SQLITE_INNOCUOUS;
-    return went_well(sqlite3_create_function(connection->db, "random", 0, flags, connection, call_random, NULL, NULL)) &&
-           went_well(
-               sqlite3_create_function(connection->db, "randomblob", 1, flags, connection, call_randomblob, NULL, NULL));
+/* Rejects a call that expects the row of an earlier command. A script starts at 0, as a run of sqlite3 does. */
+static void call_last_rowid(sqlite3_context *context, int count, sqlite3_value **values) {
+    const struct connection *connection = sqlite3_user_data(context);
+    (void)count, (void)values;
+    if (connection->has_inserted || connection->runs_script) {
+        sqlite3_result_int64(context, sqlite3_last_insert_rowid(connection->db));
+    } else {
+        sqlite3_result_error(context, "last_insert_rowid() lasts for one proposal: send it in a batch after the INSERT",
+                             -1);
+    }
+}
+
+static bool add_function(struct connection *connection, const char *name, int count,
+                         void (*call)(sqlite3_context *, int, sqlite3_value **)) {
+    const int flags = SQLITE_UTF8 | SQLITE_INNOCUOUS;
+    return went_well(sqlite3_create_function(connection->db, name, count, flags, connection, call, NULL, NULL));
 }
 
 bool functions_install(struct connection *connection) {
@@ -190,11 +203,14 @@ bool functions_install(struct connection *connection) {
         {"jsonb_patch", 250, call_two}, {"unhex", 50, call_two},
     };
     bool is_stamped = connection->role != ROLE_UNSTAMPED;
+    /* A wrapper must not supply a function that this version lacks. No other may go: stored schemas need them to load. */
+    const bool lacks_newer = !is_stamped || (connection->is_exact && sqlite3_libversion_number() < 3041000);
     int code = SQLITE_OK;
     for (size_t i = 0; i < sizeof functions / sizeof functions[0] && code == SQLITE_OK; i++) {
         const char *name = functions[i].name;
         /* Only SQLite's own date functions keep 'now' out of indexes, checks and generated columns. */
-        if (is_stamped ? functions[i].call == call_date : has_word("jsonb_patch unhex", name, strlen(name))) {
+        if ((is_stamped && functions[i].call == call_date) ||
+            (lacks_newer && has_word("jsonb_patch unhex", name, strlen(name)))) {
             continue;
         }
         struct wrapped *wrapped = get_memory(sizeof *wrapped);
@@ -202,5 +218,7 @@ bool functions_install(struct connection *connection) {
         code = sqlite3_create_function_v2(connection->db, name, -1, SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS,
                                           wrapped, functions[i].call, NULL, NULL, destroy);
     }
-    return went_well(code) && (!is_stamped || install_random(connection));
+    return went_well(code) && (!is_stamped || add_function(connection, "random", 0, call_random)) &&
+           (!is_stamped || add_function(connection, "randomblob", 1, call_randomblob)) &&
+           (!connection->is_exact || add_function(connection, "last_insert_rowid", 0, call_last_rowid));
 }

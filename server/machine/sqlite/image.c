@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { PIECE_BYTES = 16 * 1024, COPIED_BYTES_PER_STEP = 256 };
+enum { PIECE_BYTES = 16 * 1024, COPIED_BYTES_PER_STEP = 256, PAGE_BYTES_MIN = 512 };
 static const int64_t unix_epoch_julian_ms = 210866760000000;
 
 /* References are counted on the thread of the machine alone: the thread that writes a frozen image only reads bytes. */
@@ -29,6 +29,7 @@ struct image {
     size_t capacity;   /* Of pieces.array. */
     size_t limit;      /* Bytes. */
     int64_t julian_ms; /* The time; 0: there is none. */
+    int64_t allocated_bytes;
     sqlite3_vfs vfs;
     char name[64];
 };
@@ -77,6 +78,7 @@ static struct piece *own(struct image *image, size_t number) {
             memcpy(copy->bytes, (*place)->bytes, PIECE_BYTES);
             drop(*place);
         }
+        image->allocated_bytes += PIECE_BYTES;
         copy->references = 1;
         *place = copy;
     }
@@ -107,6 +109,10 @@ static struct image *image_of(sqlite3_file *file) {
     return ((struct image_file *)(void *)file)->image;
 }
 
+static bool is_scratch(sqlite3_file *file) {
+    return ((struct image_file *)(void *)file)->scratch;
+}
+
 static void drop_all(struct pieces *pieces) {
     for (size_t i = 0; i < pieces->count; i++) {
         drop(pieces->array[i]);
@@ -115,7 +121,7 @@ static void drop_all(struct pieces *pieces) {
 }
 
 static int file_close(sqlite3_file *file) {
-    if (((struct image_file *)(void *)file)->scratch) {
+    if (is_scratch(file)) {
         (void)budget_charge(0, -(int64_t)image_of(file)->pieces.size);
         drop_all(&image_of(file)->pieces);
         free(image_of(file));
@@ -139,11 +145,15 @@ static int file_read(sqlite3_file *file, void *to, int wanted, sqlite3_int64 fro
         }
         done += part;
     }
+    if (!is_scratch(file) && size >= PAGE_BYTES_MIN) {
+        budget_charge_page(bytes);
+    }
     return there == size ? SQLITE_OK : SQLITE_IOERR_SHORT_READ;
 }
 
 static int file_write(sqlite3_file *file, const void *bytes, int size, sqlite3_int64 at) {
-    int64_t added = at + size - (int64_t)image_of(file)->pieces.size;
+    /* The database's new pages are in the cache, too, and have been charged there. */
+    int64_t added = is_scratch(file) ? at + size - (int64_t)image_of(file)->pieces.size : 0;
     if ((size_t)at + (size_t)size > image_of(file)->limit ||
         !budget_charge(size / COPIED_BYTES_PER_STEP, added > 0 ? added : 0)) {
         return SQLITE_FULL;
@@ -163,13 +173,8 @@ static int file_truncate(sqlite3_file *file, sqlite3_int64 size) {
     if ((size_t)size < pieces->size && size % PIECE_BYTES != 0 && pieces->count == keep) {
         memset(own(image, keep - 1)->bytes + size % PIECE_BYTES, 0, (size_t)(PIECE_BYTES - size % PIECE_BYTES));
     }
-    (void)budget_charge(0, size - (int64_t)pieces->size);
+    (void)budget_charge(0, is_scratch(file) ? size - (int64_t)pieces->size : 0);
     pieces->size = (size_t)size;
-    return SQLITE_OK;
-}
-
-static int file_sync(sqlite3_file *file, int flags) {
-    (void)file, (void)flags;
     return SQLITE_OK;
 }
 
@@ -178,8 +183,8 @@ static int file_size(sqlite3_file *file, sqlite3_int64 *out_size) {
     return SQLITE_OK;
 }
 
-/* One thread at a time, and no transaction is open between two calls of the machine. */
-static int file_lock(sqlite3_file *file, int kind) {
+/* Memory needs no sync. Nor does it need locks: one thread runs at a time, and no transaction outlasts a call. */
+static int file_skip(sqlite3_file *file, int kind) {
     (void)file, (void)kind;
     return SQLITE_OK;
 }
@@ -214,10 +219,10 @@ static int vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int 
         .xRead = file_read,
         .xWrite = file_write,
         .xTruncate = file_truncate,
-        .xSync = file_sync,
+        .xSync = file_skip,
         .xFileSize = file_size,
-        .xLock = file_lock,
-        .xUnlock = file_lock,
+        .xLock = file_skip,
+        .xUnlock = file_skip,
         .xCheckReservedLock = file_check_lock,
         .xFileControl = file_control,
         .xSectorSize = file_sector,
@@ -293,18 +298,15 @@ struct image *image_create(void) {
         .xCurrentTimeInt64 = vfs_time,
     };
     if (sqlite3_vfs_register(&image->vfs, 0) != SQLITE_OK) {
-        free(image);
-        return NULL;
+        stop_process("SQLite takes no VFS");
     }
     return image;
 }
 
 void image_destroy(struct image *image) {
-    if (image != NULL) {
-        sqlite3_vfs_unregister(&image->vfs);
-        drop_all(&image->pieces);
-        free(image);
-    }
+    sqlite3_vfs_unregister(&image->vfs);
+    drop_all(&image->pieces);
+    free(image);
 }
 
 const char *image_vfs(const struct image *image) {
@@ -314,11 +316,23 @@ const char *image_vfs(const struct image *image) {
 /* -- Set aside -- */
 
 /* Offsets in SQLite's file header, whose numbers are big-endian. */
-enum { PAGE_SIZE_AT = 16, WRITE_VERSION_AT = 18, READ_VERSION_AT = 19, FREE_PAGES_AT = 36 };
+enum { PAGE_SIZE_AT = 16, WRITE_VERSION_AT = 18, READ_VERSION_AT = 19, FREE_PAGES_AT = 36, ENCODING_AT = 59 };
 
-static uint64_t read_page_size(const struct piece *first) {
-    uint64_t size = (uint64_t)first->bytes[PAGE_SIZE_AT] << 8 | first->bytes[PAGE_SIZE_AT + 1];
-    return size <= 1 ? 65536 : size;
+static int read_header_byte(const struct image *image, size_t at) {
+    return piece_at(&image->pieces, 0) != NULL ? piece_at(&image->pieces, 0)->bytes[at] : 0;
+}
+
+int image_page_bytes(const struct image *image) {
+    int size = read_header_byte(image, PAGE_SIZE_AT) << 8 | read_header_byte(image, PAGE_SIZE_AT + 1);
+    return size == 0 ? PAGE_BYTES : size == 1 ? 65536 : size;
+}
+
+int image_encoding(const struct image *image) {
+    return read_header_byte(image, ENCODING_AT) & 3;
+}
+
+int64_t image_allocated_bytes(const struct image *image) {
+    return image->allocated_bytes;
 }
 
 bool image_accept_header(struct image *image) {
@@ -329,23 +343,19 @@ bool image_accept_header(struct image *image) {
     struct piece *first = own(image, 0);
     bool is_known = first->bytes[WRITE_VERSION_AT] <= VERSION_WAL && first->bytes[READ_VERSION_AT] <= VERSION_WAL;
     first->bytes[WRITE_VERSION_AT] = first->bytes[READ_VERSION_AT] = VERSION_ROLLBACK;
-    return is_known && image->pieces.size % read_page_size(first) == 0;
+    return is_known && image->pieces.size % (size_t)image_page_bytes(image) == 0;
 }
 
 uint64_t image_used_bytes(const struct image *image) {
-    const struct piece *first = piece_at(&image->pieces, 0);
-    if (first == NULL) {
-        return image->pieces.size;
-    }
     uint64_t free_pages = 0;
     for (size_t i = 0; i < sizeof(uint32_t); i++) {
-        free_pages = free_pages << 8 | first->bytes[FREE_PAGES_AT + i];
+        free_pages = free_pages << 8 | (uint64_t)read_header_byte(image, FREE_PAGES_AT + i);
     }
-    uint64_t free_bytes = free_pages * read_page_size(first);
+    uint64_t free_bytes = free_pages * (uint64_t)image_page_bytes(image);
     return free_bytes < image->pieces.size ? image->pieces.size - free_bytes : 0;
 }
 
-struct image_frozen *image_freeze(struct image *image) {
+struct image_frozen *image_freeze(const struct image *image) {
     struct image_frozen *frozen = get_memory(sizeof *frozen);
     const struct pieces *from = &image->pieces;
     frozen->pieces = (struct pieces){get_memory(from->count * sizeof(struct piece *)), from->count, from->size};
@@ -369,6 +379,13 @@ bool image_frozen_write(const struct image_frozen *frozen, struct machine_output
         }
     }
     return true;
+}
+
+void image_swap(struct image *image, struct image_frozen *frozen) {
+    struct pieces pieces = image->pieces;
+    image->pieces = frozen->pieces;
+    image->capacity = image->pieces.count;
+    frozen->pieces = pieces;
 }
 
 void image_release(struct image_frozen *frozen) {

@@ -11,10 +11,11 @@
 
 /* The limit of each temporary file for a command without a stamp. Otherwise the budget pays for these files. */
 enum { IMAGE_SCRATCH_BYTES_MAX = 64 * 1024 * 1024 };
+enum { PAGE_BYTES = 4096 /* Unless the database comes from a file with another size. */ };
 
 struct image;
 
-/* An empty file. NULL: SQLite does not take the VFS; it is another one than was compiled with. */
+/* Returns an empty file. */
 struct image *image_create(void);
 void image_destroy(struct image *image);
 /* The name of the VFS through which each path is this file. */
@@ -28,11 +29,18 @@ void image_append(struct image *image, const void *bytes, size_t size);
 bool image_accept_header(struct image *image);
 /* Returns the size of the database without its free pages, which SQLite reuses before the file grows. */
 uint64_t image_used_bytes(const struct image *image);
+int image_page_bytes(const struct image *image);
+/* Returns SQLITE_UTF8, SQLITE_UTF16LE or SQLITE_UTF16BE, or 0 for a database that has no schema yet. */
+int image_encoding(const struct image *image);
+/* Returns the total of bytes that writes have allocated. After image_freeze, it grows alike on every node. */
+int64_t image_allocated_bytes(const struct image *image);
 
 struct image_frozen;
-struct image_frozen *image_freeze(struct image *image);
+struct image_frozen *image_freeze(const struct image *image);
 /* The whole file, as SQLite would have it on a disk. False: output refused. */
 bool image_frozen_write(const struct image_frozen *frozen, struct machine_output output);
+/* Exchanges the contents. No connection that has read the present contents may be used afterwards. */
+void image_swap(struct image *image, struct image_frozen *frozen);
 void image_release(struct image_frozen *frozen);
 
 #endif

@@ -2,57 +2,67 @@
 
 #include "connection.h"
 
+#include <limits.h>
 #include <string.h>
 
-/* Runs `sql`, and passes each row to `on_row`, which stops it by returning a value other than 0. */
-static int run_query(const struct connection *reader, const char *sql, sqlite3_callback on_row, void *context) {
-    int code = sqlite3_exec(reader->db, sql, on_row, context, NULL);
-    (void)went_well(code);
-    return code;
-}
+enum { CHECK_STEPS_MIN = 1000 * 1000, CHECK_STEPS_PER_BYTE = 4 };
 
-static int on_row_stop(void *context, int count, char **values, char **names) {
-    (void)context, (void)count, (void)values, (void)names;
-    return 1;
-}
-
-/* Returns SQLITE_OK if the pages are intact. SQLite checks them before the values, whose errors are no damage: ALTER TABLE
- * can add a column that has the wrong type, or that cannot be computed for some rows. */
-static int check_pages(const struct connection *reader) {
+/* Compiles the statement that `format` makes of the table's name in the first column of `tables`. Returns NULL on error. */
+static sqlite3_stmt *compile_for_table(sqlite3_stmt *tables, const char *format) {
     sqlite3_stmt *statement = NULL;
-    int code = sqlite3_prepare_v2(reader->db, "PRAGMA quick_check(1)", -1, &statement, NULL);
-    if (went_well(code)) {
-        code = sqlite3_step(statement);
-        const char *finding = went_well(code) ? (const char *)sqlite3_column_text(statement, 0) : "";
-        bool is_intact = strcmp(finding, "ok") == 0 || sqlite3_strglob("[^*]* value in *", finding) == 0;
-        code = is_intact || code == SQLITE_ERROR || code == SQLITE_TOOBIG ? SQLITE_OK : SQLITE_CORRUPT;
-    }
-    sqlite3_finalize(statement);
-    return code;
+    char *sql = sqlite3_mprintf(format, sqlite3_column_text(tables, 0));
+    (void)went_well(sql != NULL ? sqlite3_prepare_v2(sqlite3_db_handle(tables), sql, -1, &statement, NULL) : SQLITE_NOMEM);
+    sqlite3_free(sql);
+    return statement;
 }
 
-struct table_check {
-    const struct connection *reader;
-    struct text *why;
-};
+/* SQLite compiles a generated column only when it is used. And unlike its functions, our wrappers take any number of
+ * arguments. The connection is writable, because a read-only one skips CHECK constraints. */
+int restored_count_unreadable(const struct image *image, struct text *why) {
+    struct connection plain = {0};
+    sqlite3_stmt *tables = NULL;
+    int count = 0;
+    (void)went_well(sqlite3_open_v2("database", &plain.db, SQLITE_OPEN_READWRITE, image_vfs(image)));
+    budget_begin(BUDGET_COMMAND, 0);
+    int code = sqlite3_prepare_v2(plain.db, "SELECT name FROM sqlite_schema WHERE type = 'table'", -1, &tables, NULL);
+    while (went_well(code) && (code = sqlite3_step(tables)) == SQLITE_ROW) {
+        budget_set_compiling(true);
+        sqlite3_stmt *statement = compile_for_table(tables, "SELECT * FROM \"%w\"");
+        if (statement == NULL && count++ == 0 && why != NULL) {
+            connection_fail(&plain, why);
+        }
+        sqlite3_finalize(statement);
+    }
+    const bool loads = went_well(code) && budget_get_error() == NULL;
+    if (!loads && count == 0 && why != NULL) {
+        connection_fail(&plain, why);
+    }
+    sqlite3_finalize(tables);
+    budget_end();
+    connection_close(&plain);
+    return loads ? count : INT_MAX;
+}
 
-static int on_table(void *context, int count, char **values, char **names) {
-    const struct table_check *check = context;
-    (void)count, (void)names;
-    if (strcmp(values[1], "0") == 0) {
-        text_format(check->why, "virtual tables are not supported. Drop %.40s in a copy, with the triggers that use it",
-                    values[0]);
-        return 1;
+/* Returns SQLITE_OK unless SQLite finds damage, or an index has an unknown collation. SQLite checks the pages before the
+ * values, whose errors are no damage: ALTER TABLE can add a column that has the wrong type, or that cannot be computed for
+ * some rows, or only in hours. Below MACHINE_LEVEL_SQL it can add one with which the check does not even compile. */
+static int check_pages(struct connection *reader) {
+    const int64_t steps = CHECK_STEPS_MIN + (CHECK_STEPS_PER_BYTE * (int64_t)image_used_bytes(reader->image));
+    sqlite3_stmt *statement = NULL;
+    reader->counts = true;
+    budget_begin(BUDGET_QUERY, 0);
+    (void)budget_charge(BUDGET_STEPS - steps, 0);
+    int code = sqlite3_prepare_v2(reader->db, "PRAGMA quick_check(1)", -1, &statement, NULL);
+    code = went_well(code) ? sqlite3_step(statement) : code;
+    const bool is_exhausted = budget_get_error() != NULL;
+    budget_end();
+    const char *finding = !is_exhausted && went_well(code) ? (const char *)sqlite3_column_text(statement, 0) : "";
+    const bool is_intact = strcmp(finding, "ok") == 0 || sqlite3_strglob("[^*]* value in *", finding) == 0;
+    sqlite3_finalize(statement);
+    if (statement == NULL && !is_exhausted) {
+        return restored_count_unreadable(reader->image, NULL) > 0 ? SQLITE_OK : code;
     }
-    /* This fails for a table WITHOUT ROWID, which needs no check. */
-    char *sql = sqlite3_mprintf("SELECT 1 FROM \"%w\" WHERE _rowid_ = 9223372036854775807", values[0]);
-    (void)went_well(sql != NULL ? SQLITE_OK : SQLITE_NOMEM);
-    if (run_query(check->reader, sql, on_row_stop, NULL) == SQLITE_ABORT) {
-        text_format(check->why, "%.40s has the rowid 9223372036854775807, after which rowids are random. Change it",
-                    values[0]);
-    }
-    sqlite3_free(sql);
-    return check->why->size > 0;
+    return is_intact || is_exhausted || code == SQLITE_ERROR || code == SQLITE_TOOBIG ? SQLITE_OK : SQLITE_CORRUPT;
 }
 
 /* A column with the name _rowid_ hides the rowid, and may have any value. */
@@ -60,17 +70,36 @@ static const char tables_query[] = "SELECT name, rootpage IS NOT 0 FROM sqlite_s
                                    "WHERE type = 'table' AND name NOT GLOB 'sqlite_*' "
                                    "AND (rootpage = 0 OR instr(lower(sql), '_rowid_') = 0)";
 
+static void check_tables(const struct connection *reader, struct text *why) {
+    sqlite3_stmt *tables = NULL;
+    (void)went_well(sqlite3_prepare_v2(reader->db, tables_query, -1, &tables, NULL));
+    while (why->size == 0 && sqlite3_step(tables) == SQLITE_ROW) {
+        const char *name = (const char *)sqlite3_column_text(tables, 0);
+        if (sqlite3_column_int(tables, 1) == 0) {
+            text_format(why, "virtual tables are not supported. Drop %.40s in a copy, with the triggers that use it", name);
+            break;
+        }
+        /* This fails for a table WITHOUT ROWID, which needs no check. */
+        sqlite3_stmt *last = compile_for_table(tables, "SELECT 1 FROM \"%w\" WHERE _rowid_ = 9223372036854775807");
+        if (last != NULL && sqlite3_step(last) == SQLITE_ROW) {
+            text_format(why, "%.40s has the rowid 9223372036854775807, after which rowids are random. Change it", name);
+        }
+        (void)went_well(sqlite3_finalize(last));
+    }
+    (void)went_well(sqlite3_finalize(tables));
+}
+
 bool restored_prepare(struct image *image, struct text *why) {
     struct connection connection = {0};
     int code = SQLITE_CORRUPT;
     if (image_accept_header(image)) {
-        bool is_open = connection_open(&connection, image, ROLE_READER);
+        bool is_open = connection_open(&connection, image, ROLE_READER, false);
         connection.free = true;
         code = is_open ? check_pages(&connection) : SQLITE_ERROR;
     }
     if (code == SQLITE_OK) {
-        (void)run_query(&connection, tables_query, on_table, &(struct table_check){&connection, why});
-    } else if (code == SQLITE_CORRUPT || code == SQLITE_ABORT) {
+        check_tables(&connection, why);
+    } else if (code == SQLITE_CORRUPT) {
         text_say(why, "the database is cut off or damaged. Run PRAGMA integrity_check and .recover in sqlite3");
     } else {
         text_format(why, "%.140s. If PRAGMA integrity_check finds no damage, remove that from the schema in a copy",

@@ -1,4 +1,5 @@
-/* Checks a restored database. It comes from a snapshot, or from a file that any program may have written. */
+/* Checks a restored database. It comes from a snapshot, or from a file that any program may have written. Also
+ * checks that a changed schema can be loaded again. */
 #ifndef SQLITE_RESTORED_H
 #define SQLITE_RESTORED_H
 
@@ -8,5 +9,8 @@
 /* Prepares the database for replication. Never changes one that the state machine wrote. No connection to `image` may be
  * open. Returns false, with the cause and the cure in `why`, if it is damaged or could make the nodes diverge. */
 bool restored_prepare(struct image *image, struct text *why);
+/* Returns the number of tables that plain SQLite cannot read, and adds the first error to `why` unless that is NULL.
+ * Returns INT_MAX if it cannot load the schema within the budget. No budget may be active. */
+int restored_count_unreadable(const struct image *image, struct text *why);
 
 #endif

@@ -34,9 +34,9 @@ static const char reading_pragmas[] =
     "collation_list database_list foreign_key_check foreign_key_list freelist_count index_info index_list index_xinfo "
     "integrity_check page_count quick_check table_info table_list table_xinfo";
 /* Pragmas that a command may set: in the database, or until it ends. */
+static const char stored_pragmas[] = "application_id user_version";
 static const char setting_pragmas[] =
-    "application_id defer_foreign_keys foreign_keys ignore_check_constraints legacy_alter_table recursive_triggers "
-    "user_version";
+    "defer_foreign_keys foreign_keys ignore_check_constraints legacy_alter_table recursive_triggers";
 /* Pragmas that can be read, and whose new value is ignored. */
 static const char tuning_pragmas[] =
     "analysis_limit auto_vacuum automatic_index busy_timeout cache_size cache_spill cell_size_check "
@@ -61,14 +61,9 @@ static bool may_call(enum role role, const char *name) {
 
 /* Tables that SQLite makes up: of those json_each and json_tree depend on nothing but what they are given. */
 static bool may_read(enum role role, const char *table) {
-    static const char *const made_up[] = {"bytecode",      "completion",  "dbstat",         "fts3tokenize",
-                                          "sqlite_dbpage", "sqlite_stmt", "sqlite_memstat", "tables_used"};
-    for (size_t i = 0; i < sizeof made_up / sizeof made_up[0]; i++) {
-        if (sqlite3_stricmp(table, made_up[i]) == 0) {
-            return false;
-        }
-    }
-    return role != ROLE_UNSTAMPED || sqlite3_strnicmp(table, "pragma_", 7) != 0; /* The pragma is authorized, too. */
+    return !is_listed("bytecode completion dbstat fts3tokenize sqlite_dbpage sqlite_stmt sqlite_memstat tables_used",
+                      table) &&
+           (role != ROLE_UNSTAMPED || sqlite3_strnicmp(table, "pragma_", 7) != 0); /* The pragma is authorized, too. */
 }
 
 static int refuse(struct connection *connection, const char *what, const char *name) {
@@ -99,7 +94,7 @@ static int authorize_pragma(struct connection *connection, const char *name, con
     if (is_listed(tuning_pragmas, name)) {
         return value == NULL ? SQLITE_OK : SQLITE_IGNORE;
     }
-    if (!is_listed(setting_pragmas, name)) {
+    if (!is_listed(stored_pragmas, name) && !is_listed(setting_pragmas, name)) {
         snprintf(connection->why, sizeof connection->why, "PRAGMA %.40s is not supported", name);
         return SQLITE_DENY;
     }
@@ -114,7 +109,20 @@ static int authorize_pragma(struct connection *connection, const char *name, con
     return SQLITE_OK;
 }
 
-/* The proposal is the only real transaction. */
+void rules_report_ignored(const char *sql, bool is_last, struct machine_output names) {
+    char path[64], next = '\0';
+    if (!starts_with(sql, "PRAGMA") ||
+        sscanf(skip_comments(sql) + strlen("PRAGMA"), " %63[A-Za-z_.] %c", path, &next) < 1) {
+        return;
+    }
+    const char *name = strchr(path, '.') != NULL ? strchr(path, '.') + 1 : path;
+    bool is_lost = is_listed(tuning_pragmas, name) || (is_last && is_listed(setting_pragmas, name));
+    if (((next == '=' || next == '(') && is_lost) || is_listed(maintenance_pragmas, name)) {
+        names.append(names.context, name, strlen(name));
+    }
+}
+
+/* Below MACHINE_LEVEL_SQL, the proposal is the only real transaction. */
 static int authorize_transaction(struct connection *connection, const char *verb) {
     bool begins = strcmp(verb, "BEGIN") == 0;
     if (strcmp(verb, "ROLLBACK") == 0) {
@@ -124,7 +132,7 @@ static int authorize_transaction(struct connection *connection, const char *verb
         return deny(connection, begins ? "BEGIN follows a BEGIN without COMMIT" : "COMMIT has no BEGIN");
     }
     connection->in_script_transaction = begins;
-    return SQLITE_IGNORE;
+    return connection->is_exact ? SQLITE_OK : SQLITE_IGNORE;
 }
 
 /* Returns true if the action leaves nothing in the connection. A connection caches the schema and the statistics. */
@@ -248,7 +256,8 @@ static int authorize(void *context, int action, const char *first, const char *s
 /* With the largest rowid in a table SQLite would draw those that follow at random. */
 static void look_at_rowid(void *context, int action, const char *database, const char *table, sqlite3_int64 rowid) {
     struct connection *connection = context;
-    (void)action, (void)database;
+    (void)database;
+    connection->has_inserted |= action == SQLITE_INSERT;
     if (rowid == INT64_MAX && connection->why[0] == '\0') {
         snprintf(connection->why, sizeof connection->why,
                  "the rowid 9223372036854775807 may not be used (in %.40s): rowids after it are random", table);

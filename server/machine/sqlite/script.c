@@ -48,8 +48,7 @@ static bool run_next(struct connection *connection, const char **at, struct text
     } else if (*start == '.') {
         text_say(why, "the shell's command ");
         text_add(why, start, word_size);
-        text_say(why, " is not supported: remove the line");
-        return false;
+        return text_fail(why, " is not supported: remove the line");
     } else {
         return statement_run_next(connection, at, result, why);
     }
@@ -77,12 +76,15 @@ bool script_run(struct connection *connection, struct value script, struct text 
     for (const char *at = skip_comments(text); done && *at != '\0'; at = skip_comments(at)) {
         start = at;
         transaction_start = connection->in_script_transaction ? transaction_start : start;
+        const int64_t allocated = image_allocated_bytes(connection->image);
         done = run_next(connection, &at, result, &error);
+        /* Committed pages leave the cache, but their earlier contents stay in memory until the script ends. */
+        (void)budget_charge(0, image_allocated_bytes(connection->image) - allocated);
     }
     if (done && connection->in_script_transaction) {
-        text_say(&error, "BEGIN has no COMMIT: is the script complete?");
         start = transaction_start;
-        done = false;
+        done = text_fail(&error, starts_with(start, "SAVEPOINT") ? "SAVEPOINT has no RELEASE: is the script complete?"
+                                                                 : "BEGIN has no COMMIT: is the script complete?");
     }
     if (!done) {
         text_format(why, "line %d: ", find_line(text, start));

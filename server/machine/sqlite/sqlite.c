@@ -38,24 +38,15 @@ struct state {
     struct connection *reader;  /* Read-only. A query changes its counters, which are not part of the state. */
     uint8_t small_runs[SHAPES]; /* The successive runs of each shape that added little. Only estimates depend on it. */
     struct machine_stamp stamp;
+    bool is_exact;   /* The cluster has reached MACHINE_LEVEL_SQL. */
     bool is_stamped; /* `stamp` belongs to the next command. */
 };
 
-static void stop(const char *why) {
-    fprintf(stderr, "sqlite: %s\n", why);
-    abort();
-}
-
-static void create_image(struct state *state) {
-    state->image = image_create();
-    if (state->image == NULL) {
-        stop("SQLite takes no VFS");
-    }
-}
-
 static bool open_both(struct state *state) {
-    return connection_open(&state->writer, state->image, ROLE_TRIAL) &&
-           connection_open(state->reader, state->image, ROLE_READER);
+    connection_close(state->reader);
+    connection_close(&state->writer);
+    return connection_open(&state->writer, state->image, ROLE_TRIAL, state->is_exact) &&
+           connection_open(state->reader, state->image, ROLE_READER, state->is_exact);
 }
 
 static void close_database(struct state *state) {
@@ -67,11 +58,11 @@ static void close_database(struct state *state) {
 static void *create(void) {
     struct state *state = get_memory(sizeof *state);
     state->reader = get_memory(sizeof *state->reader);
-    create_image(state);
-    bool opens = connection_open(&state->writer, state->image, ROLE_UNSTAMPED); /* open_writer relies on this test. */
-    connection_close(&state->writer);
+    state->image = image_create();
+    bool opens =
+        connection_open(&state->writer, state->image, ROLE_UNSTAMPED, false); /* open_writer relies on this test. */
     if (!opens || !open_both(state)) {
-        stop("the database cannot be opened");
+        stop_process("the database cannot be opened");
     }
     return state;
 }
@@ -82,6 +73,16 @@ static void destroy(void *opaque) {
         close_database(state);
         free(state->reader);
         free(state);
+    }
+}
+
+/* raftd calls this after `restore`, too. */
+static void raise_level(void *opaque, uint32_t level, uint64_t index) {
+    struct state *state = opaque;
+    (void)index;
+    state->is_exact = level >= MACHINE_LEVEL_SQL;
+    if (!open_both(state)) {
+        stop_process("the database cannot be opened");
     }
 }
 
@@ -109,8 +110,7 @@ static bool each_statement(struct value command, bool (*each)(void *, struct val
         return each(context, command, why);
     }
     if (batch.data[0] != '[') {
-        text_say(why, "batch is an array of statements");
-        return false;
+        return text_fail(why, "batch is an array of statements");
     }
     for (struct walk walk = {batch, 0}; walk_next(&walk, &name, &statement);) {
         struct text wrong = {0};
@@ -198,23 +198,30 @@ static bool run_one(void *context, struct value statement, struct text *why) {
     return statement_run(running->connection, statement, running->result, why);
 }
 
+/* Returns true unless the member is missing or empty. Some clients send all members of a structure. */
+static bool has_text(struct value command, const char *name) {
+    struct value member;
+    return value_member(command, name, &member) && member.data[0] == '"' && member.size > 2;
+}
+
 static bool run_command(struct connection *connection, struct value command, struct text *result, struct text *why) {
     struct value member;
-    if (connection->role == ROLE_SINGLE && script_find(command, &member)) {
-        connection->runs_script = true;
+    if (connection->runs_script && script_find(command, &member)) {
         connection->foreign_keys = false;
         sqlite3_db_config(connection->db, SQLITE_DBCONFIG_ENABLE_FKEY, 0, NULL);
         return script_run(connection, member, result, why);
     }
     struct running running = {connection, result, value_member(command, "batch", &member), 0};
+    if (connection->is_exact && (has_text(command, "script") || (running.in_batch && has_text(command, "sql")))) {
+        return text_fail(why, "a command has only one of sql, batch and script");
+    }
     text_say(result, running.in_batch ? "{\"results\":[" : "");
     bool done = each_statement(command, run_one, &running, why);
     text_say(result, running.in_batch ? "]}" : "");
     if (done && !running.in_batch && !connection->foreign_keys) { /* The caller would drop a table next, and lose rows. */
-        text_say(
+        return text_fail(
             why,
             "PRAGMA foreign_keys lasts for one proposal: send it in a batch or script with the statements that need it");
-        return false;
     }
     return done;
 }
@@ -225,45 +232,72 @@ static bool check_schema_size(const struct connection *connection, struct text *
     if (connection->extends_schema) {
         sqlite3_db_status(connection->db, SQLITE_DBSTATUS_SCHEMA_USED, &bytes, &highest, 0);
     }
-    if (bytes > BUDGET_COMPILE_BYTES) {
-        text_say(
-            why,
-            "the schema would take more than 64 MiB of memory: drop views or triggers, or move their lists into tables");
-        why->is_limit = true;
-    }
-    return bytes <= BUDGET_COMPILE_BYTES;
+    return bytes <= BUDGET_COMPILE_BYTES ||
+           text_fail_at_limit(
+               why,
+               "the schema would take more than 64 MiB of memory: drop views or triggers, or move their lists into tables");
 }
 
 static bool run_transaction(struct connection *connection, const struct machine_stamp *stamp, struct value command,
                             struct text *result, struct text *why) {
     connection_begin(connection, stamp);
-    if (!connection_run(connection, "BEGIN IMMEDIATE")) {
-        stop("a transaction cannot begin");
+    /* Such a script runs its own transactions, and run_on_single reverts them. */
+    const bool is_wrapped = !(connection->is_exact && connection->runs_script);
+    if (is_wrapped && !connection_run(connection, "BEGIN IMMEDIATE")) {
+        stop_process("a transaction cannot begin");
     }
     if (stamp != NULL) {
         budget_begin(connection->role == ROLE_TRIAL ? BUDGET_TRIAL : BUDGET_COMMAND, image_used_bytes(connection->image));
+        budget_count_rows(connection->is_exact ? image_page_bytes(connection->image) : 0);
     }
     bool done = run_command(connection, command, result, why) && check_schema_size(connection, why);
     connection->needs_single |= budget_get_error() != NULL;
     budget_end();
-    if (done && !connection_run(connection, "COMMIT")) { /* A foreign key that was to be there by now. */
+    if (is_wrapped && connection->is_exact && connection->extends_schema) {
+        connection->before = image_freeze(connection->image);
+    }
+    if (done && is_wrapped && !connection_run(connection, "COMMIT")) { /* A foreign key that was to be there by now. */
         done = connection_fail(connection, why);
     }
-    if (!done && !sqlite3_get_autocommit(connection->db) && !connection_run(connection, "ROLLBACK")) {
-        stop("a transaction cannot be taken back");
+    if (!done && is_wrapped && !sqlite3_get_autocommit(connection->db) && !connection_run(connection, "ROLLBACK")) {
+        stop_process("a transaction cannot be taken back");
     }
     return done;
 }
 
-static bool run_on_single(struct state *state, struct value command, struct text *result, struct text *why) {
+/* Returns false if a command has made the schema worse than it was `before`. An older mistake must not block its repair. */
+static bool check_schema(struct image *image, struct image_frozen *before, struct text *why) {
+    text_say(why, "SQLite could not use this schema: ");
+    int added = restored_count_unreadable(image, why);
+    if (added > 0) {
+        image_swap(image, before);
+        added -= restored_count_unreadable(image, NULL);
+        image_swap(image, before);
+    }
+    return added <= 0;
+}
+
+static bool run_on_single(struct state *state, struct value command, bool is_script, struct text *result,
+                          struct text *why) {
     /* SQLite would not notice new statistics by itself. */
     static const char reload[] = "PRAGMA writable_schema=RESET; SELECT 1 FROM sqlite_schema LIMIT 1";
     struct connection single;
-    if (!connection_open(&single, state->image, ROLE_SINGLE)) {
-        stop("the database cannot be opened");
+    if (!connection_open(&single, state->image, ROLE_SINGLE, state->is_exact)) {
+        stop_process("the database cannot be opened");
     }
+    single.before = state->is_exact && is_script ? image_freeze(state->image) : NULL;
+    single.runs_script = is_script;
     bool done = run_transaction(&single, &state->stamp, command, result, why);
+    struct image_frozen *before = single.before;
+    const bool extends_schema = single.extends_schema;
     connection_close(&single);
+    if (before != NULL) {
+        done = done && (!extends_schema || check_schema(state->image, before, why));
+        if (!done) {
+            image_swap(state->image, before);
+        }
+        image_release(before);
+    }
     (void)connection_run(&state->writer, reload);
     (void)connection_run(state->reader, reload);
     state->reader->is_surveyed = false;
@@ -282,7 +316,7 @@ static bool run_stamped(struct state *state, struct value command, bool is_scrip
     if (!done && (is_script || state->writer.needs_single)) {
         result->size = why->size = 0;
         why->is_limit = false;
-        done = run_on_single(state, command, result, why);
+        done = run_on_single(state, command, is_script, result, why);
     }
     join_lines(why);
     return done;
@@ -294,9 +328,9 @@ static bool open_writer(struct state *state, enum role role, struct text *why) {
         return true;
     }
     connection_close(&state->writer);
-    if (!connection_open(&state->writer, state->image, role)) {
+    if (!connection_open(&state->writer, state->image, role, state->is_exact && role != ROLE_UNSTAMPED)) {
         if (role != ROLE_UNSTAMPED) {
-            stop("the database cannot be opened");
+            stop_process("the database cannot be opened");
         }
         connection_fail(&state->writer, why);
         connection_close(&state->writer);
@@ -343,7 +377,7 @@ static struct machine_stamp make_local_stamp(void) {
     clock_gettime(CLOCK_REALTIME, &now);
     struct machine_stamp stamp = {.utc_ms = ((uint64_t)now.tv_sec * 1000) + ((uint64_t)now.tv_nsec / 1000000)};
     if (getrandom(stamp.seed, sizeof stamp.seed, 0) != sizeof stamp.seed) {
-        stop("the system provides no random numbers");
+        stop_process("the system provides no random numbers");
     }
     return stamp;
 }
@@ -367,6 +401,41 @@ static enum machine_verdict query(const void *opaque, const char *text, size_t s
     budget_end();
     join_lines(&why);
     return answer(output, done, &result, &why);
+}
+
+/* -- Raft-Ignored -- */
+
+/* Reports the members other than `kind` and its arguments, and a pragma without effect. Of equal names, the last counts. */
+static void report_members(struct value object, const char *kind, bool is_last, struct machine_output names) {
+    struct value used, arguments = {0}, name, value;
+    if (!value_member(object, kind, &used)) {
+        return;
+    }
+    (void)value_member(object, strcmp(kind, "sql") == 0 ? "args" : kind, &arguments);
+    for (struct walk walk = {object, 0}; walk_next(&walk, &name, &value);) {
+        if (value.data != used.data && value.data != arguments.data) {
+            names.append(names.context, name.data + 1, name.size - 2);
+        }
+    }
+    size_t size;
+    char *sql = used.data[0] == '"' ? value_text(used, &size) : NULL;
+    if (sql != NULL && (strchr(sql, ';') == NULL || *skip_comments(strchr(sql, ';') + 1) == '\0')) {
+        rules_report_ignored(sql, is_last, names);
+    }
+    free(sql);
+}
+
+static void report_ignored(const char *request, size_t size, bool is_query, struct machine_output names) {
+    struct value object = {request, size}, member, name, statement;
+    if (is_query || !value_member(object, "batch", &member) || member.data[0] != '[') {
+        report_members(object, script_find(object, &member) ? "script" : "sql", true, names);
+        return;
+    }
+    report_members(object, "batch", true, names);
+    for (struct walk walk = {member, 0}; walk_next(&walk, &name, &statement);) {
+        struct walk rest = walk;
+        report_members(statement, "sql", !walk_next(&rest, &name, &member), names);
+    }
 }
 
 /* -- The quota -- */
@@ -486,7 +555,7 @@ static bool restore(void *opaque, struct machine_input snapshot, struct machine_
     char bytes[16 * 1024];
     size_t size;
     close_database(state); /* The connections have cached the empty database. */
-    create_image(state);
+    state->image = image_create();
     while ((size = snapshot.read(snapshot.context, bytes, sizeof bytes)) > 0) {
         image_append(state->image, bytes, size);
     }
@@ -524,11 +593,13 @@ const struct machine *raftd_machine(void) {
         .release = release,
         .restore = restore,
         .level = find_level,
+        .raise = raise_level,
         .size = measure_size,
         .growth = estimate_growth,
         .size_max = get_size_max,
         .stamp = set_stamp,
         .version = sqlite3_libversion,
+        .ignored = report_ignored,
     };
     pthread_once(&once, set_up_process);
     return &machine;

@@ -9,22 +9,12 @@
 
 enum { EXPLAINS_QUERY_PLAN = 2 /* A result of sqlite3_stmt_isexplain. */ };
 
-static bool fail(struct text *why, const char *words) {
-    text_say(why, words);
-    return false;
-}
-
-static bool fail_at_limit(struct text *why, const char *words) {
-    why->is_limit = true;
-    return fail(why, words);
-}
-
 /* -- Arguments -- */
 
 /* Digits without fraction and exponent are an INTEGER, if 64 bits hold them; any other number is a REAL. */
 static bool bind_number(sqlite3_stmt *statement, int place, struct value number, struct text *why) {
     if (number.size > 1000) {
-        return fail(why, "an argument has more than 1000 digits");
+        return text_fail(why, "an argument has more than 1000 digits");
     }
     char text[1001];
     memcpy(text, number.data, number.size);
@@ -35,7 +25,7 @@ static bool bind_number(sqlite3_stmt *statement, int place, struct value number,
     errno = 0;
     long long integer = strtoll(text, NULL, 10);
     if (errno != 0) {
-        return fail(why, "an argument does not fit into 64 bits: write it as a text, or with a fraction as a REAL");
+        return text_fail(why, "an argument does not fit into 64 bits: write it as a text, or with a fraction as a REAL");
     }
     return statement == NULL || went_well(sqlite3_bind_int64(statement, place, integer));
 }
@@ -43,7 +33,7 @@ static bool bind_number(sqlite3_stmt *statement, int place, struct value number,
 static bool bind_blob(sqlite3_stmt *statement, int place, struct value argument, struct text *why) {
     struct value hex;
     if (!value_member(argument, "blob", &hex) || hex.data[0] != '"' || hex.size % 2 != 0) {
-        return fail(why, "an argument is null, true, false, a number, a string, or {\"blob\":\"hexadecimal digits\"}");
+        return text_fail(why, "an argument is null, true, false, a number, a string, or {\"blob\":\"hexadecimal digits\"}");
     }
     size_t size = (hex.size - 2) / 2;
     unsigned char *bytes = get_memory(size);
@@ -51,7 +41,7 @@ static bool bind_blob(sqlite3_stmt *statement, int place, struct value argument,
         int high = hex_digit(hex.data[1 + 2 * i]), low = hex_digit(hex.data[2 + 2 * i]);
         if (high < 0 || low < 0) {
             free(bytes);
-            return fail(why, "a blob is written in hexadecimal digits");
+            return text_fail(why, "a blob is written in hexadecimal digits");
         }
         bytes[i] = (unsigned char)(high << 4 | low);
     }
@@ -73,7 +63,7 @@ static bool bind(sqlite3_stmt *statement, int place, struct value argument, stru
         return statement == NULL || went_well(sqlite3_bind_int(statement, place, argument.data[0] == 't'));
     case '"':
         if ((text = value_text(argument, &size)) == NULL) {
-            return fail(why, "a text has half a pair of surrogates");
+            return text_fail(why, "a text has half a pair of surrogates");
         }
         bound = statement == NULL ||
                 went_well(sqlite3_bind_text64(statement, place, text, size, SQLITE_TRANSIENT, SQLITE_UTF8));
@@ -94,14 +84,14 @@ static bool bind_all(sqlite3_stmt *statement, struct value object, int *out_coun
         return true;
     }
     if (arguments.data[0] != '[') {
-        return fail(why, "args is an array");
+        return text_fail(why, "args is an array");
     }
     for (struct walk walk = {arguments, 0}; walk_next(&walk, &name, &argument);) {
         if (++*out_count > PARAMETERS_MAX) {
-            return fail_at_limit(why, "more than 1000 arguments");
+            return text_fail_at_limit(why, "more than 1000 arguments");
         }
         if (!bind(statement, *out_count, argument, why)) {
-            return why->size > 0 ? false : fail_at_limit(why, "an argument is too large");
+            return why->size > 0 ? false : text_fail_at_limit(why, "an argument is too large");
         }
     }
     return true;
@@ -112,12 +102,13 @@ bool statement_check(struct value statement, struct text *why) {
     size_t size;
     int count;
     if (!value_member(statement, "sql", &sql) || sql.data[0] != '"') {
-        return fail(why, "a statement is {\"sql\":\"...\",\"args\":[...]}");
+        return text_fail(why, "a statement is {\"sql\":\"...\",\"args\":[...]}");
     }
     char *text = value_text(sql, &size);
     bool whole = text != NULL && strlen(text) == size && size <= SQL_BYTES_MAX;
     free(text);
-    return whole ? bind_all(NULL, statement, &count, why) : fail_at_limit(why, "sql is a text of at most 100,000 bytes");
+    return whole ? bind_all(NULL, statement, &count, why)
+                 : text_fail_at_limit(why, "sql is a text of at most 100,000 bytes");
 }
 
 /* -- Rows -- */
@@ -225,7 +216,7 @@ static bool step_all(struct connection *connection, sqlite3_stmt *statement, str
         text_say(result, "]");
     }
     if (is_too_large(connection, result)) {
-        return fail_at_limit(why, "the result has more than 16 MiB: use LIMIT");
+        return text_fail_at_limit(why, "the result has more than 16 MiB: use LIMIT");
     }
     /* What a hook has found, it found after the fact. */
     return went_well(code) && connection->why[0] == '\0' && budget_get_error() == NULL ? true
@@ -251,7 +242,7 @@ static bool run(struct connection *connection, sqlite3_stmt *statement, struct v
     int count;
     int explains = sqlite3_stmt_isexplain(statement);
     if (explains != 0 && !(connection->role == ROLE_READER && explains == EXPLAINS_QUERY_PLAN)) {
-        return fail(why, "EXPLAIN may not be used: what it tells is SQLite's own");
+        return text_fail(why, "EXPLAIN may not be used: what it tells is SQLite's own");
     }
     if (!bind_all(statement, object, &count, why)) {
         return false;
@@ -265,7 +256,10 @@ static bool run(struct connection *connection, sqlite3_stmt *statement, struct v
     if (!is_skipped(connection, statement) && !step_all(connection, statement, result, why)) {
         return false;
     }
-    if (connection->role == ROLE_SINGLE) { /* Unlike the pragma, this works in a transaction. */
+    connection->has_inserted |= starts_with(sqlite3_sql(statement), "INSERT");
+    if (connection->is_exact && connection->runs_script) {
+        connection->in_script_transaction = !sqlite3_get_autocommit(connection->db);
+    } else if (connection->role == ROLE_SINGLE) { /* Unlike the pragma, this works in a transaction. */
         sqlite3_db_config(connection->db, SQLITE_DBCONFIG_ENABLE_FKEY, connection->foreign_keys, NULL);
     }
     if (connection->role != ROLE_READER) {

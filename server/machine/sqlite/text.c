@@ -6,9 +6,13 @@
 #include <string.h>
 #include <strings.h>
 
-void stop_without_memory(void) {
-    fputs("sqlite: out of memory\n", stderr);
+void stop_process(const char *why) {
+    (void)fprintf(stderr, "sqlite: %s\n", why);
     abort();
+}
+
+void stop_without_memory(void) {
+    stop_process("out of memory");
 }
 
 void *get_memory(size_t size) {
@@ -106,22 +110,12 @@ static unsigned unit(const char *digits) {
 }
 
 static char *put_point(char *to, unsigned point) {
-    if (point < 0x80) {
-        *to++ = (char)point;
-        return to;
+    static const unsigned char first_bits[] = {0, 0xc0, 0xe0, 0xf0};
+    int more = (point >= 0x80) + (point >= 0x800) + (point >= 0x10000);
+    *to++ = (char)(first_bits[more] | point >> (6 * more));
+    while (more-- > 0) {
+        *to++ = (char)(0x80 | (point >> (6 * more) & 0x3f));
     }
-    if (point < 0x800) {
-        *to++ = (char)(0xc0 | point >> 6);
-    } else {
-        if (point < 0x10000) {
-            *to++ = (char)(0xe0 | point >> 12);
-        } else {
-            *to++ = (char)(0xf0 | point >> 18);
-            *to++ = (char)(0x80 | (point >> 12 & 0x3f));
-        }
-        *to++ = (char)(0x80 | (point >> 6 & 0x3f));
-    }
-    *to++ = (char)(0x80 | (point & 0x3f));
     return to;
 }
 
@@ -202,6 +196,16 @@ void text_add(struct text *text, const void *bytes, size_t size) {
 
 void text_say(struct text *text, const char *words) {
     text_add(text, words, strlen(words));
+}
+
+bool text_fail(struct text *why, const char *words) {
+    text_say(why, words);
+    return false;
+}
+
+bool text_fail_at_limit(struct text *why, const char *words) {
+    why->is_limit = true;
+    return text_fail(why, words);
 }
 
 void text_format(struct text *text, const char *format, ...) {

@@ -31,6 +31,9 @@ struct text {
 };
 void text_add(struct text *text, const void *bytes, size_t size);
 void text_say(struct text *text, const char *words);
+/* Add an error, and return false. */
+bool text_fail(struct text *why, const char *words);
+bool text_fail_at_limit(struct text *why, const char *words);
 void text_format(struct text *text, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* As a JSON string; the bytes are UTF-8. */
 void text_add_string(struct text *text, const char *bytes, size_t size);
@@ -47,6 +50,7 @@ int hex_digit(char digit);
 
 /* Never NULL: without memory a machine cannot do what the others do. */
 void *get_memory(size_t size);
+_Noreturn void stop_process(const char *why);
 _Noreturn void stop_without_memory(void);
 
 #endif

@@ -92,10 +92,12 @@ static bool judge_head(const struct restored *restored, const char *cluster_id, 
 }
 
 /* Gives a built-in state machine the snapshot's level, as on a node that has replayed the log. Its state may come from a
- * version for which that level changed nothing in it. These machines ignore a level that they already have. */
+ * version for which that level changed nothing in it. These machines ignore a level that they already have. The
+ * snapshot of `sqlite` is a database file, which has no place for the level. */
 static void raise_built_in(const struct restored *restored) {
     const struct machine *machine = restored->machine;
-    if (machine->raise != NULL && machine_traits_of(machine)->machine == machine) {
+    if (machine->raise != NULL && (machine_traits_of(machine)->machine == machine ||
+                                   machine_is_shipped_library(machine_find_argument(machine->name)))) {
         machine->raise(restored->state, restored->head.level, restored->head.id.index);
     }
 }

@@ -130,7 +130,7 @@ START_TEST(spare_members_are_listed) {
     ck_assert_int_eq(hashmap_check(text.data, text.size, operation_output(&reply)),
                      expected != NULL ? MACHINE_DONE : MACHINE_REFUSED);
     struct ignored_members ignored = {""};
-    machine_list_ignored(machine_hashmap(), text, &ignored);
+    machine_list_ignored(machine_hashmap(), text, false, &ignored);
     ck_assert_str_eq(ignored.text, expected != NULL ? expected : ignored.text);
     ck_assert(!reply.uses_all_members || ignored.text[0] == '\0');
     json_writer_discard(reply.writer);
@@ -143,7 +143,7 @@ START_TEST(list_of_ignored_members_is_bounded) {
         for (int number = 0; number < 100; number++) {
             char text[3 * IGNORED_MEMBERS_SIZE];
             snprintf(text, sizeof text, "{\"op\":\"read\",\"%0*d\":1}", width, number);
-            machine_list_ignored(machine_register(), driver_scan(text), &ignored);
+            machine_list_ignored(machine_register(), driver_scan(text), false, &ignored);
         }
         ck_assert_str_eq(strchr(ignored.text, '*'), "*");
     }

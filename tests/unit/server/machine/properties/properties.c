@@ -115,6 +115,9 @@ static void restore_replica(struct run *run, enum role role) {
     bool restored = driver_restore(replica, span_of(&run->snapshot).data, run->snapshot.size,
                                    RANDOM_ITEM(&run->generator, chunk_sizes));
     require(run, restored, role, "the snapshot cannot be read");
+    if (machine_is_shipped_library(machine_find_argument(run->machine->name))) { /* Its snapshot has no level. */
+        run->machine->raise(replica->state, run->generator.level, run->generator.index);
+    }
     send_time(run, role);
     require_same_state(run, role);
 }

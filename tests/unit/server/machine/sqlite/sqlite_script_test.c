@@ -69,6 +69,7 @@ END_TEST
 
 START_TEST(script_runs_as_in_the_shell) {
     struct driver driver = sqlite_driver();
+    driver.machine->raise(driver.state, (uint32_t)_i, 0);
     ck_assert_str_eq(run_script(&driver, "\xef\xbb\xbf.bail on\r\n# A remark.\n-- It's; one, too.\n"
                                          "PRAGMA journal_mode = WAL; PRAGMA user_version = 7;;\n"
                                          "BEGIN IMMEDIATE; CREATE TABLE t (a); CREATE TEMP TABLE copy (a);\n"
@@ -94,7 +95,7 @@ START_TEST(failed_script_names_the_line_and_changes_nothing) {
         {"BEGIN; BEGIN;", "line 1: BEGIN follows"},
         {"\n.read other.sql\n", "line 2: the shell's command .read is not supported"},
         {"CREATE TABLE t (a CHECK (a\n> 1));\nINSERT INTO t VALUES (0)", "line 3: CHECK constraint failed: a > 1"},
-        {"VACUUM INTO 'copy'", "line 1: cannot VACUUM"},
+        {"VACUUM INTO 'copy'", "line 1: "},
         {"ATTACH ':memory:' AS other", "other databases"},
         {"CREATE VIRTUAL TABLE v USING fts5(a)", "virtual tables"},
         {"PRAGMA hard_heap_limit = 1", "PRAGMA hard_heap_limit is not supported"},
@@ -105,6 +106,7 @@ START_TEST(failed_script_names_the_line_and_changes_nothing) {
     };
     struct driver driver = sqlite_driver();
     run_script(&driver, shop);
+    driver.machine->raise(driver.state, (uint32_t)_i, 0);
     struct bytes before = driver_snapshot(&driver);
     for (size_t i = 0; i < COUNT_OF(cases); i++) {
         contains(apply_text(&driver, "script", cases[i][0], MACHINE_REFUSED), cases[i][1]);
@@ -345,14 +347,100 @@ START_TEST(table_of_the_connection_cannot_be_joined) {
 }
 END_TEST
 
+static void raise_to_exact(struct driver *driver) {
+    driver->machine->raise(driver->state, MACHINE_LEVEL_SQL, ++driver->index);
+}
+
+/* A command, a part of its result at level 4, and a part of its error from level 5 on. */
+static const char *const corrections[][3] = {
+    {"{\"sql\":\"SELECT printf('%2000000d', 1)\"}", "\"columns\"", "too big"},
+    {"{\"sql\":\"SELECT last_insert_rowid()\"}", "[[0]]", "lasts for one proposal"},
+    {"{\"sql\":\"SELECT 1\",\"script\":\"SELECT 2\"}", "[[1]]", "only one of"},
+    {"{\"sql\":\"SELECT 1\",\"batch\":[]}", "[]", "only one of"},
+    {"{\"script\":\"SELECT 1\",\"batch\":[]}", "[]", "only one of"},
+    {"{\"script\":\"SAVEPOINT s;\\nDELETE FROM invoice\"}", "\"changes\":2", "line 1: SAVEPOINT has no RELEASE"},
+    {"{\"sql\":\"ALTER TABLE customer ADD h AS (md5(name))\"}", "changes", "md5"},
+    {"{\"sql\":\"CREATE TABLE t (a CHECK (instr(a)))\"}", "changes", "wrong number of arguments"},
+};
+
+START_TEST(rejection_begins_at_level_5) {
+    struct driver old = sqlite_driver();
+    run_script(&old, shop);
+    struct driver raised = copy_driver(&old);
+    raise_to_exact(&raised);
+    contains(sqlite_done(stamp_with(&old, 1), corrections[_i][0]), corrections[_i][1]);
+    contains(sqlite_refused(stamp_with(&raised, 1), corrections[_i][0]), corrections[_i][2]);
+    sqlite_done(stamp_with(&raised, 1), "{\"batch\":[{\"sql\":\"INSERT OR IGNORE INTO customer VALUES (1, 'B')\"},"
+                                        "{\"sql\":\"SELECT last_insert_rowid()\"}],\"sql\":\"\",\"script\":null}");
+    driver_destroy(&raised);
+    driver_destroy(&old);
+}
+END_TEST
+
+START_TEST(older_mistakes_can_be_repaired_one_by_one) {
+    struct driver old = sqlite_driver();
+    run_script(&old, "CREATE TABLE t (a); CREATE TABLE u (a); INSERT INTO t VALUES (7);"
+                     "ALTER TABLE t ADD h TEXT AS (md5(a)); ALTER TABLE u ADD h TEXT AS (md5(a))");
+    struct driver driver = copy_driver(&old);
+    raise_to_exact(&driver);
+    run_sql(&driver, "CREATE TABLE copy AS SELECT a FROM t");
+    contains(reject_sql(&driver, "ALTER TABLE copy ADD h AS (md5(a))"), "could not use this schema");
+    run_script(&driver, "DROP TABLE t; DROP TABLE u; ALTER TABLE copy RENAME TO t");
+    contains(driver_query(&driver, plain("SELECT * FROM t")), "[[7]]");
+    driver_destroy(&driver);
+    driver_destroy(&old);
+}
+END_TEST
+
+/* Without a budget, the check of the first would compute for an hour, and that of the second would fill the memory. */
+START_TEST(costly_generated_columns_load) {
+    char *script = _i == 0 ? strdup("CREATE TABLE t AS " ENDLESS "SELECT n FROM c LIMIT 9000; ALTER TABLE t ADD g INT AS "
+                                    "(instr(hex(zeroblob(400000)), hex(zeroblob(200000 + n)) || '1'))")
+                           : repeat_sql("CREATE TABLE t (g0);", "ALTER TABLE t ADD g%d INT AS (g%d + g%d);", 60, "");
+    struct driver driver = sqlite_driver();
+    run_script(&driver, script);
+    struct driver copy = copy_driver(&driver);
+    free(script);
+    driver_destroy(&copy);
+    driver_destroy(&driver);
+}
+END_TEST
+
+/* instr is charged 199,000,000 steps, and returns at once. The rest suffices only if the bytes of rows are free. */
+START_TEST(bytes_of_large_rows_count_from_level_5) {
+    static const char *const tables[] = {"CREATE TABLE t AS " ENDLESS "SELECT zeroblob(20000) AS v FROM c LIMIT 60",
+                                         "CREATE TABLE t AS " ENDLESS "SELECT zeroblob(3000) AS v FROM c LIMIT 150"};
+    static const char script[] =
+        "SELECT instr(zeroblob(250000), zeroblob(199000)); SELECT count(*) FROM t a, t b WHERE a.v > b.v";
+    struct driver driver = sqlite_driver();
+    run_script(&driver, tables[_i]);
+    run_script(&driver, script);
+    raise_to_exact(&driver);
+    contains(apply_text(&driver, "script", script, MACHINE_REFUSED), "200000000 steps");
+    driver_destroy(&driver);
+}
+END_TEST
+
+START_TEST(committed_pages_of_a_script_count_as_memory) {
+    char *script = repeat_sql("", "CREATE TABLE t%d AS " ENDLESS "SELECT zeroblob(900000) FROM c LIMIT 20;", 40, "");
+    struct driver driver = sqlite_driver();
+    raise_to_exact(&driver);
+    contains(apply_text(&driver, "script", script, MACHINE_REFUSED), "MiB of memory");
+    contains(run_sql(&driver, "SELECT count(*) FROM sqlite_schema"), "[[0]]");
+    free(script);
+    driver_destroy(&driver);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, table_of_the_connection_cannot_be_joined);
     if (!sqlite_there()) {
         return;
     }
     tcase_add_test(tcase, foreign_keys_are_off_for_the_rest_of_the_proposal);
-    tcase_add_test(tcase, script_runs_as_in_the_shell);
-    tcase_add_test(tcase, failed_script_names_the_line_and_changes_nothing);
+    tcase_add_loop_test(tcase, script_runs_as_in_the_shell, MACHINE_LEVEL_STAMPS, MACHINE_LEVEL_SQL + 1);
+    tcase_add_loop_test(tcase, failed_script_names_the_line_and_changes_nothing, MACHINE_LEVEL_STAMPS,
+                        MACHINE_LEVEL_SQL + 1);
     tcase_add_test(tcase, script_needs_a_stamp);
     tcase_add_test(tcase, time_is_that_of_the_stamp_in_any_zone);
     tcase_add_test(tcase, random_numbers_derive_from_the_seed);
@@ -360,6 +448,11 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, trigger_of_a_script_or_snapshot_counts_as_growth);
     tcase_add_test(tcase, deterministic_sql_is_accepted);
     tcase_add_loop_test(tcase, bomb_is_rejected_as_command_and_as_query, 0, COUNT_OF(bombs));
+    tcase_add_loop_test(tcase, rejection_begins_at_level_5, 0, COUNT_OF(corrections));
+    tcase_add_test(tcase, older_mistakes_can_be_repaired_one_by_one);
+    tcase_add_loop_test(tcase, costly_generated_columns_load, 0, 2);
+    tcase_add_loop_test(tcase, bytes_of_large_rows_count_from_level_5, 0, 2);
+    tcase_add_test(tcase, committed_pages_of_a_script_count_as_memory);
     tcase_add_test(tcase, nesting_has_a_limit);
     tcase_add_test(tcase, steps_have_a_limit);
     tcase_add_test(tcase, printf_costs_what_its_conversions_take);
