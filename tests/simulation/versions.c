@@ -35,7 +35,8 @@ static enum machine_verdict apply(void *state, uint64_t index, const char *comma
 
 void versions_draw(struct simulation *simulation) {
     struct member *members = simulation->cluster->members;
-    if (simulation->plan.rate[FAULT_VERSIONS] == 0 || members[0].options.machine->create != machine_leases()->create) {
+    if (simulation->plan.rate[FAULT_VERSIONS] == 0 ||
+        strcmp(members[0].options.machine->name, machine_leases()->name) != 0) {
         return;
     }
     running = simulation;

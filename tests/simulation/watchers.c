@@ -51,7 +51,8 @@ static bool on_result(void *context, const struct node_query_result *update) {
     node_brief(watcher->member->node, &brief);
     ck_assert_msg(brief.cluster_id[0] != '\0', "watcher %zu hears from a node that can name no cluster",
                   number_of(watcher));
-    ck_assert_msg(!watcher->has_result || !sessions_hash_equal(update->hash, watcher->hash),
+    bool may_repeat = watcher->member->options.machine->version != NULL; /* A node resends results when it resumes. */
+    ck_assert_msg(may_repeat || !watcher->has_result || !sessions_hash_equal(update->hash, watcher->hash),
                   "watcher %zu hears the same result again", number_of(watcher));
     simulation->sightings = memory_grow(simulation->sightings, &simulation->sighting_capacity,
                                         simulation->sighting_count + 1, sizeof *simulation->sightings);
