@@ -11,13 +11,14 @@ import { duration } from "./format.js";
 import { Invitation } from "./invitation.js";
 import { LogLanes } from "./lanes.js";
 import { Leaving } from "./leave.js";
-import { atOneMoment, isTorn, termAt } from "./logs.js";
+import { atOneMoment, isTorn } from "./logs.js";
 import { findCommit } from "./majority.js";
 import { NodeMenus } from "./menus.js";
 import { hasName, learnNames, shortName, withNames } from "./names.js";
 import { OperateBox } from "./operate.js";
 import { Places } from "./places.js";
 import { drawRing } from "./ring.js";
+import { Silences } from "./silence.js";
 import { LiveStream, silentAfterMs } from "./stream.js";
 import { NodeTable } from "./tables.js";
 import { getJson, hasToken, TokenForm } from "./token.js";
@@ -50,12 +51,12 @@ class Page {
         this.table = new NodeTable((id) => this.menus.listItems(id));
         this.lanes = new LogLanes(
             (index) => this.entry.show(index, this.last?.cluster),
-            (index) => this.entry.known.get(index),
             (id) => this.table.rows.get(id)?.lane,
         );
         element("ring").addEventListener("click", ({ target }) => this.table.showDetails(Number(target.dataset.id), true));
         this.time = new TimeLine();
-        this.charts = new ChartPanel();
+        this.silences = new Silences();
+        this.charts = new ChartPanel(this.time);
         this.doctor = new DoctorPanel();
         this.invitation = new Invitation();
         this.failover = new FailoverPanel();
@@ -99,6 +100,7 @@ class Page {
         this.aheadMs = Date.now() - performance.now();
         if (Math.abs(this.aheadMs - beforeMs) < sleptMs) return;
         this.time.forget();
+        this.silences = new Silences();
         this.charts.series.forget();
         this.onVisibility();
     }
@@ -216,9 +218,9 @@ class Page {
     *draw() {
         this.news = false;
         this.last.verdict ??= this.judge(this.last);
-        const { cluster, selfId } = this.last;
+        const { cluster, selfId, verdict } = this.last;
         const own = cluster.nodes.find((node) => node.id === selfId)?.status;
-        if (this.last.verdict.state === "removed") this.drawOthers();
+        if (verdict.state === "removed") this.drawOthers();
         else element("others").hidden = true;
         this.token.answered();
         setAttribute(document.body, "data-locked", "false");
@@ -226,7 +228,9 @@ class Page {
         this.setPast(false);
         this.setPulse("live", "live");
         this.doctor.see(this.last, own);
-        this.setBanner(conclude(this.last.verdict, this.doctor.causes, this.doctor.isBarred));
+        this.silences.update(this.last, this.time);
+        this.setBanner(conclude(verdict, this.doctor.causes, this.doctor.isBarred, this.silences.describe(verdict.state)));
+        this.charts.showNow(cluster, verdict.clients);
         this.drawFigures(cluster);
         this.invitation.update(cluster.leader > 0 ? own : null);
         say("machine", own?.machine?.replace(/^(sqlite|etcd)-.*/, "$1") ?? "–");
@@ -243,16 +247,15 @@ class Page {
         yield;
         drawRing(cluster);
         yield;
-        this.table.update(cluster, selfId);
+        this.table.update(cluster, selfId, this.silences);
         yield;
         this.lanes.update(cluster);
         this.entry.refresh(cluster);
-        this.entry.look(this.lanes.shown, own, (index) => termAt(own, index));
         if (!this.time.see(cluster.nodes) && performance.now() - this.pastMs < pastMs) return;
         yield;
         this.pastMs = performance.now();
         this.time.update();
-        this.charts.update(cluster, this.time.span(), this.time.outages);
+        this.charts.update();
     }
 
     drawFigures({ nodes, leader, term }) {

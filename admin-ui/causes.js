@@ -17,7 +17,10 @@ function nameCause({ code, severity, command }, status, hasLeader) {
 	return name === "limit_hit" ? command : name; // All limits have one code, but each has its own cure.
 }
 
+// If the verdict states the problem, the title is the remedy.
 function makeTitle([first, ...rest]) {
+	if (first.code === "clients_failing" && first.severity !== "hint") return first.command;
+	if (first.code === "no_leader" && /^(start|bring|fix) /.test(first.command)) return first.command.split(/; | {3}#/)[0];
 	const listNodes = (codes) => [...new Set(rest.filter(({ code, node }) => codes.includes(code) && node && node !== first.node).map(({ node }) => node))];
 	const ids = listNodes(first.code === "no_leader" ? absences : [first.code]);
 	if (ids.length === 0) return first.problem;

@@ -25,8 +25,9 @@ export function judgeClients(nodes, before, now) {
 	const counts = nodes.flatMap((node) => node.status?.clients ?? []);
 	if (counts.length === 0) return null;
 	const failed = sum(counts, "failed_per_second");
-	const all = failed + sum(counts, "served_per_second");
-	const rates = { all, failed, where: counts.length === nodes.length ? "" : ` on ${plural(counts.length, "node")}`, amount: "" };
+	const served = sum(counts, "served_per_second");
+	const all = failed + served;
+	const rates = { all, served, failed, where: counts.length === nodes.length ? "" : ` on ${plural(counts.length, "node")}`, amount: "" };
 	const times = counts.flatMap((count) => count.failing_ms ?? []);
 	if (times.length === 0) return rates;
 	const failures = listFailures(nodes);

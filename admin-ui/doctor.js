@@ -124,10 +124,13 @@ function formatSentence(text) {
     return prose(withNames(text)).replace(/^(?!raft|etcd)./, (letter) => letter.toUpperCase());
 }
 
-function fillCause({ firstChild: summary, lastChild: body }, { severity, title, findings }) {
+function fillCause({ firstChild: summary, lastChild: body }, { id, severity, title, findings }) {
+    // The verdict names these problems too, so their line adds the first check.
+    const [step] = ["no_leader", "member_silent"].includes(id) ? readSteps(findings[0].command) : [];
+    const check = step?.line && !step.words ? `. Run ${/^on [^:;]+/.exec(step.after)?.[0] ?? "this"}: ${step.line}` : "";
     setAttribute(summary.firstChild, "data-tone", tones[severity]);
     setText(summary.firstChild, severity);
-    setUnselected(summary.lastChild, formatSentence(title));
+    setUnselected(summary.lastChild, formatSentence(title) + check);
     const makeFinding = (finding) => make("div", { class: "finding", tabindex: "-1", "data-name": nameFinding(finding) }, make("h3"), make("p", { class: "hint" }), make("div", { class: "advice" }));
     updateChildren(body, findings, makeFinding, ({ children: [heading, evidence, advice] }, finding, at) => {
         heading.hidden = finding.problem === title;

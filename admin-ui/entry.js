@@ -1,4 +1,4 @@
-// The entry that was chosen in the log view, and what kinds of entries stand in the part that is seen: read by /v1/log.
+// The entry that was chosen in the log view, read by /v1/log.
 
 import { hasSecret } from "./data/kubernetes.js";
 import { element, say } from "./dom.js";
@@ -8,40 +8,17 @@ import { termAt } from "./logs.js";
 import { makeButton } from "./parts.js";
 import { may } from "./principal.js";
 import { items, layOut, members } from "./raw.js";
-import { authorization, getJson } from "./token.js";
+import { authorization } from "./token.js";
 
-const kept = 2000;
 const longestShown = 20000;
 
 export class EntryBox {
     constructor() {
-        this.known = new Map(); // index -> {term, type}, of this node's log.
-        this.asking = false;
         this.index = 0;
         element("entry-close").addEventListener("click", () => {
             element("entry").hidden = true;
             element("lanes-slider").focus();
         });
-    }
-
-    // Kinds of what is seen. A log that was cut and written anew has another term at the index, which is asked again.
-    async look({ low, high, each, cells }, status, terms) {
-        if (this.asking || !may("all") || each !== 1 || !status || status.first_index < 1) return;
-        const last = Math.min(high, status.last_index);
-        let from = Math.max(low + 1, status.first_index);
-        // Of old entries a status tells no term (0); they are committed, and change no more.
-        const isKnown = (index) => this.known.has(index) && [0, this.known.get(index).term].includes(terms(index));
-        while (from <= last && isKnown(from)) from += 1;
-        if (from > last) return;
-        this.asking = true;
-        // After an error, the next update retries.
-        const { entries = [] } = await getJson(`v1/log?from=${from}&limit=${Math.min(cells, last - from + 1)}`);
-        for (const { index, term, type } of entries) this.known.set(index, { term, type });
-        this.asking = false;
-        for (const index of this.known.keys()) {
-            if (this.known.size <= kept) break;
-            this.known.delete(index);
-        }
     }
 
     // Who holds it, and whether it is committed, changes while it is looked at.

@@ -13,14 +13,12 @@ const cellPx = 20;
 const axisHeight = 14;
 const termColours = 6;
 const wideForMs = 4000;
-const letters = { noop: "∅", configuration: "M", session: "S" };
 
 export class LogLanes {
-    // entryAt(index) returns an entry if it is known. findLane(id) returns the <svg> in a node's row.
-    constructor(onSelect, entryAt, findLane) {
+    // findLane(id) returns the <svg> in a node's row.
+    constructor(onSelect, findLane) {
         this.findLane = findLane;
         this.onSelect = onSelect;
-        this.entryAt = entryAt;
         this.view = null; // {low, each} of the window; null: it follows the end.
         this.shown = { low: 0, each: 1, cells: 1 };
         this.wide = { each: 1, untilMs: 0 };
@@ -167,7 +165,7 @@ export class LogLanes {
             const kind = `term-${piece.term % termColours}${piece.committed ? "" : " loose"}`;
             shapes.push(rect(`cells ${kind}`, x, top + (piece.committed ? 0 : 1), this.x(piece.to) - x, cell - (piece.committed ? 0 : 2)));
         }
-        shapes.push(...this.grid(found), ...this.words(status, found));
+        shapes.push(...this.grid(found), ...this.words(found));
         if (conflict > 0 && conflict <= high) {
             const x = this.x(conflict - 1);
             shapes.push(rect("conflict", x + 1, top, Math.max(2, this.x(status.last_index) - x - 2), cell));
@@ -183,7 +181,7 @@ export class LogLanes {
         return [path("grid", lines)];
     }
 
-    words(status, found) {
+    words(found) {
         const shapes = [];
         let term = 0;
         for (const piece of found) {
@@ -193,14 +191,6 @@ export class LogLanes {
             if (piece.term !== term && wide) shapes.push(label("in", x + 4, lane.text, `${this.px >= cellPx || this.x(piece.to) - x < 60 ? "" : "term "}${number(piece.term)}`));
             term = piece.term;
         }
-        if (this.px < 18) return shapes;
-        for (const { from, to } of found)
-            for (let at = from; at <= to; at += 1) {
-                const entry = this.entryAt(at);
-                const starts = found.some((piece) => piece.from === at && (piece === found[0] || termAt(status, at - 1) !== piece.term));
-                if (entry && !starts && entry.term === termAt(status, at) && letters[entry.type])
-                    shapes.push(label("in letter", this.x(at) - this.px / 2, lane.text, letters[entry.type]));
-            }
         return shapes;
     }
 

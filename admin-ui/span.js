@@ -37,8 +37,8 @@ export class Axis {
 		return this.left + Math.min(1, Math.max(0, 1 - (this.now - atMs) / this.span)) * (this.width - this.left - right);
 	}
 
-	// Returns the ticks, labelled with age and time.
-	marks(height) {
+	// Returns the ticks, labelled with the time, and in a row above it with the age.
+	marks(height, hasAges = true) {
 		const isNarrow = this.width < 480;
 		const parts = isNarrow && (this.span <= 5 * minuteMs || this.width < 320) ? 2 : spans.get(this.span / minuteMs);
 		const digits = this.span > (isNarrow ? 5 : 15) * minuteMs ? 5 : 8;
@@ -49,15 +49,10 @@ export class Axis {
 			const words = at === parts ? "now" : `−${seconds < 60 ? `${seconds} s` : seconds < 3600 ? `${seconds / 60} min` : `${seconds / 3600} h`}`;
 			return [
 				path("rule", `M${x} 0V${height}`),
-				["text", { class: at === parts ? "when current" : "when", x, y: height + 14, "text-anchor": anchor }, words],
+				["text", { class: at === parts ? "when current" : "when", x, y: height + 14, "text-anchor": anchor }, hasAges || at === parts ? words : clockTime(atMs, digits)],
 				["text", { class: "when", x, y: height + 28, "text-anchor": anchor }, clockTime(atMs, digits)],
-			];
+			].slice(0, hasAges ? 3 : 2);
 		}).flat();
-	}
-
-	// Returns the ticks in one row, with ages only.
-	ages(height) {
-		return this.marks(height).filter(([tag, { y }]) => tag === "path" || y === height + 14);
 	}
 
 	shade(outages, height) {

@@ -56,17 +56,17 @@ function countLag({ known, peer }, reference) {
 }
 
 // Returns [words, tone, note] for how well the node keeps up with the reference log.
-function describeLag({ id, known, peer, reachable, lag, conflict, isRepaired }, reference) {
+function describeLag({ id, known, peer, reachable, lag, conflict, isRepaired, silence }, reference) {
     const note = !known ? "" : known.last_index === 0 ? "empty log" : `last ${number(known.last_index)}`;
     const behind = lag > 0 ? `${number(lag)} behind` : "";
     if (conflict > 0) return [`✕ ${number(known.last_index - conflict + 1)} in conflict`, "bad", note];
     if (peer?.state === "snapshot" && reachable) return [`gets a snapshot, ${percent((peer.snapshot_percent ?? 0) / 100)}`, "warn", ""];
     if (peer && !isHeard(peer)) return [behind || "no contact", "bad", `silent for ${duration(peer.last_contact_ms / 1000)}`];
-    if (!reachable) return [behind || "not known", "bad", note];
+    if (!reachable) return [behind || "no contact", "bad", `silent ${silence}`];
     if (isRepaired) return ["✓ repaired", "fine", note];
     if (behind) return [behind, peer?.state === "probe" ? "warn" : "idle", note];
     if (reference?.role !== "leader") return ["no leader", "idle", note];
-    if (id === reference.id) return [reference.peers.length > 0 ? "sends the log" : "only member", "idle", note];
+    if (id === reference.id) return [reference.peers.length > 0 ? "up to date" : "only member", "idle", note];
     return [peer ? "up to date" : "–", "idle", note];
 }
 
@@ -78,7 +78,7 @@ export class NodeTable {
         element("nodes").tHead.append(makeRow(columns, true));
     }
 
-    update(cluster, selfId) {
+    update(cluster, selfId, silences) {
         const configuration = newestConfiguration(cluster.nodes);
         const reference = findReference(cluster.nodes);
         this.rows = new Map(cluster.nodes.map(({ id }) => [id, this.rows.get(id) ?? this.makeParts(id)]));
@@ -87,7 +87,7 @@ export class NodeTable {
             const standing = troubleWords(node.status) || standingWords(configuration, node.id);
             const conflict = node.known ? conflictFrom(reference, node.known) : 0;
             const lag = countLag({ ...node, peer }, reference);
-            this.fillRow({ ...node, peer, standing, conflict, lag, isSelf: node.id === selfId }, reference);
+            this.fillRow({ ...node, peer, standing, conflict, lag, silence: silences.describe(node.id), isSelf: node.id === selfId }, reference);
         }
         setChildren(element("nodes").tBodies[0], [...this.rows.values()].flatMap(({ row, more }) => [row, more]));
     }
@@ -127,7 +127,7 @@ export class NodeTable {
         setPlain(parts.toggle.firstChild, hasName(id) ? shortName(id, phone.matches || node.isSelf ? 11 : 16) : `node ${shortName(id)}`);
         setText(title.lastChild, node.isSelf ? "this page" : "");
         setPlain(url, node.client_url || `peer ${node.url}`);
-        setText(tag, reachable ? role.replace("_", "-") : "no response");
+        setText(tag, reachable ? role.replace("pre_candidate", "seeks votes") : "no response");
         setAttribute(tag, "data-tone", roleTones[role] ?? "idle");
         setText(standing, node.standing);
         standing.classList.toggle("alarm", troubleWords(status) !== "");

@@ -18,7 +18,7 @@ const [kept, keptBefore] = [{ events: 1024, ms: dayMs }, { events: 256, ms: dayM
 
 const words = {
     started: () => "started",
-    pre_candidate: () => "becomes a pre-candidate",
+    pre_candidate: () => "seeks votes for an election",
     candidate: (event) => `starts an election in term ${number(event.term)}`,
     leader: (event) => `leads in term ${number(event.term)}${event.followers?.length ? `, followed by ${nameNodes(event.followers, "node")}` : ""}`,
     follows: (event) => `follows node ${event.subject} in term ${number(event.term)}`,
@@ -40,7 +40,7 @@ const alarms = new Set(["disk_full", "disk_stalled", "diverged", "removed", "sil
 // What follows from another event, or leads to one.
 const echoes = new Set(["follows", "no_leader", "pre_candidate", "candidate"]);
 const signs = {
-    candidate: "◆", members: "M", snapshot: "▣", started: "▸", ran: "▸", disk_well: "✓", mended: "✓", answers: "✓",
+    candidate: "◆", members: "±", snapshot: "▣", started: "▸", ran: "▸", disk_well: "✓", mended: "✓", answers: "✓",
     takes_over: "⇄", silent: "✕", disk_full: "!", disk_stalled: "!", diverged: "!", removed: "!",
 };
 
@@ -177,11 +177,23 @@ export class TimeLine {
         }
     }
 
-    // Returns since when a node has had no leader, or Infinity.
-    lostMs(id) {
+    // Returns the events of a node since it last had a leader.
+    listLeaderless(id) {
         const events = this.byNode.get(id) ?? [];
         const led = events.findLastIndex(({ kind }) => kind === "leader" || kind === "follows");
-        return events.slice(led + 1).find(({ kind }) => states[kind] === "lost")?.atMs ?? Infinity;
+        return events.slice(led + 1).filter(({ kind }) => states[kind] === "lost");
+    }
+
+    // Returns since when a node has had no leader, or Infinity.
+    lostMs(id) {
+        return this.listLeaderless(id)[0]?.atMs ?? Infinity;
+    }
+
+    // Returns when the last leader found a node silent, or Infinity. An earlier leader does not record the node's return.
+    silentMs(id) {
+        const all = [...this.byNode.values()].flat();
+        const last = all.filter(({ kind, subject }) => subject === id && ["silent", "answers"].includes(kind)).sort((a, b) => b.atMs - a.atMs)[0];
+        return last?.kind === "silent" && !all.some(({ kind, term }) => ["leader", "follows"].includes(kind) && term > last.term) ? last.atMs : Infinity;
     }
 
     span() {
@@ -241,13 +253,22 @@ export class TimeLine {
         }
         // Where signs would overlap, alarms come first and snapshots last.
         const drawn = [];
+        const changes = [];
         const signed = this.events.get(id).filter(({ atMs, kind }) => signs[kind] && atMs >= axis.now - axis.span);
         const weight = ({ kind }) => (alarms.has(kind) ? 2 : kind === "snapshot" ? 0 : 1);
-        for (const { atMs, kind } of signed.sort((a, b) => weight(b) - weight(a) || b.atMs - a.atMs)) {
+        for (const { atMs, kind, change } of signed.sort((a, b) => weight(b) - weight(a) || b.atMs - a.atMs)) {
             const at = axis.x(atMs);
             if (drawn.some((other) => Math.abs(other - at) < chipWidth * (kind === "snapshot" ? 4 : 1))) continue;
             drawn.push(at);
+            if (kind === "members") changes.push([at, change ?? "members"]);
             shapes.push(circle("chip", at, middle, chipWidth / 2), label(alarms.has(kind) ? "alarm" : "sign", at, middle + 5, signs[kind]));
+        }
+        for (const [at, word] of changes) {
+            const width = 7 * word.length + 14;
+            const x = [at + 6, at - 6 - width].find((one) => one > axis.left && one + width < axis.width && !drawn.some((other) => other !== at && other > one - 8 && other < one + width + 8));
+            if (!x) continue;
+            drawn.push(x + 8, x + width - 8);
+            shapes.push(rect("chip", x, middle - chipWidth / 2, width, chipWidth), label("change", x + 3, middle + 4, word));
         }
         for (const [begin, end, text] of reigns) {
             const room = 7 * text.length + 24;

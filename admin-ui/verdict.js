@@ -22,15 +22,16 @@ export function judge(cluster, selfId, led = 0, before = null, now = 0) {
 }
 
 // Adds the clients and the doctor to the verdict on the nodes. causes is null until the doctor responds.
-// isBarred: the token may not run the doctor.
-export function conclude(verdict, causes, isBarred = false) {
+// isBarred: the token may not run the doctor. since: the duration of an outage, as "for 40 s".
+export function conclude(verdict, causes, isBarred = false, since = "") {
     const { state, headline } = verdict;
     const clients = isHint(verdict.clients, causes) ? { ...verdict.clients, amount: "" } : verdict.clients;
     const figures = clients && (clients.amount || clients.failed > 0 || !stopped.includes(state)) ? describeClients(clients) : "";
     const nodes = addCauses(verdict, causes && causes.filter(({ id }) => id !== "clients_failing"), isBarred);
-    if (!clients?.amount) return { ...nodes, figures };
+    if (!clients?.amount) return { ...nodes, figures: `${since && ` ${since}`}${figures}` };
     const words = `${state === "fine" ? "Nodes are up, but" : `${headline}, and`} ${clients.amount} requests fail`;
     const failing = { ...verdict, figures, headline: words, tone: nodes.tone === "bad" || clients.amount !== "some" ? "bad" : "warn" };
+    if (since) failing.sentence = `No ${state === "no-leader" ? "leader" : "majority"} ${since}. ${verdict.sentence.split(/(?<=\.) /)[0]}`;
     return state === "fine" ? { ...failing, state: "failing", sentence: "" } : failing;
 }
 

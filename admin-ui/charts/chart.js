@@ -1,12 +1,13 @@
 // One chart: its title, the current values or those under the pointer, and lines between two axes.
 
-import { make, setAttribute, setText } from "../dom.js";
+import { make, setAttribute, setPlain, setText } from "../dom.js";
 import { bytes, latency, number, percent, rate } from "../format.js";
+import { shortName } from "../names.js";
 import { Axis, clockTime, followPointer } from "../span.js";
-import { draw, makeSvg, path, setSize } from "../svg.js";
+import { draw, label, makeSvg, path, setSize } from "../svg.js";
 import { most } from "./series.js";
 
-const top = 8;
+const top = 14;
 const letterWidth = 7.5;
 
 // Returns a round number just above the value. Its half is round too.
@@ -58,40 +59,45 @@ export class Chart {
 		});
 		this.quota = make("span", { class: "quota" });
 		const caption = make("figcaption", {}, make("span", { class: "title" }, title), this.aside, make("span", { class: "values" }, ...this.values, this.quota));
-		this.figure = make("figure", { id, class: "chart" }, caption, this.svg);
+		this.gaps = make("p", { class: "gaps" });
+		this.figure = make("figure", { id, class: "chart" }, caption, this.svg, this.gaps);
 		followPointer(this.svg);
 	}
 
-	// now: the current values. quota: the limit of the first line, or 0.
-	update(steps, now, span, quota, outages) {
+	// quota: the limit of the first line, or 0. leaders: the events in which a node became leader, newest first.
+	update({ steps, span, height, outages, leaders }, quota, gaps) {
 		const peak = most(steps.flatMap((step) => this.lines.map(({ field }) => step[field])));
 		const least = steps.flatMap((step) => this.lines.map(({ field, median }) => step[(!this.isSmall && median) || field])).filter((value) => value > 0).reduce((a, b) => Math.min(a, b), peak);
 		// A distant quota would flatten the line. The caption shows it then.
-		const values = this.unit.ticks(peak >= quota / 4 ? Math.max(peak, quota) : peak, Math.max(0.01, least ?? 1), this.isSmall ? 2 : 4);
+		const values = this.unit.ticks(peak >= quota / 4 ? Math.max(peak, quota) : peak, Math.max(0.01, least ?? 1), height < 120 ? 2 : 4);
 		const [low, high] = [values[0], values.at(-1)];
 		const ticks = values.map((value) => [value, value === 0 ? "0" : (this.unit.label ?? this.unit.format)(value).replace(/\.0+\b|(?<=\.\d)0\b/, "")]);
 		if (this.isSmall) setAttribute(this.svg, "data-left", String(Math.ceil(letterWidth * most(ticks.map(([, words]) => words.length)) + 8)));
 		const axis = new Axis(this.svg, span);
-		const [height, right] = [this.isSmall ? 64 : 120, axis.x(axis.now)];
+		const right = axis.x(axis.now);
 		const y = (value) => height - (height - top) * (low > 0 ? Math.log(Math.max(value, low) / low) / Math.log(high / low) : value / high);
 		const text = (x, at, anchor, words, kind = "when") => ["text", { class: kind, x, y: at, "text-anchor": anchor }, words];
 		setSize(this.svg, axis.width, height + 22);
 		draw(this.svg, [
 			...axis.shade(outages, height),
 			...ticks.flatMap(([value, words]) => [path(value === low ? "rule base" : "rule", `M${axis.left} ${y(value)}H${right}`), text(axis.left - 8, y(value) + 4, "end", words)]),
-			...axis.ages(height + 4),
+			...axis.marks(height + 4, false),
+			...drawLeaders(leaders, axis, height),
 			...this.lines.flatMap((line, at) => drawLine(steps, line, at, axis, y, this.isSmall)),
 			...(quota > 0 && quota <= high ? [path("limit", `M${axis.left} ${y(quota)}H${right}`), text(axis.left + 4, y(quota) + 14, "start", "quota")] : []),
 			...(peak === null ? [text((axis.left + right) / 2, top + 18, "middle", this.nothing)] : []),
 			...axis.cursor(height),
 		]);
 		const atMs = axis.pointed();
-		this.showValues(atMs === null ? now : (steps.find((step) => step.atMs >= atMs) ?? steps.at(-1)), atMs, peak, quota);
+		this.drawn = { atMs, peak, quota, step: atMs === null ? null : (steps.find((step) => step.atMs >= atMs) ?? steps.at(-1)) };
+		setPlain(this.gaps, gaps);
 	}
 
-	showValues(step, atMs, peak, quota) {
+	// Shows the values under the pointer, or else the current ones.
+	showValues(now) {
+		const { step, atMs, peak, quota } = this.drawn;
 		const { format } = this.unit;
-		const read = (field) => step[field];
+		const read = (field) => (step ?? now)[field];
 		setText(this.aside, atMs === null ? "" : clockTime(atMs));
 		for (const [at, { field, median }] of this.lines.entries()) {
 			setText(this.values[at].children[1], format(read(field)));
@@ -104,6 +110,20 @@ export class Chart {
 		const values = this.lines.map(({ name, field }) => `${name} ${format(read(field))}`);
 		setAttribute(this.svg, "aria-label", `${this.title}: ${peak === null ? this.nothing : `${values.join(", ")}; at most ${format(peak)}`}`);
 	}
+}
+
+// Where labels would overlap, the newest stays.
+function drawLeaders(leaders, axis, height) {
+	let free = axis.width;
+	return leaders.flatMap(({ atMs, by }) => {
+		const [x, words] = [axis.x(atMs), `node ${shortName(by)} leads`];
+		const width = 6.5 * words.length;
+		const left = Math.max(axis.left, Math.min(x - width / 2, axis.width - width));
+		const mark = path("elected", `M${x} ${top - 2}V${height}`);
+		if (left + width > free) return [mark];
+		free = left - 8;
+		return [mark, label("when", left, top - 5, words)];
+	});
 }
 
 // Returns the runs of consecutive steps that have a value, each as a list of [x, y].

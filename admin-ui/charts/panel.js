@@ -2,9 +2,11 @@
 
 import { listFailures } from "../clients.js";
 import { element, make, say, setAttribute, setPlain } from "../dom.js";
-import { bytes, number, percent, roundDuration } from "../format.js";
+import { bytes, nameNodes, number, percent, roundDuration } from "../format.js";
 import { findLeader } from "../majority.js";
 import { makeButton, makeNumeric, makeTable, showDialog } from "../parts.js";
+import { clockTime } from "../span.js";
+import { scale } from "../svg.js";
 import { Chart, units } from "./chart.js";
 import { most, Series, stepLengthMs } from "./series.js";
 
@@ -29,11 +31,15 @@ const charts = {
 	state: { title: "Data", unit: units.bytes, lines: [{ name: "Used", field: "state_bytes" }] },
 	waiting: { title: "Pending commands", unit: units.count, lines: [{ name: "Busiest node", field: "waiting" }] },
 	disk: { title: "Disk writes", unit: units.time, lines: [{ name: "Slowest node, p99", field: "disk_write_p99_ms", median: "disk_write_p50_ms" }] },
-	size: { title: "Size on disk", unit: units.bytes, lines: [{ name: "Largest store", field: "storage_bytes" }, { name: "Snapshot", field: "snapshot_bytes" }] },
+	size: { title: "Size on disk", unit: units.bytes, lines: [{ name: "Store", field: "storage_bytes" }, { name: "Snapshot", field: "snapshot_bytes" }] },
 };
 
+// Only the node that served a request has it in these charts.
+const ofClients = ["rate", "latency", "log"];
+
 export class ChartPanel {
-	constructor() {
+	constructor(timeline) {
+		this.timeline = timeline;
 		this.series = new Series();
 		this.glance = this.addGroup("glance-charts", "glance", ["rate", "latency", "state", "size"]);
 		this.history = this.addGroup("charts", "chart", Object.keys(charts));
@@ -42,6 +48,7 @@ export class ChartPanel {
 		this.buttons = new Map([...glanceSpans].map(([span, words]) => [span, makeButton(words, () => this.choose(span))]));
 		element("glance-span").append(...this.buttons.values());
 		document.addEventListener("moment", () => this.draw());
+		addEventListener("resize", () => this.draw());
 	}
 
 	addGroup(id, prefix, names) {
@@ -54,14 +61,13 @@ export class ChartPanel {
 	choose(span) {
 		this.chosenSpan = span;
 		history.replaceState(null, "", `?minutes=${span / minuteMs}${location.hash}`);
-		if (this.cluster) this.update(this.cluster, this.history.span, this.outages);
+		if (this.cluster) this.update();
 	}
 
-	// historySpan: the range of the timeline.
-	update(cluster, historySpan, outages) {
+	update() {
+		const [cluster, historySpan] = [this.cluster, this.timeline.span()];
 		const statuses = cluster.nodes.flatMap((node) => node.status ?? []);
 		const isYoung = statuses.every((status) => status.uptime_seconds * 1000 < minuteMs);
-		Object.assign(this, { cluster, outages });
 		Object.assign(this.glance, { span: this.chosenSpan || (isYoung ? minuteMs : 5 * minuteMs), steps: null });
 		Object.assign(this.history, { span: historySpan, steps: null });
 		for (const [span, button] of this.buttons) setAttribute(button, "aria-pressed", String(span === this.glance.span));
@@ -71,30 +77,62 @@ export class ChartPanel {
 		const has = { keys: statuses.some((status) => typeof status.sample?.keys === "number"), state: statuses.some((status) => status.state) };
 		for (const group of [this.glance, this.history]) for (const [name, chart] of group.charts) chart.figure.hidden = has[name] === false;
 		this.glance.charts.get("size").figure.hidden = has.state;
-		this.now = this.series.readNow();
-		this.showFigures(has.state);
-		const rows = listFailures(cluster.nodes).map((one) => [one.id, makeNumeric(units.rate.format(one.per_second)), makeNumeric(number(one.total))]);
-		const table = makeTable(["Response", "Now", "Total"], rows, "No request has failed.");
-		if (table.textContent !== failures.textContent) failures.replaceChildren(table);
+		Object.assign(this, { sampled: this.series.readNow(), hasState: has.state });
 		say("charts-step", `Steps of ${roundDuration(stepLengthMs(historySpan) / 1000)}: rates are averages, other values maxima`);
 		this.draw();
 	}
 
+	// Called with each verdict, whose rates of requests it shows.
+	showNow(cluster, clients) {
+		Object.assign(this, { cluster, clients });
+		if (!this.sampled) return;
+		const now = { ...this.sampled, servedRate: clients?.served ?? null, failedRate: clients?.failed ?? null };
+		for (const group of [this.glance, this.history]) for (const chart of group.charts.values()) if (chart.drawn) chart.showValues(now);
+		this.showFigures(now);
+		const rows = listFailures(cluster.nodes).map((one) => [one.id, makeNumeric(units.rate.format(one.per_second)), makeNumeric(number(one.total))]);
+		const table = makeTable(["Response", "Now", "Total"], rows, "No request has failed.");
+		if (table.textContent !== failures.textContent) failures.replaceChildren(table);
+	}
+
 	// On a phone, three figures stand in for the charts, which are below the first screen.
-	showFigures(hasState) {
-		const { servedRate, failedRate, latency_p99_ms: write, read_latency_p99_ms: read, state_bytes: used, storage_bytes: stored } = this.now;
+	showFigures(now) {
+		const { servedRate, failedRate, latency_p99_ms: write, read_latency_p99_ms: read, state_bytes: used, storage_bytes: stored } = now;
 		const figures = [
 			[units.rate.format(servedRate), failedRate > 0 ? `${units.rate.format(failedRate)} failed` : ""],
 			[units.time.format(most([write, read])), ""],
-			hasState ? [bytes(used), this.quota > 0 && used !== null ? `${percent(used / this.quota)} of quota` : ""] : [bytes(stored), "on disk"],
+			this.hasState ? [bytes(used), this.quota > 0 && used !== null ? `${percent(used / this.quota)} of quota` : ""] : [bytes(stored), "on disk"],
 		];
 		for (const [at, cell] of element("glance-figures").querySelectorAll("dd").entries()) setPlain(cell, figures.flat()[at]);
+	}
+
+	// Names the nodes whose requests since `fromMs` are missing: a node's samples end with its process.
+	describeGaps(fromMs) {
+		const ids = [...this.timeline.events].filter(([id, events]) => {
+			const firstMs = this.series.firstMs(id);
+			if (firstMs === Infinity && this.cluster.nodes.some((node) => node.id === id)) return true;
+			return events.some(({ kind, change, atMs }) => (kind === "silent" || change === "removed") && fromMs < atMs && atMs < firstMs);
+		}).map(([id]) => id);
+		const endMs = most(ids.map((id) => this.series.firstMs(id)));
+		return ids.length === 0 ? "" : `The share of ${nameNodes(ids, "node")} is missing${endMs < Infinity ? ` before ${clockTime(endMs)}` : ""}.`;
+	}
+
+	// The strip fills the rest of the window, apart from its captions and the footer.
+	findHeight({ box }) {
+		if (box === this.history.box) return 120;
+		const isStrip = innerWidth >= 900 && document.body.dataset.place === "overview";
+		const rest = (innerHeight - box.getBoundingClientRect().top - scrollY) / scale() - 144;
+		return isStrip ? Math.round(Math.min(280, Math.max(64, rest))) : 64;
 	}
 
 	draw() {
 		for (const group of [this.glance, this.history].filter(({ span, box }) => span > 0 && box.checkVisibility())) {
 			group.steps ??= this.series.steps(group.span);
-			for (const [name, chart] of group.charts) if (!chart.figure.hidden) chart.update(group.steps, this.now, group.span, name === "state" ? this.quota : 0, this.outages);
+			const { events, outages } = this.timeline;
+			const fromMs = performance.now() - group.span;
+			const leaders = [...events.values()].flat().filter(({ kind, atMs }) => kind === "leader" && atMs > fromMs).sort((a, b) => b.atMs - a.atMs);
+			const [view, gaps] = [{ ...group, height: this.findHeight(group), outages, leaders }, this.describeGaps(fromMs)];
+			for (const [name, chart] of group.charts) if (!chart.figure.hidden) chart.update(view, name === "state" ? this.quota : 0, ofClients.includes(name) ? gaps : "");
 		}
+		this.showNow(this.cluster, this.clients);
 	}
 }

@@ -2,6 +2,7 @@
 // steps of equal length. A period in which no node ran is a gap.
 
 import { canVote } from "../majority.js";
+import { dayMs } from "../span.js";
 
 const sampleMs = 1000;
 const stepsKept = 300;
@@ -65,6 +66,12 @@ function findRate(rows, counter, stepMs) {
 	return pairs.length > 0 ? (1000 * total(counter)) / total("atMs") : null;
 }
 
+// Returns the rows of a node: the recorded ones of a span, and then those received since.
+function listRows(recorded, received, name) {
+	const past = recorded?.[name] ?? recorded?.samples ?? [];
+	return [...past, ...(received ?? []).filter(({ atMs }) => !(atMs <= past.at(-1)?.atMs + sameSampleMs))];
+}
+
 // Moves a node's list on to the step that ends at `end`. Returns its row of that step with its rates, or null.
 function readStep(list, end, stepMs) {
 	const from = list.at;
@@ -85,8 +92,7 @@ export function makeSteps(recorded, received, size, now, span, away = []) {
 	const [name, stepMs] = findLevel(span);
 	const begin = Math.ceil((now - span) / stepMs) * stepMs;
 	const lists = [...new Set([...recorded.keys(), ...received.keys()])].map((id) => {
-		const past = recorded.get(id)?.[name] ?? recorded.get(id)?.samples ?? [];
-		const rows = [...past, ...(received.get(id) ?? []).filter(({ atMs }) => !(atMs <= past.at(-1)?.atMs + sameSampleMs))];
+		const rows = listRows(recorded.get(id), received.get(id), name);
 		return { id, rows, isAway: away.includes(id), at: rows.filter(({ atMs }) => atMs <= begin - stepMs).length };
 	});
 	const steps = [];
@@ -127,21 +133,34 @@ export class Series {
 		this.away = [];
 	}
 
+	// A node that has restarted has lost its earlier rows, so the page keeps them.
 	takePast({ id, late_ms: lateMs, told }) {
 		const now = performance.now() - lateMs;
-		this.recorded.set(id, Object.fromEntries(levels.map(([name]) => [name, readTold(told[name], now)])));
+		this.recorded.set(id, Object.fromEntries(levels.map(([name, stepMs]) => {
+			const rows = readTold(told[name], now);
+			const isLost = ({ atMs }) => atMs > now - stepMs * stepsKept && atMs < (rows[0]?.atMs ?? now) - sampleMs / 2;
+			return [name, rows && [...listRows(this.recorded.get(id), this.received.get(id), name).filter(isLost), ...rows]];
+		})));
+	}
+
+	// Returns the time of a node's oldest row, or Infinity.
+	firstMs(id) {
+		return Math.min(...[this.received.get(id), ...Object.values(this.recorded.get(id) ?? {})].map((rows) => rows?.[0]?.atMs ?? Infinity));
 	}
 
 	take(nodes, now = performance.now()) {
+		const clusterId = nodes.find((node) => node.status?.cluster_id)?.status.cluster_id ?? this.clusterId;
+		if (this.clusterId && clusterId !== this.clusterId) this.forget();
+		this.clusterId = clusterId;
 		this.size = nodes.length;
-		this.away = nodes.filter((node) => !node.status).map((node) => node.id);
-		for (const map of [this.recorded, this.received, this.offsets]) for (const id of map.keys()) if (!nodes.some((node) => node.id === id)) map.delete(id);
+		this.away = [...this.received.keys(), ...this.recorded.keys()].filter((id) => !nodes.some((node) => node.id === id && node.status));
+		for (const id of this.away) if (now - this.received.get(id)?.at(-1).atMs > dayMs) for (const map of [this.recorded, this.received, this.offsets]) map.delete(id);
 		for (const { id, status } of nodes.filter((node) => node.status)) {
 			const sample = readSample(status);
-			const rows = this.received.get(id)?.at(-1).clusterId === status.cluster_id ? (this.received.get(id) ?? []) : [];
+			const rows = this.received.get(id) ?? [];
 			const atMs = this.placeStatus(id, status.clock, now) - sample.age_ms;
 			if (atMs - rows.at(-1)?.atMs < (status.sample && status.clock ? sameSampleMs : sampleMs)) continue;
-			this.received.set(id, [...rows.slice(1 - stepsKept), { ...sample, atMs, clusterId: status.cluster_id, commit_index: canVote({ status }) ? sample.commit_index : null }]);
+			this.received.set(id, [...rows.slice(1 - stepsKept), { ...sample, atMs, commit_index: canVote({ status }) ? sample.commit_index : null }]);
 		}
 	}
 

@@ -3,7 +3,7 @@
 import { make } from "../dom.js";
 import { bytes, number, plural } from "../format.js";
 import { makeButton, makeTag } from "../parts.js";
-import { readable, reveal } from "../raw.js";
+import { isJson, readable, reveal } from "../raw.js";
 import { countEqualEnds, findChanges, splitLines } from "./diff.js";
 import { spread, unfold } from "./json.js";
 import { describeObject, isSecret } from "./kubernetes.js";
@@ -27,6 +27,8 @@ export function summarize({ id, value, size }) {
 	if (object || isHidden) return [makeTag(reveal(object?.kind ?? "Secret"), isHidden ? "warn" : "accent"), ` ${name && `${reveal(name)} · `}${bytes(size)}`];
 	if (!value) return [makeTag(bytes(size))];
 	if (isBinary(value)) return [makeTag("binary"), ` ${toHex(toBytes(value).subarray(0, 16))}${size > 16 ? " …" : ""}`];
+	// Quotes set a string apart from the JSON value with the same text.
+	if (!value.isJson && !value.bytes && isJson(value.text)) return [`"${reveal(value.text)}"`.slice(0, summaryLength)];
 	return [value.text === "" ? makeTag("empty") : (value.isJson ? readable : reveal)(value.text).slice(0, summaryLength)];
 }
 

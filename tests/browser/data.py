@@ -675,7 +675,7 @@ class LimitedData(DataCase):
         self.wait_until_equal(["Delete folder", "Export", "Import", "New key", "✕", "Text", "JSON", "Save", "Delete"], self.offered)
         self.edit_text("2")
         self.confirm("Save", "Save")
-        self.wait_for_cells([["a", "2"]])
+        self.wait_for_cells([["a", '"2"']])
         self.open_key("other/c")
         self.wait_for_words("#data .notice", "The token may not read this key.")
         self.go_to("")

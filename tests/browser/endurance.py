@@ -20,12 +20,9 @@ for (const [clock, now] of clocks) clock.now = () => now() + past;  // Both: the
 window.requestAnimationFrame = (act) => { soon(() => act(performance.now())); return 1; };
 const bytes = new TextEncoder(); let out = null; let at = 0;
 const real_fetch = window.fetch;
-const entries = (asked) => Array.from({ length: Number(asked.get('limit')) }, (_, more) => ({ index: Number(asked.get('from')) + more,
-    term: 3 + Math.floor(at / 200), type: more % 9 ? 'command' : 'noop' }));
 window.fetch = (path, how) => {
     if (String(path).endsWith('watch'))
         return Promise.resolve(new Response(new ReadableStream({ start(made) { out = made; } }), { headers: { 'Raft-Node': '1' } }));
-    if (String(path).startsWith('v1/log')) return Promise.resolve(Response.json({ entries: entries(new URL(path, location.href).searchParams) }));
     return real_fetch(path, how);
 };
 const say = (name, value) => out.enqueue(bytes.encode(`event: ${name}\\ndata: ${JSON.stringify(value)}\\n\\n`));

@@ -90,8 +90,11 @@ class FailingClients(PageCase):
         wait_for(lambda: re.fullmatch(pattern, causes()), PATIENCE, lambda: f"{pattern}, not {causes()!r}")
 
     def run_doctor(self):
+        return self.run_raftctl("doctor")
+
+    def run_raftctl(self, *arguments):
         raftctl = pathlib.Path(self.raftd).resolve().parent / "raftctl"
-        done = subprocess.run([raftctl, "--endpoints", self.url, "doctor"], env={"RAFTCTL_TOKEN": self.token} if self.token else {},
+        done = subprocess.run([raftctl, "--endpoints", self.url, *arguments], env={"RAFTCTL_TOKEN": self.token} if self.token else {},
                               capture_output=True, text=True, check=False, timeout=PATIENCE)
         return done.returncode, done.stdout
 
@@ -118,12 +121,52 @@ class FailingClients(PageCase):
         ):
             with self.subTest(cause), self.sending(*request, pause=0.1):
                 self.assert_failing(cause)
-                self.wait_for_causes(f"All requests fail: {cause}")
+                wait_for(lambda: f"All requests fail: {cause}" in self.browser.text("#findings"), PATIENCE, "the finding")
+                self.wait_for_causes("(Give the clients|Correct the client|If the application|Send smaller).*")
+                self.assertNotIn("audit", self.browser.text("#findings"))
                 self.assertEqual(["0/s", "–"], [self.browser.text(f"#glance-{chart} b") for chart in ("rate", "latency")])
                 self.keep_pictures(cause[:3])
         self.browser.click("#glance-rate button")
         self.assertEqual({"401", "403", "400", "422", "413"}, {row["Response"][:3] for row in self.rows("failures")})
         self.keep_pictures("codes")
+
+    def test_the_data_tab_a_backup_and_the_start_of_a_watch_are_not_clients(self):
+        self.start(1)
+        self.cluster.ask(1, "/v1/propose", b'{"op":"set","key":"number","value":5}')
+        self.cluster.ask(1, "/v1/propose", b'{"op":"set","key":"text","value":"5"}')
+        self.open_page(place="#/data/text")
+        values = "return [...document.querySelectorAll('.piece .cell-value')].map((one) => one.textContent)"
+        self.wait_until_equal(["5", '"5"'], lambda: self.browser.run(values))
+        self.assertEqual(0, self.run_raftctl("snapshot", "save", self.cluster.folder / "backup")[0])
+        self.wait_for_verdict(", no requests$")
+        self.keep_pictures("data")
+        status = self.cluster.ask(1, "/v1/status")
+        self.assertEqual((2, 0, 0), (status["clients"]["served"], status["clients"]["failed"], status["sample"]["reads"]))
+        with self.sending(*PUT):
+            self.assertEqual(0, self.run_raftctl("watch", "--count", "1")[0])
+        self.assertEqual(0, self.cluster.ask(1, "/v1/status")["clients"]["failed"])
+
+    def test_the_requests_of_a_dead_node_stay_in_the_chart_or_are_marked_as_missing(self):
+        def has_requests():
+            return not re.search("at most 0/s|No data", self.browser.run("return document.querySelector('#glance-rate svg').ariaLabel"))
+
+        self.start(3)
+        other = self.own % 3 + 1
+        with self.sending(*PUT, nodes=[other]):
+            wait_for(has_requests, PATIENCE, "requests in the chart")
+        self.cluster.kill(other)
+        self.wait_for_words("#nodes", "silent for")
+        self.cluster.start(other)
+        self.wait_for_verdict("^3 of 3 nodes up")
+        wait_for(lambda: f"node {other} started after" in self.browser.text("#time-list"), PATIENCE, "the record of the new process")
+        self.let_draw()
+        self.assertEqual((True, ""), (has_requests(), self.browser.text("#glance-rate .gaps")))
+        self.open_page(place="#/")
+        self.wait_for_words("#glance-rate", f"The share of node {other} is missing before ")
+        self.cluster.kill(other)
+        self.open_page(place="#/")
+        self.wait_for_words("#glance-rate", f"The share of node {other} is missing")
+        self.keep_pictures("share")
 
     def test_a_share_of_invalid_commands_is_a_hint(self):
         self.start(3)
@@ -174,7 +217,7 @@ class FailingClients(PageCase):
         self.start(3, "--max-queued-commands", "2")
         with self.sending(*PUT, clients=48, pause=0):
             self.wait_for_verdict("^Nodes are up, but (most|some) requests fail: 429, overloaded")
-            self.wait_for_causes("(Most|Some) requests fail: 429, overloaded")
+            self.wait_for_causes("Send fewer requests at once.*")
             wait_for(lambda: "has hit the limit queue" in self.browser.text(".cause"), PATIENCE, "the limit within that cause")
             self.assertIn("requests fail: 429, overloaded", self.run_doctor()[1])
             self.keep_pictures("overload")
@@ -188,7 +231,9 @@ class FailingClients(PageCase):
             self.cluster.kill(second)
             self.wait_for_verdict("^Majority lost, and all requests fail: 50[34], ")
             self.assertEqual(["0/s", "–"], [self.browser.text(f"#glance-{chart} b") for chart in ("rate", "latency")])
-            self.wait_for_causes(rf".* \(missing: nodes {first} and {second}\)")
+            self.wait_for_causes(rf"Start 1 of the stopped voters \(node {first}, node {second}\): .*")
+            self.assertRegex(self.browser.text("#sentence"), "^No majority for (over )?[0-9]+ s")
+            self.assertEqual(2, self.browser.text("#nodes").count("silent for"))
             self.browser.click(".cause summary")
             self.keep_pictures("majority")
 
@@ -196,7 +241,7 @@ class FailingClients(PageCase):
         self.start(3, "--max-state-bytes", "1MiB")
         with self.sending("PUT", "/v1/kv/key-{}?ttl=1s", b"1" * 100_000):
             self.assert_failing("507, storage full", f"^Storage full, and {MOST_FAIL}")
-            self.wait_for_causes("Most requests fail: 507, storage full")
+            self.wait_for_causes("Delete data, or raise the quota.*")
             self.browser.click(".cause summary")
             self.browser.run("window.cause = document.querySelector('.cause')")
             self.record_headlines()

@@ -1,5 +1,7 @@
 """Tests of the History view: the charts of the last day's samples at several widths, and the values under the pointer."""
 
+from unittest import mock
+
 from accessible import find_axe, violations
 from page_case import PageCase
 from webdriver import PATIENCE, wait_for
@@ -9,7 +11,8 @@ DRAW_RATES = """
 const [rates, done] = arguments;
 import(`${location.origin}/charts/chart.js`).then(({ Chart, units }) => {
     const chart = new Chart("rates", { title: "Rates", unit: units.rate, lines: [{ name: "Reads", field: "rate" }] }, true);
-    chart.update(rates.map((rate, at) => ({ rate, atMs: performance.now() - 1000 * (rates.length - at) })), { rate: 0 }, 60000, 0, []);
+    const steps = rates.map((rate, at) => ({ rate, atMs: performance.now() - 1000 * (rates.length - at) }));
+    chart.update({ steps, span: 60000, height: 64, outages: [], leaders: [] }, 0, "");
     done(chart.svg.querySelector(".dots").getAttribute("d").split("M").length - 1);
 }).catch((error) => done(String(error)));
 """
@@ -71,6 +74,13 @@ class HistoryOfNodes(PageCase):
                 self.assertEqual([], violations(self.browser, axe) if axe and width == 1024 else [])
                 self.keep_picture(f"history-{width}-{'dark' if dark else 'light'}")
         self.assert_quiet_console()
+
+    def test_a_change_of_members_is_named_in_its_lane(self):
+        event = {"age_ms": 900_000, "kind": "members", "term": 3, "subject": 9, "member": 3, "change": "promoted"}
+        with mock.patch("stand_in.make_events", lambda node: [event]):
+            self.open_page(place="#/history")
+            self.wait_for_words("#time", "promoted")
+            self.keep_picture("history-promoted")
 
     def test_time_labels_do_not_overlap_on_a_phone(self):
         self.open_page(place="#/history", width=360, height=740)

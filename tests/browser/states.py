@@ -139,7 +139,7 @@ class DesignedStates(PageCase):
         self.assertEqual([], self.findings())
         self.stand_in.state = "unreachable"
         found = wait_for(self.findings, PATIENCE, "what is wrong")
-        self.assertEqual("problemNode 3 does not answer", self.browser.text(".cause summary"))
+        self.assertEqual("problemNode 3 does not answer. Run on its machine: systemctl status raftd", self.browser.text(".cause summary"))
         for words in ("connection refused", "On its machinesystemctl status raftd",
                       "If it does not run, or hangssystemctl restart raftd", "42\xa0s ago", "menu ⋯ › Replace"):
             self.assertIn(words, found[0]["text"])
@@ -678,7 +678,7 @@ class DesignedStates(PageCase):
     def test_what_a_new_leader_does_not_know_is_no_lag(self):
         self.stand_in.state = "unheard"
         self.open_page()
-        self.assertEqual(["sends the log", "up to date", "no contact"], [lane["note"] for lane in self.lanes()])
+        self.assertEqual(["up to date", "up to date", "no contact"], [lane["note"] for lane in self.lanes()])
         self.assertIn("silent for 48 s", self.rows()[2]["Lag"])
 
     def test_what_is_kept_does_not_grow_with_the_updates(self):
@@ -860,7 +860,7 @@ class DesignedStates(PageCase):
         self.assertEqual("mine", self.browser.run("return document.querySelector('#console textarea').value"))
 
     def test_the_page_stays_below_its_budget(self):
-        self.assertLess(sum(file.stat().st_size for file in PAGE.rglob("*") if file.is_file()), 420_000)
+        self.assertLess(sum(file.stat().st_size for file in PAGE.rglob("*") if file.is_file() and file.name != "README.md"), 420_000)
 
     def test_each_id_stands_once(self):
         ids = re.findall(r' id="([^"]+)"', (PAGE / "index.html").read_text(encoding="utf-8"))

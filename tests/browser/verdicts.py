@@ -87,6 +87,59 @@ class Verdicts(PageCase):
                 (found, headline, figures), = self.judge(picture)
                 self.assertEqual((tone, words), (found, headline + figures))
 
+    def test_the_verdict_and_the_charts_have_the_same_figures_in_each_drawing(self):
+        clients = make_clients(100, 1)
+        self.enterContext(mock.patch.dict(PICTURES, load=lambda _: make_picture(clients)))
+        self.stand_in.state = "load"
+        self.open_page()
+        parts = "#clients, #glance-figures div:first-child dd, #glance-rate b, #chart-rate b"
+        self.browser.run("const read = () => [...document.querySelectorAll(arguments[0])].map((one) => one.textContent);"
+                         "new MutationObserver(() => (window.figures = read()))"
+                         ".observe(document.getElementById('clients'), { childList: true })", parts)
+        for served, failed in ((200, 2), (7, 1), (150, 3)):
+            clients.update(make_clients(served, failed))
+            rates = [f"{3 * served}/s", f"{3 * failed}.0/s"]
+            verdict = f", {3 * (served + failed)} requests/s, {rates[1]} failing"
+            self.wait_for_words("#clients", verdict)
+            self.assertEqual([verdict, rates[0], f"{rates[1]} failed", *rates, *rates], self.browser.run("return window.figures"))
+
+    def test_an_outage_from_before_the_page_was_opened_has_a_duration(self):
+        silent = {"age_ms": 200_000, "kind": "silent", "term": 3, "subject": 3}
+        make_events = stand_in.make_events
+        self.stand_in.state = "majority-lost"
+        for name, change, since, third in (
+            ("the last leader missed node 3", lambda events: [*events[:-1], silent, events[-1]], "9 s", "3 min"),
+            ("an earlier leader did", lambda events: [{**silent, "term": 2}, *events], "9 s", "9 s"),
+            ("this node started in the outage", lambda events: [{**events[0], "age_ms": 9000}], "over 9 s", "9 s"),
+        ):
+            with self.subTest(name), mock.patch("stand_in.make_events", lambda node: change(make_events(node))):
+                self.open_page(place="#/", still=True)
+                self.wait_for_words("h1", f"Majority lost for {since}")
+                self.assertEqual(["no contactsilent for over 9 s", f"no contactsilent for over {third}"], [row["Lag"] for row in self.rows()[1:]])
+
+    def test_silent_nodes_keep_their_durations_when_the_leader_is_lost(self):
+        self.stand_in.state = "unheard"
+        self.open_page(place="#/", still=True)
+        self.wait_for_words('#nodes [data-key="3"]', "silent for 48 s")
+        self.stand_in.state = "majority-lost"
+        self.wait_for_state("majority-lost")
+        self.pass_time(3000)
+        self.wait_for_words("h1", "Majority lost for 3 s")
+        self.assertEqual(["3 s", "51 s"], [row["Lag"].partition("silent for ")[2] for row in self.rows()[1:]])
+
+    def test_the_charts_fill_the_window_and_have_clock_times_and_the_changes_of_leader(self):
+        self.open_page(place="#/", height=800)
+        self.wait_for_words("#glance-rate", "node 1 leads")
+        self.assertRegex(self.browser.text("#glance-rate svg"), r"(\d\d:\d\d:\d\d){2}now")
+        bottom = "return document.querySelector('footer').getBoundingClientRect().bottom"
+        wait_for(lambda: 750 < self.browser.run(bottom) <= 800, PATIENCE, "the page ends with the window")
+
+    def test_the_prompt_for_a_token_stands_alone(self):
+        self.stand_in.state = "token"
+        self.open_page()
+        shown = "return [...document.querySelectorAll('main section')].filter((one) => one.checkVisibility()).map((one) => one.id)"
+        self.assertEqual(["banner"], self.browser.run(shown))
+
     def test_most_is_not_shown_with_a_share_below_half(self):
         *_, (_, headline, figures) = self.judge(*(make_picture(make_clients(100 - failed, failed, 9000)) for failed in (80, 10)))
         self.assertEqual("Nodes are up, but most requests fail: 401, unknown token, for 9 s", headline + figures)
@@ -185,17 +238,17 @@ class Advice(PageCase):
     def test_each_cause_is_one_closed_line(self):
         self.stand_in.state = "majority-lost"
         self.open_page(place="#/")
-        self.wait_for_causes("There is no leader, so nothing can be written (missing: nodes 2 and 3)")
+        self.wait_for_causes("Start the stopped nodes with their data directories")
         limits = [("queue", "warning", "df -h /"), ("ttl", "hint", "check the unit"), ("key_bytes", "hint", "use shorter keys")]
         self.findings += [make_finding("limit_hit", node, f"node {node} has hit the limit {name}", *more)
                           for name, *more in limits for node in (1, 2, 3)]
         self.open_page(place="#/")
-        self.wait_for_causes("There is no leader, so nothing can be written (missing: nodes 2 and 3)")
+        self.wait_for_causes("Start the stopped nodes with their data directories")
         with mock.patch.dict(PICTURES, overload=lambda _: make_picture(make_clients(5, 95, 9000, OVERLOADED))):
             self.stand_in.state = "overload"
-            self.wait_for_causes("Requests fail: 429, overloaded")
+            self.wait_for_causes("Correct the client")
             self.browser.click("#hints")
-            self.wait_for_causes("Requests fail: 429, overloaded",
+            self.wait_for_causes("Correct the client",
                                  *(f"Node 1 has hit the limit {name} (also nodes 2 and 3)" for name in ("ttl", "key_bytes")))
             for width in (1280, 390):
                 self.change_view(width, 800, False)
@@ -223,14 +276,14 @@ class Advice(PageCase):
         self.stand_in.state = "failing"
         self.wait_for_state("failing")
         self.pass_time(3000)
-        self.wait_for_causes("Requests fail: 401, unknown token", "The disk of node 1 is slow (also node 2)")
+        self.wait_for_causes("Correct the client", "The disk of node 1 is slow (also node 2)")
         self.assertEqual([True, "12 hits"], self.browser.run("return [document.activeElement === button, String(getSelection())]"))
         self.browser.run("getSelection().removeAllRanges()")
         self.wait_for_words("#findings", "13 hits")
         self.stand_in.state = "unreachable"  # This discards the findings.
         self.wait_for_state("unreachable")
         self.pass_time(1000)
-        self.wait_for_causes("Node 3 does not answer", "The disk of node 1 is slow (also node 2)")
+        self.wait_for_causes("Node 3 does not answer. Run on its machine: systemctl status raftd", "The disk of node 1 is slow (also node 2)")
         self.assertEqual([False, True], self.browser.run("return [...document.querySelectorAll('.cause')].map((one) => one.open)"))
 
     def test_a_limit_that_is_hit_below_the_alarm_does_not_wait_for_the_next_minute(self):
