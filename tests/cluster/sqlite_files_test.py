@@ -140,7 +140,8 @@ class FileTest(SqliteTest):
         node = self.begin().nodes[0]
         select, pragma = {"sql": "SELECT 1"}, {"sql": "/* a */ pragma main.recursive_triggers (1);"}
         for command, names in (({**select, "args": []}, None), ({**select, "params": [1]}, "params"), (pragma, "recursive_triggers"),
-                               ({"batch": [pragma, {**select, "id": 1}], "args": []}, "args, id"), ({"batch": [select, pragma]}, "recursive_triggers"),
+                               ({"batch": [pragma, {**select, "id": 1}], "args": []}, "args, id"),
+                               ({"batch": [select, pragma]}, "recursive_triggers"),
                                ({"batch": [{"sql": "PRAGMA journal_mode=WAL"}, select]}, "journal_mode"), ({"sql": "PRAGMA user_version=1"}, None),
                                ({"sql": "PRAGMA foreign_keys"}, None), ({"script": "PRAGMA foreign_keys=OFF;\n"}, "foreign_keys"),
                                ({"script": "PRAGMA foreign_keys=ON; SELECT 1"}, None)):

@@ -15,7 +15,7 @@ STATEMENTS = [
     "ALTER TABLE t ADD COLUMN c CHECK (c > 0)", "SELECT 1 LIKE hex(zeroblob(26))", "SELECT 1" + " UNION SELECT 1" * 50, "SELECT 1" + ", 1" * 500,
     COUNT.format(10001) + "SELECT n FROM c", COUNT.format(1100000) + "SELECT max(n) FROM c", COUNT.format(1300000) + "SELECT max(n) FROM c",
     COUNT.format(4000) + "SELECT count(DISTINCT n || zeroblob(20000)) FROM c", "SELECT a, length(b) FROM t",
-    "SELECT printf('%2000000d', 1)", "SELECT last_insert_rowid()", "CREATE TABLE w (a CHECK (instr(a)))", "ALTER TABLE t ADD h AS (md5(a))",
+    "SELECT printf('%2000000d', 1)", "SELECT last_insert_rowid()", "CREATE TABLE w (a CHECK (instr(a)))", "ALTER TABLE t ADD h TEXT AS (md5(a))",
 ]
 
 
@@ -35,6 +35,11 @@ class SqliteReplayTest(ClusterTest):
         node.arguments[node.arguments.index("--machine") + 1] = find_library(program)
         cluster.start()
         responses = [node.propose({"sql": sql}, "?timeout=20s") for sql in STATEMENTS]
+        self.assertEqual(node.ask("POST", "/v1/snapshot").status, 200)
+        node.stop()
+        node.program = RAFTD  # It must load the snapshot, in spite of the mistakes in the schema.
+        node.arguments[node.arguments.index("--machine") + 1] = find_library(RAFTD)
+        cluster.start()
         return [(response.status, response.json().get("result"), response.json().get("detail")) for response in responses]
 
     @unittest.skipUnless(os.path.exists(find_library(PREVIOUS)), "the earlier raftd has no such state machine")

@@ -10,6 +10,7 @@
 enum { SEEDS = 12, SCHEMA_COMMANDS = 20, COMPARED_COMMANDS = 120, DEPTH_MAX = 5 };
 
 /* "$x" stands for one of the alternatives of the rule x, which "~" separates. */
+/* NOLINTBEGIN(bugprone-suspicious-missing-comma) */
 static const char *const grammar[128] = {
     ['n'] = "1~2~3~4",
     ['o'] = "ON~OFF",
@@ -26,10 +27,10 @@ static const char *const grammar[128] = {
     ['L'] = "printf('%$n00000d%700000d', 1, 2)~replace(printf('%.100000c', '€'), '€', printf('%.$nc', '€'))~"
             "replace(printf('%.200000c', '€') || printf('%.200000c', '€'), 'x', 'y')~hex(zeroblob($n00000))",
     /* Expressions of schemas, with mistakes. */
-    ['x'] =
-        "$e~$e~$e~md5(a)~c$n + 1~a COLLATE german > 'm'~instr(a)~replace(a, b)~$f()~hex(a, b)~unhex(a)~json(a)~sin(a)~random()~"
-        "date('now')~zeroblob(2000000)~(a, b)~raise(IGNORE)~likelihood(a, 7)~a REGEXP b~a MATCH b~last_insert_rowid()",
-    ['c'] = "c$n $y~c$n $y AS ($x)~c$n $y AS ($x)~c$n $y AS ($x) NOT NULL~c$n AS ($x) STORED~c$n CHECK ($x IS NOT 9)~"
+    ['m'] = "md5(a)~c$n + 1~a COLLATE german > 'm'~a COLLATE german~unhex(a)",
+    ['x'] = "$e~$e~$e~$m~$m~$m~instr(a)~replace(a, b)~$f()~hex(a, b)~unhex(a)~json(a)~sin(a)~random()~"
+            "date('now')~zeroblob(2000000)~(a, b)~raise(IGNORE)~likelihood(a, 7)~a REGEXP b~a MATCH b~last_insert_rowid()",
+    ['c'] = "c$n $y~c$n $y AS ($x)~c$n TEXT AS ($m)~c$n $y AS ($x) NOT NULL~c$n AS ($x) STORED~c$n CHECK ($x IS NOT 9)~"
             "c$n $y DEFAULT $l~c$n REFERENCES t$n",
     ['D'] =
         "CREATE TABLE t$n (a $y, b $y, $c)~CREATE TABLE t$n (a PRIMARY KEY, b, $c) WITHOUT ROWID~ALTER TABLE t$n ADD $c~"
@@ -52,6 +53,7 @@ static const char *const grammar[128] = {
     ['C'] = "$w~$w~$w~$w~$k~$k~$D~$D~$i~REPLACE INTO log VALUES (8, length($L))",
     ['Q'] = "SELECT 'is ' || hex(group_concat(quote($e))) FROM t1 NOT INDEXED",
 };
+/* NOLINTEND(bugprone-suspicious-missing-comma) */
 
 /* The rejections of docs/state-machines.md that this grammar reaches, besides that of an unusable schema. */
 static const char *const listed_rejections[] = {"too big",
