@@ -50,8 +50,8 @@ END_TEST
 START_TEST(a_table_that_does_not_fit_is_refused) {
     static const char *const faults[][2] = {
         {"version", "compiled for version 2 of the machine interface, this raftd has version 1"},
-        {"size", "has a table of 80 bytes, but version 1 of the machine interface needs 88 to 184"},
-        {"later", "has a table of 192 bytes, but version 1 of the machine interface needs 88 to 184"},
+        {"size", "has a table of 80 bytes, but version 1 of the machine interface needs 88 to 192"},
+        {"later", "has a table of 200 bytes, but version 1 of the machine interface needs 88 to 192"},
         {"name", "name must be 1 to 64"},
         {"long", "name must be 1 to 64"},
         {"empty", "name must be 1 to 64"},
