@@ -298,6 +298,8 @@ static bool awaits_operator(struct restores *run, size_t at) {
     }
     if (run->cluster->members[at].options.cluster.count == 0) { /* It names the node of --join, which has the remedy. */
         has_advice |= status.waiting_count > 0;
+    } else if (cluster_node(run->cluster, at)->options.cluster.count == 0) { /* The same, until it uses its stored list. */
+        has_advice |= status.waiting_count > 0 && strstr(status.waiting[0].why, "not in a cluster") != NULL;
     }
     return has_advice &&
            (run->writer_id[0] == '\0' || status.cluster_id[0] == '\0' || strcmp(status.cluster_id, run->writer_id) == 0);
