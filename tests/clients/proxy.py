@@ -27,7 +27,7 @@ class Fault:
         body = (self.body if isinstance(self.body, str) else json.dumps(self.body)).encode()
         headers = {"Content-Length": len(body), "Connection": "close", **self.headers}
         lines = [f"HTTP/1.1 {self.status} Injected", *(f"{name}: {value}" for name, value in headers.items()), "", ""]
-        return "\r\n".join(lines).encode() + body
+        return ("\r\n".join(lines).encode() + body)[:self.cut_after]
 
 
 class Proxy:

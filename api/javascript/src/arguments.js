@@ -4,6 +4,9 @@ export const CALL_OPTIONS = ["timeoutMs", "signal"];
 export const READ_OPTIONS = [...CALL_OPTIONS, "consistency"];
 export const WRITE_OPTIONS = [...CALL_OPTIONS, "idempotencyKey"];
 
+const CONSISTENCIES = ["linearizable", "lease", "stale"];
+const RESERVED_HEADERS = ["Content-Length", "Content-Type", "Idempotency-Key", "Last-Event-ID", "Raft-Cluster"];
+
 /**
  * Validates options. Rejects unknown ones: with `ttl` in place of `ttlMs`, a key would never expire.
  * @param {Record<string, any>} options @param {string[]} known
@@ -13,7 +16,8 @@ export function checkOptions(options, known) {
   for (const name of Object.keys(options)) {
     if (!known.includes(name)) throw new TypeError(`unknown option "${name}"; expected an object with ${known.join(", ")}`);
   }
-  const { timeoutMs, ifModified, idempotencyKey } = options;
+  const { timeoutMs, ifModified, idempotencyKey, consistency = "linearizable" } = options;
+  if (!CONSISTENCIES.includes(consistency)) throw new TypeError(`consistency must be one of ${CONSISTENCIES.join(", ")}`);
   if (timeoutMs !== undefined) checkDuration("timeoutMs", timeoutMs, 1);
   if (ifModified !== undefined && !Number.isSafeInteger(ifModified)) throw new TypeError("ifModified must be an integer");
   if (idempotencyKey !== undefined && !(typeof idempotencyKey === "string" && /^(?! )[ -~]{1,128}$/.test(idempotencyKey))) {
@@ -68,13 +72,18 @@ export function parseUrls(urls) {
   });
 }
 
-/** @param {Record<string, string> | undefined} extra @param {string | undefined} token */
-export function makeHeaders(extra, token) {
+/** @param {Record<string, string> | undefined} extra @param {string | undefined} token @param {string | undefined} defaultToken */
+export function makeHeaders(extra, token, defaultToken) {
+  let headers;
   try {
-    const headers = new Headers(extra);
+    headers = new Headers(extra);
+    if (!headers.has("Authorization")) token ??= defaultToken;
     if (token) headers.set("Authorization", `Bearer ${token}`);
-    return headers;
   } catch {
     throw new TypeError("the token or a header has a character that HTTP does not allow");
   }
+  for (const name of RESERVED_HEADERS) {
+    if (headers.has(name)) throw new TypeError(`the client sets the header ${name} itself`);
+  }
+  return headers;
 }

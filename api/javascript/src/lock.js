@@ -89,13 +89,22 @@ export class Lease {
     }
   }
 
+  /** Returns a signal whose checks read the clock, because no timer runs in a busy block, or right after a pause of the process. */
   #makeBlockSignal() {
     const controller = new AbortController();
     this.#wanted.signal.addEventListener("abort", () => {
       const { reason } = this.#wanted.signal;
       controller.abort(this.#held.signal.aborted ? new LockLost(this.#key, reason) : reason);
     });
-    return controller.signal;
+    const { signal } = controller;
+    const isAborted = () => {
+      this.#checkClock();
+      return Reflect.get(AbortSignal.prototype, "aborted", signal);
+    };
+    const throwIfAborted = () => {
+      if (isAborted()) throw signal.reason;
+    };
+    return Object.defineProperties(signal, { aborted: { get: isAborted }, throwIfAborted: { value: throwIfAborted } });
   }
 
   /** Acquires the lock, and returns the fencing token. */

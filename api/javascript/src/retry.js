@@ -27,6 +27,10 @@ export class Retry {
   #elapsedMs = startStopwatch();
   #failures = 0;
   #badCertificates = 0;
+  /** The longest `Retry-After` of this round. */
+  #retryAfterMs = 0;
+  /** @type {Rejected | undefined} The last error with a status, which explains more than a dead node does. */
+  #responseError;
 
   /** @param {Nodes} nodes @param {number} timeoutMs @param {number} [fixedAttemptMs] Also limits the pauses. */
   constructor(nodes, timeoutMs, fixedAttemptMs) {
@@ -76,7 +80,7 @@ export class Retry {
   }
 
   /**
-   * Moves to the next node, and pauses. Throws the failure's error if the time is up.
+   * Moves to the next node, and pauses. Throws if the time is up.
    * @param {Failure} failure @param {AbortSignal} signal
    */
   async advance(failure, signal) {
@@ -87,12 +91,15 @@ export class Retry {
     this.#node = next;
 
     const backoffMs = choosePauseMs(this.#round);
+    if (failure.error.status !== undefined) this.#responseError = failure.error;
+    if (this.#failures % count === 0) this.#retryAfterMs = 0;
+    this.#retryAfterMs = Math.max(this.#retryAfterMs, failure.retryAfterMs);
     this.#failures++;
-    const retryAfterMs = this.#failures % count === 0 ? failure.retryAfterMs : 0;
+    const retryAfterMs = this.#failures % count === 0 ? this.#retryAfterMs : 0;
     const pauseMs = Math.min(Math.max(backoffMs, retryAfterMs), this.#fixedAttemptMs ?? Infinity);
     const leftMs = this.#leftMs;
     await sleep(Math.min(pauseMs, leftMs), signal);
     signal.throwIfAborted();
-    if (pauseMs >= leftMs || this.#leftMs <= 0) throw failure.error;
+    if (pauseMs >= leftMs || this.#leftMs <= 0) throw this.#responseError ?? failure.error;
   }
 }

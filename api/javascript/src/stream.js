@@ -106,7 +106,7 @@ export class KeyStream {
     this.#connection = connection;
     this.generation++;
     try {
-      connection.abortAfter(this.#retry.hangUpMs);
+      connection.abortAfter(Math.min(this.#retry.hangUpMs, SILENCE_MAX_MS));
       const reader = await this.#open(connection.signal);
       const parser = new EventParser();
       let hasEvent = false; // A node that cannot serve also opens the stream.

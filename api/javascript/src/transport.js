@@ -29,7 +29,7 @@ export class Transport {
   /** @param {import("../raftd.js").ClientOptions} options @param {AbortSignal} closed Aborts when the client closes. */
   constructor(options, closed) {
     this.#fetch = options.fetch;
-    this.#headers = makeHeaders(options.headers, options.token ?? readEnvironment("RAFTD_TOKEN"));
+    this.#headers = makeHeaders(options.headers, options.token, readEnvironment("RAFTD_TOKEN"));
     this.nodes = { urls: parseUrls(options.urls ?? readEnvironment("RAFTD_URLS") ?? DEFAULT_URLS), preferred: 0 };
     this.timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
     this.closed = closed;
@@ -134,7 +134,7 @@ export class Transport {
       return response;
     }
 
-    const problem = await response.json().catch(() => undefined);
+    const problem = await readProblem(response);
     const failure = classifyProblem(retry.url, response.status, problem, response.headers.get("Retry-After"));
     if (failure.error.code === "wrong_cluster" && cluster === this.#cluster) {
       this.#cluster = new ClusterState();
@@ -155,6 +155,22 @@ export class Transport {
       if (response.status !== 421) throw error;
       return response;
     }
+  }
+}
+
+/**
+ * Returns the body of an error if it is JSON. Throws if it is incomplete, because the outcome of a write may be in the rest.
+ * @param {Response} response
+ */
+async function readProblem(response) {
+  const text = await response.text();
+  // A browser accepts a head that ends early.
+  if (!text && response.status >= 400 && response.headers.get("Content-Length") !== "0") throw new Error("the response is incomplete");
+  try {
+    return JSON.parse(text);
+  } catch (error) {
+    if (response.headers.get("Content-Type")?.includes("json")) throw error;
+    return undefined;
   }
 }
 

@@ -13,7 +13,7 @@ from ._arguments import check_integer, check_key, check_prefix, check_seconds, c
 from ._errors import Conflict, Rejected, ResultOmitted
 from ._lock import Lock
 from ._mirror import Mirror
-from ._retry import choose_pause
+from ._retry import FIRST_TIMEOUT, choose_pause
 from ._settings import build_headers, parse_nodes
 from ._stream import Stream
 from ._transport import Transport
@@ -80,8 +80,9 @@ class Client:
     def list(self, prefix: str = "", *, consistency: Consistency = "linearizable", timeout: float | None = None) -> Iterator[Entry]:
         """Yields the entries with this prefix, in byte order. Each page is a read of its own, with the whole timeout."""
         query = {"op": "list", "prefix": check_prefix(prefix), "limit": PAGE_SIZE, "meta": True}
+        cluster = self._get_transport().cluster
         while True:
-            page = self.query(query, consistency=consistency, timeout=timeout).result
+            page = self._get_transport().query(query, self._resolve_timeout(timeout), consistency, cluster).result
             for entry in page["entries"]:
                 yield Entry(entry["key"], entry["value"], entry["modified"])
             if not page["more"]:
@@ -139,14 +140,17 @@ class Client:
         transport = self._get_transport()
         timeout = check_write_timeout(self._resolve_timeout(timeout))
         deadline = time.monotonic() + timeout
+        # Even the last write gets a whole attempt, so that mere contention does not end in an unknown outcome.
+        min_timeout = min(timeout, FIRST_TIMEOUT)
+        cluster = transport.cluster
         conflicts = 0
         while True:
-            old = transport.query(_build_get(key), deadline - time.monotonic()).result
+            old = transport.query(_build_get(key), max(deadline - time.monotonic(), min_timeout), cluster=cluster).result
             if "expires_ms" in old and ttl is None:
                 raise Rejected("ttl_required", f"the key {key!r} expires, and a write would make it permanent; pass ttl=")
             value = function(old["value"] if old["found"] else copy.deepcopy(default))
             command = _build_txn(key, old.get("modified"), _build_set(key, value, ttl))
-            if transport.propose(command, deadline - time.monotonic()).result["succeeded"]:
+            if transport.propose(command, max(deadline - time.monotonic(), min_timeout), cluster=cluster).result["succeeded"]:
                 return value
             pause = choose_pause(conflicts // 4)  # Long pauses would let busier writers starve this one.
             if time.monotonic() + pause >= deadline:

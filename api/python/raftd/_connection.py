@@ -85,6 +85,9 @@ class Connection:
     def read_body(self, deadline: float) -> bytes:
         assert self._response is not None
         body = b"".join(iter(lambda: self.read_chunk(deadline), b""))
+        # `read1` accepts a body that ends early, and `getresponse` a head that does. The outcome of a write may be in the rest.
+        if self._response.length or (not body and self._response.length is None and not self._response.chunked):
+            raise ConnectionError("the response is incomplete")
         self._response.close()
         self.idle = self._http.sock is not None
         return body

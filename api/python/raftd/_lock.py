@@ -4,14 +4,13 @@ import math
 import os
 import secrets
 import socket
-import sys
 import threading
 import time
 from contextlib import closing, suppress
 
 from ._arguments import encode_json, encode_ttl
 from ._errors import Conflict, LockLost, RaftdError, Rejected, Unavailable
-from ._retry import FIRST_TIMEOUT, Retry
+from ._retry import FIRST_TIMEOUT, Retry, read_clock
 from ._scope import Scope
 from ._stream import Stream
 from ._transport import Request, Transport, build_write
@@ -23,17 +22,7 @@ ATTEMPT_TIMEOUT = 1 / 6
 LOST_AFTER = 4 / 5
 
 POLL_INTERVAL = 0.05  # Seconds. The timeouts of `threading` stand still while the machine is suspended.
-RELEASE_TIMEOUT = 5.0  # Seconds. A lock that is not released expires.
-
-
-def read_clock() -> float:
-    """Returns the seconds on a clock that keeps running while the machine is suspended."""
-    if sys.platform == "linux":
-        return time.clock_gettime(time.CLOCK_BOOTTIME)
-    elif sys.platform == "darwin":
-        return time.clock_gettime(time.CLOCK_MONOTONIC)
-    else:
-        return time.monotonic()
+JOIN_TIMEOUT = 1.0  # Seconds. The thread can be stuck in a DNS lookup.
 
 
 class _Loss(threading.Event):
@@ -194,12 +183,12 @@ class Lock:
                     if not self._delete_key() and read_clock() < self._renewed + self._ttl:
                         self._held_throughout = False  # The key cannot have expired yet, so another client has changed it.
             if self._thread.is_alive():
-                self._thread.join(RELEASE_TIMEOUT)
+                self._thread.join(JOIN_TIMEOUT)
             self._transport.locks.remove(self._end)
 
     def _delete_key(self) -> bool:
         """Returns whether the lock was still held. Has its own scope, because it also runs while the client closes."""
         request = build_write(self._build_if_held({"op": "delete", "key": self.name, "quiet": True}))
-        timeout = min(self._ttl, self._timeout, RELEASE_TIMEOUT)
+        timeout = min(self._ttl, self._timeout)  # A lock that is not released expires.
         retry = Retry(self._transport.rotation, timeout, min(self._ttl * ATTEMPT_TIMEOUT, FIRST_TIMEOUT))
         return bool(self._transport.call(request, retry, Scope()).result["succeeded"])

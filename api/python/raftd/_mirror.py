@@ -75,7 +75,7 @@ class Mirror(Mapping[str, Any]):
         """Waits until the mirror has every write that any client completed before this call."""
         timeout = self._timeout if timeout is None else check_seconds("timeout", timeout)
         self._stream.transport.raise_if_inherited()
-        self._wait_synced(self._stream.reconnect(), timeout)
+        self._wait_synced(self._stream.connection_number, timeout)
 
     def changed(self, timeout: float | None = None) -> bool:
         """Waits for a change since this thread's last call. Returns False after the timeout, or if the mirror is closed."""
@@ -115,8 +115,16 @@ class Mirror(Mapping[str, Any]):
             raise self._error.with_traceback(None)
 
     def _wait_synced(self, after_connection: int, timeout: float) -> None:
+        """Waits for a `Synced` of a later connection, since only the first one of a connection is linearizable."""
+        def poll() -> bool:
+            if self._synced_connection > after_connection or self._error is not None:
+                return True
+            # A connection may first reach its `Synced`. Otherwise, frequent calls would starve each other.
+            self._stream.reconnect(self._synced_connection)
+            return False
+
         with self._condition:
-            if not self._condition.wait_for(lambda: self._synced_connection > after_connection or self._error is not None, timeout):
+            if not self._condition.wait_for(poll, timeout):
                 if failure := self._stream.failure:
                     raise Unavailable(failure.code, failure.detail, failure.status)
                 raise Unavailable("timeout", f"the mirror was not up to date within {timeout} s")

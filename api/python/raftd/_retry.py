@@ -3,6 +3,7 @@
 import math
 import random
 import ssl
+import sys
 import time
 from dataclasses import dataclass
 
@@ -15,6 +16,16 @@ FIRST_TIMEOUT, MAX_TIMEOUT = 2.0, 60.0
 MIN_GRACE = 0.1  # Time for the response to a very short attempt, whose outcome would otherwise be unknown.
 
 _random = random.SystemRandom()  # Leaves the application's seeded generator alone.
+
+
+def read_clock() -> float:
+    """Returns the seconds on a clock that keeps running while the machine is suspended."""
+    if sys.platform == "linux":
+        return time.clock_gettime(time.CLOCK_BOOTTIME)
+    elif sys.platform == "darwin":
+        return time.clock_gettime(time.CLOCK_MONOTONIC)
+    else:
+        return time.monotonic()
 
 
 def choose_pause(failures: int) -> float:
@@ -59,12 +70,15 @@ class Attempt:
 
 
 class Retry:
-    """The attempts of one call. Their timeout doubles with each round of the nodes, unless `attempt_timeout` fixes it."""
+    """The attempts of one call. Their timeout doubles with each round of the nodes.
+
+    `attempt_timeout` fixes it instead, and also limits the pauses.
+    """
 
     def __init__(self, rotation: Rotation, timeout: float, attempt_timeout: float | None = None) -> None:
         self._rotation = rotation
         self._position = rotation.position
-        self._deadline = time.monotonic() + timeout
+        self._deadline = read_clock() + timeout  # After a long suspension, a retry could find its idempotency key expired.
         self._attempt_timeout = attempt_timeout
         self._failures = 0
         self._retry_after = 0.0
@@ -73,12 +87,13 @@ class Retry:
 
     def begin_attempt(self) -> Attempt:
         """Returns the next attempt, or raises Unavailable if no time is left."""
-        now = time.monotonic()
-        if now >= self._deadline:
+        left = self._deadline - read_clock()
+        if left <= 0:
             raise Unavailable(self._cause.code, self._cause.detail, self._cause.status)
         rounds = min(self._failures // len(self._rotation.nodes), 10)
-        timeout = min(self._attempt_timeout or FIRST_TIMEOUT * 2**rounds, MAX_TIMEOUT, self._deadline - now)
-        return Attempt(self._rotation.nodes[self._position], math.ceil(timeout * 1000), now + timeout + max(timeout / 4, MIN_GRACE))
+        timeout = min(self._attempt_timeout or FIRST_TIMEOUT * 2**rounds, MAX_TIMEOUT, left)
+        deadline = time.monotonic() + timeout + max(timeout / 4, MIN_GRACE)
+        return Attempt(self._rotation.nodes[self._position], math.ceil(timeout * 1000), deadline)
 
     def raise_if_final(self, failure: Failure) -> None:
         """Raises Rejected if no other attempt can succeed."""
@@ -100,9 +115,9 @@ class Retry:
         pause = choose_pause(self._failures)
         if self._failures % count == 0:
             pause, self._retry_after = max(pause, self._retry_after), 0
-        scope.sleep(min(pause, self._deadline - time.monotonic()))
+        scope.sleep(min(pause, self._attempt_timeout or math.inf, self._deadline - read_clock()))
 
     def renew(self, timeout: float) -> None:
         """Starts over at the present node, after a stream has worked there."""
-        self._deadline = time.monotonic() + timeout
+        self._deadline = read_clock() + timeout
         self._failures = 0

@@ -40,11 +40,11 @@ class Stream:
     def cancel(self) -> None:
         self._scope.cancel()
 
-    def reconnect(self) -> int:
-        """Ends the present connection, and returns its number. Those with a higher number begin after this call began."""
-        number, scope = self._connection
-        scope.cancel()
-        return number
+    def reconnect(self, number: int) -> None:
+        """Replaces the connection with this number, unless it has ended already."""
+        present, scope = self._connection
+        if number == present:
+            scope.cancel()
 
     def read_events(self, timeout: float, deadline: float = math.inf) -> Generator[Event, None, None]:
         """Yields events until cancelled. Raises Unavailable if the first takes more than `timeout`, and at the deadline."""

@@ -75,12 +75,12 @@ class Transport:
             successor.close()
         return successor
 
-    def query(self, query: object, timeout: float, consistency: Consistency = "linearizable") -> Response:
+    def query(self, query: object, timeout: float, consistency: Consistency = "linearizable", cluster: Cluster | None = None) -> Response:
         request = Request("/v1/query", encode_json(query), self.encode_consistency(consistency))
-        return self.call(request, Retry(self.rotation, timeout), self.scope)
+        return self.call(request, Retry(self.rotation, timeout), self.scope, cluster)
 
-    def propose(self, command: object, timeout: float, idempotency_key: str | None = None) -> Response:
-        return self.call(build_write(command, idempotency_key), Retry(self.rotation, check_write_timeout(timeout)), self.scope)
+    def propose(self, command: object, timeout: float, idempotency_key: str | None = None, cluster: Cluster | None = None) -> Response:
+        return self.call(build_write(command, idempotency_key), Retry(self.rotation, check_write_timeout(timeout)), self.scope, cluster)
 
     def encode_consistency(self, consistency: Consistency) -> dict[str, str]:
         """Returns the parameters of a read. Even a stale one includes all that this client has seen."""
@@ -94,8 +94,9 @@ class Transport:
         with self._mutex:
             cluster.index = max(cluster.index, index)
 
-    def call(self, request: Request, retry: Retry, scope: Scope) -> Response:
-        cluster = self.cluster  # All attempts go to the same cluster, since another would not have the idempotency key.
+    def call(self, request: Request, retry: Retry, scope: Scope, cluster: Cluster | None = None) -> Response:
+        """Retries a request until it succeeds. One that depends on an earlier response passes the `cluster` of that."""
+        cluster = cluster or self.cluster  # All attempts go to the same cluster, since another would not have the idempotency key.
         unknown = False
         try:
             while True:
@@ -123,7 +124,7 @@ class Transport:
             case {"index": int(index), "term": int(term), "result": result}:
                 self.record_index(cluster, index)
                 return Response(index, term, result)
-        raise Failure("bad_response", f"{attempt.node.url}: the response is incomplete, or not from raftd", unknown=True)
+        raise Failure("bad_response", f"{attempt.node.url}: the response is not from raftd", unknown=True)
 
     @contextmanager
     def send(self, request: Request, cluster: Cluster, attempt: Attempt, scope: Scope) -> Iterator[Connection]:

@@ -9,7 +9,7 @@ from unittest import mock
 
 import raftd
 from harness import DEADLINE, RAFTD, wait_for
-from support import ClientTest, start
+from support import ClientTest, problem, start
 
 
 class LockTest(ClientTest):
@@ -42,11 +42,17 @@ class LockTest(ClientTest):
         self.assertEqual(self.db.get("l"), "data")
 
     def test_renewals_outlive_the_timeout_of_the_call(self):
-        with self.db.lock("l", ttl=3, wait=0, timeout=2):
-            self.wait_requests("touch", 5)
+        with self.db.lock("l", ttl=9, wait=0, timeout=5):
+            self.wait_requests("touch", 3)
         for request in self.rig.requests("touch"):
             self.assertNotIn("idempotency-key", request["headers"])
-            self.assertIn("timeout=500ms", request["path"])
+            self.assertIn("timeout=1500ms", request["path"])
+
+    def test_retry_after_does_not_cost_the_lock(self):
+        with mock.patch("raftd._lock.read_clock", return_value=0) as clock, self.db.lock("l", ttl=9):
+            self.rig.fault(**problem(429, "overloaded", match="touch", headers={"Retry-After": "60"}))
+            clock.return_value = 3
+            self.wait_requests("touch", 3)
 
     def test_retry_of_an_expired_acquire_does_not_hold_the_lock(self):
         self.rig.fault(match="absent", cut_after=0)

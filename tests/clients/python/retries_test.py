@@ -6,6 +6,7 @@ import socket
 from unittest import mock
 
 import raftd
+from proxy import Fault
 from support import ClientTest, dead_url, problem, start
 
 
@@ -28,6 +29,27 @@ class OutcomeTest(ClientTest):
                 if len(sent) == 1:
                     break
         self.assertGreater(size, 100)
+
+    def test_error_that_is_cut_at_each_byte_is_no_rejection(self):
+        revoked = problem(401, "unauthorized", "unknown")
+        with without_pauses():
+            for size in range(len(Fault(**revoked).response())):
+                self.rig.fault(**revoked, cut_after=size)
+                self.assertEqual(self.db.add("n"), size + 1)
+
+    def test_write_is_not_retried_after_a_long_suspension(self):
+        self.rig.fault(cut_after=0)
+        with mock.patch("raftd._retry.read_clock", lambda: 7200 * len(self.rig.requests()), create=True):
+            self.fails(raftd.UnknownOutcome, None, self.db.add, "n")
+        self.assertEqual(len(self.rig.requests()), 1)
+
+    def test_last_write_of_an_update_gets_a_whole_attempt(self):
+        def interfere(_):
+            self.direct.put("k", 1)
+            clock.monotonic.return_value += 600
+        with mock.patch("raftd._client.time") as clock:
+            clock.monotonic.return_value = 0
+            self.fails(raftd.Conflict, "condition_failed", self.db.update, "k", interfere)
 
     def test_unknown_is_final_until_a_success(self):
         firsts = [problem(504, "timeout", "unknown"), {"cut_after": 0}, {"status": 502, "body": "<html>"}, {"status": 200, "body": "{}"}]
@@ -103,6 +125,18 @@ class OutcomeTest(ClientTest):
             self.fails(raftd.Rejected, "wrong_cluster", db.put, "k", 1)
             self.assertIsNone(db.get("k", consistency="stale"))
         self.assertTrue(lock.lost.is_set())
+
+    @mock.patch("raftd._client.PAGE_SIZE", 1)
+    def test_update_and_list_do_not_continue_in_another_cluster(self):
+        def replace_cluster(_):
+            self.rig.replace_cluster()
+            self.fails(raftd.Rejected, "wrong_cluster", self.db.get, "k")
+        for key in "ab":
+            self.db.put(key, 1)
+        entries = self.db.list()
+        next(entries)
+        self.fails(raftd.Rejected, "wrong_cluster", self.db.update, "k", replace_cluster)
+        self.fails(raftd.Rejected, "wrong_cluster", list, entries)
 
 
 class RotationTest(ClientTest):

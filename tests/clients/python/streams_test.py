@@ -102,6 +102,13 @@ class MirrorTest(ClientTest):
         for result in [start(write_and_sync, key) for key in ("p/a", "p/b", "other")]:
             result()
 
+    def test_sync_does_not_abort_the_connection_of_another_sync(self):
+        mirror = self.db.mirror("")
+        self.rig.fault(hold=True, times=None)
+        for _ in range(20):
+            self.fails(raftd.Unavailable, mock.ANY, mirror.sync, timeout=0.02)
+        self.assertLess(len(self.rig.requests()), 6)
+
     def test_changed_misses_no_change_and_invents_none(self):
         self.direct.put("k", 0)
         mirror = self.db.mirror("")

@@ -85,10 +85,28 @@ export const tests = {
         const { now } = Date;
         Date.now = () => now() + 480_000;
       };
-      for (const block of [suspend, ({ signal }) => (suspend(), waitFor(() => signal.aborted))]) {
+      for (const block of [suspend, ({ signal }) => (suspend(), waitFor(() => signal.reason))]) {
         await db.lock("l", block, { ttlMs: 600_000 }).catch((error) => console.log(error.name));
       }`;
     equal(await runProgram(urls, source), "LockLost\nLockLost");
+  },
+
+  async "a block that lets no timer run still sees the loss"({ urls }) {
+    const source = `
+      for (const check of [(signal) => signal.aborted, (signal) => signal.throwIfAborted()]) {
+        const block = ({ signal }) => {
+          const { now } = Date;
+          Date.now = () => now() + 480_000;
+          if (!check(signal)) console.log("still held");
+        };
+        await db.lock("l", block, { ttlMs: 600_000 }).catch((error) => console.log(error.name));
+      }`;
+    equal(await runProgram(urls, source), "LockLost\nLockLost");
+  },
+
+  async "RAFTD_TOKEN does not replace the caller's header"({ urls }) {
+    const source = `console.log(await new Client({ headers: { authorization: "Bearer ${TOKEN}" } }).add("n"))`;
+    equal(await runProgram(urls, source, { RAFTD_TOKEN: "another-token" }), "1");
   },
 
   async "calls remove their listeners"({ db }) {

@@ -44,8 +44,9 @@ export const tests = {
     equal((await requests()).map((request) => parameter(request, "timeout")), [2, 2, 2, 4, 4, 4, 8].map((s) => `${s}000ms`));
   },
 
-  async "Retry-After counts once all nodes have failed"({ db, rig, requests }) {
-    await rig("fault", problem(429, "overloaded", { headers: { "Retry-After": "3600" } }));
+  async "Retry-After counts once all nodes have failed, and the error of a node wins"({ db, rig, requests }) {
+    await rig("fault", problem(429, "overloaded", { node: 0, headers: { "Retry-After": "3600" } }));
+    await rig("fault", problem(200, "", { body: "<html>" }));
     await rejects(db.get("k", { timeoutMs: 3000 }), Unavailable, "overloaded");
     equal((await requests()).map(({ node }) => node), [0, 1, 2]);
   },
@@ -59,6 +60,14 @@ export const tests = {
       await rig("fault", problem(507, "storage_full", { node: 2 }));
       const { idempotencyKey, cause } = await rejects(db.add("n"), UnknownOutcome);
       equal([cause.code, await db.add("n", 1, { idempotencyKey })], ["storage_full", i + 1]);
+    }
+  },
+
+  async "an error that breaks off is no rejection"({ connect, rig }) {
+    // The cuts are in the head, at its end, and in the body.
+    for (const [i, size] of [30, 100, 132, 134, 150, -1].entries()) {
+      await rig("fault", problem(401, "unauthorized", { node: 0, outcome: "unknown", forward: true, cut_after: size }));
+      equal(await connect().add("n"), i + 1);
     }
   },
 

@@ -50,6 +50,9 @@ export const tests = {
     await rejects(db.lock("k", mustNotRun, { ttlMs: 10 }), RangeError);
     await rejects(db.lock("k", { ttlMs: 1000 }), TypeError);
     await rejects(db.add("k", 0.5), TypeError);
+    await rejects(db.get("k", { consistency: "weak" }), TypeError);
+    // With a fixed idempotency key, each renewal of a lock would succeed without an effect.
+    await rejects((async () => connect({ headers: { "idempotency-key": "k" } }))(), TypeError);
     for (const options of [{ urls: [] }, { urls: "node:1" }, { urls: "http://a:secret@node" }, { url: "" }, { token: "secret\n1" }]) {
       const error = await rejects((async () => connect(options))(), TypeError);
       check(!error.message.includes("secret"));
