@@ -166,7 +166,7 @@ export class Rejected extends RaftdError {
 /** A condition did not hold (`condition_failed`), or the wait for a lock is over (`locked`). */
 export class Conflict extends Rejected {}
 
-/** No node served the call in time. `code` is that of the last failure. */
+/** No node served the call in time. `code` is that of the last error response, or else of the last failure. */
 export class Unavailable extends Rejected {}
 
 /** The write may have been applied, or still may be. Repeat it with `idempotencyKey`: only a success settles the outcome. */

@@ -12,6 +12,7 @@ export function encode(root) {
   const text = JSON.stringify(checkDefined(root), function (name, value) {
     if (value === undefined && !Array.isArray(this)) return value;
     checkType(ArrayBuffer.isView(this[name]) ? this[name] : value); // A Buffer has `toJSON`.
+    if (value === null && this[name] instanceof Date) throw new TypeError("an invalid Date is not a JSON value");
     const isLargeDouble = Number.isInteger(value) && !Number.isSafeInteger(value);
     if (typeof value !== "bigint" && !isLargeDouble) return value;
     mark ||= makeRandomId();

@@ -173,6 +173,11 @@ export class Mirror {
     for (const [key, value] of this.#current) callback.call(thisArg, value, key, this);
   }
 
+  /** Makes `put` reject a mirror like a `Map`, instead of storing `{}`. */
+  get [Symbol.toStringTag]() {
+    return "Mirror";
+  }
+
   /** Lets Node's `console.log` print the keys. */
   [Symbol.for("nodejs.util.inspect.custom")]() {
     return new Map(this.#copy);

@@ -105,6 +105,7 @@ export class KeyStream {
     const connection = new Scope(signal, this.#transport.sameCluster);
     this.#connection = connection;
     this.generation++;
+    connection.signal.addEventListener("abort", () => this.#transport.streams.delete(connection));
     try {
       connection.abortAfter(Math.min(this.#retry.hangUpMs, SILENCE_MAX_MS));
       const reader = await this.#open(connection.signal);
@@ -120,6 +121,7 @@ export class KeyStream {
           const event = this.#acceptBlock(block);
           if (!event) continue;
           hasEvent = true;
+          this.#transport.streams.set(connection, this.#retry.url);
           connection.abortAfter(Infinity); // The caller's time is not the node's silence.
           yield event;
         }

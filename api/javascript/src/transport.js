@@ -25,6 +25,8 @@ export class Transport {
   #fetch;
   #headers;
   #cluster = new ClusterState();
+  /** @type {Map<Scope, string>} The URL of each connection that has delivered an event. */
+  streams = new Map();
 
   /** @param {import("../raftd.js").ClientOptions} options @param {AbortSignal} closed Aborts when the client closes. */
   constructor(options, closed) {
@@ -78,6 +80,7 @@ export class Transport {
         } catch (thrown) {
           const failure = classifyException(retry.url, thrown);
           isUnknown ||= failure.isUnknown; // The rejection of a retry does not undo an earlier attempt.
+          if (failure.error.code === "unreachable" && !call.signal.aborted) this.#abortStreams(retry.url);
           retry.throwIfFinal(failure);
           await retry.advance(failure, call.signal);
         }
@@ -86,6 +89,16 @@ export class Transport {
       throw isUnknown && idempotencyKey ? new UnknownOutcome(idempotencyKey, error) : error;
     } finally {
       call.abort();
+    }
+  }
+
+  /**
+   * Makes the streams of a node resume on the next. By themselves, they take much longer to detect its silence.
+   * @param {string} failedUrl
+   */
+  #abortStreams(failedUrl) {
+    for (const [connection, url] of this.streams) {
+      if (url === failedUrl) connection.abort();
     }
   }
 

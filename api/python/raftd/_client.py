@@ -149,6 +149,8 @@ class Client:
             if "expires_ms" in old and ttl is None:
                 raise Rejected("ttl_required", f"the key {key!r} expires, and a write would make it permanent; pass ttl=")
             value = function(old["value"] if old["found"] else copy.deepcopy(default))
+            if value is None:
+                raise TypeError("the function must return the new value; to store None, use put with if_modified=")
             command = _build_txn(key, old.get("modified"), _build_set(key, value, ttl))
             if transport.propose(command, max(deadline - time.monotonic(), min_timeout), cluster=cluster).result["succeeded"]:
                 return value

@@ -3,7 +3,7 @@
 import math
 import time
 from collections.abc import Generator, Iterator
-from contextlib import closing
+from contextlib import ExitStack, closing
 from dataclasses import replace
 
 from ._retry import Attempt, Failure, Retry
@@ -78,10 +78,12 @@ class Stream:
         attempt = replace(attempt, deadline=min(attempt.deadline, deadline, time.monotonic() + MAX_SILENCE))
         limit = attempt.deadline  # It lasts until the first event, because even a node without a leader responds with 200.
         parser = Parser()
-        with self.transport.send(request, cluster, attempt, scope) as connection:
+        with self.transport.send(request, cluster, attempt, scope) as connection, ExitStack() as cleanup:
+            cleanup.callback(self.transport.streams.pop, connection, None)
             while chunk := connection.read_chunk(min(limit, time.monotonic() + MAX_SILENCE)):
                 for event in self._decode(parser.feed(chunk)):
                     limit = deadline
+                    self.transport.streams[connection] = attempt.node
                     if isinstance(event, Synced):
                         self.connected, self.failure = True, None
                         self.transport.record_index(cluster, event.index)

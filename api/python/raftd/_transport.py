@@ -46,6 +46,7 @@ class Transport:
         self.cluster = Cluster()
         self.scope = Scope()
         self.locks = Scope()  # Cancelled after `scope`, because a release takes a request.
+        self.streams: dict[Connection, Node] = {}  # The connections that have delivered an event.
         self._headers = headers
         self._context = context
         self._pool = Pool(nodes, context)
@@ -101,18 +102,27 @@ class Transport:
         try:
             while True:
                 scope.raise_if_cancelled()
+                attempt = retry.begin_attempt()
                 try:
-                    return self._exchange(request, cluster, retry.begin_attempt(), scope)
+                    return self._exchange(request, cluster, attempt, scope)
                 except Failure as error:
                     failure = error
                 unknown |= failure.unknown  # The rejection of a later attempt does not undo this one.
                 scope.raise_if_cancelled()
+                if failure.code == "unreachable":
+                    self._abort_streams(attempt.node)
                 retry.raise_if_final(failure)
                 retry.back_off(failure, scope)
         except Rejected as error:
             if unknown and "Idempotency-Key" in request.headers:
                 raise UnknownOutcome(request.headers["Idempotency-Key"], str(error)) from None
             raise
+
+    def _abort_streams(self, failed: Node) -> None:
+        """Makes the streams of a node resume on the next. By themselves, they take much longer to detect its silence."""
+        for connection, node in self.streams.copy().items():
+            if node == failed:
+                connection.abort()
 
     def _exchange(self, request: Request, cluster: Cluster, attempt: Attempt, scope: Scope) -> Response:
         with self.send(request, cluster, attempt, scope) as connection:

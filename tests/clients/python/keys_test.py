@@ -66,6 +66,11 @@ class KeysTest(ClientTest):
         self.db.put("k", None)
         self.assertEqual(self.db.update("k", lambda value: [value], default=1), [None])
 
+    def test_update_that_returns_nothing_keeps_the_value(self):
+        self.db.put("k", {"a": 1})
+        self.assertRaises(TypeError, self.db.update, "k", lambda value: value.update(b=2))
+        self.assertEqual(self.db.get("k"), {"a": 1})
+
     def test_update_of_an_expiring_key_needs_a_ttl(self):
         self.db.put("k", 1, ttl=600)
         self.assertEqual(self.db.update("k", lambda n: n + 1, ttl=600), 2)

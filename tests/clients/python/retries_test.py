@@ -39,14 +39,14 @@ class OutcomeTest(ClientTest):
 
     def test_write_is_not_retried_after_a_long_suspension(self):
         self.rig.fault(cut_after=0)
-        with mock.patch("raftd._retry.read_clock", lambda: 7200 * len(self.rig.requests()), create=True):
+        with mock.patch("raftd._retry.read_clock", lambda: 7200 * len(self.rig.requests())):
             self.fails(raftd.UnknownOutcome, None, self.db.add, "n")
         self.assertEqual(len(self.rig.requests()), 1)
 
     def test_last_write_of_an_update_gets_a_whole_attempt(self):
         def interfere(_):
-            self.direct.put("k", 1)
             clock.monotonic.return_value += 600
+            return self.direct.put("k", 1)
         with mock.patch("raftd._client.time") as clock:
             clock.monotonic.return_value = 0
             self.fails(raftd.Conflict, "condition_failed", self.db.update, "k", interfere)
@@ -131,6 +131,7 @@ class OutcomeTest(ClientTest):
         def replace_cluster(_):
             self.rig.replace_cluster()
             self.fails(raftd.Rejected, "wrong_cluster", self.db.get, "k")
+            return "derived from the former cluster"
         for key in "ab":
             self.db.put(key, 1)
         entries = self.db.list()

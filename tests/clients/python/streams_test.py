@@ -109,6 +109,15 @@ class MirrorTest(ClientTest):
             self.fails(raftd.Unavailable, mock.ANY, mirror.sync, timeout=0.02)
         self.assertLess(len(self.rig.requests()), 6)
 
+    @mock.patch("raftd._stream.MAX_SILENCE", 600)
+    def test_leaves_a_node_that_a_call_has_found_unreachable(self):
+        with self.db.mirror("") as mirror:
+            self.rig.silence()
+            self.rig.fault(cut_after=0)
+            self.db.put("k", 1)
+            self.assertTrue(mirror.changed(DEADLINE))
+        wait_for(lambda: not self.db._transport.streams, "the connection is forgotten")
+
     def test_changed_misses_no_change_and_invents_none(self):
         self.direct.put("k", 0)
         mirror = self.db.mirror("")

@@ -48,6 +48,14 @@ export const tests = {
     equal(await readChanges(watch), ["put c 3"]);
   },
 
+  async "a stream leaves a node that a call has found unreachable"({ db, rig, requests }) {
+    const mirror = await db.mirror("");
+    const before = await requests("watch");
+    await rig("fault", { node: before.at(-1).node, match: "POST /", cut_after: 40 });
+    await db.put("k", 1);
+    await waitFor(async () => (await requests("watch")).length > before.length && mirror.has("k"));
+  },
+
   async "a stream may be cut at any byte"({ connect, direct, urls }) {
     await direct.put("a", "é\u2028😀");
     for (let limit = 0, wasCut = true; wasCut; ) {

@@ -31,7 +31,9 @@ export const tests = {
     equal((await db.mirror("")).size, keys.length);
   },
 
-  async "invalid arguments cause no request"({ db, connect, requests }) {
+  async "invalid arguments cause no request"({ db, direct, connect, requests }) {
+    await rejects(db.put("k", await direct.mirror("")), TypeError);
+    await rejects(db.put("k", new Date(NaN)), TypeError);
     const cycle = [];
     cycle.push(cycle);
     const bytes = globalThis.Buffer?.from("a") ?? new Uint8Array(1);
