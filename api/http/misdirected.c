@@ -21,17 +21,22 @@ bool misdirected_reads_status(const struct request *request) {
     return field_contains(request, "TE", "trailers") || field_contains(request, "User-Agent", "grpc");
 }
 
+static bool path_begins_with(const struct target *target, const char *prefix) {
+    return target->path_size >= strlen(prefix) && memcmp(target->path, prefix, strlen(prefix)) == 0;
+}
+
 const char *misdirected_explain_unknown_path(const struct request *request) {
     const struct target *target = &request->target;
-    if (request->api->options.extension_api != NULL && target->path_size >= strlen("/v2/") &&
-        memcmp(target->path, "/v2/", strlen("/v2/")) == 0) {
+    if (request->api->options.extension_api != NULL && path_begins_with(target, "/v2/")) {
         return "there is no such path; etcd's v2 API is not served, and its keys are in no snapshot: use the v3 API, or /v1/kv/KEY";
     }
-    bool is_etcd_path = target->path_size >= strlen("/v3") && memcmp(target->path, "/v3", strlen("/v3")) == 0;
-    if (is_etcd_path && request->api->options.extension_api == NULL) {
+    if (path_begins_with(target, "/v3") && request->api->options.extension_api == NULL) {
         return MISDIRECTED_NOT_ETCD;
     }
-    return request->v1 ? "there is no such path; /openapi.json lists them all"
+    if (path_begins_with(target, "//v1/") || path_begins_with(target, "/v1/v1/")) {
+        return "there is no such path; remove the final / or /v1 from the node's URL";
+    }
+    return request->v1 ? "there is no such path; /openapi.json lists them all. /healthz and /metrics are outside /v1"
                        : "there is no such path; the API begins with /v1, as in /v1/kv/KEY, /v1/propose, /v1/query and "
                          "/v1/status. /openapi.json lists all paths";
 }

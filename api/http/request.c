@@ -183,7 +183,9 @@ static void judge_route(struct request *request) {
     if (request->route == NULL) {
         if (request->allow[0] != '\0') {
             refuse(request, PROBLEM_METHOD_NOT_ALLOWED,
-                   "this path does not support this method; the header Allow lists those that it does");
+                   route_has_key(request->target.path, request->target.path_size)
+                       ? "this path does not support this method; to write, use PUT: curl -X PUT -d VALUE, or curl -T FILE"
+                       : "this path does not support this method; the header Allow lists those that it does");
         } else {
             refuse(request, PROBLEM_NOT_FOUND, misdirected_explain_unknown_path(request));
         }

@@ -66,7 +66,7 @@ static bool read_after_base64(struct json_span text, struct kv_call *call) {
 }
 
 #define FOR(method) (1U << KV_##method)
-#define FLAG        "stand alone, or be true or false"
+#define FLAG        "stand alone, or be true or false in lower case"
 
 static const struct parameter {
     const char *name;

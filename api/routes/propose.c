@@ -49,7 +49,7 @@ static bool check_size(const struct request *request, struct problem *out_proble
     if (request->body.drop || request->body.size <= limit) {
         return true;
     }
-    return problem_reject(out_problem, PROBLEM_TOO_LARGE, "the body has %zu bytes, but at most %zu are allowed here%s",
+    return problem_reject(out_problem, PROBLEM_TOO_LARGE, "the body has %zu bytes, but --max-command-bytes is %zu%s",
                           request->body.size, limit, request->route->body == ROUTE_COMMAND ? ANSWER_BATCH_HINT : "");
 }
 

@@ -91,8 +91,16 @@ class HabitsTest(ClusterTest):
         for command in ("put a/b 1", "ls a/", "del a/b", "status", "members", "lock l -- true"):
             self.assertEqual(run(*ctl, *command.split()).stderr, "", command)
 
+    def test_error_for_a_wrong_url_method_or_flag_has_the_cure(self):
+        for method, path, cure in (("GET", "//v1/status", b"remove the final /"), ("POST", "/v1/v1/query", b"or /v1 from"),
+                                   ("GET", "/v1/metrics", b"outside /v1"), ("POST", "/v1/kv/k", b"use PUT"),
+                                   ("GET", "/v1/kv/k?prefix=True", b"lower case")):
+            self.assertIn(cure, self.node.ask(method, path).body)
+        large = self.node.ask("POST", "/v1/propose", "1" * (2 << 20), headers={"Idempotency-Key": "large"})
+        self.assertIn(b"--max-command-bytes is 1048576", large.body)
+
     def test_error_for_a_path_outside_v1_shows_the_paths_and_ends_its_line(self):
-        for path in ("/kv/k", "/propose", "/v2/keys/k", "/api/v1/status", "//v1/status"):
+        for path in ("/kv/k", "/propose", "/v2/keys/k", "/api/v1/status"):
             self.assertRegex(self.node.ask("GET", path).body, rb'"not_found".*begins with /v1, as in /v1/kv/KEY.*}\n\Z')
         self.assertRegex(self.node.ask("POST", "/metrics").body, rb"}\n\Z")
         self.assertEqual(self.node.ask("GET", "/healthz").body, b'{"status":"ok"}')  # Probes may compare the whole body.
