@@ -79,7 +79,7 @@ class Stream:
         limit = attempt.deadline  # It lasts until the first event, because even a node without a leader responds with 200.
         parser = Parser()
         with self.transport.send(request, cluster, attempt, scope) as connection, ExitStack() as cleanup:
-            cleanup.callback(self.transport.streams.pop, connection, None)
+            cleanup.callback(lambda: self.transport.streams.pop(connection, None))
             while chunk := connection.read_chunk(min(limit, time.monotonic() + MAX_SILENCE)):
                 for event in self._decode(parser.feed(chunk)):
                     limit = deadline

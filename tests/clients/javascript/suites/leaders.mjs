@@ -1,7 +1,7 @@
 // An application runs while the leader is killed, frozen or cut off. Each node has a client that begins with it.
-import { check, equal, hold, IN_BROWSER, repeat, waitFor } from "../support.mjs";
+import { check, equal, hold, repeat, waitFor } from "../support.mjs";
 
-const TTL = IN_BROWSER ? { ttlMs: 20_000 } : {}; // On a busy machine, a browser's request can take seconds.
+const TTL = { ttlMs: 20_000 }; // On a busy machine, a request can take seconds.
 
 async function survive(fault, { rig, connect, direct, urls }) {
   const clients = urls.map((_, i) => connect({ urls: [...urls.slice(i), ...urls.slice(0, i)] }));

@@ -8,7 +8,7 @@ export const rigOptions = { tokens: [`write ${TOKEN}`, `read:app/ ${REVOKED}`] }
 /** Returns a fault that replaces the next stream with this text. */
 const cannedStream = (body) => ({ match: "GET /v1/kv", forward: false, status: 200, headers: PAGE_HEADERS, body });
 
-/** Returns a `fetch` that delivers its first response byte by byte, and ends it after `limit` bytes. */
+/** Returns a `fetch` that ends its first response after `limit` bytes, and splits each character of several bytes. */
 function cutFirstResponse(limit) {
   const cut = async (url, init) => {
     const response = await fetch(url, init);
@@ -16,9 +16,11 @@ function cutFirstResponse(limit) {
     const reader = response.body.getReader();
     let bytes = [];
     const pull = async (controller) => {
-      if (limit-- === 0) return controller.close();
+      if (limit === 0) return controller.close();
       while (bytes.length === 0) bytes = [...(await reader.read()).value];
-      controller.enqueue(Uint8Array.of(bytes.shift()));
+      const chunk = bytes.splice(0, Math.min(limit, bytes.findIndex((byte) => byte > 127) + 1 || bytes.length));
+      limit -= chunk.length;
+      controller.enqueue(Uint8Array.from(chunk));
     };
     return new Response(new ReadableStream({ pull }), response);
   };
