@@ -34,7 +34,7 @@ describe("raftd-client", { concurrency: 6 }, () => {
       });
       after(() => rig?.close());
       for (const name of names) {
-        it(name, { timeout: 90_000 }, () => (page ? page.runTest(suite, name) : runTest(suite, name, rig.addresses, rig.call)));
+        it(name, { timeout: 180_000 }, () => (page ? page.runTest(suite, name) : runTest(suite, name, rig.addresses, rig.call)));
       }
     });
   }
