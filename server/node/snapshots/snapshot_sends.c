@@ -121,7 +121,7 @@ static void post(struct node *node, struct snapshot_send *send, struct buffer *b
         fail(node, send, "it is not a member any more");
         return;
     }
-    if (state_differs_differs(node)) {
+    if (node->state_differs->since != 0) { /* A suspended leader does send: it may need this follower to commit. */
         fail(node, send, "this node's state differs from the majority's");
         return;
     }
