@@ -108,7 +108,7 @@ static const struct finding_kind finding_bad_setting = {"bad_setting", CHECKUP_H
 static const struct finding_kind finding_mixed_versions = {"mixed_versions", CHECKUP_WARNING};
 /* Nodes run different [versions of SQLite](upgrade.md#upgrade-the-system-under-sqlite), or of your state machine. */
 static const struct finding_kind finding_mixed_machines = {"mixed_machine_versions", CHECKUP_WARNING};
-/* A node [waits for another member's state](upgrade.md#if-no-member-has-the-state), because that version has changed. */
+/* A node [waits for another member's state](upgrade.md#if-a-node-stays-suspended), because that version has changed. */
 static const struct finding_kind finding_suspended = {"suspended", CHECKUP_PROBLEM};
 /* A node runs an older version than others, so an upgrade cannot be finished. */
 static const struct finding_kind finding_level_too_low = {"level_too_low", CHECKUP_WARNING};

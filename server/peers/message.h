@@ -104,6 +104,8 @@ struct message_request {
     /* APPEND_ENTRIES: what the leader knows of the receiver's state, and since when it differs. */
     enum state_votes_verdict state;
     raft_index diverged_since;
+    /* APPEND_ENTRIES, with a lineage: the leader's state hash, of which 53 bits are sent. */
+    struct state_hash_report leader_hash;
     uint64_t lineage;   /* APPEND_ENTRIES: the leader's (server/node/snapshots/lineage.h); 0: none. */
     bool majority_full; /* APPEND_ENTRIES: no majority of the voters has room for commands. */
     bool state_full;    /* APPEND_ENTRIES: the leader's state has reached its quota. */

@@ -224,7 +224,8 @@ static void look_at_state(const struct checkup *checkup, const struct checkup_no
         struct checkup_finding *found = checkup_add(findings, &finding_suspended, node->id);
         checkup_say(found->problem, "node %s waits for another member's state, and serves no queries", node->label.text);
         checkup_say(found->evidence, "the state machine's version has changed; this node runs %s", node->machine_version);
-        checkup_say(found->command, "start all voters; if it lasts, see docs/upgrade.md: \"If no member has the state\"");
+        checkup_say(found->command,
+                    "start all voters; if it lasts, see its log, and docs/upgrade.md: \"If a node stays suspended\"");
     }
     if (node->divergence_alarm) {
         struct checkup_finding *found = checkup_add(findings, &finding_divergence_alarm, 0);

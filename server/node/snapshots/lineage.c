@@ -12,6 +12,7 @@
 #include <sys/param.h>
 
 enum { TERM_MODULUS = 1 << 20 /* Keeps a lineage below RAFT_NUMBER_MAX. */ };
+enum { UNDECIDED = 1 /* What a suspended leader sends instead of a lineage. */ };
 
 /* Returns the lineage that the running version begins in `term`. A new node has that of term 0. */
 static uint64_t make_id(const struct node *node, raft_term term) {
@@ -21,6 +22,11 @@ static uint64_t make_id(const struct node *node, raft_term term) {
 /* Returns true if the running version has not applied this node's log. */
 static bool has_changed(const struct node *node) {
     return strcmp(node->lineage->stored.version, node->options.machine->version()) != 0;
+}
+
+/* Returns true if the node's lineage is not one of the running version. */
+static bool is_mixed(const struct node *node) {
+    return (uint32_t)node->lineage->stored.id != node->lineage->version_hash;
 }
 
 /* Returns an upper bound for the last command that this node has ever applied. */
@@ -39,14 +45,14 @@ static void store(struct node *node, uint64_t id, raft_index reached) {
     }
 }
 
-static void suspend(struct node *node) {
+static void suspend(struct node *node, const char *cause) {
     node->lineage->reached = find_reached(node);
     node->applier.limit = MIN(node->applier.limit, node->lineage->reached);
     node->state_differs->is_suspended = true;
     store(node, 0, node->lineage->reached);
     diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "machine",
-                      "runs version %s, and last applied commands with %s: suspended until it has the cluster's state",
-                      node->options.machine->version(), node->lineage->stored.version);
+                      "runs version %s, and last applied commands with %s: suspended, because %s",
+                      node->options.machine->version(), node->lineage->stored.version, cause);
 }
 
 static void resume(struct node *node, uint64_t id) {
@@ -54,11 +60,10 @@ static void resume(struct node *node, uint64_t id) {
     snprintf(lineage->stored.version, sizeof lineage->stored.version, "%s", node->options.machine->version());
     store(node, id, UINT64_MAX);
     node->applier.limit = UINT64_MAX;
-    node->state_differs->is_suspended = false;
-    bool is_mixed = (uint32_t)id != lineage->version_hash;
-    diagnostics_write(node->io.diagnostics, is_mixed ? DIAGNOSTICS_WARNING : DIAGNOSTICS_INFO, "machine",
+    node->state_differs->is_suspended = lineage->has_drifted = false;
+    diagnostics_write(node->io.diagnostics, is_mixed(node) ? DIAGNOSTICS_WARNING : DIAGNOSTICS_INFO, "machine",
                       "applies commands with version %s%s", lineage->stored.version,
-                      is_mixed ? ", but the leader runs another: their effects may differ until all nodes run one" : "");
+                      is_mixed(node) ? ", but the leader runs another: their effects may differ" : "");
 }
 
 /* -- Start and stop -- */
@@ -101,7 +106,7 @@ bool lineage_start(struct node *node, struct storage_message *out_message) {
                           "the version that first applied the log is not recorded: assuming %s", lineage->stored.version);
     }
     if (has_changed(node) || lineage->stored.id == 0) {
-        suspend(node);
+        suspend(node, "it needs the cluster's state");
     } else {
         resume(node, lineage->stored.id);
     }
@@ -149,16 +154,36 @@ bool lineage_lacks_state(const struct node *node) {
     return node->state_differs->is_suspended && node->applier.applied.index < node->lineage->reached && has_changed(node);
 }
 
+/* Returns true if this node's results up to the report's index are known to differ from the leader's. */
+static bool contradicts(const struct node *node, struct state_hash_report report) {
+    struct state_hash_report own = {node->applier.applied.index, node->applier.hash.chain};
+    return report.index != 0 && (own.index == report.index || state_hash_at(&node->applier.hash, report.index, &own)) &&
+           (own.hash & RAFT_NUMBER_MAX) != report.hash;
+}
+
 void lineage_receive(struct node *node, const struct message_request *request) {
     if (request->lineage == 0 || node->options.machine->version == NULL ||
         request->raft.term != raft_current_term(node->core)) {
         return;
     }
-    node->lineage->offered = request->lineage;
-    node->lineage->offered_term = request->raft.term;
-    if (!node->state_differs->is_suspended && request->lineage != node->lineage->stored.id) {
-        suspend(node);
+    /* Under a suspended leader, a node keeps what it has. But a new one would replay the whole log, and then lead. */
+    bool is_new = node->applier.applied.index == 0 && node->lineage->last_command == 0;
+    bool is_foreign = request->lineage == UNDECIDED ? is_new : request->lineage != node->lineage->stored.id;
+    if (request->lineage == UNDECIDED) {
+        node->lineage->has_drifted = false; /* No better state may be left. */
+    } else {
+        node->lineage->offered = request->lineage;
+        node->lineage->offered_term = request->raft.term;
     }
+    if (!node->state_differs->is_suspended && (is_foreign || (is_mixed(node) && contradicts(node, request->leader_hash)))) {
+        node->lineage->has_drifted = !is_foreign;
+        suspend(node, is_foreign ? "the leader's version differs or has changed" : "the leader got another result");
+    }
+}
+
+void lineage_complete_response(const struct node *node, struct message_answer *response) {
+    response->suspended_at = node->state_differs->is_suspended ? node->lineage->reached + 1 : 0;
+    response->state_hash.index = is_mixed(node) && !response->diverged ? 0 : response->state_hash.index;
 }
 
 void lineage_adopt(struct node *node, raft_term term) {
@@ -168,6 +193,16 @@ void lineage_adopt(struct node *node, raft_term term) {
 }
 
 /* -- The leader -- */
+
+void lineage_complete_request(const struct node *node, struct message_request *request) {
+    request->lineage = node->state_differs->is_suspended ? UNDECIDED : node->lineage->stored.id;
+    request->leader_hash = (struct state_hash_report){node->applier.applied.index, node->applier.hash.chain};
+    if (request->lineage == 0 || state_differs_differs(node)) {
+        request->leader_hash = (struct state_hash_report){0};
+    } else if (node->applier.applied.index < raft_last_index(node->core)) { /* Followers are at other indexes. */
+        request->leader_hash = state_hash_roundest(&node->applier.hash);
+    }
+}
 
 /* Returns true if no voter can have applied a command that this node's state lacks. Otherwise transfers leadership to such
  * voters in turn. One that lacks its own state declines, so leadership only moves to newer states. */
@@ -195,7 +230,7 @@ void lineage_turn(struct node *node) {
     if (node->options.machine->version == NULL || !node_is_leader(node)) {
         return;
     }
-    bool begins = (uint32_t)lineage->stored.id != lineage->version_hash;
+    bool begins = is_mixed(node);
     if (node->state_differs->is_suspended) { /* A hold means that an earlier leader's snapshot is not yet on disk. */
         begins = node->snapshots->holds == 0 &&
                  (lineage->last_command <= node->applier.applied.index || compare_with_voters(node));

@@ -9,9 +9,10 @@
  * 3. A suspended follower resumes with a fresh snapshot from the leader (state_repair.h), in the leader's lineage.
  * 4. A suspended leader resumes if its state has every command that any voter may have applied. Otherwise it transfers
  *    leadership. A node takes a snapshot when it stops, so that its next start has that state without a replay.
+ * 5. A follower with another version than the leader's applies new commands itself. Clients have seen the leader's results,
+ *    so the follower's state hash has no vote. If it differs from the leader's, the follower is suspended.
  *
- * A follower with another version than the leader's applies new commands itself, and may drift. Rules 1 and 2 replace its
- * state by the time that all nodes run one version. */
+ * A drift that shows in no result remains until rules 1 and 2 replace the state, at the latest when all run one version. */
 #ifndef RAFTD_LINEAGE_H
 #define RAFTD_LINEAGE_H
 
@@ -24,6 +25,7 @@ struct lineage {
     raft_index reached;         /* This node applied no later command before it started, or was suspended. */
     uint64_t offered;           /* The lineage of the leader of `offered_term`. */
     raft_term offered_term;
+    bool has_drifted;  /* Rule 5 has suspended the node, so it should not lead. */
     size_t next_place; /* The place among the members at which the search for a successor begins. */
 };
 
@@ -37,7 +39,10 @@ void lineage_truncate(struct node *node, raft_index next);
 
 /* Returns true if the node is suspended, and its state lacks commands that it may have applied before. */
 bool lineage_lacks_state(const struct node *node);
-/* Suspends the node if the leader's AppendEntries request names another lineage. */
+/* These fill in an AppendEntries request, and a response after state_differs_complete_answer. */
+void lineage_complete_request(const struct node *node, struct message_request *request);
+void lineage_complete_response(const struct node *node, struct message_answer *response);
+/* Applies rules 2 and 5 to the leader's AppendEntries request. */
 void lineage_receive(struct node *node, const struct message_request *request);
 /* Resumes the node. Call it once a repair by the leader of `term` is on disk. */
 void lineage_adopt(struct node *node, raft_term term);

@@ -35,7 +35,8 @@ const struct state_repair_peer *state_repair_find_peer(const struct state_repair
 
 static struct state_repair_peer *find_or_add_peer(struct state_repair *repair, raft_node_id id) {
     struct state_repair_peer *peer = (struct state_repair_peer *)state_repair_find_peer(repair, id);
-    if (peer == NULL && repair->peer_count < RAFT_MEMBERS_MAX) {
+    if (peer == NULL) {
+        repair->peer_count %= RAFT_MEMBERS_MAX; /* A full table has former members. The others respond again. */
         peer = &repair->peers[repair->peer_count++];
         *peer = (struct state_repair_peer){.id = id};
     }
@@ -55,7 +56,7 @@ void state_repair_on_response(struct node *node, raft_node_id from, raft_round r
         return;
     }
     struct state_repair_peer *peer = find_or_add_peer(repair, from);
-    if (peer == NULL || round <= peer->round) {
+    if (round <= peer->round) {
         return; /* The response is out of order: its sender may have been repaired since. */
     }
     peer->round = round;
@@ -133,10 +134,7 @@ static void watch_dispute(struct node *node) {
 /* -- Repair -- */
 
 static void on_snapshot_sent(struct node *node, raft_node_id to, bool installed) {
-    struct state_repair_peer *peer = (struct state_repair_peer *)state_repair_find_peer(node->state_repair, to);
-    if (peer == NULL) {
-        return;
-    }
+    struct state_repair_peer *peer = find_or_add_peer(node->state_repair, to);
     uint64_t pause =
         peer->sent < STATE_REPAIR_PAUSES_MAX ? (uint64_t)STATE_REPAIR_PAUSE << peer->sent : STATE_REPAIR_PAUSE_MAX;
     peer->wanted = 0;

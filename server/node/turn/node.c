@@ -246,7 +246,8 @@ static bool is_too_slow(const struct node *node) {
 }
 
 static bool must_not_lead(const struct node *node) {
-    bool ill = node->state_differs->since != 0 || lineage_lacks_state(node) || is_too_slow(node);
+    bool ill =
+        node->state_differs->since != 0 || lineage_lacks_state(node) || node->lineage->has_drifted || is_too_slow(node);
     return disk_forbids_leading(node) || node->own_membership.retired || (ill && !is_last_resort(node));
 }
 
@@ -436,6 +437,7 @@ void node_shut_down(struct node *node) {
     node->shut_down_deadline_ms = node->now_ms + NODE_SHUT_DOWN_GRACE_MS;
     proposals_shut_down(node);
     snapshots_shut_down(node);
+    node->snapshots->failures = 0; /* node_save_state tries once more. */
     if (node_is_leader(node)) {
         leader_shutdown_begin(node);
         /* Fails if no voter can take over, or if one is about to. */

@@ -63,7 +63,7 @@ static void send_answer(struct node *node, const struct raft_message *message) {
     answer.term = message->term;
     if (answer.kind == MESSAGE_APPEND_ENTRIES) {
         state_differs_complete_answer(node, &answer);
-        answer.suspended_at = node->state_differs->is_suspended ? node->lineage->reached + 1 : 0;
+        lineage_complete_response(node, &answer);
         links_complete_response(node, &answer);
     }
     node_reply(node, message->ticket, &answer);
@@ -89,7 +89,7 @@ static void send_request(struct node *node, const struct raft_message *message, 
         request.survey = node->links->is_surveying;
         admission_announce(node, &request);
         state_repair_complete_request(node, message->to, &request);
-        request.lineage = node->lineage->stored.id;
+        lineage_complete_request(node, &request);
         if (message->append_entries.entry_count > 0) {
             uint64_t bytes = disk_space_bytes(entries, message->append_entries.entry_count);
             timeout_ms *= 2; /* The answer waits for the follower's disk. */

@@ -1,9 +1,14 @@
-#include "tests/unit/server/cluster.h"
+#include "tests/unit/server/cluster_members.h"
 #include "tests/support/check_main.h"
+
+#include "server/node/snapshots/snapshots.h"
+#include "server/node/snapshots/state_repair.h"
 
 enum { SEEDS = 8 };
 
-/* Like hashmap, but the newer version stores 2 where a command has 1. The result does not show it. */
+/* Like hashmap, but the newer version stores 2 where a command has 1. The result does not show it.
+ * Only the newer one accepts NEW_COMMAND. */
+#define NEW_COMMAND PUT("a", "3")
 static struct machine older, newer;
 
 static const char *get_older(void) {
@@ -14,15 +19,22 @@ static const char *get_newer(void) {
     return "2.0";
 }
 
+static enum machine_verdict apply_older(void *state, uint64_t index, const char *command, size_t size,
+                                        struct machine_output result) {
+    bool is_new = json_span_is((struct json_span){command, size}, NEW_COMMAND);
+    return machine_hashmap()->apply(state, index, is_new ? "{}" : command, is_new ? 2 : size, result);
+}
+
 static enum machine_verdict apply_newer(void *state, uint64_t index, const char *command, size_t size,
                                         struct machine_output result) {
     command = json_span_is((struct json_span){command, size}, PUT("a", "1")) ? PUT("a", "2") : command;
-    return older.apply(state, index, command, size, result);
+    return machine_hashmap()->apply(state, index, command, size, result);
 }
 
 static struct cluster *form(size_t count, int seed) {
     older = newer = *machine_hashmap();
     older.version = get_older;
+    older.apply = apply_older;
     newer.version = get_newer;
     newer.apply = apply_newer;
     struct cluster *cluster = cluster_create(count, (uint64_t)seed + 1);
@@ -94,6 +106,97 @@ START_TEST(drift_ends_with_the_upgrade) {
         }
     }
     assert_machines_equal(cluster);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+/* Upgrades both followers, and sends a command that only they accept. Returns the leader. */
+static size_t make_followers_drift(struct cluster *cluster) {
+    size_t leader = cluster_leader(cluster);
+    put(cluster);
+    for (size_t i = 1; i < 3; i++) {
+        stop(cluster, (leader + i) % 3);
+        start(cluster, (leader + i) % 3, &newer);
+    }
+    ck_assert_int_ne(client_await(cluster_propose(cluster, leader, NEW_COMMAND))->lines[0].problem.code, PROBLEM_NONE);
+    return leader;
+}
+
+START_TEST(rejection_stands_against_a_majority_of_another_version) {
+    struct cluster *cluster = form(3, _i);
+    size_t leader = make_followers_drift(cluster);
+    for (int i = 0; i < _i % 2 * STATE_HASH_INTERVAL; i++) {
+        cluster_propose(cluster, leader, PUT("b", "1"));
+    }
+    cluster_run(cluster, 30 * ELECTION_MS);
+    assert_kept(cluster);
+    stop(cluster, leader);
+    start(cluster, leader, &newer);
+    assert_kept(cluster);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(node_that_has_drifted_declines_leadership) {
+    struct cluster *cluster = form(3, _i);
+    size_t leader = make_followers_drift(cluster), follower = (leader + 1) % 3;
+    cluster_run(cluster, 2 * ELECTION_MS);
+    client_await(cluster_propose(cluster, leader, NEW_COMMAND)); /* The second repair waits for a pause. */
+    cluster_run(cluster, 3 * HEARTBEAT_MS);
+    assert_suspended(cluster, follower);
+    client_await(cluster_transfer(cluster, leader, follower));
+    cluster_run(cluster, 30 * ELECTION_MS);
+    assert_kept(cluster);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(new_member_does_not_replay_for_a_suspended_cluster) {
+    struct cluster *cluster = form(4, _i);
+    stop(cluster, 3);
+    client_await(members_by_id(cluster, cluster_await_leader(cluster), CHANGE_REMOVE, 3));
+    client_await(cluster_transfer(cluster, cluster_leader(cluster), 2));
+    ck_assert(node_save_state(cluster_node(cluster, 0)) && node_save_state(cluster_node(cluster, 1)));
+    put(cluster);
+    for (size_t i = 0; i < 3; i++) {
+        stop(cluster, i);
+    }
+    start(cluster, 0, &newer);
+    start(cluster, 1, &newer);
+    cluster_blank_disk(cluster, 3);
+    cluster->members[3].options.cluster = (struct members){0};
+    cluster->members[3].options.join_url = cluster->members[0].url;
+    start(cluster, 3, &newer);
+    assert_members(cluster, 3, "1,2,3,4");
+    start(cluster, 2, &newer);
+    assert_kept(cluster);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(leader_resumes_a_node_after_many_others_have_left) {
+    struct cluster *cluster = form(3, 0);
+    size_t first = cluster_leader(cluster), leader = (first + 1) % 3, late = (first + 2) % 3;
+    put(cluster);
+    stop(cluster, late);
+    client_await(cluster_transfer(cluster, first, leader));
+    cluster_run(cluster, ELECTION_MS);
+    for (raft_node_id id = 100; id < 100 + RAFT_MEMBERS_MAX; id++) {
+        state_repair_on_response(cluster_node(cluster, leader), id, 1, &(struct message_answer){0});
+    }
+    start(cluster, late, &newer);
+    assert_kept(cluster);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(stop_takes_a_snapshot_although_an_earlier_one_failed) {
+    struct cluster *cluster = form(1, 0);
+    put(cluster);
+    cluster_node(cluster, 0)->snapshots->failures = 1;
+    stop(cluster, 0);
+    start(cluster, 0, &newer);
+    assert_kept(cluster);
     cluster_destroy(cluster);
 }
 END_TEST
@@ -179,6 +282,11 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, majority_waits_for_the_only_node_that_applied_a_command, 0, SEEDS);
     tcase_add_loop_test(tcase, command_that_no_node_applied_does_not_block, 0, SEEDS);
     tcase_add_loop_test(tcase, after_a_crash_of_all_one_node_must_go_back, 0, SEEDS);
+    tcase_add_loop_test(tcase, rejection_stands_against_a_majority_of_another_version, 0, SEEDS);
+    tcase_add_loop_test(tcase, node_that_has_drifted_declines_leadership, 0, SEEDS);
+    tcase_add_loop_test(tcase, new_member_does_not_replay_for_a_suspended_cluster, 0, SEEDS);
+    tcase_add_test(tcase, leader_resumes_a_node_after_many_others_have_left);
+    tcase_add_test(tcase, stop_takes_a_snapshot_although_an_earlier_one_failed);
     tcase_add_test(tcase, single_node_needs_a_clean_stop);
 }
 
