@@ -251,6 +251,10 @@ static void announce_url(struct node *node) {
     send_own_change(node, &met, CHANGE_MOVE);
 }
 
+bool leaderless_is_moving_leader(const struct node *node) {
+    return node_is_leader(node) && has_moved(node) && node->leaderless->url_problem[0] == '\0';
+}
+
 bool leaderless_on_change_response(struct node *node, uint64_t number, const struct message_answer *response) {
     if (number == 0 || number != node->leaderless->request_number) {
         return false;

@@ -32,6 +32,8 @@ struct leaderless {
 };
 
 void leaderless_turn(struct node *node, bool clients_wait);
+/* Returns true if this node leads, and has yet to append its new URL. A successor could not request its vote. */
+bool leaderless_is_moving_leader(const struct node *node);
 /* Handles the end of a membership change request. Returns false if this module did not send it. */
 bool leaderless_on_change_response(struct node *node, uint64_t number, const struct message_answer *response);
 

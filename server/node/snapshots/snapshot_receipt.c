@@ -87,7 +87,9 @@ static bool may_mend(const struct node *node, const struct storage_snapshot *sna
 
 /* The log is right, the state is not: it is replaced, and what the log has after it is applied once more. */
 static bool mend(struct node *node, struct installation *installation) {
-    if (!state_differs_differs(node) || !may_mend(node, &installation->snapshot)) {
+    /* The core may have entries of this turn that the node has neither recorded nor written. */
+    const bool is_logged = installation->snapshot.id.index <= raft_persisted_index(node->core);
+    if (!state_differs_differs(node) || !is_logged || !may_mend(node, &installation->snapshot)) {
         return false;
     }
     state_differs_step_back(node);

@@ -248,14 +248,17 @@ static bool is_too_slow(const struct node *node) {
 static bool must_not_lead(const struct node *node) {
     bool ill =
         node->state_differs->since != 0 || lineage_lacks_state(node) || node->lineage->has_drifted || is_too_slow(node);
-    return disk_forbids_leading(node) || node->own_membership.retired || (ill && !is_last_resort(node));
+    return disk_forbids_leading(node) || node->own_membership.retired ||
+           (ill && !is_last_resort(node) && !leaderless_is_moving_leader(node));
 }
 
 /* Runs the parts that decide whether this node should lead. */
 static void check_fitness(struct node *node) {
     disk_watch_turn(node);
     state_repair_turn(node);
-    lineage_turn(node);
+    if (!node->state_differs->is_suspended || !leaderless_is_moving_leader(node)) {
+        lineage_turn(node);
+    }
     if (node->core != NULL) {
         raft_set_unfit(node->core, must_not_lead(node));
     }
