@@ -171,6 +171,7 @@ void lineage_receive(struct node *node, const struct message_request *request) {
     bool is_foreign = request->lineage == UNDECIDED ? is_new : request->lineage != node->lineage->stored.id;
     if (request->lineage == UNDECIDED) {
         node->lineage->has_drifted = false; /* No better state may be left. */
+        node->lineage->undecided_term = request->raft.term;
     } else {
         node->lineage->offered = request->lineage;
         node->lineage->offered_term = request->raft.term;
@@ -178,6 +179,13 @@ void lineage_receive(struct node *node, const struct message_request *request) {
     if (!node->state_differs->is_suspended && (is_foreign || (is_mixed(node) && contradicts(node, request->leader_hash)))) {
         node->lineage->has_drifted = !is_foreign;
         suspend(node, is_foreign ? "the leader's version differs or has changed" : "the leader got another result");
+    }
+}
+
+void lineage_receive_snapshot(struct node *node, raft_term term) {
+    if (!node->state_differs->is_suspended && term == node->lineage->undecided_term &&
+        term != node->lineage->offered_term) {
+        suspend(node, "it receives the state of a suspended leader");
     }
 }
 

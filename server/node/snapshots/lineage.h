@@ -25,8 +25,9 @@ struct lineage {
     raft_index reached;         /* This node applied no later command before it started, or was suspended. */
     uint64_t offered;           /* The lineage of the leader of `offered_term`. */
     raft_term offered_term;
-    bool has_drifted;  /* Rule 5 has suspended the node, so it should not lead. */
-    size_t next_place; /* The place among the members at which the search for a successor begins. */
+    raft_term undecided_term; /* The last term whose leader was suspended. */
+    bool has_drifted;         /* Rule 5 has suspended the node, so it should not lead. */
+    size_t next_place;        /* The place among the members at which the search for a successor begins. */
 };
 
 /* Limits what the start replays. Call it before the log is read, and lineage_start afterwards. */
@@ -44,6 +45,8 @@ void lineage_complete_request(const struct node *node, struct message_request *r
 void lineage_complete_response(const struct node *node, struct message_answer *response);
 /* Applies rules 2 and 5 to the leader's AppendEntries request. */
 void lineage_receive(struct node *node, const struct message_request *request);
+/* Suspends the node if the leader of `term` is suspended, because that leader's snapshot has no known lineage. */
+void lineage_receive_snapshot(struct node *node, raft_term term);
 /* Resumes the node. Call it once a repair by the leader of `term` is on disk. */
 void lineage_adopt(struct node *node, raft_term term);
 /* Applies rules 1 and 4. Call it after state_repair_turn. */

@@ -328,6 +328,7 @@ static void take(struct node *node, const struct snapshot_receipt_piece *piece) 
     struct snapshot_receipt *receipt = node->snapshot_receipt;
     const struct storage_snapshot *snapshot = &piece->install.snapshot;
     bool covered = snapshot->id.index <= raft_commit_index(node->core);
+    lineage_receive_snapshot(node, piece->install.term);
     if (piece->install.mend && piece->install.offset == 0) {
         receipt->mended.length = 0; /* The same may be needed again. */
     }

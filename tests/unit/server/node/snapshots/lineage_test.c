@@ -174,6 +174,31 @@ START_TEST(new_member_does_not_replay_for_a_suspended_cluster) {
 }
 END_TEST
 
+START_TEST(snapshot_of_a_suspended_leader_suspends) {
+    struct cluster *cluster = form(3, _i);
+    put(cluster);
+    cluster_run(cluster, ELECTION_MS);
+    stop(cluster, 0);
+    stop(cluster, 1);
+    cluster->members[1].options.snapshot_entries = 4;
+    start(cluster, 1, &older);
+    client_await(cluster_transfer(cluster, cluster_leader(cluster), 2));
+    for (int i = 0; i < 20; i++) {
+        client_await(cluster_propose(cluster, 2, PUT("b", "1")));
+    }
+    node_save_state(cluster_node(cluster, 1));
+    client_await(cluster_propose(cluster, 2, PUT("b", "1")));
+    stop(cluster, 1);
+    stop(cluster, 2);
+    start(cluster, 1, &newer);
+    start(cluster, 0, &older);
+    assert_suspended(cluster, 0);
+    start(cluster, 2, &newer);
+    assert_kept(cluster);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(leader_resumes_a_node_after_many_others_have_left) {
     struct cluster *cluster = form(3, 0);
     size_t first = cluster_leader(cluster), leader = (first + 1) % 3, late = (first + 2) % 3;
@@ -285,6 +310,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, rejection_stands_against_a_majority_of_another_version, 0, SEEDS);
     tcase_add_loop_test(tcase, node_that_has_drifted_declines_leadership, 0, SEEDS);
     tcase_add_loop_test(tcase, new_member_does_not_replay_for_a_suspended_cluster, 0, SEEDS);
+    tcase_add_loop_test(tcase, snapshot_of_a_suspended_leader_suspends, 0, SEEDS);
     tcase_add_test(tcase, leader_resumes_a_node_after_many_others_have_left);
     tcase_add_test(tcase, stop_takes_a_snapshot_although_an_earlier_one_failed);
     tcase_add_test(tcase, single_node_needs_a_clean_stop);
