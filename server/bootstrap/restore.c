@@ -323,10 +323,9 @@ static enum restore_end compare_files(const struct restore_request *request, uin
     }
     if (revision != 0 && own > revision) {
         fail(out_message,
-             "--restore %.150s has revision %" PRIu64
-             ", but another member has restored an older file, at revision %" PRIu64
-             ". Stop all members, empty their data directories, and start them with the same file",
-             request->file, own, revision);
+             "%s %.150s has revision %" PRIu64 ", but another member has restored an older file, at revision %" PRIu64
+             ". Stop all members, empty their data directories, and restore the newer file on all",
+             request->takes_over ? "the snapshot in" : "--restore", request->file, own, revision);
         return RESTORE_FAILED;
     }
     if (own == revision) {
@@ -340,8 +339,8 @@ static enum restore_end compare_files(const struct restore_request *request, uin
                           request->file, own, cluster, revision);
     } else {
         diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore",
-                          "--restore %s is ignored: %s, which may have been restored from another file", request->file,
-                          cluster);
+                          "--restore %s is ignored: %s, which may have been restored from another file, even an older one",
+                          request->file, cluster);
     }
     return RESTORE_LEFT;
 }
@@ -391,10 +390,10 @@ static enum restore_end probe_others(const struct restore_request *request, cons
         diagnostics_write(
             diagnostics, DIAGNOSTICS_WARNING, "restore",
             "--restore %s is ignored: %s, and its data is newer than any backup of it. %s. To start over from the "
-            "backup, first stop all listed nodes and empty their data directories",
+            "file, which may be newer if it is from another cluster, stop and empty all listed nodes",
             request->file, found.text,
             request->instead != NULL ? request->instead
-                                     : "To let this node join it, start it with --replace instead of --restore");
+                                     : "If this node is kept out, start it with --replace instead of --restore");
         return RESTORE_LEFT;
     }
     if (silent[0] != '\0') {
@@ -526,12 +525,20 @@ enum restore_end restore_begin(const struct restore_request *request, struct sto
     if (end != RESTORE_WELL) {
         return end;
     }
+    /* A node that is stopped during the probes, or exits for its newer file, enters no empty or older cluster, even without
+     * the option. Only another file changes that record. */
+    const struct node_provisional record = {request->check->revision, "00000000000000000000000000000000"};
+    const struct node_provisional stored = marks_read_provisional(storage_directory(storage));
+    const bool is_first = stored.cluster_id[0] == '\0' && request->cluster->count > 1;
+    if (is_first && !marks_set_provisional(storage_directory(storage), &record, &(struct members){0}, out_message)) {
+        return RESTORE_FAILED;
+    }
     do {
         end = probe_others(request, &state, diagnostics, out_message);
     } while (end == RESTORE_WELL && request->why_wait != NULL);
-    /* A node that exits for its newer file stays out without the option, too. Only another file changes that record. */
-    const struct node_provisional record = {request->check->revision, "00000000000000000000000000000000"};
-    const struct node_provisional stored = marks_read_provisional(storage_directory(storage));
+    if (is_first && end == RESTORE_LEFT) {
+        marks_remove(storage_directory(storage), MARK_RESTORING, diagnostics);
+    }
     if ((end == RESTORE_FAILED || strcmp(stored.cluster_id, record.cluster_id) == 0) &&
         !marks_set_provisional(storage_directory(storage), &record, &(struct members){0}, out_message)) {
         return RESTORE_FAILED;

@@ -81,7 +81,7 @@ size_t restore_read_members(const struct etcd_import *import, struct members *ou
 /* Returns true if the store has no cluster, no log and no snapshot. */
 bool restore_is_blank(const struct storage_state *state);
 
-/* Unless it is RESTORE_WELL the directory is as it was; after the last two `out_message` says in one line what is wrong. */
+/* Unless it is RESTORE_WELL the store is as it was; after the last two `out_message` has the error in one line. */
 enum restore_end restore_begin(const struct restore_request *request, struct storage *storage,
                                const struct diagnostics *diagnostics, struct storage_message *out_message);
 

@@ -34,6 +34,15 @@ def all_vote(cluster):
     cluster.wait_ready()  # The status shows a configuration before it is committed, and only the commit admits commands.
 
 
+def wipe(node):
+    node.kill()
+    shutil.rmtree(node.directory)
+
+
+def wait_for_advice(node, ending):
+    wait_for(lambda: node.ask("GET", "/readyz").json().get("detail", "").endswith(ending), f"/readyz ends with '{ending}'")
+
+
 class RestoreTest(ClusterTest):
     def backup(self, machine="hashmap", entries=30):
         """A file, and the node that it comes from."""
@@ -163,6 +172,79 @@ class RestoreTest(ClusterTest):
             self.assertIn(b"node 2", one.propose({"op": "put", "key": "early", "value": 1}).body)
         two.start()
         wait_for(one.ready, "node 2 has joined")
+
+    def test_node_that_is_killed_during_its_probes_founds_no_empty_cluster(self):
+        cluster = restoring(self.cluster(2), 2, self.backup()[0])
+        one, two = cluster.nodes
+        two.start()
+        wait_for(lambda: "waits at most" in two.log(), "node 2 probes")
+        two.kill()
+        arguments, two.arguments = two.arguments, two.arguments[:-2]
+        for node in cluster.nodes:
+            node.start()
+        for node in cluster.nodes:
+            wait_for_advice(node, "restart one with --restore (again), or empty them all")
+        two.kill()
+        two.arguments = arguments
+        two.start()
+        all_vote(cluster)
+        self.assertEqual(one.query({"op": "count"}).json()["result"], {"count": 30})
+
+    def test_restore_rejects_writes_while_an_unlisted_leader_has_its_nodes_as_members(self):
+        path, _ = self.backup()
+        cluster = self.cluster(5, heartbeat="20ms", election="200ms").start()
+        one, two, *others = cluster.nodes
+        for node in one, two:
+            wipe(node)
+            listed = node.arguments.index("--cluster") + 1
+            node.arguments[listed] = ",".join(node.arguments[listed].split(",")[:2])
+        wait_for(lambda: others[0].propose({"op": "put", "key": "live", "value": 1}).status == 200, "the others have a leader")
+        restoring(cluster, 1, path)
+        two.arguments += ["--machine", "register"]  # It responds to the probe, but cannot join.
+        two.start()
+        one.start()
+        wait_for_advice(one, "or else stop that cluster")
+        wipe(two)
+        del two.arguments[-2:]
+        two.start()
+        wait_for(lambda: "the members are: 1,2\n" in one.log(), "node 2 has joined")
+        for node in one, two:
+            wait_for_advice(node, "or else stop that cluster")
+        self.assertEqual(one.propose({"op": "put", "key": "split", "value": 1}).status, 503)
+        self.assertRegex(one.log(), "warning .* another cluster accepts writes")
+        for node in others:
+            node.kill()
+        wait_for(one.ready, "the restore is complete")
+
+    def test_readyz_names_each_step_after_a_lost_majority(self):
+        path, _ = self.backup()
+        cluster = self.cluster(2).start()
+        one, two = cluster.nodes
+        wipe(one)
+        two.kill()
+        os.rename(two.directory, two.directory + ".kept")
+        two.arguments += ["--machine", "register"]  # It responds to the probe, but cannot join.
+        two.start()
+        restoring(cluster, 1, path)
+        one.start()
+        wait_for_advice(one, "is missing. If it is gone or removed, restart all with a list without it")
+        wipe(two)
+        del two.arguments[-2:]
+        os.rename(two.directory + ".kept", two.directory)
+        two.start()
+        wait_for_advice(one, "empty the nodes of the other side")
+        wipe(one)
+        one.start()
+        wait_for_advice(one, "if its majority is lost, use `raftd recover`")
+
+    def test_ignored_file_of_unknown_age_causes_a_warning_and_leaves_no_marker(self):
+        path, source = self.backup()
+        two = restoring(self.cluster(2), 2, path).nodes[1]
+        two.arguments[two.arguments.index("--cluster") + 1] = f"1=http://127.0.0.1:{source.port},2=http://127.0.0.1:{two.port}"
+        two.start()
+        wait_for(two.status, "node 2 has probed")
+        self.assertRegex(two.log(), "warning .* which may be newer .* all listed nodes")
+        self.assertFalse(os.path.exists(os.path.join(two.directory, "restoring")))
 
     def test_stale_record_does_not_delete_a_store(self):
         path, source = self.backup()

@@ -206,6 +206,7 @@ class RestoreMembersTest(unittest.TestCase):
         self.wait_log("one", "creates cluster")
         self.assertEqual(newer.wait_exit(), 1)
         self.assertIn("has revision 4, but another member has restored an older file, at revision 3", newer.log())
+        self.assertIn("restore the newer file on all", newer.log())
         members.nodes["one"].kill()
         members.nodes["one"].start()
         self.assertEqual(newer.start().wait_exit(), 1)

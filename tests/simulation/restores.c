@@ -294,7 +294,9 @@ static bool awaits_operator(struct restores *run, size_t at) {
     const struct node_status status = cluster_status(run->cluster, at);
     bool has_advice = status.members.count == run->listed || (status.raft.leader != 0 && status.raft.leader != at + 1);
     for (size_t i = 0; i < status.waiting_count; i++) {
-        has_advice |= strstr(status.waiting[i].why, "empty") != NULL || strstr(status.waiting[i].why, "--replace") != NULL;
+        has_advice |= strstr(status.waiting[i].why, "empty") != NULL ||
+                      strstr(status.waiting[i].why, "--replace") != NULL ||
+                      strstr(status.waiting[i].why, "add it again") != NULL;
     }
     if (run->cluster->members[at].options.cluster.count == 0) { /* It names the node of --join, which has the remedy. */
         has_advice |= status.waiting_count > 0;

@@ -8,7 +8,16 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { PROBE_MS = 500 };
+/* NAME_AND_URL_MAX leaves space for the remedy in a message about a missing node. */
+enum { PROBE_MS = 500, CLAIM_TIMEOUTS = 10, NAME_AND_URL_MAX = 60 };
+
+static const char rival_remedy[] = "if that lasts, choose the data that counts, and empty the nodes of the other side";
+static const char claim_text[] = "another cluster accepts writes, and has nodes of this one as members. Empty them and "
+                                 "replace them there, without --restore, or else stop that cluster";
+
+static bool is_other_cluster(const struct node *node, const char *cluster_id) {
+    return cluster_id[0] != '\0' && strcmp(cluster_id, node->identity.cluster_id) != 0;
+}
 
 /* Returns the first node of `list` with an ID above `after` that is not a voter, or NULL. */
 static const struct members_member *find_missing(const struct node *node, const struct members *list, raft_node_id after) {
@@ -126,12 +135,20 @@ static void poll_listed(struct node *node, const struct members_member *listed, 
         node->options.can_start_over && peer->id == listed->id && rules_must_give_up(&node->options, other, is_member);
     if (admission->must_start_over || !admission->has_warned) {
         admission->has_warned = true;
-        diagnostics_write(
-            node->io.diagnostics, DIAGNOSTICS_WARNING, "restore", "node %s is in another cluster, %s: %s",
-            node_label(node, listed->id).text, other->cluster_id,
-            admission->must_start_over
-                ? "this node gives up its copy of the backup, and starts over"
-                : "if that lasts, choose the data that counts, and empty the data directories of the other side");
+        diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "restore", "node %s is in another cluster, %s: %s",
+                          node_label(node, listed->id).text, other->cluster_id,
+                          admission->must_start_over ? "this node gives up its copy of the backup, and starts over"
+                                                     : rival_remedy);
+    }
+}
+
+void admission_misdirected(struct node *node, const struct message_request *request) {
+    if (request->kind == MESSAGE_APPEND_ENTRIES && request->awaiting[0] == '\0' &&
+        request->address.to == node->options.id && is_other_cluster(node, request->address.cluster_id)) {
+        if (node->now_ms >= node->admission->claimed_until_ms) {
+            diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "members", "%s", claim_text);
+        }
+        node->admission->claimed_until_ms = node->now_ms + (uint64_t)CLAIM_TIMEOUTS * node->options.election_timeout_ms;
     }
 }
 
@@ -148,7 +165,9 @@ void admission_turn(struct node *node) {
             poll_listed(node, &list->list[i], &admission->rivals[i]);
         }
     }
-    if ((has_all || admission->is_complete) && ensure_record(node, 0, node->options.provisional.cluster_id, NULL)) {
+    const bool is_claimed = node->options.provisional.version != 0 && !node_is_due(node, admission->claimed_until_ms);
+    if (((has_all && !is_claimed) || admission->is_complete) &&
+        ensure_record(node, 0, node->options.provisional.cluster_id, NULL)) {
         admission->must_raise_level =
             admission->kind == NODE_FOUNDING_RESTORED && (!admission->is_complete || node_is_leader(node));
         admission->kind = NODE_FOUNDING_NONE;
@@ -187,31 +206,35 @@ bool admission_awaits_members(const struct node *node) {
 }
 
 void admission_problem(const struct node *node, struct problem *out_problem) {
-    if (!admission_blocks_commands(node)) {
-        problem_set(out_problem, PROBLEM_NOT_READY, false, "%s", node->admission->leader_reason);
-        return;
-    }
     const struct members_member *missing = find_missing(node, &node->options.cluster, 0);
+    const struct peer *peer = missing == NULL ? NULL : peer_table_find(node, missing->url);
+    const char *url =
+        missing != NULL && strlen(missing->profile.name) + strlen(missing->url) <= NAME_AND_URL_MAX ? missing->url : "...";
     /* Without a majority, neither the missing node nor a shorter list helps. */
     const bool has_leader = node_leader(node) != 0 || node_members(node)->count < 2;
-    const char *remedy = has_leader ? "" : RULES_RESTORE_REMEDY;
-    if (missing == NULL) {
+    if (!admission_blocks_commands(node)) {
+        problem_set(out_problem, PROBLEM_NOT_READY, false, "%s", node->admission->leader_reason);
+    } else if (node->now_ms < node->admission->claimed_until_ms) {
+        problem_set(out_problem, PROBLEM_NOT_READY, false, "restored from a backup, but %s", claim_text);
+    } else if (missing == NULL) {
         problem_set(out_problem, PROBLEM_NOT_READY, false, "restored from a backup; its membership is still being set up%s",
-                    remedy);
-        return;
-    }
-    if (missing->profile.name[0] != '\0') {
+                    has_leader ? "" : RULES_RESTORE_REMEDY);
+    } else if (peer != NULL && peer->why[0] == '\0' && is_other_cluster(node, peer->response.cluster_id)) {
+        problem_set(out_problem, PROBLEM_NOT_READY, false, "restored from a backup, but node %s is in another cluster: %s",
+                    node_label(node, missing->id).text, rival_remedy);
+    } else if (missing->profile.name[0] != '\0') {
         problem_set(out_problem, PROBLEM_NOT_READY, false,
-                    "restored from a backup; writes are rejected until all members have joined: %s (%.128s) is missing%s",
-                    strlen(missing->profile.name) <= 64 ? missing->profile.name : "a member", missing->url,
+                    "restored from a backup; writes are rejected until all members have joined: %s (%s) is missing%s",
+                    strlen(missing->profile.name) <= 64 ? missing->profile.name : "a member", url,
                     has_leader ? ". If it is gone, restart all with RAFTD_KEEP_INITIAL_CLUSTER=true and a list without it"
-                               : remedy);
-        return;
+                               : RULES_RESTORE_REMEDY);
+    } else {
+        problem_set(out_problem, PROBLEM_NOT_READY, false,
+                    "restored from a backup; commands are refused until all nodes of --cluster are in the "
+                    "cluster: node %" PRIu64 " (%s) is missing%s",
+                    missing->id, url,
+                    has_leader ? ". If it is gone or removed, restart all with a list without it" : RULES_RESTORE_REMEDY);
     }
-    problem_set(out_problem, PROBLEM_NOT_READY, false,
-                "restored from a backup; commands are refused until all nodes of --cluster are in the "
-                "cluster: node %" PRIu64 " (%.128s) is missing%s",
-                missing->id, missing->url, remedy);
 }
 
 void admission_announce(const struct node *node, struct message_request *request) {

@@ -38,9 +38,15 @@ struct admission {
     bool is_complete;                    /* Another member has shown that the cluster accepts commands. */
     bool must_start_over;                /* See node_must_start_over. */
     bool has_warned;                     /* The log names a listed node that is in another cluster. */
+    uint64_t claimed_until_ms;           /* See admission_misdirected. 0 if no other cluster has called. */
 
     struct admission_rival rivals[RAFT_MEMBERS_MAX]; /* In the order of options.cluster. */
 };
+
+/* Handles a request that is not meant for this member. If the leader of another, complete cluster still counts this node as
+ * its member, logs a warning, and keeps a restore incomplete while such requests arrive. No listed node may be left in that
+ * cluster, so probes cannot find it. */
+void admission_misdirected(struct node *node, const struct message_request *request);
 
 /* Returns false with a problem if this node must reject the request because of its sender. Takes MESSAGE_CHANGE,
  * MESSAGE_PROPOSE and MESSAGE_TRANSFER. */

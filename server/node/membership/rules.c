@@ -1,5 +1,6 @@
 #include "server/node/membership/rules.h"
 
+#include "server/base/text.h"
 #include "server/machine/registry.h"
 #include "server/node/cluster_level.h"
 
@@ -53,8 +54,7 @@ static const char *find_remedy_by_url(const struct rules_own *own, const struct 
     return member->unstarted ? "this member was added, so start it with the state existing" : rules_lost_disk_remedy(true);
 }
 
-/* Classifies a peer whose cluster does not include this disk. The message starts with the remedy, because its end may be
- * truncated. */
+/* Classifies a peer whose cluster does not include this disk. */
 static enum rules_founder classify_exclusion(const struct rules_own *own, const char *url,
                                              const struct message_probe_answer *response,
                                              char out_own_why[PROBLEM_DETAIL_SIZE]) {
@@ -68,20 +68,21 @@ static enum rules_founder classify_exclusion(const struct rules_own *own, const 
                  : rules_is_new_id(&response->members, own->id) ? advice
                                                                 : "start this node with --replace to add it again";
     }
+    const char *note = response->leader == 0 ? "; if its majority is lost, use `raftd recover`"
+                       : own->is_named       ? ""
+                                             : "; an empty one must not vote in its place";
     if (response->state != MESSAGE_FORMED || (response->backup_version != 0 && response->leader == 0)) {
         remedy = "bring its old data directory back, or, if none of the listed nodes has taken a write, "
                  "empty the data directories of all";
+        note = "";
     } else if (own->replaces && (taken || !own->is_named)) {
         remedy = "asking to be added (--replace)";
     }
-    char why[2 * PROBLEM_DETAIL_SIZE];
-    snprintf(why, sizeof why,
-             taken ? "%s: cluster %s knows node %" PRIu64
-                     " with another data directory; an empty one must not vote in its place"
-             : has_url ? "%s: cluster %s has the peer URL of node %" PRIu64 " under another ID"
-                       : "%s: cluster %s does not have node %" PRIu64 " as a member",
-             remedy, response->cluster_id, own->id);
-    snprintf(out_own_why, PROBLEM_DETAIL_SIZE, "%.*s", PROBLEM_DETAIL_SIZE - 1, why);
+    text_append(out_own_why, PROBLEM_DETAIL_SIZE,
+                taken     ? "%s: cluster %s knows node %" PRIu64 " with another data directory%s"
+                : has_url ? "%s: cluster %s has the peer URL of node %" PRIu64 " under another ID%s"
+                          : "%s: cluster %s does not have node %" PRIu64 " as a member%s",
+                remedy, response->cluster_id, own->id, taken ? note : "");
     if (response->state != MESSAGE_FORMED) {
         return RULES_LOST;
     }

@@ -200,8 +200,12 @@ static bool not_ready_waiting(const struct node *node, char *out_why, size_t why
         }
         int more = snprintf(out_why + written, why_size - (size_t)written, "; %s(%s): %s", name, status.waiting[i].url,
                             status.waiting[i].why);
-        if (i > 0 && (size_t)written + (size_t)more >= why_size) { /* After the first, whole or not at all. */
-            out_why[written] = '\0';
+        if (i == 0 && (size_t)written + (size_t)more >= why_size) { /* The reason matters more than the URL. */
+            more = snprintf(out_why + written, why_size - (size_t)written, "; %s- %s", name, status.waiting[i].why);
+        }
+        if ((size_t)written + (size_t)more >= why_size) { /* The first reason stands alone, and later ones are omitted. */
+            const size_t kept = i == 0 ? 0 : (size_t)written;
+            snprintf(out_why + kept, why_size - kept, "%s", i == 0 ? status.waiting[i].why : "");
             break;
         }
         written += more;

@@ -153,6 +153,8 @@ void node_receive(struct node *node, const struct message_request *request, stru
     if (!is_for_us(node, &request->address)) {
         if (node->core == NULL) {
             formation_misdirected(node, &request->address);
+        } else {
+            admission_misdirected(node, request);
         }
         refuse_misdirected(node, request, ticket);
         return;

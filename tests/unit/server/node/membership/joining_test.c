@@ -230,6 +230,7 @@ START_TEST(there_is_room_for_the_cure_of_a_lost_disk) {
     ck_assert(!node_ready(cluster_node(cluster, lost), why, sizeof why));
     ck_assert_msg(strncmp(why, "kept out of the cluster; ", 25) == 0, "%s", why);
     ck_assert_msg(strstr(why, "with --replace, or bring its old data directory back") != NULL, "%s", why);
+    ck_assert_msg(strstr(why, "must not vote in its place") != NULL, "%s", why);
     cluster_destroy(cluster);
 }
 END_TEST
