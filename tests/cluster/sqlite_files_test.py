@@ -144,10 +144,14 @@ class FileTest(SqliteTest):
                                ({"batch": [select, pragma]}, "recursive_triggers"),
                                ({"batch": [{"sql": "PRAGMA journal_mode=WAL"}, select]}, "journal_mode"), ({"sql": "PRAGMA user_version=1"}, None),
                                ({"sql": "PRAGMA foreign_keys"}, None), ({"script": "PRAGMA foreign_keys=OFF;\n"}, "foreign_keys"),
+                               ({"sql": "SELECT CHANGES(), 'total_changes()'"}, "CHANGES"), ({"sql": "CREATE VIEW v AS SELECT changes()"}, None),
+                               ({"batch": [{"sql": "SELECT total_changes()"}, {"sql": "SELECT changes()"}]}, "total_changes"),
                                ({"script": "PRAGMA foreign_keys=ON; SELECT 1"}, None)):
             response = node.propose(command)
             self.assertEqual((response.status, response.headers.get("raft-ignored")), (200, names), command)
         self.assertEqual(node.query({**select, "batch": []}).headers.get("raft-ignored"), "batch")
+        response = node.query({"sql": "SELECT last_insert_rowid(), changes(), random()"})
+        self.assertEqual((response.status, response.headers.get("raft-ignored")), (200, "last_insert_rowid, changes"))
 
     def test_messages_name_a_machine_that_starts(self):
         self.begin()

@@ -12,7 +12,6 @@ enum {
     ALLOCATION_STEPS = 2,
     ALLOCATED_BYTES_PER_STEP = 128, /* Pays for filling the allocation. */
     ALLOCATION_OVERHEAD_BYTES = 24, /* The size before each allocation, and what malloc adds. */
-    SCANNED_BYTES_PER_STEP = 64,
     CLOCK_INTERVAL_STEPS = 1000
 };
 
@@ -22,7 +21,6 @@ static _Thread_local struct budget {
     int64_t bytes;
     int64_t bytes_max;
     int64_t compile_bytes_max; /* The limit of `bytes` while a statement is compiled. */
-    int page_bytes;            /* 0: the bytes of rows are free. */
     intptr_t stack_start;
     time_t deadline; /* In seconds of the monotonic clock; 0: none. */
     const char *error;
@@ -135,45 +133,12 @@ static int get_seed(sqlite3_vfs *vfs, int size, char *out_seed) {
     return size;
 }
 
-/* -- The bytes of rows. SQLite reuses the buffers of values, so only the pages show how much it reads. Their layout is
- * that of https://sqlite.org/fileformat2.html. -- */
-
-static sqlite3_pcache_methods2 system_cache;
-
-void budget_count_rows(int page_bytes) {
-    budget.page_bytes = page_bytes;
-}
-
-void budget_charge_page(const unsigned char *page) {
-    /* An overflow page has no type, but begins with the high byte of a page number. */
-    enum { OVERFLOW_PAGE = 0, INDEX_LEAF = 10, TABLE_LEAF = 13, CELLS_AT = 3, CONTENT_AT = 5, FULL_GAP_BYTES = 2048 };
-    int rows = page[0] == OVERFLOW_PAGE;
-    if ((page[0] == INDEX_LEAF || page[0] == TABLE_LEAF) && page[CONTENT_AT] << 8 < FULL_GAP_BYTES) {
-        rows = page[CELLS_AT] << 8 | page[CELLS_AT + 1];
-    }
-    budget.steps += rows > 0 ? budget.page_bytes / rows / SCANNED_BYTES_PER_STEP : 0;
-}
-
-/* Charges for a cached page. The VFS charges for the others when it reads them. */
-static sqlite3_pcache_page *fetch_page(sqlite3_pcache *cache, unsigned number, int creates) {
-    sqlite3_pcache_page *page = budget.page_bytes > 0 ? system_cache.xFetch(cache, number, 0) : NULL;
-    if (page == NULL) {
-        return system_cache.xFetch(cache, number, creates);
-    }
-    budget_charge_page(page->pBuf);
-    return page;
-}
-
 bool budget_install(void) {
     static sqlite3_vfs vfs;
     sqlite3_mem_methods methods = {allocate, deallocate, reallocate, get_size, round_size, initialize, NULL, NULL};
     if (sqlite3_config(SQLITE_CONFIG_MALLOC, &methods) != SQLITE_OK) {
         return false;
     }
-    sqlite3_config(SQLITE_CONFIG_GETPCACHE2, &system_cache);
-    sqlite3_pcache_methods2 cache = system_cache;
-    cache.xFetch = fetch_page;
-    sqlite3_config(SQLITE_CONFIG_PCACHE2, &cache);
     system_vfs = sqlite3_vfs_find(NULL);
     vfs = *system_vfs;
     vfs.zName = "raftd-default";

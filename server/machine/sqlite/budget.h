@@ -22,8 +22,8 @@ enum {
 
 enum budget_kind { BUDGET_COMMAND, BUDGET_TRIAL, BUDGET_QUERY };
 
-/* Replaces SQLite's allocator and the seed of its generator in this process, and observes its page cache. Returns false if
- * SQLite is already in use. */
+/* Replaces SQLite's allocator, and the seed of its generator, in this process. Returns false if SQLite is already in use.
+ */
 bool budget_install(void);
 /* Charges everything that SQLite does on this thread to a new budget, until budget_end. */
 void budget_begin(enum budget_kind kind, uint64_t database_bytes);
@@ -32,10 +32,6 @@ void budget_end(void);
 void budget_set_compiling(bool is_compiling);
 /* Charges steps, and bytes that are taken or, if negative, freed. Returns false once the budget is exceeded. */
 bool budget_charge(int64_t steps, int64_t bytes);
-/* Makes budget_charge_page count, until budget_end. */
-void budget_count_rows(int page_bytes);
-/* Charges for the bytes of one row on a database page that SQLite is about to use. One step can scan all of them. */
-void budget_charge_page(const unsigned char *page);
 /* Returns the limit that was exceeded as an error message, or NULL. */
 const char *budget_get_error(void);
 

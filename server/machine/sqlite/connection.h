@@ -55,11 +55,13 @@ struct connection {
     bool has_inserted;           /* The command has inserted a row, or has run an INSERT. */
     bool adds_writes;            /* The command has tried to create a table, an index or a trigger. */
     bool foreign_keys;           /* The setting for the next statement. */
+    bool had_foreign_keys;       /* The script's last setting outside a transaction, which SQLite would have. */
     bool runs_script;            /* BEGIN, COMMIT and savepoints are allowed. */
     bool in_script_transaction;  /* The script has begun a transaction, and not ended it. */
 
     bool inspects;       /* Statements are only compiled, so even a connection that reads allows writes. */
     bool trigger_writes; /* While `inspects` was set, a statement had a trigger that inserts or updates rows. */
+    int updated_columns; /* While `inspects` was set, a statement assigned so many, also through foreign keys. */
     uint64_t row_copies; /* The most b-trees that one table has, with its indexes. */
     bool has_triggers;   /* The schema has had a trigger. */
     bool is_surveyed;    /* `row_copies` and `has_triggers` are current. */
@@ -86,6 +88,8 @@ bool connection_fail(const struct connection *connection, struct text *why);
 bool rules_install(struct connection *connection);
 /* rules.c: reports the name of a pragma that has no effect. `is_last`: no statement follows `sql` in its command. */
 void rules_report_ignored(const char *sql, bool is_last, struct machine_output names);
+/* rules.c: reports the calls in a request's first statement that return 0 instead of describing an earlier command. */
+void rules_report_counters(const char *sql, bool is_query, struct machine_output names);
 /* functions.c: wraps those that are looked at before they run. */
 bool functions_install(struct connection *connection);
 

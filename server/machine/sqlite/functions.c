@@ -12,7 +12,7 @@
 
 enum { CALL_STEPS = 5 /* What it takes to ask the other connection. */ };
 enum { REPEAT_FACTOR = 10 /* printf repeats a character so many times slower than it pads a number. */ };
-enum { RANDOM_BLOCK_BYTES = 32, RANDOM_BLOCK_STEPS = 10 };
+enum { RANDOM_BLOCK_BYTES = 32, RANDOM_BLOCK_STEPS = 10, COUNTED_BYTES_PER_STEP = 64 };
 
 struct function {
     const char *name;
@@ -113,6 +113,29 @@ static void call_two(sqlite3_context *context, int count, sqlite3_value **values
     charge(context, count, values, count > 1 ? size_of(values[0]) * size_of(values[1]) : 0);
 }
 
+/* The allocator charges for the copy of the argument, which also pays for scanning it. */
+static void call_substr(sqlite3_context *context, int count, sqlite3_value **values) {
+    calculate(context, sqlite3_user_data(context), count, values);
+}
+
+/* Counts the bytes of a blob, or the characters before the first NUL. A wrapper would charge for blobs and short texts. */
+static void call_length(sqlite3_context *context, int count, sqlite3_value **values) {
+    const bool is_blob = sqlite3_value_type(values[0]) == SQLITE_BLOB;
+    const unsigned char *at = is_blob ? NULL : sqlite3_value_text(values[0]);
+    (void)count;
+    if (is_blob) {
+        sqlite3_result_int(context, sqlite3_value_bytes(values[0]));
+    } else if (at != NULL && budget_charge(sqlite3_value_bytes(values[0]) / COUNTED_BYTES_PER_STEP, 0)) {
+        int length = 0;
+        for (; *at != '\0'; length++) {
+            for (const bool is_lead = *at++ >= 0xc0; is_lead && (*at & 0xc0) == 0x80;) {
+                at++;
+            }
+        }
+        sqlite3_result_int(context, length);
+    }
+}
+
 /* A conversion makes as many digits as the format or an argument requests, and may discard them.
  * Without a stamp, long numbers are cut short, and each star counts as the largest argument. */
 static void call_format(sqlite3_context *context, int count, sqlite3_value **values) {
@@ -174,7 +197,7 @@ static void call_randomblob(sqlite3_context *context, int count, sqlite3_value *
     sqlite3_result_blob(context, bytes, (int)size, sqlite3_free);
 }
 
-/* Rejects a call that expects the row of an earlier command. A script starts at 0, as a run of sqlite3 does. */
+/* Rejects a command that expects the row of an earlier command. A script starts at 0, as a run of sqlite3 does. */
 static void call_last_rowid(sqlite3_context *context, int count, sqlite3_value **values) {
     const struct connection *connection = sqlite3_user_data(context);
     (void)count, (void)values;
@@ -188,7 +211,7 @@ static void call_last_rowid(sqlite3_context *context, int count, sqlite3_value *
 
 static bool add_function(struct connection *connection, const char *name, int count,
                          void (*call)(sqlite3_context *, int, sqlite3_value **)) {
-    const int flags = SQLITE_UTF8 | SQLITE_INNOCUOUS;
+    const int flags = SQLITE_UTF8 | SQLITE_INNOCUOUS | (call == call_length ? SQLITE_DETERMINISTIC : 0);
     return went_well(sqlite3_create_function(connection->db, name, count, flags, connection, call, NULL, NULL));
 }
 
@@ -200,16 +223,19 @@ bool functions_install(struct connection *connection) {
         {"like", 50, call_two},         {"glob", 50, call_two},      {"trim", 10, call_two},
         {"ltrim", 10, call_two},        {"rtrim", 10, call_two},     {"hex", 10, call_one},
         {"quote", 10, call_one},        {"format", 30, call_format}, {"printf", 30, call_format},
-        {"jsonb_patch", 250, call_two}, {"unhex", 50, call_two},
+        {"jsonb_patch", 250, call_two}, {"unhex", 50, call_two},     {"substr", 1, call_substr},
+        {"substring", 1, call_substr},
     };
     bool is_stamped = connection->role != ROLE_UNSTAMPED;
     /* A wrapper must not supply a function that this version lacks. No other may go: stored schemas need them to load. */
     const bool lacks_newer = !is_stamped || (connection->is_exact && sqlite3_libversion_number() < 3041000);
+    /* A query has a deadline, and stores no wrong rowid. */
+    const bool is_exact_writer = connection->is_exact && connection->role != ROLE_READER;
     int code = SQLITE_OK;
     for (size_t i = 0; i < sizeof functions / sizeof functions[0] && code == SQLITE_OK; i++) {
         const char *name = functions[i].name;
         /* Only SQLite's own date functions keep 'now' out of indexes, checks and generated columns. */
-        if ((is_stamped && functions[i].call == call_date) ||
+        if ((is_stamped && functions[i].call == call_date) || (!is_exact_writer && functions[i].call == call_substr) ||
             (lacks_newer && has_word("jsonb_patch unhex", name, strlen(name)))) {
             continue;
         }
@@ -220,5 +246,6 @@ bool functions_install(struct connection *connection) {
     }
     return went_well(code) && (!is_stamped || add_function(connection, "random", 0, call_random)) &&
            (!is_stamped || add_function(connection, "randomblob", 1, call_randomblob)) &&
-           (!connection->is_exact || add_function(connection, "last_insert_rowid", 0, call_last_rowid));
+           (!is_exact_writer || add_function(connection, "length", 1, call_length)) &&
+           (!is_exact_writer || add_function(connection, "last_insert_rowid", 0, call_last_rowid));
 }

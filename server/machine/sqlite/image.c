@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { PIECE_BYTES = 16 * 1024, COPIED_BYTES_PER_STEP = 256, PAGE_BYTES_MIN = 512 };
+enum { PIECE_BYTES = 16 * 1024, COPIED_BYTES_PER_STEP = 256 };
 static const int64_t unix_epoch_julian_ms = 210866760000000;
 
 /* References are counted on the thread of the machine alone: the thread that writes a frozen image only reads bytes. */
@@ -144,9 +144,6 @@ static int file_read(sqlite3_file *file, void *to, int wanted, sqlite3_int64 fro
             memcpy(bytes + done, piece->bytes + in_piece, part);
         }
         done += part;
-    }
-    if (!is_scratch(file) && size >= PAGE_BYTES_MIN) {
-        budget_charge_page(bytes);
     }
     return there == size ? SQLITE_OK : SQLITE_IOERR_SHORT_READ;
 }
@@ -322,7 +319,7 @@ static int read_header_byte(const struct image *image, size_t at) {
     return piece_at(&image->pieces, 0) != NULL ? piece_at(&image->pieces, 0)->bytes[at] : 0;
 }
 
-int image_page_bytes(const struct image *image) {
+static int read_page_size(const struct image *image) {
     int size = read_header_byte(image, PAGE_SIZE_AT) << 8 | read_header_byte(image, PAGE_SIZE_AT + 1);
     return size == 0 ? PAGE_BYTES : size == 1 ? 65536 : size;
 }
@@ -343,7 +340,7 @@ bool image_accept_header(struct image *image) {
     struct piece *first = own(image, 0);
     bool is_known = first->bytes[WRITE_VERSION_AT] <= VERSION_WAL && first->bytes[READ_VERSION_AT] <= VERSION_WAL;
     first->bytes[WRITE_VERSION_AT] = first->bytes[READ_VERSION_AT] = VERSION_ROLLBACK;
-    return is_known && image->pieces.size % (size_t)image_page_bytes(image) == 0;
+    return is_known && image->pieces.size % (size_t)read_page_size(image) == 0;
 }
 
 uint64_t image_used_bytes(const struct image *image) {
@@ -351,7 +348,7 @@ uint64_t image_used_bytes(const struct image *image) {
     for (size_t i = 0; i < sizeof(uint32_t); i++) {
         free_pages = free_pages << 8 | (uint64_t)read_header_byte(image, FREE_PAGES_AT + i);
     }
-    uint64_t free_bytes = free_pages * (uint64_t)image_page_bytes(image);
+    uint64_t free_bytes = free_pages * (uint64_t)read_page_size(image);
     return free_bytes < image->pieces.size ? image->pieces.size - free_bytes : 0;
 }
 

@@ -29,7 +29,6 @@ void image_append(struct image *image, const void *bytes, size_t size);
 bool image_accept_header(struct image *image);
 /* Returns the size of the database without its free pages, which SQLite reuses before the file grows. */
 uint64_t image_used_bytes(const struct image *image);
-int image_page_bytes(const struct image *image);
 /* Returns SQLITE_UTF8, SQLITE_UTF16LE or SQLITE_UTF16BE, or 0 for a database that has no schema yet. */
 int image_encoding(const struct image *image);
 /* Returns the total of bytes that writes have allocated. After image_freeze, it grows alike on every node. */

@@ -2,6 +2,7 @@
  * but the stamp's, no file, nothing that depends on the connection's past. Anything not listed below is rejected. */
 #include "connection.h"
 
+#include <ctype.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -102,9 +103,12 @@ static int authorize_pragma(struct connection *connection, const char *name, con
         return deny_write(connection);
     }
     if (value != NULL && is_listed("foreign_keys", name)) {
-        /* SQLite ignores this pragma in a transaction, so a script that turns it on there expects no cascades. */
+        /* SQLite ignores this pragma in a transaction, so a script that turns it on there expects no cascades. One that
+         * turns it off there expects none either, and would lose rows. */
         bool is_on = is_listed("on yes true", value) || strtol(value, NULL, 0) > 0;
-        connection->foreign_keys = is_on && (connection->foreign_keys || !connection->in_script_transaction);
+        bool may_be_on = connection->is_exact ? connection->had_foreign_keys : connection->foreign_keys;
+        connection->had_foreign_keys = connection->in_script_transaction ? may_be_on : is_on;
+        connection->foreign_keys = is_on && connection->had_foreign_keys;
     }
     return SQLITE_OK;
 }
@@ -119,6 +123,18 @@ void rules_report_ignored(const char *sql, bool is_last, struct machine_output n
     bool is_lost = is_listed(tuning_pragmas, name) || (is_last && is_listed(setting_pragmas, name));
     if (((next == '=' || next == '(') && is_lost) || is_listed(maintenance_pragmas, name)) {
         names.append(names.context, name, strlen(name));
+    }
+}
+
+void rules_report_counters(const char *sql, bool is_query, struct machine_output names) {
+    const char *counters = is_query ? "changes total_changes last_insert_rowid" : counting_functions;
+    bool is_quoted = false;
+    for (size_t size = 0; *sql != '\0'; sql++) {
+        is_quoted ^= *sql == '\'';
+        if (!is_quoted && strncmp(sql, "()", 2) == 0 && has_word(counters, sql - size, size)) {
+            names.append(names.context, sql - size, size);
+        }
+        size = isalpha((unsigned char)*sql) || *sql == '_' ? size + 1 : 0;
     }
 }
 
@@ -218,6 +234,7 @@ static int authorize(void *context, int action, const char *first, const char *s
     case SQLITE_ALTER_TABLE:
     case SQLITE_REINDEX:
         if (connection->inspects) {
+            connection->updated_columns += action == SQLITE_UPDATE;
             connection->trigger_writes |= inside != NULL && (action == SQLITE_INSERT || action == SQLITE_UPDATE);
             return SQLITE_OK;
         }
@@ -266,12 +283,18 @@ static void look_at_rowid(void *context, int action, const char *database, const
 
 /* -- Functions that nobody is asked about: SQLite does not authorize those in the default of a column -- */
 
+struct rejection {
+    struct connection *connection;
+    char name[41];
+};
+
 static void call_refused(sqlite3_context *context, int count, sqlite3_value **values) {
-    char why[120];
+    const struct rejection *rejection = sqlite3_user_data(context);
     (void)count, (void)values;
-    snprintf(why, sizeof why, "the function %.40s may not be used: not the same on every node",
-             (const char *)sqlite3_user_data(context));
-    sqlite3_result_error(context, why, -1);
+    /* SQLite drops the message when ADD COLUMN checks the rows, so the connection keeps it from MACHINE_LEVEL_SQL on. */
+    struct connection *holder = rejection->connection->is_exact ? rejection->connection : &(struct connection){0};
+    refuse(holder, "the function", rejection->name);
+    sqlite3_result_error(context, holder->why, -1);
 }
 
 static void call_on_single(sqlite3_context *context, int count, sqlite3_value **values) {
@@ -296,8 +319,11 @@ static bool refuse_functions(struct connection *connection) {
         if (connection->role == ROLE_TRIAL && is_listed(counting_functions, name)) {
             code = sqlite3_create_function(connection->db, name, count, flags, connection, call_on_single, NULL, NULL);
         } else if (!may_call(connection->role, name)) {
-            code = sqlite3_create_function_v2(connection->db, name, count, flags, strdup(name), call_refused, NULL, NULL,
-                                              free);
+            struct rejection *rejection = get_memory(sizeof *rejection);
+            rejection->connection = connection;
+            (void)snprintf(rejection->name, sizeof rejection->name, "%s", name);
+            code =
+                sqlite3_create_function_v2(connection->db, name, count, flags, rejection, call_refused, NULL, NULL, free);
         }
     }
     sqlite3_finalize(list);

@@ -248,7 +248,6 @@ static bool run_transaction(struct connection *connection, const struct machine_
     }
     if (stamp != NULL) {
         budget_begin(connection->role == ROLE_TRIAL ? BUDGET_TRIAL : BUDGET_COMMAND, image_used_bytes(connection->image));
-        budget_count_rows(connection->is_exact ? image_page_bytes(connection->image) : 0);
     }
     bool done = run_command(connection, command, result, why) && check_schema_size(connection, why);
     connection->needs_single |= budget_get_error() != NULL;
@@ -405,8 +404,10 @@ static enum machine_verdict query(const void *opaque, const char *text, size_t s
 
 /* -- Raft-Ignored -- */
 
-/* Reports the members other than `kind` and its arguments, and a pragma without effect. Of equal names, the last counts. */
-static void report_members(struct value object, const char *kind, bool is_last, struct machine_output names) {
+enum { IS_FIRST = 1, IS_LAST = 2, IS_QUERY = 4 }; /* The place of a statement in its request. */
+
+/* Reports the members other than `kind` and its arguments, and SQL without effect. Of equal names, the last counts. */
+static void report_members(struct value object, const char *kind, int place, struct machine_output names) {
     struct value used, arguments = {0}, name, value;
     if (!value_member(object, kind, &used)) {
         return;
@@ -420,7 +421,10 @@ static void report_members(struct value object, const char *kind, bool is_last, 
     size_t size;
     char *sql = used.data[0] == '"' ? value_text(used, &size) : NULL;
     if (sql != NULL && (strchr(sql, ';') == NULL || *skip_comments(strchr(sql, ';') + 1) == '\0')) {
-        rules_report_ignored(sql, is_last, names);
+        rules_report_ignored(sql, (place & IS_LAST) != 0, names);
+        if ((place & IS_FIRST) != 0 && strstr(sql, "()") != NULL && !starts_with(sql, "CREATE")) {
+            rules_report_counters(sql, (place & IS_QUERY) != 0, names);
+        }
     }
     free(sql);
 }
@@ -428,13 +432,15 @@ static void report_members(struct value object, const char *kind, bool is_last, 
 static void report_ignored(const char *request, size_t size, bool is_query, struct machine_output names) {
     struct value object = {request, size}, member, name, statement;
     if (is_query || !value_member(object, "batch", &member) || member.data[0] != '[') {
-        report_members(object, script_find(object, &member) ? "script" : "sql", true, names);
+        report_members(object, script_find(object, &member) ? "script" : "sql",
+                       IS_FIRST | IS_LAST | (is_query ? IS_QUERY : 0), names);
         return;
     }
-    report_members(object, "batch", true, names);
-    for (struct walk walk = {member, 0}; walk_next(&walk, &name, &statement);) {
+    report_members(object, "batch", 0, names);
+    int place = IS_FIRST;
+    for (struct walk walk = {member, 0}; walk_next(&walk, &name, &statement); place = 0) {
         struct walk rest = walk;
-        report_members(statement, "sql", !walk_next(&rest, &name, &member), names);
+        report_members(statement, "sql", walk_next(&rest, &name, &member) ? place : place | IS_LAST, names);
     }
 }
 
@@ -456,6 +462,7 @@ static bool has_writing_trigger(struct connection *reader, const char *sql) {
     reload_schema(reader);
     reader->inspects = true;
     reader->trigger_writes = false;
+    reader->updated_columns = 0;
     budget_begin(BUDGET_TRIAL, 0);
     (void)went_well(sqlite3_prepare_v2(reader->db, sql, -1, &statement, NULL)); /* `apply` reports any error. */
     sqlite3_finalize(statement);
@@ -463,6 +470,15 @@ static bool has_writing_trigger(struct connection *reader, const char *sql) {
     budget_end();
     reader->inspects = false;
     return reader->trigger_writes;
+}
+
+/* Returns true if the statement can write further rows, through a trigger or the action of a foreign key. */
+static bool may_cascade(struct connection *reader, const char *sql) {
+    sqlite3_db_config(reader->db, SQLITE_DBCONFIG_ENABLE_FKEY, 0, NULL);
+    (void)has_writing_trigger(reader, sql);
+    const int own_columns = reader->updated_columns;
+    sqlite3_db_config(reader->db, SQLITE_DBCONFIG_ENABLE_FKEY, 1, NULL);
+    return has_writing_trigger(reader, sql) || reader->updated_columns > own_columns;
 }
 
 static int on_table(void *context, int count, char **values, char **names) {
@@ -491,7 +507,7 @@ static bool may_grow(const struct state *state, const char *sql) {
  * the cascade of an upsert write more. A match inside a name or string only raises the result. */
 static uint64_t bound_growth(struct connection *reader, const char *sql) {
     if ((!starts_with(sql, "INSERT") && !starts_with(sql, "REPLACE")) || sqlite3_strlike("%SELECT%", sql, 0) == 0 ||
-        sqlite3_strlike("%CONFLICT%UPDATE%", sql, 0) == 0 ||
+        (sqlite3_strlike("%CONFLICT%UPDATE%", sql, 0) == 0 && may_cascade(reader, sql)) ||
         (may_have_triggers(reader) && has_writing_trigger(reader, sql))) {
         return BUDGET_BYTES;
     }

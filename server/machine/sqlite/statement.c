@@ -259,7 +259,8 @@ static bool run(struct connection *connection, sqlite3_stmt *statement, struct v
     connection->has_inserted |= starts_with(sqlite3_sql(statement), "INSERT");
     if (connection->is_exact && connection->runs_script) {
         connection->in_script_transaction = !sqlite3_get_autocommit(connection->db);
-    } else if (connection->role == ROLE_SINGLE) { /* Unlike the pragma, this works in a transaction. */
+    }
+    if (connection->role == ROLE_SINGLE) { /* Unlike the pragma, this works in a transaction. */
         sqlite3_db_config(connection->db, SQLITE_DBCONFIG_ENABLE_FKEY, connection->foreign_keys, NULL);
     }
     if (connection->role != ROLE_READER) {

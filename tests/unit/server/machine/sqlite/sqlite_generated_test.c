@@ -22,6 +22,7 @@ static const char *const grammar[128] = {
     /* replace can return a number with its text in UTF-16, which hex shows only without our wrapper. */
     ['e'] = "$v~$f($e)~$g($e, $e)~(replace($e, $e, $e) || '')~"
             "printf('%s %5d %Q', $e, $e, $e)~format('%.*c', $n, $e)~($e || $e)~"
+            "substr($e, -$n, $n)~length($e)~"
             "($e LIKE $e ESCAPE 'a')~CAST($e AS TEXT)~json_array(json_patch('{}', json_object('k', quote($e))))",
     /* Values near the limit, in one encoding or in both. */
     ['L'] = "printf('%$n00000d%700000d', 1, 2)~replace(printf('%.100000c', '€'), '€', printf('%.$nc', '€'))~"
@@ -56,14 +57,9 @@ static const char *const grammar[128] = {
 /* NOLINTEND(bugprone-suspicious-missing-comma) */
 
 /* The rejections of docs/state-machines.md that this grammar reaches, besides that of an unusable schema. */
-static const char *const listed_rejections[] = {"too big",
-                                                "pattern too complex",
-                                                "SQL logic error",
-                                                "ROLLBACK ends the script",
-                                                "last_insert_rowid() lasts for one proposal",
-                                                "the function sin",
-                                                "the function match",
-                                                "the function MATCH"};
+static const char *const listed_rejections[] = {
+    "too big",          "pattern too complex", "ROLLBACK ends the script", "last_insert_rowid() lasts for one proposal",
+    "the function sin", "the function match",  "the function MATCH"};
 
 static const char *const encodings[] = {"PRAGMA encoding = UTF8", "PRAGMA encoding = UTF16le", "PRAGMA encoding = UTF16be"};
 static const char first_schema[] =
@@ -78,6 +74,8 @@ struct run {
     struct driver driver;
     struct bytes sql;
     int64_t last_rowid; /* As a lasting connection to plain SQLite would have it. */
+    sqlite3 *plain;
+    bool is_exception; /* The script turns foreign keys off in a transaction, which only plain SQLite ignores. */
 };
 
 static void expand(struct run *run, const char *text, int depth) { /* NOLINT(misc-no-recursion) */
@@ -112,12 +110,12 @@ static bool execute(sqlite3 *db, const char *sql) {
     return sqlite3_exec(db, sql, NULL, NULL, NULL) == SQLITE_OK;
 }
 
-static struct run begin_run(int seed, uint32_t level) {
-    struct run run = {seed, 0x9e3779b97f4a7c15 * (uint64_t)(seed + 1), sqlite_driver(), bytes_empty(), 0};
+static struct run begin_run(int seed, uint32_t level, const char *schema) {
+    struct run run = {seed, 0x9e3779b97f4a7c15 * (uint64_t)(seed + 1), sqlite_driver(), bytes_empty(), 0, NULL, false};
     sqlite3 *db = NULL;
     sqlite3_int64 size = 0;
     sqlite3_open(":memory:", &db);
-    ck_assert(execute(db, encodings[seed % 3]) && execute(db, generate(&run, first_schema)));
+    ck_assert(execute(db, encodings[seed % 3]) && execute(db, generate(&run, schema)));
     unsigned char *file = sqlite3_serialize(db, "main", &size, 0);
     ck_assert(driver_restore(&run.driver, (const char *)file, (size_t)size, SIZE_MAX));
     run.driver.machine->raise(run.driver.state, level, 0);
@@ -220,7 +218,7 @@ static char *dump_and_close(sqlite3 *db) {
 /* Level 4 accepts mistakes, as release 0.4.0 did. Its snapshots must load, too, also at level 5. */
 START_TEST(accepted_schema_loads_again) {
     for (uint32_t level = MACHINE_LEVEL_STAMPS; level <= MACHINE_LEVEL_SQL; level++) {
-        struct run run = begin_run(_i, level);
+        struct run run = begin_run(_i, level, first_schema);
         for (int i = 0; i < SCHEMA_COMMANDS; i++) {
             generate(&run, i % 2 == 0 ? "$D" : "$M");
             if (!propose(&run, i % 2 == 0 ? "sql" : "script")) {
@@ -250,9 +248,24 @@ static bool is_listed(const char *error) {
     return found;
 }
 
+static int on_action(void *context, int action, const char *name, const char *value, const char *database,
+                     const char *inside) {
+    struct run *run = context;
+    int is_on = 0;
+    (void)database, (void)inside;
+    if (action == SQLITE_PRAGMA && strcmp(name, "foreign_keys") == 0 && strcmp(value, "OFF") == 0) {
+        sqlite3_db_config(run->plain, SQLITE_DBCONFIG_ENABLE_FKEY, -1, &is_on);
+        run->is_exception |= is_on && !sqlite3_get_autocommit(run->plain);
+    }
+    return SQLITE_OK;
+}
+
 /* A script runs as in a new shell. Other commands are transactions of a lasting connection with foreign keys. */
 static bool run_plainly(struct run *run, sqlite3 *db, const char *member) {
+    run->plain = db;
+    run->is_exception = false;
     if (strcmp(member, "script") == 0) {
+        sqlite3_set_authorizer(db, on_action, run);
         return execute(db, run->sql.data) && sqlite3_get_autocommit(db);
     }
     sqlite3_set_last_insert_rowid(db, run->last_rowid);
@@ -265,6 +278,10 @@ static bool run_plainly(struct run *run, sqlite3 *db, const char *member) {
 static bool compare_command(struct run *run, const char *member, char **dump) {
     sqlite3 *db = open_export(run);
     const bool is_valid = run_plainly(run, db, member);
+    if (run->is_exception) {
+        sqlite3_close(db);
+        return false;
+    }
     const bool is_accepted = propose(run, member);
     require(run, is_valid || !is_accepted, "only plain SQLite fails", sqlite3_errmsg(db));
     char *expected = dump_and_close(db);
@@ -304,7 +321,7 @@ static void compare_query(struct run *run) {
 
 START_TEST(rows_are_those_of_plain_sqlite) {
     static const char *const kinds[][2] = {{"sql", "$C"}, {"script", "$S"}, {"batch", "$B"}};
-    struct run run = begin_run(_i, MACHINE_LEVEL_SQL);
+    struct run run = begin_run(_i, MACHINE_LEVEL_SQL, first_schema);
     char *dump = dump_and_close(open_export(&run));
     int accepted = 0;
     for (int i = 0; i < COMPARED_COMMANDS; i++) {
@@ -318,6 +335,46 @@ START_TEST(rows_are_those_of_plain_sqlite) {
 }
 END_TEST
 
+/* Returns the size of the longest search that still fits into the budget after `script`. A byte takes about one step. */
+static int measure_spare_steps(struct run *run, const char *script) {
+    int spare = 0;
+    for (int bit = 1 << 18; bit > 0; bit /= 2) {
+        char sql[1000];
+        (void)snprintf(sql, sizeof sql,
+                       "%s; SELECT instr(zeroblob(250000), zeroblob(199500)), instr(zeroblob(%d), zeroblob(250)); ROLLBACK",
+                       script, spare + bit);
+        generate(run, sql);
+        ck_assert(!propose(run, "script"));
+        spare += strstr(run->driver.result.data, "ROLLBACK ends") != NULL ? bit : 0;
+    }
+    ck_assert_msg(spare > 0 && spare < 500000, "%s", run->driver.result.data);
+    return spare;
+}
+
+/* One node has erased its free pages and has a warm cache. _i is the mode of auto_vacuum. */
+START_TEST(steps_depend_on_neither_free_pages_nor_caches) {
+    int spare[2];
+    for (int erases = 0; erases < 2; erases++) {
+        char schema[400];
+        (void)snprintf(
+            schema, sizeof schema,
+            "PRAGMA auto_vacuum = %d; PRAGMA secure_delete = %d; CREATE TABLE t (v);"
+            "WITH c(n) AS (SELECT 1 UNION SELECT n + 1 FROM c LIMIT 400) INSERT INTO t SELECT zeroblob(300) FROM c;"
+            "DELETE FROM t",
+            _i, erases);
+        struct run run = begin_run(0, MACHINE_LEVEL_SQL, schema);
+        generate(&run, "SELECT * FROM t");
+        ck_assert(!erases || propose(&run, "sql"));
+        spare[erases] =
+            measure_spare_steps(&run, "CREATE TABLE u (v UNIQUE); SAVEPOINT s; INSERT INTO u VALUES (zeroblob(30000));"
+                                      "DELETE FROM u; ROLLBACK TO s; INSERT INTO t VALUES (zeroblob(50000)); RELEASE s;"
+                                      "INSERT INTO u SELECT * FROM t; DROP TABLE t; PRAGMA integrity_check");
+        end_run(&run);
+    }
+    ck_assert_int_eq(spare[0], spare[1]);
+}
+END_TEST
+
 static int read_variable(const char *name, int otherwise) {
     const char *text = getenv(name);
     return text != NULL ? (int)strtol(text, NULL, 10) : otherwise;
@@ -326,6 +383,7 @@ static int read_variable(const char *name, int otherwise) {
 static void add_tests(TCase *tcase) {
     const int first = read_variable("SQL_SEED", 0);
     const int count = read_variable("SQL_SEEDS", getenv("SQL_SEED") != NULL ? 1 : SEEDS);
+    tcase_add_loop_test(tcase, steps_depend_on_neither_free_pages_nor_caches, 0, 3);
     tcase_add_loop_test(tcase, accepted_schema_loads_again, first, first + count);
     tcase_add_loop_test(tcase, rows_are_those_of_plain_sqlite, first, first + count);
 }

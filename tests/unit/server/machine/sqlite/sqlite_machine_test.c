@@ -497,6 +497,11 @@ START_TEST(first_insert_adds_no_more_than_its_estimate) {
         {"CREATE TRIGGER g INSERT ON t BEGIN UPDATE c SET v = new.v; END", "INSERT INTO t (k) VALUES (2)", false},
         {"SELECT 1", "INSERT INTO t (k) VALUES (2) UNION select NULL FROM c", false},
         {"SELECT 1", "INSERT INTO t VALUES (1, 1) ON CONFLICT DO UPDATE SET k = zeroblob(999000)", false},
+        {"SELECT 1", "INSERT INTO t (k) VALUES (1) ON CONFLICT (k) DO UPDATE SET v = excluded.v", true},
+        {"CREATE TABLE u (k UNIQUE, up REFERENCES u (k) ON UPDATE CASCADE)",
+         "INSERT INTO u VALUES (1, 1) ON CONFLICT DO UPDATE SET k = 2", false},
+        {"CREATE TRIGGER g UPDATE ON t BEGIN UPDATE c SET v = new.v; END",
+         "INSERT INTO t (k) VALUES (1) ON CONFLICT DO UPDATE SET v = excluded.v", false},
         {"SELECT 1", "INSERT INTO t DEFAULT VALUES", false},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {

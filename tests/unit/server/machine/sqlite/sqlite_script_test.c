@@ -48,17 +48,22 @@ static struct driver copy_driver(struct driver *driver) {
 }
 
 START_TEST(foreign_keys_are_off_for_the_rest_of_the_proposal) {
-    static const char *const cases[][2] = {
+    const char *const cases[][2] = {
         {"{\"batch\":[{\"sql\":\"PRAGMA foreign_keys=OFF\"},{\"sql\":\"DELETE FROM customer\"}]}", "[[2]]"},
         {"{\"batch\":[{\"sql\":\"DELETE FROM customer\"},{\"sql\":\"PRAGMA foreign_keys=OFF\"}]}", "[[0]]"},
         {"{\"script\":\"DELETE FROM customer\"}", "[[2]]"},
         {"{\"script\":\"PRAGMA foreign_keys = 1; DELETE FROM customer\"}", "[[0]]"},
         {"{\"script\":\"BEGIN; PRAGMA foreign_keys = ON; DELETE FROM customer; COMMIT\"}", "[[2]]"},
         {"{\"script\":\"PRAGMA foreign_keys = ON; BEGIN; PRAGMA foreign_keys = no; DELETE FROM customer; END\"}", "[[2]]"},
+        {"{\"script\":\"PRAGMA foreign_keys=1; BEGIN; PRAGMA foreign_keys=0; END; DELETE FROM customer\"}", "[[2]]"},
+        {"{\"script\":\"PRAGMA foreign_keys=1; BEGIN; PRAGMA foreign_keys=0; PRAGMA foreign_keys=1; END;"
+         "DELETE FROM customer\"}",
+         _i < MACHINE_LEVEL_SQL ? "[[2]]" : "[[0]]"},
     };
     for (size_t i = 0; i < COUNT_OF(cases); i++) {
         struct driver driver = sqlite_driver();
         run_script(&driver, shop);
+        driver.machine->raise(driver.state, (uint32_t)_i, 0);
         sqlite_done(stamp_with(&driver, 1), cases[i][0]);
         contains(driver_query(&driver, plain("SELECT count(*) FROM invoice")), cases[i][1]);
         contains(reject_sql(&driver, "INSERT INTO invoice VALUES (7)"), "FOREIGN KEY constraint failed");
@@ -377,6 +382,16 @@ START_TEST(rejection_begins_at_level_5) {
 }
 END_TEST
 
+START_TEST(added_column_names_its_rejected_function) {
+    static const char sql[] = "ALTER TABLE customer ADD h AS (sin(id)) NOT NULL";
+    struct driver driver = sqlite_driver();
+    run_script(&driver, shop);
+    raise_to_exact(&driver);
+    contains(reject_sql(&driver, sql), "the function sin may not be used");
+    driver_destroy(&driver);
+}
+END_TEST
+
 START_TEST(older_mistakes_can_be_repaired_one_by_one) {
     struct driver old = sqlite_driver();
     run_script(&old, "CREATE TABLE t (a); CREATE TABLE u (a); INSERT INTO t VALUES (7);"
@@ -406,17 +421,25 @@ START_TEST(costly_generated_columns_load) {
 }
 END_TEST
 
-/* instr is charged 199,000,000 steps, and returns at once. The rest suffices only if the bytes of rows are free. */
-START_TEST(bytes_of_large_rows_count_from_level_5) {
-    static const char *const tables[] = {"CREATE TABLE t AS " ENDLESS "SELECT zeroblob(20000) AS v FROM c LIMIT 60",
-                                         "CREATE TABLE t AS " ENDLESS "SELECT zeroblob(3000) AS v FROM c LIMIT 150"};
-    static const char script[] =
-        "SELECT instr(zeroblob(250000), zeroblob(199000)); SELECT count(*) FROM t a, t b WHERE a.v > b.v";
+/* instr is charged 199,000,000 steps, and returns at once. The rest suffices only if the bytes of values are free. */
+START_TEST(scanned_bytes_count_from_level_5) {
+    static const struct {
+        const char *expression;
+        bool scans;
+    } cases[] = {{"length(a.body)", true},     {"length(b.body)", true},
+                 {"substr(b.body, -1)", true}, {"substring(a.body, 19000, 1)", true},
+                 {"length(b.data)", false},    {"b.n", false}};
+    char script[200];
+    (void)snprintf(script, sizeof script,
+                   "SELECT instr(zeroblob(250000), zeroblob(199000)); SELECT max(%s + a.n) FROM t a, t b",
+                   cases[_i].expression);
     struct driver driver = sqlite_driver();
-    run_script(&driver, tables[_i]);
+    run_script(&driver, "CREATE TABLE t AS " ENDLESS
+                        "SELECT hex(zeroblob(10000)) AS body, zeroblob(20000) AS data, n FROM c LIMIT 90");
     run_script(&driver, script);
     raise_to_exact(&driver);
-    contains(apply_text(&driver, "script", script, MACHINE_REFUSED), "200000000 steps");
+    contains(apply_text(&driver, "script", script, cases[_i].scans ? MACHINE_REFUSED : MACHINE_DONE),
+             cases[_i].scans ? "200000000 steps" : "rows");
     driver_destroy(&driver);
 }
 END_TEST
@@ -437,7 +460,8 @@ static void add_tests(TCase *tcase) {
     if (!sqlite_there()) {
         return;
     }
-    tcase_add_test(tcase, foreign_keys_are_off_for_the_rest_of_the_proposal);
+    tcase_add_loop_test(tcase, foreign_keys_are_off_for_the_rest_of_the_proposal, MACHINE_LEVEL_STAMPS,
+                        MACHINE_LEVEL_SQL + 1);
     tcase_add_loop_test(tcase, script_runs_as_in_the_shell, MACHINE_LEVEL_STAMPS, MACHINE_LEVEL_SQL + 1);
     tcase_add_loop_test(tcase, failed_script_names_the_line_and_changes_nothing, MACHINE_LEVEL_STAMPS,
                         MACHINE_LEVEL_SQL + 1);
@@ -449,9 +473,10 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, deterministic_sql_is_accepted);
     tcase_add_loop_test(tcase, bomb_is_rejected_as_command_and_as_query, 0, COUNT_OF(bombs));
     tcase_add_loop_test(tcase, rejection_begins_at_level_5, 0, COUNT_OF(corrections));
+    tcase_add_test(tcase, added_column_names_its_rejected_function);
     tcase_add_test(tcase, older_mistakes_can_be_repaired_one_by_one);
     tcase_add_loop_test(tcase, costly_generated_columns_load, 0, 2);
-    tcase_add_loop_test(tcase, bytes_of_large_rows_count_from_level_5, 0, 2);
+    tcase_add_loop_test(tcase, scanned_bytes_count_from_level_5, 0, 6);
     tcase_add_test(tcase, committed_pages_of_a_script_count_as_memory);
     tcase_add_test(tcase, nesting_has_a_limit);
     tcase_add_test(tcase, steps_have_a_limit);
