@@ -53,7 +53,7 @@ struct connection {
     bool needs_single;           /* The trial has ended because the command needs ROLE_SINGLE. */
     bool extends_schema;         /* The command has created or altered something. */
     bool has_inserted;           /* The command has inserted a row, or has run an INSERT. */
-    bool adds_writes;            /* The command has tried to create a table, an index or a trigger. */
+    bool adds_writes;            /* The command has tried to create or alter a table, an index or a trigger. */
     bool foreign_keys;           /* The setting for the next statement. */
     bool had_foreign_keys;       /* The script's last setting outside a transaction, which SQLite would have. */
     bool runs_script;            /* BEGIN, COMMIT and savepoints are allowed. */
@@ -64,7 +64,8 @@ struct connection {
     int updated_columns; /* While `inspects` was set, a statement assigned so many, also through foreign keys. */
     uint64_t row_copies; /* The most b-trees that one table has, with its indexes. */
     bool has_triggers;   /* The schema has had a trigger. */
-    bool is_surveyed;    /* `row_copies` and `has_triggers` are current. */
+    bool has_actions;    /* The schema may have had a foreign key with ON UPDATE. */
+    bool is_surveyed;    /* The three members above are current. */
 };
 
 /* False: it cannot be opened; `connection` is then good for connection_close only. */

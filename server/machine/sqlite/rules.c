@@ -206,8 +206,8 @@ static int authorize(void *context, int action, const char *first, const char *s
     if (!connection_spend(connection, NAME_STEPS)) {
         return SQLITE_DENY;
     }
-    connection->adds_writes |=
-        action == SQLITE_CREATE_TABLE || action == SQLITE_CREATE_INDEX || action == SQLITE_CREATE_TRIGGER;
+    connection->adds_writes |= action == SQLITE_CREATE_TABLE || action == SQLITE_CREATE_INDEX ||
+                               action == SQLITE_CREATE_TRIGGER || action == SQLITE_ALTER_TABLE;
     int decision = connection->role != ROLE_UNSTAMPED ? authorize_stamped(connection, action, first, second) : UNDECIDED;
     if (decision != UNDECIDED) {
         return decision;

@@ -59,9 +59,8 @@ static void *create(void) {
     struct state *state = get_memory(sizeof *state);
     state->reader = get_memory(sizeof *state->reader);
     state->image = image_create();
-    bool opens =
-        connection_open(&state->writer, state->image, ROLE_UNSTAMPED, false); /* open_writer relies on this test. */
-    if (!opens || !open_both(state)) {
+    /* open_writer relies on the test of ROLE_UNSTAMPED. */
+    if (!connection_open(&state->writer, state->image, ROLE_UNSTAMPED, false) || !open_both(state)) {
         stop_process("the database cannot be opened");
     }
     return state;
@@ -475,8 +474,7 @@ static bool has_writing_trigger(struct connection *reader, const char *sql) {
 /* Returns true if the statement can write further rows, through a trigger or the action of a foreign key. */
 static bool may_cascade(struct connection *reader, const char *sql) {
     sqlite3_db_config(reader->db, SQLITE_DBCONFIG_ENABLE_FKEY, 0, NULL);
-    (void)has_writing_trigger(reader, sql);
-    const int own_columns = reader->updated_columns;
+    const int own_columns = has_writing_trigger(reader, sql) ? 0 : reader->updated_columns;
     sqlite3_db_config(reader->db, SQLITE_DBCONFIG_ENABLE_FKEY, 1, NULL);
     return has_writing_trigger(reader, sql) || reader->updated_columns > own_columns;
 }
@@ -486,12 +484,14 @@ static int on_table(void *context, int count, char **values, char **names) {
     (void)count, (void)names;
     reader->row_copies = strtoull(values[0], NULL, 10); /* The largest is the last. */
     reader->has_triggers |= values[1][0] == '1';
+    reader->has_actions |= values[2][0] == '1';
     return 0;
 }
 
 /* Surveys the schema if it has changed. Returns false if it has no triggers, so that estimates need not compile. */
 static bool may_have_triggers(struct connection *reader) {
-    static const char sql[] = "SELECT count(*), max(type = 'trigger') IS 1 FROM sqlite_schema GROUP BY tbl_name ORDER BY 1";
+    static const char sql[] = "SELECT count(*), max(type = 'trigger') IS 1, max(sql LIKE '%REFERENCES%UPDATE%') IS 1 "
+                              "FROM sqlite_schema GROUP BY tbl_name ORDER BY 1";
     reader->is_surveyed = reader->is_surveyed || went_well(sqlite3_exec(reader->db, sql, on_table, reader, NULL));
     return reader->has_triggers || !reader->is_surveyed;
 }
@@ -507,8 +507,8 @@ static bool may_grow(const struct state *state, const char *sql) {
  * the cascade of an upsert write more. A match inside a name or string only raises the result. */
 static uint64_t bound_growth(struct connection *reader, const char *sql) {
     if ((!starts_with(sql, "INSERT") && !starts_with(sql, "REPLACE")) || sqlite3_strlike("%SELECT%", sql, 0) == 0 ||
-        (sqlite3_strlike("%CONFLICT%UPDATE%", sql, 0) == 0 && may_cascade(reader, sql)) ||
-        (may_have_triggers(reader) && has_writing_trigger(reader, sql))) {
+        (may_have_triggers(reader) && has_writing_trigger(reader, sql)) ||
+        (reader->has_actions && sqlite3_strlike("%CONFLICT%UPDATE%", sql, 0) == 0 && may_cascade(reader, sql))) {
         return BUDGET_BYTES;
     }
     uint64_t bytes = 0;
