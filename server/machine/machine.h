@@ -128,7 +128,7 @@ enum {
                                * putexpiring and deleteprefix. `hashmap`: add, and delete by prefix. */
     MACHINE_LEVEL_LEASES = 4, /* `etcd`: lease IDs that no client can compute. */
     MACHINE_LEVEL_STAMPS = 4, /* Commands carry a stamp. `sqlite`: scripts, time, randomness and higher limits. */
-    MACHINE_LEVEL_SQL = 5,    /* `sqlite`: real transactions in scripts, checked schemas, and a cost for large rows. */
+    MACHINE_LEVEL_SQL = 5,    /* `sqlite`: real transactions in scripts, checked schemas, and a cost for long texts. */
     MACHINE_LEVEL_SORTS = 5   /* `etcd`: a txn may sort more keys. */
 };
 

@@ -136,6 +136,20 @@ static void call_length(sqlite3_context *context, int count, sqlite3_value **val
     }
 }
 
+/* NOCASE, with a charge for each block that is equal. A collation cannot fail, so the next step does. */
+static int compare_nocase(void *context, int left_size, const void *left, int right_size, const void *right) {
+    const int size = left_size < right_size ? left_size : right_size;
+    (void)context;
+    for (int at = 0;; at += COUNTED_BYTES_PER_STEP) {
+        const int block = size - at < COUNTED_BYTES_PER_STEP ? size - at : COUNTED_BYTES_PER_STEP;
+        const int order = block > 0 ? sqlite3_strnicmp((const char *)left + at, (const char *)right + at, block) : 0;
+        if (order != 0 || at + block == size || memchr((const char *)left + at, '\0', (size_t)block) != NULL) {
+            (void)budget_charge(at / COUNTED_BYTES_PER_STEP, 0);
+            return order != 0 ? order : left_size - right_size;
+        }
+    }
+}
+
 /* A conversion makes as many digits as the format or an argument requests, and may discard them.
  * Without a stamp, long numbers are cut short, and each star counts as the largest argument. */
 static void call_format(sqlite3_context *context, int count, sqlite3_value **values) {
@@ -231,7 +245,8 @@ bool functions_install(struct connection *connection) {
     const bool lacks_newer = !is_stamped || (connection->is_exact && sqlite3_libversion_number() < 3041000);
     /* A query has a deadline, and stores no wrong rowid. */
     const bool is_exact_writer = connection->is_exact && connection->role != ROLE_READER;
-    int code = SQLITE_OK;
+    int code =
+        is_exact_writer ? sqlite3_create_collation(connection->db, "NOCASE", SQLITE_UTF8, NULL, compare_nocase) : SQLITE_OK;
     for (size_t i = 0; i < sizeof functions / sizeof functions[0] && code == SQLITE_OK; i++) {
         const char *name = functions[i].name;
         /* Only SQLite's own date functions keep 'now' out of indexes, checks and generated columns. */

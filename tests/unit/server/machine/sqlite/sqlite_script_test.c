@@ -426,9 +426,13 @@ START_TEST(scanned_bytes_count_from_level_5) {
     static const struct {
         const char *expression;
         bool scans;
-    } cases[] = {{"length(a.body)", true},     {"length(b.body)", true},
-                 {"substr(b.body, -1)", true}, {"substring(a.body, 19000, 1)", true},
-                 {"length(b.data)", false},    {"b.n", false}};
+    } cases[] = {{"length(a.body)", true},
+                 {"length(b.body)", true},
+                 {"substr(b.body, -1)", true},
+                 {"substring(a.body, 19000, 1)", true},
+                 {"length(b.data)", false},
+                 {"b.n", false},
+                 {"(a.body < b.body COLLATE NOCASE)", true}};
     char script[200];
     (void)snprintf(script, sizeof script,
                    "SELECT instr(zeroblob(250000), zeroblob(199000)); SELECT max(%s + a.n) FROM t a, t b",
@@ -440,6 +444,18 @@ START_TEST(scanned_bytes_count_from_level_5) {
     raise_to_exact(&driver);
     contains(apply_text(&driver, "script", script, cases[_i].scans ? MACHINE_REFUSED : MACHINE_DONE),
              cases[_i].scans ? "200000000 steps" : "rows");
+    driver_destroy(&driver);
+}
+END_TEST
+
+/* Queries use SQLite's own collation. The texts differ around the end of a block, also after a NUL. */
+START_TEST(nocase_of_commands_sorts_like_that_of_queries) {
+    struct driver driver = sqlite_driver();
+    raise_to_exact(&driver);
+    run_script(&driver, "CREATE TABLE t AS " ENDLESS "SELECT printf('%.*c', 61 + n % 5, iif(n % 2, 'x', 'X')) || "
+                        "char(n % 3 * 97, 64 + n % 7, 95 + n % 11) AS a FROM c LIMIT 120; INSERT INTO t VALUES ('');"
+                        "CREATE TABLE pairs AS SELECT t.a, u.a AS b, t.a < u.a COLLATE NOCASE AS is_less FROM t, t u");
+    contains(driver_query(&driver, plain("SELECT sum(is_less = (a < b COLLATE NOCASE)) FROM pairs")), "[[14641]]");
     driver_destroy(&driver);
 }
 END_TEST
@@ -476,7 +492,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, added_column_names_its_rejected_function);
     tcase_add_test(tcase, older_mistakes_can_be_repaired_one_by_one);
     tcase_add_loop_test(tcase, costly_generated_columns_load, 0, 2);
-    tcase_add_loop_test(tcase, scanned_bytes_count_from_level_5, 0, 6);
+    tcase_add_loop_test(tcase, scanned_bytes_count_from_level_5, 0, 7);
+    tcase_add_test(tcase, nocase_of_commands_sorts_like_that_of_queries);
     tcase_add_test(tcase, committed_pages_of_a_script_count_as_memory);
     tcase_add_test(tcase, nesting_has_a_limit);
     tcase_add_test(tcase, steps_have_a_limit);
