@@ -64,8 +64,8 @@ class RovingWriter(threading.Thread):
 
 
 class MembershipTest(ClusterTest):
-    def begin(self, count=1):
-        self.group = self.cluster(count, heartbeat=HEARTBEAT, election=ELECTION).start()
+    def begin(self, count=1, election=ELECTION):
+        self.group = self.cluster(count, heartbeat=HEARTBEAT, election=election).start()
         return self.group
 
     def newcomer(self, number, *extra, listed=True):
@@ -222,7 +222,7 @@ class MembershipTest(ClusterTest):
     # -- Refusals --
 
     def test_changes_that_cannot_be_are_told_why(self):
-        group = self.begin(3)
+        group = self.begin(3, election="1s")  # The leader must stay the same, also on a busy machine.
         leader, follower = group.leader(), group.followers()[0]
         index = follower.ask("GET", "/v1/members").json()["index"]
         answer = self.add(follower, leader)  # It is there.
@@ -244,7 +244,7 @@ class MembershipTest(ClusterTest):
         group.followers()[1].kill()
         silent = [node for node in group.nodes[:3] if node.process is None][0]
         wait_for(lambda: next(peer for peer in leader.status()["peers"] if peer["id"] == silent.number)["last_contact_ms"]
-                 > 400, "the dead one is silent")  # It counts as heard for an election time-out.
+                 > 1100, "the dead one is silent")  # It counts as heard for an election time-out.
         self.assert_problem(self.remove(leader, follower.number), 409, "conflict", "rejected", f"silent: {silent.number}")
         self.assertEqual(self.voters(leader), [1, 2, 3])
 

@@ -392,7 +392,7 @@ START_TEST(a_prefix_stays_in_the_path_if_its_last_slash_arrives) {
     fake_answer(&fakes[0], statuses[_i], LEADS, "{}");
     fake_answer(&fakes[0], 200, LEADS, "{}");
     ck_assert_int_eq(call("DELETE", "/v1/kv/a%2F?prefix", false)->outcome, RAFTCLIENT_DONE);
-    ck_assert(fake_asked(&fakes[0], 0, "GET /v1/whoami/?", ""));
+    ck_assert(fake_asked(&fakes[0], 0, "GET /v1/whoami/ ", ""));
     ck_assert(fake_asked(&fakes[0], 1, _i == 0 ? "DELETE /v1/kv/a/?prefix " : "DELETE /v1/kv/?key=a%2F&prefix ", ""));
     end();
 }
@@ -404,7 +404,7 @@ START_TEST(an_old_node_gets_no_prefix_without_its_last_slash) {
     fake_problem(&fakes[0], 400, "bad_request", "rejected", LEADS);
     fake_answer(&fakes[0], 200, LEADS, "{}");
     is_problem(call("DELETE", "/v1/kv/a%2F?prefix", false), RAFTCLIENT_UNAVAILABLE, "unreachable");
-    ck_assert(fake_asked(&fakes[0], 2, "GET /v1/whoami%2F?", ""));
+    ck_assert(fake_asked(&fakes[0], 2, "GET /v1/whoami%2F ", ""));
     ck_assert_uint_eq(fake_request_count(&fakes[0]), 3);
     end();
 }
