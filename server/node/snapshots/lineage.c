@@ -154,6 +154,13 @@ bool lineage_lacks_state(const struct node *node) {
     return node->state_differs->is_suspended && node->applier.applied.index < node->lineage->reached && has_changed(node);
 }
 
+bool lineage_forbids_leading(const struct node *node) {
+    /* It would hand leadership straight back to the node that is about to send its state. */
+    bool awaits_leader = node->state_differs->is_suspended && node_leader(node) != 0 &&
+                         node->lineage->offered_term == raft_current_term(node->core);
+    return awaits_leader || lineage_lacks_state(node) || node->lineage->has_drifted;
+}
+
 /* Returns true if this node's results up to the report's index are known to differ from the leader's. */
 static bool contradicts(const struct node *node, struct state_hash_report report) {
     struct state_hash_report own = {node->applier.applied.index, node->applier.hash.chain};

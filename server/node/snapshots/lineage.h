@@ -40,6 +40,8 @@ void lineage_truncate(struct node *node, raft_index next);
 
 /* Returns true if the node is suspended, and its state lacks commands that it may have applied before. */
 bool lineage_lacks_state(const struct node *node);
+/* Returns true if the node should leave leadership to one with a better state. */
+bool lineage_forbids_leading(const struct node *node);
 /* These fill in an AppendEntries request, and a response after state_differs_complete_answer. */
 void lineage_complete_request(const struct node *node, struct message_request *request);
 void lineage_complete_response(const struct node *node, struct message_answer *response);

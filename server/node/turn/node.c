@@ -246,8 +246,7 @@ static bool is_too_slow(const struct node *node) {
 }
 
 static bool must_not_lead(const struct node *node) {
-    bool ill =
-        node->state_differs->since != 0 || lineage_lacks_state(node) || node->lineage->has_drifted || is_too_slow(node);
+    bool ill = node->state_differs->since != 0 || lineage_forbids_leading(node) || is_too_slow(node);
     return disk_forbids_leading(node) || node->own_membership.retired ||
            (ill && !is_last_resort(node) && !leaderless_is_moving_leader(node));
 }
