@@ -368,7 +368,7 @@ void answer_reject(struct request *request, enum problem_code code, const char *
     answer_problem(request, &problem);
 }
 
-/* Returns advice if a text that stops being JSON at `offset` looks like a form, or else "". */
+/* Returns advice if a text that stops being JSON at `offset` resembles a form, or else "". */
 static const char *explain_form(struct json_span text, size_t offset) {
     if (text.size > 2 && memcmp(text.data, "--", 2) == 0) {
         return "; send a file as the whole body, not in a form: curl --data-binary @FILE, not -F";
