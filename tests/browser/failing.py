@@ -158,7 +158,7 @@ class FailingClients(PageCase):
         self.wait_for_words("#nodes", "silent for")
         self.cluster.start(other)
         self.wait_for_verdict("^3 of 3 nodes up")
-        wait_for(lambda: f"node {other} started after" in self.browser.text("#time-list"), PATIENCE, "the record of the new process")
+        wait_for(lambda: self.browser.text("#time-list").count(f"node {other} started") > 1, PATIENCE, "the record of the new process")
         self.let_draw()
         self.assertEqual((True, ""), (has_requests(), self.browser.text("#glance-rate .gaps")))
         self.open_page(place="#/")
