@@ -4,7 +4,7 @@
 #include "api/http/route.h"
 #include "server/base/duration.h"
 #include "server/base/memory.h"
-#include "server/machine/etcd/codec/base64.h"
+#include "server/json/base64.h"
 #include "server/machine/hashmap/hashmap.h"
 
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #include "api/kv/dialect.h"
 
 #include "server/base/memory.h"
-#include "server/machine/etcd/codec/base64.h"
+#include "server/json/base64.h"
 #include "server/machine/etcd/request.h"
 #include "server/machine/etcd/txn_check.h"
 

@@ -1,7 +1,7 @@
 #include "api/permission/key_text.h"
 
+#include "server/json/base64.h"
 #include "server/json/utf8.h"
-#include "server/machine/etcd/codec/base64.h"
 
 #include <stdio.h>
 #include <string.h>

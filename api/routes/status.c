@@ -5,7 +5,7 @@
 #include "api/routes/member_list.h"
 #include "api/routes/snapshot.h"
 
-#include "server/machine/etcd/codec/base64.h"
+#include "server/json/base64.h"
 #include "server/machine/prefixes.h"
 #include "server/machine/registry.h"
 #include "server/base/now.h"

@@ -4,11 +4,11 @@
  * The scalar code takes over wherever the vector code stops, which would hide a valid block that is rejected. So valid
  * input must also be consumed almost to its end. tests/vector runs the same checks on generated input. */
 #include "server/base/memory.h"
+#include "server/json/base64.h"
 #include "server/json/base64_groups.h"
 #include "server/json/span.h"
 #include "server/json/utf8.h"
 #include "server/json/vector.h"
-#include "server/machine/etcd/codec/base64.h"
 #include "storage/crc32c.h"
 
 #include <stdio.h>

@@ -11,7 +11,7 @@ unit-vector: $(vector_test)
 	@tests/run-units $^
 
 # Linked statically from the few sources that it needs, so that no library for arm64 has to be installed.
-neon_sources := $(vector_test_sources) server/base/memory.c storage/crc32c.c server/machine/etcd/codec/base64.c \
+neon_sources := $(vector_test_sources) server/base/memory.c storage/crc32c.c \
     $(filter-out %/equal.c %/reason.c,$(json_sources))
 build/neon/vector_test: $(neon_sources) $(wildcard server/json/*.h) | $(SETUP)-neon
 	@mkdir -p $(@D)

@@ -1,9 +1,9 @@
 #include "api/raftctl/keys/batch.h"
 
 #include "server/base/memory.h"
+#include "server/json/base64.h"
 #include "server/json/utf8.h"
 #include "server/machine/btree/cow_tree.h"
-#include "server/machine/etcd/codec/base64.h"
 #include "server/machine/etcd/lease_id.h"
 #include "server/machine/etcd/store.h"
 #include "server/machine/etcd/txn_check.h"

@@ -1,8 +1,8 @@
 #include "api/raftctl/keys/entry.h"
 
 #include "server/base/memory.h"
+#include "server/json/base64.h"
 #include "server/json/utf8.h"
-#include "server/machine/etcd/codec/base64.h"
 
 #include <inttypes.h>
 #include <stdio.h>

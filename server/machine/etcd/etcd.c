@@ -5,7 +5,7 @@
  * the state is a result too: {"error":TEXT,"code":N}, with a gRPC status code. */
 #include "server/machine/etcd/etcd.h"
 
-#include "server/machine/etcd/codec/base64.h"
+#include "server/json/base64.h"
 #include "server/machine/etcd/events.h"
 #include "server/machine/etcd/lease_id.h"
 #include "server/machine/etcd/limits.h"

@@ -2,7 +2,7 @@
 
 #include "server/base/fatal_message.h"
 #include "server/base/fnv.h"
-#include "server/machine/etcd/codec/base64.h"
+#include "server/json/base64.h"
 #include "server/machine/etcd/request.h"
 
 #include <endian.h>

@@ -1,6 +1,6 @@
 #include "server/machine/etcd/reply.h"
 
-#include "server/machine/etcd/codec/base64.h"
+#include "server/json/base64.h"
 #include "server/machine/etcd/store.h"
 
 #include <string.h>

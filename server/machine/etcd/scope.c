@@ -1,7 +1,7 @@
 #include "server/machine/etcd/scope.h"
 
+#include "server/json/base64.h"
 #include "server/machine/btree/cow_cursor.h"
-#include "server/machine/etcd/codec/base64.h"
 #include "server/machine/etcd/lease_id.h"
 
 #include <inttypes.h>

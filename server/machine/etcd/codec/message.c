@@ -3,8 +3,8 @@
 #include "server/base/fail.h"
 #include "server/base/memory.h"
 #include "server/base/text.h"
+#include "server/json/base64.h"
 #include "server/json/span.h"
-#include "server/machine/etcd/codec/base64.h"
 
 #include <assert.h>
 #include <inttypes.h>

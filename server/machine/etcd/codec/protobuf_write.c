@@ -1,7 +1,7 @@
 #include "server/machine/etcd/codec/protobuf.h"
 
 #include "server/base/memory.h"
-#include "server/machine/etcd/codec/base64.h"
+#include "server/json/base64.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
  * values that are likely to match the state. */
 #include "tests/unit/server/machine/properties/etcd_messages.h"
 
-#include "server/machine/etcd/codec/base64.h"
+#include "server/json/base64.h"
 #include "server/machine/etcd/txn_check.h"
 
 #include <ctype.h>

@@ -1,7 +1,7 @@
 #include "tests/unit/server/machine/properties/keys.h"
 
+#include "server/json/base64.h"
 #include "server/machine/btree/cow_cursor.h"
-#include "server/machine/etcd/codec/base64.h"
 #include "server/machine/etcd/scope.h"
 #include "server/machine/key_source.h"
 #include "tests/unit/server/machine/driver.h"

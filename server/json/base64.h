@@ -1,7 +1,7 @@
 /* Base64 for keys and values in JSON: the standard alphabet, with padding. The decoder accepts the same input and reports
  * the same error offsets as Go's encoding/base64, which etcd uses. In particular, it skips line breaks. */
-#ifndef RAFTD_MACHINE_ETCD_BASE64_H
-#define RAFTD_MACHINE_ETCD_BASE64_H
+#ifndef RAFTD_JSON_BASE64_H
+#define RAFTD_JSON_BASE64_H
 
 #include "server/json/json.h"
 

@@ -1,4 +1,4 @@
-#include "server/machine/etcd/codec/base64.h"
+#include "server/json/base64.h"
 
 #include "server/json/base64_groups.h"
 #include "server/json/write.h"
