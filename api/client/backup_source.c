@@ -4,6 +4,7 @@
 #include "api/client/clock.h"
 #include "api/client/learn.h"
 #include "api/client/nodes.h"
+#include "server/base/min_max.h"
 
 #include <string.h>
 
@@ -63,7 +64,7 @@ static const struct raftclient_answer *try_node(struct search *search, struct no
     nodes_answered(&search->nodes, node, response->node, response->leader);
     candidate.index = response->index;
     if (strcmp(response->code, "session_expired") == 0) {
-        search->confirmed_index = response->index < search->confirmed_index ? response->index : search->confirmed_index;
+        search->confirmed_index = MIN(response->index, search->confirmed_index);
         response = send_request(search, *search->request, candidate.url);
         if (is_final(search, response)) {
             return response;
@@ -122,7 +123,7 @@ const struct raftclient_answer *backup_source_download(struct raftclient *client
                                                        struct backup_source *out_source) {
     struct search search = {.client = client,
                             .request = request,
-                            .probe_ms = timeout_ms < PROBE_MS ? timeout_ms : PROBE_MS,
+                            .probe_ms = MIN(timeout_ms, PROBE_MS),
                             .left_ms = timeout_ms,
                             .confirmed_index = UINT64_MAX};
     char error[1]; /* raftclient_create has accepted the URLs. */

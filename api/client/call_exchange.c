@@ -3,6 +3,7 @@
 #include "api/client/clock.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -18,8 +19,8 @@ enum { GRACE_MS = 500, GRACE_DIVISOR = 10, ATTEMPT_MAX_MS = 60000 };
 /* Returns the timeout to send to the node: `left_ms` minus a margin for the response to arrive, but at most
  * ATTEMPT_MAX_MS. */
 static uint32_t node_timeout_ms(uint64_t left_ms) {
-    uint64_t grace = left_ms / GRACE_DIVISOR < GRACE_MS ? left_ms / GRACE_DIVISOR : GRACE_MS;
-    uint64_t timeout_ms = left_ms - grace < ATTEMPT_MAX_MS ? left_ms - grace : ATTEMPT_MAX_MS;
+    uint64_t grace = MIN(left_ms / GRACE_DIVISOR, GRACE_MS);
+    uint64_t timeout_ms = MIN(left_ms - grace, ATTEMPT_MAX_MS);
     return timeout_ms > 0 ? (uint32_t)timeout_ms : 1;
 }
 

@@ -2,6 +2,7 @@
 
 #include "api/grpc/grpc.h"
 #include "api/permission/permission.h"
+#include "server/base/min_max.h"
 #include "server/machine/etcd/etcd.h"
 #include "server/machine/etcd/scope.h"
 #include "server/machine/etcd/service_request.h"
@@ -127,7 +128,7 @@ struct etcd_header gateway_header(const struct api *api, uint64_t revision) {
     struct gateway *gateway = api->extension_state;
     struct node_brief brief;
     api_brief(api, &brief);
-    gateway->served_revision = revision > gateway->served_revision ? revision : gateway->served_revision;
+    gateway->served_revision = MAX(revision, gateway->served_revision);
     return (struct etcd_header){.cluster_id = cluster_number(&brief),
                                 .member_id = brief.id,
                                 .revision = (int64_t)revision,

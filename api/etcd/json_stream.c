@@ -8,6 +8,7 @@
 #include "api/routes/event_stream.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/base/work.h"
 
 #include <assert.h>
@@ -99,7 +100,7 @@ static ssize_t read_output(struct request *request, char *buffer, size_t capacit
         return stream->ended ? HTTP_STREAM_END : 0;
     }
     const char *at = stream->out.data + stream->sent;
-    size = size < capacity ? size : capacity;
+    size = MIN(size, capacity);
     const char *end = memchr(at, '\n', size); /* One message is one chunk. */
     size = end != NULL ? (size_t)(end - at) + 1 : size;
     memcpy(buffer, at, size);

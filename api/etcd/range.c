@@ -2,6 +2,7 @@
 #include "api/etcd/internal.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/machine/etcd/scope.h"
 
 #include <stdlib.h>
@@ -29,7 +30,7 @@ static void keep_listing(struct gateway_call *call, struct gateway_listing *list
         node_hold_history(listing->hold, memory.history_bytes);
     }
     const size_t reserved = listing->sort_charge.bytes;
-    memory.own_bytes = memory.own_bytes > reserved ? memory.own_bytes : reserved;
+    memory.own_bytes = MAX(memory.own_bytes, reserved);
     node_charge_hold(listing->hold, call->pending.client, memory.own_bytes - reserved, memory.shared_bytes);
     if (call->rpc != NULL) {
         call->rpc->held_bytes = memory.own_bytes + (memory.shared_bytes != SIZE_MAX ? memory.shared_bytes : 0);
@@ -178,7 +179,7 @@ static void measure_response(struct gateway_call *call) {
         size_t size;
         struct etcd_range_response batch = read_batch(read, pairs, &size);
         struct protobuf_writer counter = {.count_only = true};
-        read->largest_bytes = size > read->largest_bytes ? size : read->largest_bytes;
+        read->largest_bytes = MAX(size, read->largest_bytes);
         if (!call->method->streams) {
             if (read->chunks.left == 0 && size <= read->batch_bytes && !etcd_listing_has_next(read->listing.pairs) &&
                 !postpone_read(call, size)) {

@@ -2,6 +2,7 @@
 #include "api/etcd/internal.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -87,17 +88,17 @@ static void fail_call(struct gateway_call *call, const struct gateway_error *err
 size_t gateway_read_chunks(void *context, char *bytes, size_t capacity) {
     struct gateway_chunks *chunks = context;
     struct protobuf_writer *writer = &chunks->writer;
-    capacity = capacity < chunks->left ? capacity : chunks->left;
+    capacity = MIN(capacity, chunks->left);
     chunks->left -= capacity;
     for (size_t size = 0; size < capacity;) {
         if (chunks->sent == writer->size) {
             chunks->sent = writer->size = 0;
             chunks->write_next(context, writer);
             assert(writer->size > 0);
-            charge_set(&chunks->charge, writer->size > chunks->charge.bytes ? writer->size : chunks->charge.bytes);
+            charge_set(&chunks->charge, MAX(writer->size, chunks->charge.bytes));
         }
         size_t left = writer->size - chunks->sent;
-        size_t part = left < capacity - size ? left : capacity - size;
+        size_t part = MIN(left, capacity - size);
         memcpy(bytes + size, writer->data + writer->capacity - left, part);
         chunks->sent += part;
         size += part;

@@ -3,6 +3,7 @@
 #include "api/etcd/internal.h"
 
 #include "api/routes/snapshot.h"
+#include "server/base/min_max.h"
 #include "server/etcd_backup/export.h"
 #include "server/etcd_backup/records.h"
 
@@ -32,7 +33,7 @@ struct backup {
 
 /* Limits a charge, because one download must be possible however many keys the quota allows. */
 static uint64_t limit_charge(const struct api *api, uint64_t bytes) {
-    return bytes < api->account.size / 2 ? bytes : api->account.size / 2;
+    return MIN(bytes, api->account.size / 2);
 }
 
 static void free_backup(struct backup *backup) {

@@ -10,6 +10,7 @@
 #include "api/grpc/internal.h"
 
 #include "api/grpc/outcome.h"
+#include "server/base/min_max.h"
 
 #include <string.h>
 
@@ -33,7 +34,7 @@ void grpc_connection_drain(struct grpc_connection *connection, enum grpc_drain_s
     if (drain->wanted == GRPC_DRAIN_NONE) {
         drain->reason = reason;
     }
-    drain->wanted = step > drain->wanted ? step : drain->wanted;
+    drain->wanted = MAX(step, drain->wanted);
     grpc_connection_wake(connection);
 }
 
@@ -108,7 +109,7 @@ void grpc_connection_reset_refused(struct grpc_connection *connection) {
 
 static uint64_t make_fingerprint(const struct grpc_method *method, const char *bytes, size_t size) {
     uint64_t words[2 * FINGERPRINT_BYTES / sizeof(uint64_t)] = {0};
-    size_t part = size < FINGERPRINT_BYTES ? size : FINGERPRINT_BYTES;
+    size_t part = MIN(size, FINGERPRINT_BYTES);
     memcpy(mempcpy(words, bytes, part), bytes + size - part, part);
     uint64_t hash = (uintptr_t)method ^ size << 32;
     for (size_t i = 0; i * sizeof *words < 2 * part; i++) {

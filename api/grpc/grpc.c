@@ -9,6 +9,7 @@
 #include "server/base/fatal_message.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/base/now.h"
 #include "server/base/work.h"
 
@@ -55,7 +56,7 @@ static void unschedule_connection(struct grpc_connection *connection) {
 }
 
 void grpc_schedule_sweep(struct grpc *grpc, uint64_t at_ms) {
-    grpc->next_sweep_ms = at_ms < grpc->next_sweep_ms ? at_ms : grpc->next_sweep_ms;
+    grpc->next_sweep_ms = MIN(at_ms, grpc->next_sweep_ms);
 }
 
 static void destroy_connection(struct grpc_connection *connection) {
@@ -249,7 +250,7 @@ static bool is_held(struct grpc_connection *connection) {
         uint64_t outage_ms = grpc_failover_delay_ms(grpc);
         uint64_t certificate_ms = grpc_connection_check_certificate(connection);
         connection->delayed = outage_ms > 0;
-        connection->release_ms = grpc->api->now_ms + (outage_ms > certificate_ms ? outage_ms : certificate_ms);
+        connection->release_ms = grpc->api->now_ms + MAX(outage_ms, certificate_ms);
     }
     connection->released = grpc->stopping || (!grpc->draining && grpc->api->now_ms >= connection->release_ms);
     if (!connection->released && !grpc->draining) {
@@ -322,7 +323,7 @@ static uint64_t sweep_connection(struct grpc_connection *connection, uint64_t no
     uint64_t next = grpc_connection_sweep_drain(connection, now_ms);
     for (struct grpc_stream *stream = connection->streams; stream != NULL; stream = stream->next) {
         uint64_t due = grpc_stream_sweep(stream, now_ms);
-        next = due < next ? due : next;
+        next = MIN(due, next);
     }
     if (next_deadline_ms(connection) <= now_ms) {
         bool needs_ping = !connection->closing && connection->established && connection->header_ms == 0 &&
@@ -337,7 +338,7 @@ static uint64_t sweep_connection(struct grpc_connection *connection, uint64_t no
         grpc_connection_wake(connection);
     }
     uint64_t due = next_deadline_ms(connection);
-    return due < next ? due : next;
+    return MIN(due, next);
 }
 
 static void sweep_deadlines(struct grpc *grpc) {
@@ -351,7 +352,7 @@ static void sweep_deadlines(struct grpc *grpc) {
     for (struct grpc_connection *connection = grpc->connections; connection != NULL; connection = following) {
         following = connection->next;
         uint64_t due = sweep_connection(connection, now_ms);
-        next = due < next ? due : next;
+        next = MIN(due, next);
     }
     grpc_schedule_sweep(grpc, next);
     if (grpc->next_sweep_ms < now_ms + SWEEP_MS) {

@@ -1,5 +1,6 @@
 /* Parses the request headers of a call, one field at a time as HPACK decodes them. */
 #include "api/grpc/internal.h"
+#include "server/base/min_max.h"
 #include "server/base/text.h"
 
 #include <string.h>
@@ -38,7 +39,7 @@ bool grpc_parse_timeout(const char *text, size_t size, uint64_t *out_ms) {
 }
 
 static void store_token(struct grpc_headers *headers, const char *value, size_t size) {
-    size_t kept = size < sizeof headers->token ? size : sizeof headers->token; /* A truncated token matches none. */
+    size_t kept = MIN(size, sizeof headers->token); /* A truncated token matches none. */
     memcpy(headers->token, value, kept);
     headers->authorization.text = headers->token;
     headers->authorization.size = kept;
@@ -63,7 +64,7 @@ bool grpc_headers_add(struct grpc_headers *headers, const char *name, size_t nam
         return false;
     }
     if (text_equals(name, name_size, ":path")) {
-        memcpy(headers->path, value, value_size < GRPC_PATH_MAX ? value_size : GRPC_PATH_MAX);
+        memcpy(headers->path, value, MIN(value_size, GRPC_PATH_MAX));
         headers->path_size = value_size;
     } else if (text_equals(name, name_size, ":authority")) {
         store_authority(headers, value, value_size);

@@ -10,6 +10,7 @@
 #include "api/http/write_fields.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/base/text.h"
 
 #include <stdio.h>
@@ -41,7 +42,7 @@ static ssize_t read_body(struct grpc_http_stream *http, char *buffer, size_t cap
         return *out_ended ? 0 : size;
     }
     size_t left = http->size - http->sent;
-    ssize_t size = (ssize_t)(left < capacity ? left : capacity);
+    ssize_t size = (ssize_t)MIN(left, capacity);
     if (http->source.read != NULL) {
         size = http->source.read(http->source.context, http->sent, buffer, (size_t)size);
     } else {

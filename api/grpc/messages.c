@@ -3,6 +3,7 @@
 #include "api/grpc/internal.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,7 +37,7 @@ static bool is_between_messages(const struct grpc_incoming *incoming) {
 
 static bool read_prefix(struct grpc_incoming *incoming, const char **inout_bytes, size_t *inout_size) {
     size_t missing = sizeof incoming->prefix - incoming->prefix_size;
-    size_t taken = *inout_size < missing ? *inout_size : missing;
+    size_t taken = MIN(*inout_size, missing);
     memcpy(incoming->prefix + incoming->prefix_size, *inout_bytes, taken);
     incoming->prefix_size += taken;
     *inout_bytes += taken;
@@ -75,7 +76,7 @@ enum grpc_incoming_result grpc_incoming_next(struct grpc_incoming *incoming, str
         return GRPC_INCOMING_TOO_LARGE;
     }
     size_t missing = length - incoming->size;
-    size_t taken = *inout_size < missing ? *inout_size : missing;
+    size_t taken = MIN(*inout_size, missing);
     const char *bytes = *inout_bytes;
     *inout_bytes += taken;
     *inout_size -= taken;

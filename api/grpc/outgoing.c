@@ -2,6 +2,7 @@
 #include "api/grpc/internal.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 
 #include <assert.h>
 #include <malloc.h>
@@ -78,7 +79,7 @@ static ssize_t on_read_data(nghttp2_session *session, int32_t id, uint8_t *buffe
         *out_flags |= NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
         submit_trailers(stream);
     }
-    return (ssize_t)(stream->unsent < capacity ? stream->unsent : capacity);
+    return (ssize_t)MIN(stream->unsent, capacity);
 }
 
 /* Starts or resumes the response in nghttp2, and wakes the connection. */
@@ -195,12 +196,12 @@ void grpc_stream_drop_output(struct grpc_stream *stream) {
 static size_t write_some(struct grpc_outgoing *message, char *bytes, size_t capacity) {
     if (message->sent < PREFIX_BYTES) {
         size_t left = PREFIX_BYTES - message->sent;
-        size_t size = left < capacity ? left : capacity;
+        size_t size = MIN(left, capacity);
         memcpy(bytes, message->prefix + message->sent, size);
         return size;
     }
     size_t left = framed_size(message) - message->sent;
-    size_t size = left < capacity ? left : capacity;
+    size_t size = MIN(left, capacity);
     if (message->source.read != NULL) {
         size = message->source.read(message->source.context, bytes, size);
         assert(size > 0 && size <= left);
@@ -241,7 +242,7 @@ static ssize_t on_read_non_grpc_text(nghttp2_session *session, int32_t id, uint8
     (void)id;
     (void)source;
     (void)context;
-    size_t size = sizeof non_grpc_text - 1 < capacity ? sizeof non_grpc_text - 1 : capacity;
+    size_t size = MIN(sizeof non_grpc_text - 1, capacity);
     memcpy(buffer, non_grpc_text, size);
     *out_flags |= NGHTTP2_DATA_FLAG_EOF;
     return (ssize_t)size;

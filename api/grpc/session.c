@@ -1,6 +1,8 @@
 /* The callbacks that libnghttp2 invokes while it reads and writes frames. None of them may free the connection. */
 #include "api/grpc/internal.h"
 
+#include "server/base/min_max.h"
+
 #include <string.h>
 
 static struct grpc_stream *find_stream(nghttp2_session *session, int32_t id) {
@@ -126,7 +128,7 @@ static ssize_t on_send(nghttp2_session *session, const uint8_t *bytes, size_t si
         return NGHTTP2_ERR_WOULDBLOCK;
     }
     size_t space = sizeof grpc->output - grpc->output_size;
-    size_t taken = size < space ? size : space;
+    size_t taken = MIN(size, space);
     memcpy(grpc->output + grpc->output_size, bytes, taken);
     grpc->output_size += taken;
     return (ssize_t)taken;

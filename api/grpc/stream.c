@@ -8,6 +8,7 @@
 
 #include "server/base/list.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -144,7 +145,7 @@ void grpc_stream_recheck_access(struct grpc_stream *stream) {
 
 static void reject_unknown_method(struct grpc_stream *stream) {
     const struct grpc_headers *headers = &stream->connection->headers;
-    size_t size = headers->path_size < GRPC_PATH_MAX ? headers->path_size : GRPC_PATH_MAX;
+    size_t size = MIN(headers->path_size, GRPC_PATH_MAX);
     char text[TEXT_SIZE];
     snprintf(text, sizeof text, "unknown method %.*s", (int)size, headers->path);
     grpc_stream_fail(stream, GRPC_UNIMPLEMENTED, stream->connection->grpc->find != NULL ? text : MISDIRECTED_NOT_ETCD);
@@ -277,7 +278,7 @@ bool grpc_connection_end_calls(void *context, size_t excess, enum limit limit) {
     const struct grpc_connection *connection = context;
     size_t most = 0;
     for (const struct grpc_stream *stream = connection->streams; stream != NULL; stream = stream->next) {
-        most = weigh_stream(stream) > most ? weigh_stream(stream) : most;
+        most = MAX(weigh_stream(stream), most);
     }
     if (most == 0 || connection->lost) {
         return false;
@@ -331,7 +332,7 @@ static void end_if_late(struct grpc_stream *stream, uint64_t now_ms) {
 }
 
 static uint64_t earliest(uint64_t left, uint64_t right) {
-    return left < right ? left : right;
+    return MIN(left, right);
 }
 
 uint64_t grpc_stream_sweep(struct grpc_stream *stream, uint64_t now_ms) {

@@ -5,6 +5,7 @@
 
 #include "server/base/list.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/base/now.h"
 #include "storage/file.h"
 
@@ -114,7 +115,7 @@ static enum protocol read_records(struct cursor records) {
         if (type != RECORD_HANDSHAKE || length == 0) {
             return PROTOCOL_TLS;
         }
-        size_t available = length < records.left ? length : records.left;
+        size_t available = MIN(length, records.left);
         memcpy(message + size, take_bytes(&records, available), available);
         size += available;
         if (size > 0 && message[0] != CLIENT_HELLO) {
@@ -135,12 +136,12 @@ enum protocol protocol_detect(const char *bytes, size_t size) {
         return PROTOCOL_UNDECIDED;
     }
     if (bytes[0] == RECORD_HANDSHAKE) {
-        size_t examined = size < PROTOCOL_DETECT_BYTES_MAX ? size : PROTOCOL_DETECT_BYTES_MAX;
+        size_t examined = MIN(size, PROTOCOL_DETECT_BYTES_MAX);
         enum protocol protocol = read_records((struct cursor){(const unsigned char *)bytes, examined, false});
         return protocol == PROTOCOL_UNDECIDED && size >= PROTOCOL_DETECT_BYTES_MAX ? PROTOCOL_TLS : protocol;
     }
     const size_t whole = sizeof preface - 1;
-    if (memcmp(bytes, preface, size < whole ? size : whole) != 0) {
+    if (memcmp(bytes, preface, MIN(size, whole)) != 0) {
         return PROTOCOL_HTTP;
     }
     return size < whole ? PROTOCOL_UNDECIDED : PROTOCOL_HTTP2;
@@ -304,7 +305,7 @@ static bool is_queue_full(const struct acceptor *acceptor, size_t index) {
 static void admit_handshakes(struct acceptor *acceptor) {
     const struct acceptor_options *options = &acceptor->options;
     const uint64_t begin_us = now_us(CLOCK_BOOTTIME);
-    uint64_t until_us = acceptor->reserved_until_us > begin_us ? acceptor->reserved_until_us : begin_us;
+    uint64_t until_us = MAX(acceptor->reserved_until_us, begin_us);
     for (int i = 0; i < HANDSHAKES_AT_ONCE && acceptor->first_hello != NULL && until_us < begin_us + BURST_US; i++) {
         struct pending hello = take_hello(acceptor, acceptor->from_end ? acceptor->last_hello : acceptor->first_hello);
         acceptor->from_end = !acceptor->from_end;

@@ -1,5 +1,7 @@
 #include "api/http/head.h"
 
+#include "server/base/min_max.h"
+
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
@@ -153,7 +155,7 @@ static size_t read_weight(struct head_value parameters) {
         const struct head_value start = head_take_item(&digits, '.');
         if (head_equals(&start, "q=0") || (head_equals(&start, "q=") && digits.size > 0)) {
             char thousandths[] = "000";
-            memcpy(thousandths, digits.text, digits.size < 3 ? digits.size : 3);
+            memcpy(thousandths, digits.text, MIN(digits.size, 3));
             return strtoul(thousandths, NULL, 10);
         }
     }

@@ -5,6 +5,7 @@
 #include "api/http/http.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 
 #include <string.h>
 
@@ -18,7 +19,7 @@ static const struct problem memory_is_full = {.code = PROBLEM_OVERLOADED,
                                               .detail = "too many large bodies are being received; try again soon"};
 
 static size_t smaller_of(uint64_t a, uint64_t b) {
-    return (size_t)(a < b ? a : b);
+    return (size_t)MIN(a, b);
 }
 
 static bool is_from_peer(const struct request *request) {

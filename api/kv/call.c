@@ -4,6 +4,7 @@
 #include "api/http/route.h"
 #include "server/base/duration.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/json/base64.h"
 #include "server/machine/hashmap/hashmap.h"
 
@@ -114,7 +115,7 @@ static bool reject_unknown(enum kv_method method, const struct target_pair *pair
         }
     }
     return problem_reject(out_problem, PROBLEM_BAD_REQUEST, "unknown parameter %.*s: %s",
-                          (int)(pair->name_size < QUOTED_NAME_MAX ? pair->name_size : QUOTED_NAME_MAX), pair->name, advice);
+                          (int)MIN(pair->name_size, QUOTED_NAME_MAX), pair->name, advice);
 }
 
 static const struct parameter *find_parameter(enum kv_method method, const struct target_pair *pair) {
@@ -188,7 +189,7 @@ static const char *find_conflict(enum kv_method method, const struct target *tar
 }
 
 static struct json_span find_key_in_path(const struct target *target) {
-    size_t skipped = target->path_size < strlen(ROUTE_KEY_PREFIX) ? target->path_size : strlen(ROUTE_KEY_PREFIX);
+    size_t skipped = MIN(target->path_size, strlen(ROUTE_KEY_PREFIX));
     return (struct json_span){target->path + skipped, target->path_size - skipped};
 }
 

@@ -1,6 +1,7 @@
 #include "api/limits/throttle.h"
 
 #include "server/base/list.h"
+#include "server/base/min_max.h"
 
 enum {
     SHARES_MIN = 4, /* A lane has space for this many requests of any size, so an import does not fill it. */
@@ -9,7 +10,7 @@ enum {
 };
 
 static uint64_t smaller_of(uint64_t a, uint64_t b) {
-    return a < b ? a : b;
+    return MIN(a, b);
 }
 
 static size_t share_of(const struct throttle *throttle, size_t size) {

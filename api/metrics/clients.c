@@ -1,5 +1,7 @@
 #include "api/metrics/clients.h"
 
+#include "server/base/min_max.h"
+
 #include <stdio.h>
 #include <string.h>
 
@@ -172,7 +174,7 @@ static unsigned choose_rate_s(const struct clients *clients, uint64_t now_ms) {
     const unsigned age_s = (unsigned)((now_ms / 1000) - (clients->last_failure_ms / 1000));
     const bool has_paused = now_ms - clients->failing_since_ms >= UINT64_C(1000) * (RATE_S + clients->pause_s);
     const unsigned least_s = RATE_S + (has_paused ? clients->pause_s : 0);
-    const unsigned rate_s = age_s > least_s ? age_s : least_s;
+    const unsigned rate_s = MAX(age_s, least_s);
     return rate_s < CLIENTS_SECONDS ? rate_s : CLIENTS_SECONDS - 1;
 }
 

@@ -1,5 +1,7 @@
 #include "api/metrics/samples.h"
 
+#include "server/base/min_max.h"
+
 static const uint64_t step_ms[SAMPLES_SPANS] = {SAMPLES_MS, 12 * SAMPLES_MS, 288 * SAMPLES_MS};
 
 bool samples_are_due(const struct samples *samples, uint64_t now_ms) {
@@ -7,7 +9,7 @@ bool samples_are_due(const struct samples *samples, uint64_t now_ms) {
 }
 
 static uint64_t max_uint64(uint64_t a, uint64_t b) {
-    return a > b ? a : b;
+    return MAX(a, b);
 }
 
 static uint64_t max_known(uint64_t a, uint64_t b) {
@@ -15,7 +17,7 @@ static uint64_t max_known(uint64_t a, uint64_t b) {
 }
 
 static double max_double(double a, double b) {
-    return a > b ? a : b;
+    return MAX(a, b);
 }
 
 static void merge_sample(struct sample *into, const struct sample *sample) {
@@ -107,7 +109,7 @@ static void write_value(const struct sample *sample, enum column column, uint64_
 
 void samples_write(const struct samples *samples, unsigned span, uint64_t now_ms, struct json_writer *writer) {
     const struct samples_span *ring = &samples->spans[span];
-    uint64_t kept = ring->count < SAMPLES_KEPT ? ring->count : SAMPLES_KEPT;
+    uint64_t kept = MIN(ring->count, SAMPLES_KEPT);
     json_write_object_begin(writer);
     for (enum column column = 0; column < COLUMNS; column++) {
         json_write_member_array_begin(writer, column_names[column]);

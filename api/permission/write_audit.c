@@ -3,6 +3,7 @@
 #include "api/http/connections.h"
 #include "api/permission/key_text.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/machine/traits.h"
 
 #include <net/if.h>
@@ -31,7 +32,7 @@ struct listing {
 };
 
 static void write_key(struct json_writer *writer, const char *name, const char *key, size_t size) {
-    key_text_write(writer, name, (struct json_span){key, size < KEY_BYTES_MAX ? size : KEY_BYTES_MAX});
+    key_text_write(writer, name, (struct json_span){key, MIN(size, KEY_BYTES_MAX)});
 }
 
 static void write_line(struct listing *listing) {

@@ -6,6 +6,7 @@
 #include "api/raftctl/process.h"
 #include "server/base/fatal_message.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/base/now.h"
 #include "server/json/json.h"
 
@@ -223,7 +224,7 @@ static void *run_renewals(void *context) {
     struct pollfd stop_pipe = {.fd = holder->stop_pipe[0]};
     for (uint64_t now_ms; (now_ms = lease_now_ms()) < until_ms;) {
         uint64_t wait_ms = next_ms > now_ms ? next_ms - now_ms : 0;
-        if (poll(&stop_pipe, 1, (int)(wait_ms < LOCK_HOLDER_POLL_MS ? wait_ms : LOCK_HOLDER_POLL_MS)) != 0) {
+        if (poll(&stop_pipe, 1, (int)MIN(wait_ms, LOCK_HOLDER_POLL_MS)) != 0) {
             break;
         }
         if (wait_ms > 0) {

@@ -1,5 +1,6 @@
 #include "api/raftctl/view.h"
 
+#include "server/base/min_max.h"
 #include "server/replies/response_json.h"
 
 #include <string.h>
@@ -52,7 +53,7 @@ bool view_read(const char *body, size_t size, struct view *out_view) {
         node->reachable = response_json_is_true(element, "reachable") && status != NULL;
         if (node->reachable) {
             read_status(status, node);
-            out_view->newest_level = node->level > out_view->newest_level ? node->level : out_view->newest_level;
+            out_view->newest_level = MAX(node->level, out_view->newest_level);
         }
         snprintf(node->client_url, sizeof node->client_url, "%s", response_json_text(element, "client_url"));
     }

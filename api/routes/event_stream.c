@@ -3,6 +3,7 @@
 #include "api/http/http.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/base/work.h"
 
 #include <assert.h>
@@ -38,7 +39,7 @@ struct json_writer *event_stream_write(struct event_stream *stream) {
 /* An event ends with an empty line. */
 bool event_stream_send(struct event_stream *stream) {
     json_write_bytes(&stream->out, "\n\n", 2);
-    stream->peak_bytes = stream->out.size > stream->peak_bytes ? stream->out.size : stream->peak_bytes;
+    stream->peak_bytes = MAX(stream->out.size, stream->peak_bytes);
     charge_set(&stream->request->response_charge, stream->peak_bytes);
     http_resume(stream->request);
     stream->paused = pending_bytes(stream) >= EVENT_STREAM_PENDING_MAX;
@@ -77,7 +78,7 @@ static void clear_buffer(struct event_stream *stream) {
 
 static ssize_t on_read(struct request *request, char *buffer, size_t capacity) {
     struct event_stream *stream = request->state;
-    size_t size = pending_bytes(stream) < capacity ? pending_bytes(stream) : capacity;
+    size_t size = MIN(pending_bytes(stream), capacity);
     if (size == 0) {
         return stream->ended ? HTTP_STREAM_END : 0;
     }

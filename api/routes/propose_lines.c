@@ -8,6 +8,7 @@
 #include "api/submit/submit.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/base/text_encoding.h"
 #include "server/machine/registry.h"
 
@@ -154,7 +155,7 @@ static void write_verdict(const struct request *request, const struct verdict *v
  * node accepts any number of them while it holds little else. */
 static size_t size_of_lines(const struct request *request, const struct batch *batch) {
     size_t most = request->api->account.size / 4 * 3;
-    return batch->count * API_LINE_BYTES < most ? batch->count * API_LINE_BYTES : most;
+    return MIN(batch->count * API_LINE_BYTES, most);
 }
 
 static size_t size_of_results(const struct message_outcome *outcomes, size_t count) {
@@ -183,7 +184,7 @@ static void answer_lines(struct request *request, const struct batch *batch, con
             write_verdict(request, &batch->verdicts[i], &writer);
         } else {
             assert(outcomes != NULL);
-            highest = outcomes->id.index > highest ? outcomes->id.index : highest;
+            highest = MAX(outcomes->id.index, highest);
             struct message_outcome outcome = *outcomes++;
             if (outcome.problem.code != PROBLEM_NONE) {
                 outcome.problem = access_restate_problem(&request->who, &outcome.problem);

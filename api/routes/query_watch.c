@@ -5,6 +5,7 @@
 #include "api/routes/event_stream.h"
 #include "api/routes/query.h"
 #include "api/submit/submit.h"
+#include "server/base/min_max.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -148,7 +149,7 @@ void query_watch_handle(struct request *request) {
     }
     request_wait_due(request, on_timer);
     http_set_due(request, QUERY_WATCH_OPEN_MS);
-    read.query.min_index = position.index > request->parameters.min_index ? position.index : request->parameters.min_index;
+    read.query.min_index = MAX(position.index, request->parameters.min_index);
     read.watcher = &(struct node_query_watcher){.context = stream,
                                                 .client = request->client,
                                                 .known = on_result_known,

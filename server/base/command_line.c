@@ -1,5 +1,7 @@
 #include "server/base/command_line.h"
 
+#include "server/base/min_max.h"
+
 #include <assert.h>
 #include <ctype.h>
 #include <stdarg.h>
@@ -99,7 +101,7 @@ void command_line_print(FILE *file, const char *format, ...) {
 }
 
 static size_t min_size(size_t left, size_t right) {
-    return left < right ? left : right;
+    return MIN(left, right);
 }
 
 /* Returns the number of insertions, deletions, replacements and swaps of neighbours that turn `word` into `name`. */

@@ -2,6 +2,7 @@
 
 #include "server/base/error_text.h"
 #include "server/base/fail.h"
+#include "server/base/min_max.h"
 #include "server/base/told_to_end.h"
 #include "server/bootstrap/cluster_probe.h"
 #include "server/bootstrap/database_file.h"
@@ -61,7 +62,7 @@ static bool on_progress(void *context, uint64_t done, uint64_t total) {
 
 static size_t read_span(void *context, void *bytes, size_t capacity) {
     struct json_span *rest = context;
-    size_t size = rest->size < capacity ? rest->size : capacity;
+    size_t size = MIN(rest->size, capacity);
     if (size > 0) {
         memcpy(bytes, rest->data, size);
         *rest = (struct json_span){rest->data + size, rest->size - size};
@@ -98,7 +99,7 @@ static const char *check_import(struct etcd_import *import, bool requires_tokens
 static uint64_t find_state_limit(void) {
     uint64_t limit_bytes = memory_limit_bytes("");
     uint64_t machine_bytes = memory_limit_machine_bytes();
-    return (limit_bytes < machine_bytes ? limit_bytes : machine_bytes) / 100 * MEMORY_PERCENT;
+    return MIN(limit_bytes, machine_bytes) / 100 * MEMORY_PERCENT;
 }
 
 /* Reads the file, and logs the progress. Returns NULL with a message if this node cannot serve its contents, or if a signal
@@ -459,7 +460,7 @@ enum restore_end restore_check_file(const struct restore_request *request, const
     }
     request->check->member_count += request->check->members.count;
     /* A probe carries no higher number. */
-    request->check->revision = request->check->revision < RAFT_NUMBER_MAX ? request->check->revision : RAFT_NUMBER_MAX;
+    request->check->revision = MIN(request->check->revision, RAFT_NUMBER_MAX);
     request->check->passed = true;
     return RESTORE_WELL;
 }

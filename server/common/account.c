@@ -2,6 +2,7 @@
 
 #include "server/base/list.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 
 #include <stdlib.h>
 
@@ -45,7 +46,7 @@ void account_set_is_reading(struct account_client *client, bool (*is_reading)(co
 
 static void add_used(struct account *account, size_t growth) {
     account->used += growth;
-    account->peak = account->used > account->peak ? account->used : account->peak;
+    account->peak = MAX(account->used, account->peak);
 }
 
 void account_set_allowance(struct account *account, size_t bytes) {
@@ -93,7 +94,7 @@ static struct account_client *find_largest(const struct account *account, size_t
         *out_total += client->held;
         size_t bytes = client->held + (passed++ < NEWEST_SPARED ? 0 : client->buffers);
         largest = bytes >= most ? client : largest;
-        most = bytes >= most ? bytes : most;
+        most = MAX(bytes, most);
     }
     return largest;
 }

@@ -1,5 +1,6 @@
 #include "server/common/heap.h"
 
+#include "server/base/min_max.h"
 #include "server/base/now.h"
 
 #include <fcntl.h>
@@ -101,7 +102,7 @@ void heap_expect(size_t bytes) {
     if (!owns_heap || bytes < EXPECTED_BYTES_MIN) {
         return;
     }
-    bytes = bytes < EXPECTED_BYTES_MAX ? bytes : EXPECTED_BYTES_MAX;
+    bytes = MIN(bytes, EXPECTED_BYTES_MAX);
     is_expecting = true;
     mallopt(M_TRIM_THRESHOLD, INT_MAX);
     mallopt(M_MMAP_MAX, 0); /* Allocate from the top of the heap, where the block returns when freed. */
@@ -131,7 +132,7 @@ void heap_trim(void) {
 static void trim_if_crowded(uint64_t now_ms) {
     next_check_ms = now_ms + CHECK_MS;
     uint64_t usage = measure_usage();
-    lowest_bytes = usage < lowest_bytes ? usage : lowest_bytes;
+    lowest_bytes = MIN(usage, lowest_bytes);
     if (usage > crowded_bytes && usage - lowest_bytes > crowded_bytes / GROWTH_DIVISOR) {
         uint64_t begun_us = now_us(CLOCK_THREAD_CPUTIME_ID);
         heap_trim();

@@ -1,6 +1,7 @@
 #include "server/disk/disk_batch.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/base/now.h"
 
 #include <stdlib.h>
@@ -44,7 +45,7 @@ static struct storage_write merge_writes(const struct disk_write *first, size_t 
         }
         batch.share_records = batch.share_records || write->share_records;
         batch.sequential = batch.sequential || write->sequential;
-        batch.commit_index = write->commit_index > batch.commit_index ? write->commit_index : batch.commit_index;
+        batch.commit_index = MAX(write->commit_index, batch.commit_index);
         if (write->hard_state_changed) {
             batch.hard_state_changed = true;
             batch.hard_state = write->hard_state;

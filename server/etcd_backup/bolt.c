@@ -1,6 +1,7 @@
 #include "server/etcd_backup/bolt.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/machine/etcd/key_range.h"
 
 #include <assert.h>
@@ -434,7 +435,7 @@ bool bolt_writer_read(struct bolt_writer *writer, char *out_bytes, size_t size) 
             return false;
         }
         size_t available = writer->buffer_size - writer->buffer_used;
-        size_t step = size < available ? size : available;
+        size_t step = MIN(size, available);
         memcpy(out_bytes, writer->buffer + writer->buffer_used, step);
         writer->buffer_used += step;
         out_bytes += step;

@@ -1,6 +1,7 @@
 #include "server/etcd_backup/export.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/etcd_backup/bolt.h"
 #include "server/etcd_backup/records.h"
 #include "server/machine/etcd/codec/protobuf.h"
@@ -169,8 +170,7 @@ static void describe_raftd_record(void *context, size_t index, struct bolt_recor
     } else {
         number = (uint64_t)(index - 1 - export->lease_count) * SESSIONS_CHUNK_BYTES;
         uint64_t rest = snapshot_file_section_size(export->file, SNAPSHOT_SESSIONS) - number;
-        *out_record = (struct bolt_record){.key = {ETCD_RAFTD_SESSIONS},
-                                           .value_size = rest < SESSIONS_CHUNK_BYTES ? rest : SESSIONS_CHUNK_BYTES};
+        *out_record = (struct bolt_record){.key = {ETCD_RAFTD_SESSIONS}, .value_size = MIN(rest, SESSIONS_CHUNK_BYTES)};
     }
     bytes_put_u64(out_record->key + 1, number);
     out_record->key_size = ETCD_RAFTD_KEY_SIZE;

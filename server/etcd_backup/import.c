@@ -2,6 +2,7 @@
 
 #include "server/base/error_text.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/etcd_backup/bolt.h"
 #include "server/etcd_backup/records.h"
 #include "server/etcd_backup/wal.h"
@@ -49,7 +50,7 @@ static bool report_damage(struct importer *importer, const char *damage) {
 /* Reports progress, as the second half of the whole. Returns false if the import must end. */
 static bool may_continue(struct importer *importer) {
     const struct etcd_import_options *options = importer->options;
-    uint64_t done = importer->reader.bytes_read < importer->size ? importer->reader.bytes_read : importer->size;
+    uint64_t done = MIN(importer->reader.bytes_read, importer->size);
     if (options->state_bytes_max > 0 && etcd_size(importer->store) > options->state_bytes_max) {
         failure_tell(importer->message, STORAGE_UNUSABLE,
                      "holds more than the %" PRIu64 " MiB of data that fit into the memory of this process. Give it more "
@@ -171,7 +172,7 @@ static bool on_lease(void *context, struct json_span key, struct json_span value
         record.remaining_s > LEASE_TTL_MAX_S) {
         return report_damage(importer, "the record of a lease is invalid");
     }
-    int64_t ttl_s = record.ttl_s < LEASE_TTL_MIN_S ? LEASE_TTL_MIN_S : record.ttl_s;
+    int64_t ttl_s = MAX(record.ttl_s, LEASE_TTL_MIN_S);
     int64_t remaining_s = record.remaining_s > 0 ? record.remaining_s : ttl_s;
     leases_set(&importer->store->leases, record.id, ttl_s, (uint64_t)remaining_s * 1000); /* Cluster time starts at 0. */
     return may_continue(importer);

@@ -1,5 +1,7 @@
 #include "server/machine/spelling.h"
 
+#include "server/base/min_max.h"
+
 #include <string.h>
 
 enum {
@@ -91,7 +93,7 @@ static bool is_near(struct json_span name, struct json_span word, size_t typo_si
     if (name.size > word.size + 1 || word.size > name.size + 1) {
         return false;
     }
-    size_t shorter = name.size < word.size ? name.size : word.size;
+    size_t shorter = MIN(name.size, word.size);
     size_t longer = name.size + word.size - shorter;
     size_t head = 0;
     size_t tail = 0;

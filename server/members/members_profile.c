@@ -1,5 +1,6 @@
 #include "server/members/members_profile.h"
 
+#include "server/base/min_max.h"
 #include "server/json/span.h"
 #include "server/json/utf8.h"
 #include "server/members/message_field.h"
@@ -20,7 +21,7 @@ bool members_urls_next(const char **cursor, struct json_span *out_item) {
 }
 
 static int compare_urls(struct json_span left, struct json_span right) {
-    int order = memcmp(left.data, right.data, left.size < right.size ? left.size : right.size);
+    int order = memcmp(left.data, right.data, MIN(left.size, right.size));
     return order != 0 ? order : (left.size > right.size) - (left.size < right.size);
 }
 

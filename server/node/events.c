@@ -1,5 +1,6 @@
 #include "server/node/events.h"
 
+#include "server/base/min_max.h"
 #include "server/node/contacts.h"
 #include "server/node/disk_space.h"
 #include "server/node/disk_watch.h"
@@ -185,7 +186,7 @@ void events_turn(struct node *node, raft_index snapshot_index) {
 }
 
 void events_hand_over(struct node *node, raft_term term) {
-    node->events->handed_term = term > node->events->handed_term ? term : node->events->handed_term;
+    node->events->handed_term = MAX(term, node->events->handed_term);
 }
 
 void events_take_over(struct node *node, raft_node_id leader) {
@@ -194,7 +195,7 @@ void events_take_over(struct node *node, raft_node_id leader) {
 }
 
 size_t events_read(const struct events *events, uint64_t now_ms, struct event out_events[EVENTS_MAX]) {
-    uint64_t kept = events->count < EVENTS_MAX ? events->count : EVENTS_MAX;
+    uint64_t kept = MIN(events->count, EVENTS_MAX);
     size_t count = 0;
     for (uint64_t i = events->count - kept; i < events->count; i++) {
         const struct event *event = &events->events[i % EVENTS_MAX];

@@ -1,5 +1,6 @@
 #include "server/node/links.h"
 
+#include "server/base/min_max.h"
 #include "server/node/contacts.h"
 #include "server/node/disk_space.h"
 #include "server/node/node_state.h"
@@ -21,7 +22,7 @@ enum {
 
 static uint64_t get_tick_ms(const struct node *node) {
     uint32_t half_ms = node->options.election_timeout_ms / 2;
-    return half_ms > TICK_MIN_MS ? half_ms : TICK_MIN_MS;
+    return MAX(half_ms, TICK_MIN_MS);
 }
 
 static struct contact_link *get_link(struct node *node, raft_node_id id) {
@@ -197,7 +198,7 @@ static size_t count_linked(const struct node *node, const struct raft_status *st
 static raft_node_id find_successor(struct node *node, const struct raft_status *status) {
     const size_t half = raft_current_configuration(node->core, NULL)->voter_count / 2;
     const size_t own = count_linked(node, status, node->options.id);
-    size_t most = own > half ? own : half;
+    size_t most = MAX(own, half);
     raft_node_id best = 0;
     for (size_t i = 0; i < status->peer_count; i++) {
         const struct raft_peer_status *peer = &status->peers[i];

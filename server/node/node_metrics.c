@@ -1,6 +1,7 @@
 #include "server/node/node_metrics.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/base/work.h"
 #include "server/node/node_state.h"
 #include "server/node/requests_in_flight.h"
@@ -33,7 +34,7 @@ void node_metrics_turn_ended(struct node *node) {
     }
     uint64_t work = metrics->has_turned ? work_done - metrics->meter : 0;
     metrics->work += work;
-    metrics->turn_work_max = work > metrics->turn_work_max ? work : metrics->turn_work_max;
+    metrics->turn_work_max = MAX(work, metrics->turn_work_max);
     metrics->meter = work_done;
     metrics->has_turned = true;
 }

@@ -1,6 +1,7 @@
 /* Output helpers for the parts of a node: disk writes, message headers, and responses to waiting clients and peers. */
 #include "server/node/disk_space.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/node/disk_watch.h"
 #include "server/node/node_state.h"
 
@@ -89,7 +90,7 @@ struct waiting_peer *waiting_peer_create(struct node *node, const struct message
 }
 
 struct node_wait waiting_peer_wait(uint64_t timeout_ms) {
-    uint64_t most_ms = timeout_ms < NODE_TIMEOUT_MAX_MS ? timeout_ms : NODE_TIMEOUT_MAX_MS;
+    uint64_t most_ms = MIN(timeout_ms, NODE_TIMEOUT_MAX_MS);
     return (struct node_wait){.timeout_ms = most_ms > 0 ? (uint32_t)most_ms : 1};
 }
 

@@ -2,6 +2,8 @@
  * part. */
 #include "server/node/node_state.h"
 
+#include "server/base/min_max.h"
+
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,7 +25,7 @@ bool node_is_due(const struct node *node, uint64_t when_ms) {
 }
 
 void node_wake(const struct node *node, uint64_t when_ms) {
-    *node->wake_ms = when_ms < *node->wake_ms ? when_ms : *node->wake_ms;
+    *node->wake_ms = MIN(when_ms, *node->wake_ms);
 }
 
 const struct node_outage *node_outage(const struct node *node) {

@@ -1,5 +1,6 @@
 #include "server/node/own_membership.h"
 
+#include "server/base/min_max.h"
 #include "server/node/contacts.h"
 #include "server/node/node_state.h"
 
@@ -8,7 +9,7 @@
 
 void own_membership_check_added(struct node *node) {
     /* The first entry lists the founding members. Nothing precedes it, so they need not wait for it. */
-    const raft_index through = node->applier.applied.index > 1 ? node->applier.applied.index : 1;
+    const raft_index through = MAX(node->applier.applied.index, 1);
     if (!node->own_membership.is_added && node->core != NULL &&
         members_history_has_added(&node->members_history, node->options.id, node->identity.incarnation, through)) {
         node->own_membership.is_added = true;

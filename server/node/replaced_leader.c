@@ -1,5 +1,6 @@
 #include "server/node/replaced_leader.h"
 
+#include "server/base/min_max.h"
 #include "server/node/failovers.h"
 #include "server/node/node_state.h"
 #include "server/node/peer_table.h"
@@ -7,7 +8,7 @@
 /* Returns true if no entry of `term` can ever be committed at `index` or above, because terms never decrease in a log. */
 static bool has_term_ended(const struct node *node, raft_term term, raft_index index) {
     const raft_index committed = raft_commit_index(node->core);
-    return raft_term_at(node->core, index < committed ? index : committed) > term;
+    return raft_term_at(node->core, MIN(index, committed)) > term;
 }
 
 /* Returns true if the former leader has been silent for an election timeout, and has had time to respond to a probe. */

@@ -1,5 +1,6 @@
 #include "server/node/traces.h"
 
+#include "server/base/min_max.h"
 #include "server/node/node_metrics.h"
 #include "server/node/node_state.h"
 
@@ -248,7 +249,7 @@ void node_trace(struct node *node, uint64_t ticket) {
 
 bool node_trace_read(const struct node *node, raft_index index, struct trace *out_trace) {
     const struct traces *traces = node->traces;
-    uint64_t kept = traces->begun < TRACES_MAX ? traces->begun : TRACES_MAX;
+    uint64_t kept = MIN(traces->begun, TRACES_MAX);
     for (uint64_t i = 1; i <= kept; i++) {
         const struct trace *trace = &traces->list[(traces->begun - i) % TRACES_MAX];
         if (index == 0 || trace->id.index != index) {

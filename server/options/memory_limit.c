@@ -1,5 +1,7 @@
 #include "server/options/memory_limit.h"
 
+#include "server/base/min_max.h"
+
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -29,7 +31,7 @@ static uint64_t find_lowest_limit(const char *root, const char *hierarchy, char 
     uint64_t lowest = read_limit(root, hierarchy, "", name);
     for (char *slash = strrchr(group, '/'); slash != NULL && group[0] != '\0'; slash = strrchr(group, '/')) {
         uint64_t limit = read_limit(root, hierarchy, group, name);
-        lowest = limit < lowest ? limit : lowest;
+        lowest = MIN(limit, lowest);
         *slash = '\0';
     }
     return lowest;
@@ -52,7 +54,7 @@ uint64_t memory_limit_bytes(const char *root) {
         } else if (strstr(line, ":memory:") != NULL) {
             limit = find_lowest_limit(root, "/memory", group + 1, "memory.limit_in_bytes");
         }
-        lowest = limit < lowest ? limit : lowest;
+        lowest = MIN(limit, lowest);
     }
     if (file != NULL) {
         fclose(file);
@@ -71,7 +73,7 @@ uint64_t memory_limit_machine_bytes(void) {
  * avoids the second copy (`is_memory_short` in server/node/node.h). */
 uint64_t memory_limit_state_bytes(uint64_t limit_bytes, uint64_t machine_bytes) {
     const uint64_t program_bytes = UINT64_C(32) << 20;
-    uint64_t memory = limit_bytes < machine_bytes ? limit_bytes : machine_bytes;
+    uint64_t memory = MIN(limit_bytes, machine_bytes);
     if (memory == UINT64_MAX) {
         return 0;
     }
@@ -79,7 +81,7 @@ uint64_t memory_limit_state_bytes(uint64_t limit_bytes, uint64_t machine_bytes) 
 }
 
 static uint64_t larger_of(uint64_t a, uint64_t b) {
-    return a > b ? a : b;
+    return MAX(a, b);
 }
 
 /* The account gets the fifth that the state leaves, or a third of the memory up to `ample_bytes` if that is more.
@@ -88,28 +90,28 @@ static uint64_t larger_of(uint64_t a, uint64_t b) {
 uint64_t memory_limit_account_bytes(uint64_t limit_bytes, uint64_t machine_bytes, uint64_t request_bytes) {
     const uint64_t base_bytes = UINT64_C(96) << 20;
     const uint64_t ample_bytes = UINT64_C(560) << 20;
-    uint64_t memory = limit_bytes < machine_bytes ? limit_bytes : machine_bytes;
+    uint64_t memory = MIN(limit_bytes, machine_bytes);
     uint64_t fifth = memory_limit_state_bytes(limit_bytes, machine_bytes) / 2;
     uint64_t third = (larger_of(memory, base_bytes) - base_bytes) / 3;
-    return larger_of(larger_of(fifth, third < ample_bytes ? third : ample_bytes), request_bytes + request_bytes / 4);
+    return larger_of(larger_of(fifth, MIN(third, ample_bytes)), request_bytes + request_bytes / 4);
 }
 
 uint64_t memory_limit_spare_bytes(uint64_t limit_bytes, uint64_t machine_bytes, uint64_t account_bytes) {
     const uint64_t taken = (UINT64_C(24) << 20) + account_bytes;
-    return larger_of(limit_bytes < machine_bytes ? limit_bytes : machine_bytes, taken) - taken;
+    return larger_of(MIN(limit_bytes, machine_bytes), taken) - taken;
 }
 
 /* An idle gRPC connection takes only part of its share, also with TLS and a watch. */
 uint64_t memory_limit_etcd_connections(uint64_t limit_bytes, uint64_t machine_bytes) {
     enum { SHARE_BYTES = 128 * 1024, LEAST = 1024, MOST = 10000 };
-    uint64_t connections = (limit_bytes < machine_bytes ? limit_bytes : machine_bytes) / SHARE_BYTES;
+    uint64_t connections = MIN(limit_bytes, machine_bytes) / SHARE_BYTES;
     return connections < LEAST ? LEAST : connections < MOST ? connections : MOST;
 }
 
 /* Retries get an eighth of the first 512 MiB, and a quarter of the rest. */
 uint64_t memory_limit_retry_bytes(uint64_t limit_bytes, uint64_t machine_bytes) {
     enum { SMALL_MIB = 512, AMPLE_MIB = 2048 };
-    uint64_t mib = (limit_bytes < machine_bytes ? limit_bytes : machine_bytes) >> 20;
+    uint64_t mib = MIN(limit_bytes, machine_bytes) >> 20;
     uint64_t share_mib = mib <= SMALL_MIB ? mib / 8 : (SMALL_MIB / 8) + ((mib - SMALL_MIB) / 4);
     return mib < AMPLE_MIB ? larger_of(share_mib, 1) << 20 : 0;
 }

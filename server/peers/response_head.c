@@ -1,5 +1,6 @@
 #include "server/peers/response_head.h"
 
+#include "server/base/min_max.h"
 #include "server/json/json.h"
 
 #include <string.h>
@@ -44,7 +45,7 @@ static bool read_field(const char *line, size_t size, struct response_head *head
 }
 
 enum response_head_state response_head_parse(const char *text, size_t size, struct response_head *out) {
-    const char *end = memmem(text, size < HEAD_MAX ? size : HEAD_MAX, "\r\n\r\n", 4);
+    const char *end = memmem(text, MIN(size, HEAD_MAX), "\r\n\r\n", 4);
     if (end == NULL) {
         return size < HEAD_MAX ? RESPONSE_HEAD_INCOMPLETE : RESPONSE_HEAD_OTHER;
     }

@@ -3,6 +3,7 @@
 #include "server/base/command_line.h"
 #include "server/base/expired.h"
 #include "server/base/fail.h"
+#include "server/base/min_max.h"
 #include "server/options/option_value.h"
 #include "storage/directory.h"
 #include "storage/file.h"
@@ -156,7 +157,7 @@ bool local_node_set_credentials(const char *name, const struct local_node_creden
 static size_t on_body(char *bytes, size_t one, size_t size, void *context) {
     struct local_node_response *response = context;
     size_t space = response->capacity - 1 - response->size;
-    size_t taken = size < space ? size : space;
+    size_t taken = MIN(size, space);
     memcpy(response->body + response->size, bytes, taken);
     response->size += taken;
     response->truncated = response->truncated || taken < size;

@@ -3,6 +3,7 @@
 #include "api/permission/permission.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/base/table.h"
 #include "server/base/work.h"
 #include "server/machine/etcd/scope.h"
@@ -377,7 +378,7 @@ static void on_readable(void *context, const struct node_query_answer *result) {
     }
     const struct store *store = node_machine_state(stream->gateway->api->node);
     uint64_t revision = (uint64_t)store->revision;
-    stream->progress_revision = revision > stream->progress_revision ? revision : stream->progress_revision;
+    stream->progress_revision = MAX(revision, stream->progress_revision);
     uint64_t slice = work_done;
     // NOLINTNEXTLINE(clang-analyzer-unix.Malloc): free_watch takes a watch out of its queue.
     while (stream->due != NULL && stream->due->number <= stream->covered && has_space(stream) &&

@@ -2,6 +2,7 @@
 #include "api/etcd/streams/watch.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/base/work.h"
 
 #include <stdlib.h>
@@ -95,7 +96,7 @@ static enum gateway_sending send_large(struct gateway_stream *stream, const stru
     uint64_t slice = work_done;
     while ((part.fragment = write_event(revision, &at, &counter)) && (revision->size == 0 || counter.size <= limit)) {
         size_t bytes = counter.size - revision->size;
-        revision->event_bytes = bytes > revision->event_bytes ? bytes : revision->event_bytes;
+        revision->event_bytes = MAX(bytes, revision->event_bytes);
         revision->size = counter.size;
         revision->end = at;
         if (work_slice_is_over(slice)) {

@@ -1,6 +1,7 @@
 #include "api/raftctl/keys/batch.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/json/base64.h"
 #include "server/json/utf8.h"
 #include "server/machine/btree/cow_tree.h"
@@ -126,11 +127,11 @@ struct batcher *batcher_create(const struct target *target, void (*on_batch)(voi
     batcher->on_batch = on_batch;
     batcher->context = context;
     /* A nested txn may have the operations that its parent leaves, so halves give the most keys. */
-    batcher->group_size = (target->operations_max < ETCD_OPERATIONS_MAX ? target->operations_max : ETCD_OPERATIONS_MAX) / 2;
+    batcher->group_size = MIN(target->operations_max, ETCD_OPERATIONS_MAX) / 2;
     batcher->keys_max = target->is_etcd     ? batcher->group_size * batcher->group_size
                         : target->level > 0 ? BATCH_KEYS_MAX
                                             : 1;
-    batcher->bytes_max = target->command_max < BATCH_BYTES_MAX ? target->command_max : BATCH_BYTES_MAX;
+    batcher->bytes_max = MIN(target->command_max, BATCH_BYTES_MAX);
     return batcher;
 }
 
@@ -230,7 +231,7 @@ static size_t measure_depth(const struct entry *entry) {
         in_string = in_string != (byte == '"');
         depth += !in_string && (byte == '[' || byte == '{');
         depth -= !in_string && (byte == ']' || byte == '}');
-        deepest = depth > deepest ? depth : deepest;
+        deepest = MAX(depth, deepest);
     }
     return deepest;
 }

@@ -3,6 +3,7 @@
 #include "api/raftctl/keys/spool.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/machine/btree/cow_cursor.h"
 
 #include <stdlib.h>
@@ -29,7 +30,7 @@ bool key_copy_reset(struct key_copy *copy) {
 }
 
 static bool is_above_spool(const struct key_copy *copy, struct json_span key) {
-    int order = memcmp(key.data, copy->last_key, key.size < copy->last_key_size ? key.size : copy->last_key_size);
+    int order = memcmp(key.data, copy->last_key, MIN(key.size, copy->last_key_size));
     return copy->spooled == 0 || order > 0 || (order == 0 && key.size > copy->last_key_size);
 }
 

@@ -1,6 +1,7 @@
 #include "api/raftctl/keys/key_file.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 
 #include <ctype.h>
 
@@ -710,7 +711,7 @@ static enum reader_format detect_by_beginning(struct source *source) {
 }
 
 static enum reader_format detect_object(struct source *source) {
-    size_t limit = source->entry_max / 2 < DETECT_BYTES ? source->entry_max / 2 : DETECT_BYTES;
+    size_t limit = MIN(source->entry_max / 2, DETECT_BYTES);
     size_t size = source_measure_json(source, limit, false), next = size;
     while (next < size + BEGINNING_SIZE && (source_peek(source, next) == '\n' || source_peek(source, next) == ' ')) {
         next++;

@@ -1,5 +1,6 @@
 #include "api/routes/doctor/checkup.h"
 
+#include "server/base/min_max.h"
 #include "server/base/text.h"
 #include "server/replies/response_json.h"
 #include "server/common/problem.h"
@@ -25,7 +26,7 @@ static void read_text(const cJSON *object, const char *name, char *out, size_t s
 /* Returns a number that is not negative, or else 0. cJSON returns NaN for a missing one. */
 static double read_real(const cJSON *object, const char *name) {
     const double number = cJSON_GetNumberValue(cJSON_GetObjectItemCaseSensitive(object, name));
-    return number > 0 ? number : 0;
+    return MAX(number, 0);
 }
 
 /* -- Status -- */

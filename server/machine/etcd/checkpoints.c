@@ -1,5 +1,7 @@
 #include "server/machine/etcd/checkpoints.h"
 
+#include "server/base/min_max.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -37,7 +39,7 @@ static bool count_changes(struct checkpoints *checkpoints, size_t changes, const
     bool due = checkpoints->changes >= CHECKPOINTS_DISTANCE;
     if (due && is_sparse && checkpoints->changes < cow_tree_count(keys) / SPARSE_KEYS_PER_CHANGE) {
         size_t delay = checkpoints->changes - CHECKPOINTS_DISTANCE;
-        checkpoints->stretch = delay > checkpoints->stretch ? delay : checkpoints->stretch;
+        checkpoints->stretch = MAX(delay, checkpoints->stretch);
         return false;
     }
     checkpoints->changes = due ? 0 : checkpoints->changes;

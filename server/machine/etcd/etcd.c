@@ -5,6 +5,7 @@
  * the state is a result too: {"error":TEXT,"code":N}, with a gRPC status code. */
 #include "server/machine/etcd/etcd.h"
 
+#include "server/base/min_max.h"
 #include "server/json/base64.h"
 #include "server/machine/etcd/events.h"
 #include "server/machine/etcd/lease_id.h"
@@ -69,7 +70,7 @@ static const struct etcd_error *grant_lease(struct store *store, uint64_t index,
         return &etcd_error_lease_exists;
     }
     int64_t id = request->id != 0 ? request->id : lease_id_for_grant(store, index);
-    int64_t ttl_s = request->ttl < LEASE_TTL_MIN_S ? LEASE_TTL_MIN_S : request->ttl;
+    int64_t ttl_s = MAX(request->ttl, LEASE_TTL_MIN_S);
     leases_set(&store->leases, id, ttl_s, expiry_time(store, ttl_s));
     store_attach_orphans(store);
     write_lease(store, id, ttl_s, writer);

@@ -1,6 +1,7 @@
 #include "server/machine/etcd/events.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/base/work.h"
 
 #include <stdlib.h>
@@ -123,7 +124,7 @@ struct etcd_changes etcd_events_read(const struct store *store, const struct etc
     const struct history *history = selector.history;
     changes.next = reads_tail ? store->tail.end : from > store->revision ? from : store->revision + 1;
     size_t at = history_find(history, from);
-    size_t capacity = history->count - at < EVENTS_REVISIONS_MAX ? history->count - at : EVENTS_REVISIONS_MAX;
+    size_t capacity = MIN(history->count - at, EVENTS_REVISIONS_MAX);
     struct etcd_revision_events *list = etcd_arena_alloc(arena, capacity * sizeof *list);
     uint64_t slice = work_done;
     for (size_t seen = 0, end; at < history->count; seen++, at = end) {

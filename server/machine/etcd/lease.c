@@ -1,5 +1,6 @@
 #include "server/machine/etcd/lease.h"
 
+#include "server/base/min_max.h"
 #include "server/machine/btree/cow_cursor.h"
 
 #include <assert.h>
@@ -137,7 +138,7 @@ void leases_detach_all(struct leases *leases, int64_t id, uint64_t keys) {
 /* Returns the number of attachments before (id, bound). Bytes of `bound` beyond the longest key do not matter. */
 static uint64_t count_attachments_before(const struct leases *leases, int64_t id, struct json_span bound) {
     char attachment[PAIR_KEY_SIZE_MAX];
-    bound.size = bound.size < sizeof attachment - NUMBER_SIZE ? bound.size : sizeof attachment - NUMBER_SIZE;
+    bound.size = MIN(bound.size, sizeof attachment - NUMBER_SIZE);
     return cow_tree_count_below(&leases->attachments, attachment, encode_attachment(attachment, id, bound));
 }
 

@@ -1,5 +1,6 @@
 #include "server/machine/etcd/limits.h"
 
+#include "server/base/min_max.h"
 #include "server/machine/etcd/store.h"
 #include "server/machine/etcd/txn_check.h"
 #include "server/machine/operation.h"
@@ -35,7 +36,7 @@ static uint64_t estimate_txn(const struct store *store, const struct etcd_txn *t
             growth += operations[i].put != NULL ? estimate_put(store, operations[i].put) : 0;
             growth += operations[i].txn != NULL ? estimate_txn(store, operations[i].txn) : 0;
         }
-        largest = growth > largest ? growth : largest;
+        largest = MAX(growth, largest);
     }
     return largest;
 }
@@ -115,7 +116,7 @@ bool etcd_write_compaction(const void *state, uint64_t keep_bytes, struct json_w
         return false;
     }
     int64_t revision = history_at(history, history_count_excess(history, keep_bytes) - 1)->revision + 1;
-    revision = revision < store->revision ? revision : store->revision;
+    revision = MIN(revision, store->revision);
     if (store->level < MACHINE_LEVEL_EVENTS && !skip_deletions(store, &revision)) {
         return false;
     }

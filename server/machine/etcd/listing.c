@@ -1,6 +1,7 @@
 #include "server/machine/etcd/listing.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/machine/btree/cow_least.h"
 #include "server/machine/btree/key_walk.h"
 
@@ -111,7 +112,7 @@ static uint64_t rank_pair(const struct etcd_range *request, const struct pair *p
     uint64_t rank = position;
     if (request->sort_target == ETCD_BY_VALUE) {
         rank = 0;
-        memcpy(&rank, kv.value.data, kv.value.size < sizeof rank ? kv.value.size : sizeof rank);
+        memcpy(&rank, kv.value.data, MIN(kv.value.size, sizeof rank));
         rank = be64toh(rank);
     } else if (request->sort_target != ETCD_BY_KEY) {
         int64_t number = request->sort_target == ETCD_BY_VERSION  ? kv.version
@@ -187,7 +188,7 @@ static uint64_t price_pair(const struct etcd_listing *listing, const struct pair
 static bool spend_on_pair(const struct etcd_listing *listing, const struct pair *pair, bool is_selected,
                           struct work_budget *budget) {
     uint64_t price = price_pair(listing, pair, is_selected);
-    uint64_t units = price > FURTHER_UNITS_MIN ? price : FURTHER_UNITS_MIN;
+    uint64_t units = MAX(price, FURTHER_UNITS_MIN);
     if (is_selected && listing->count > 1 && price >= SORT_UNITS && units <= budget->sort_units) {
         budget->sort_units -= units;
         price = 1;
@@ -358,7 +359,7 @@ void etcd_listing_trim(struct etcd_listing *listing) {
     listing->position = 0;
     listing->is_trimmed = true;
     size_t nodes_max = (listing->span / COW_NODE_PAIRS_MIN) + COW_NODE_LEVELS_MAX;
-    listing->view.changed = listing->view.changed < nodes_max ? listing->view.changed : nodes_max;
+    listing->view.changed = MIN(listing->view.changed, nodes_max);
     seek_first(listing);
 }
 

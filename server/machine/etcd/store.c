@@ -1,6 +1,7 @@
 #include "server/machine/etcd/store.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/machine/btree/cow_cursor.h"
 
 #include <assert.h>
@@ -218,7 +219,7 @@ static void trim_history(struct store *store) {
     const struct store_limits *bounds = store_limits(store);
     /* A large revision displaces many others. Dropping whole blocks defers the work of freeing them. */
     size_t excess = history_count_excess_blocks(history, bounds->changes, bounds->change_bytes);
-    excess = excess < store->txn_start ? excess : store->txn_start;
+    excess = MIN(excess, store->txn_start);
     if (excess > 0) {
         drop_revisions(store, excess - 1);
     }
@@ -348,7 +349,7 @@ struct store_budget store_budget(const struct store *store, bool is_command) {
     }
     uint64_t walk = cow_tree_count(&store->keys) * 3 / 2;
     uint64_t extra = is_command ? 0 : checkpoints_extra_work(&store->checkpoints);
-    return (struct store_budget){.work.limit = (walk > WORK_REQUEST_MAX ? walk : WORK_REQUEST_MAX) + extra,
+    return (struct store_budget){.work.limit = MAX(walk, WORK_REQUEST_MAX) + extra,
                                  .work.sort_units = is_command && store->level < MACHINE_LEVEL_SORTS ? 0 : WORK_SORT_MAX,
                                  .checkpoints = is_command ? NULL : &store->checkpoints};
 }

@@ -3,6 +3,7 @@
  * them. */
 #include "server/machine/etcd/txn.h"
 
+#include "server/base/min_max.h"
 #include "server/machine/btree/cow_cursor.h"
 #include "server/machine/btree/key_walk.h"
 #include "server/machine/etcd/lease_id.h"
@@ -76,7 +77,7 @@ static bool evaluate_compare(const struct store *store, const struct etcd_compar
     for (; pair != NULL; pair = etcd_range_next(&cursor, &range)) {
         struct kv kv = kv_of(pair);
         size_t bytes = kv.key.size + (compare->target == ETCD_VALUE ? compare->value.size : 0);
-        bytes = bytes < kv_size(pair) ? bytes : kv_size(pair);
+        bytes = MIN(bytes, kv_size(pair));
         work_count(0, bytes);
         if (!work_spend(budget, 1, bytes) || !kv_matches(compare, &kv)) {
             return false;
@@ -362,8 +363,7 @@ const struct etcd_error *etcd_expiring_put_run(struct store *store, uint64_t ind
     if (succeeded) {
         int64_t ttl_s = (put->ttl_ms + 999) / 1000; /* For keep-alives. The first expiry is exact. */
         id = lease_id_for_key(store, index, put->key);
-        leases_set(&store->leases, id, ttl_s < LEASE_TTL_MIN_S ? LEASE_TTL_MIN_S : ttl_s,
-                   store->now_ms + (uint64_t)put->ttl_ms);
+        leases_set(&store->leases, id, MAX(ttl_s, LEASE_TTL_MIN_S), store->now_ms + (uint64_t)put->ttl_ms);
         store_attach_orphans(store);
         store_begin(store);
         const struct pair *previous = store_put(store, put->key, put->value, id);

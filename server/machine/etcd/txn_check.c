@@ -1,6 +1,7 @@
 #include "server/machine/etcd/txn_check.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/machine/etcd/key_range.h"
 #include "server/machine/btree/pair.h"
 #include "server/machine/registry.h"
@@ -67,8 +68,8 @@ static const char *check_operations(const struct etcd_list *list, size_t budget,
 /* Validates a transaction. Its longest list may have `budget` items, and each nested transaction gets the remainder. */
 static const char *check_txn(const struct etcd_txn *txn, size_t budget, bool long_keys) {
     size_t count = txn->compare.count;
-    count = count > txn->success.count ? count : txn->success.count;
-    count = count > txn->failure.count ? count : txn->failure.count;
+    count = MAX(count, txn->success.count);
+    count = MAX(count, txn->failure.count);
     if (count > budget) {
         return too_many_operations;
     }

@@ -1,6 +1,7 @@
 #include "server/machine/hashmap/hashmap.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/machine/registry.h"
 
 #include <stdlib.h>
@@ -98,7 +99,7 @@ static bool may_have_changed(const void *state, const char *text, size_t size, u
 
 static void advance(void *state, uint64_t time_ms) {
     struct hashmap *map = state;
-    map->now.time_ms = time_ms > map->now.time_ms ? time_ms : map->now.time_ms;
+    map->now.time_ms = MAX(time_ms, map->now.time_ms);
     map->changes++;
 }
 

@@ -1,6 +1,7 @@
 #include "server/machine/hashmap/hashmap_changes.h"
 
 #include "server/base/fnv.h"
+#include "server/base/min_max.h"
 
 #include <string.h>
 
@@ -38,7 +39,7 @@ void hashmap_changes_record(struct hashmap_changes *changes, uint64_t index, con
     changes->buckets[bucket_of(key, key_size)] = index;
     struct hashmap_change *change = &changes->ring[changes->total++ % HASHMAP_CHANGES_RING];
     change->index = index;
-    change->size = (uint8_t)(key_size < HASHMAP_CHANGES_KEY_SIZE ? key_size : HASHMAP_CHANGES_KEY_SIZE);
+    change->size = (uint8_t)MIN(key_size, HASHMAP_CHANGES_KEY_SIZE);
     memcpy(change->key, key, change->size);
 }
 
@@ -57,7 +58,7 @@ bool hashmap_changes_affect_count(const struct hashmap_changes *changes, uint64_
 /* Returns true if the changed key may start with `prefix`. For a truncated key, compares only the bytes that the ring
  * keeps. */
 static bool may_have_prefix(const struct hashmap_change *change, const char *prefix, size_t prefix_size) {
-    size_t size = prefix_size < change->size ? prefix_size : change->size;
+    size_t size = MIN(prefix_size, change->size);
     return (size == prefix_size || change->size == HASHMAP_CHANGES_KEY_SIZE) && memcmp(change->key, prefix, size) == 0;
 }
 
@@ -66,7 +67,7 @@ bool hashmap_changes_affect_prefix(const struct hashmap_changes *changes, uint64
     if (!is_known(changes, since)) {
         return true;
     }
-    uint64_t kept = changes->total < HASHMAP_CHANGES_RING ? changes->total : HASHMAP_CHANGES_RING;
+    uint64_t kept = MIN(changes->total, HASHMAP_CHANGES_RING);
     for (uint64_t back = 1; back <= kept; back++) {
         const struct hashmap_change *change = &changes->ring[(changes->total - back) % HASHMAP_CHANGES_RING];
         if (change->index <= since) {

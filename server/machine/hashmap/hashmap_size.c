@@ -1,6 +1,8 @@
 /* The size of a `hashmap`, and how much a command would add to it, for the quota. */
 #include "server/machine/hashmap/hashmap.h"
 
+#include "server/base/min_max.h"
+
 uint64_t hashmap_size(const void *state) {
     const struct hashmap *map = state;
     return map->bytes;
@@ -53,5 +55,5 @@ uint64_t hashmap_growth(const void *state, const char *command, size_t size) {
     }
     uint64_t then = estimate_branch(state, parsed.then);
     uint64_t otherwise = estimate_branch(state, parsed.otherwise);
-    return then > otherwise ? then : otherwise;
+    return MAX(then, otherwise);
 }

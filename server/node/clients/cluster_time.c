@@ -1,5 +1,6 @@
 #include "server/node/clients/cluster_time.h"
 
+#include "server/base/min_max.h"
 #include "server/node/disk_space.h"
 #include "server/node/membership/admission.h"
 #include "server/node/node_state.h"
@@ -41,7 +42,7 @@ static uint64_t newest_stamp(const struct node *node) {
     size_t count = node->cache.end - node->cache.begin;
     const struct raft_entry *entries = entry_cache_range(&node->cache, first, count);
     for (size_t i = count; i > 0 && entries[i - 1].id.index > node->applier.applied.index; i--) {
-        newest_ms = entries[i - 1].time_ms > newest_ms ? entries[i - 1].time_ms : newest_ms;
+        newest_ms = MAX(entries[i - 1].time_ms, newest_ms);
     }
     return newest_ms;
 }
@@ -136,7 +137,7 @@ uint64_t cluster_time_deadline_ms(const struct node *node) {
         uint64_t now_ms = cluster_clock_now(&node->clock);
         uint64_t next_ms = next_entry_ms(node);
         uint64_t left_ms = next_ms > now_ms ? next_ms - now_ms : node->now_ms == node->cluster_time->logged_ms;
-        wait_ms = left_ms < wait_ms ? left_ms : wait_ms;
+        wait_ms = MIN(left_ms, wait_ms);
     }
     return node->now_ms + wait_ms;
 }

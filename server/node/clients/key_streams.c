@@ -3,6 +3,7 @@
 
 #include "server/base/list.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/base/table.h"
 #include "server/base/work.h"
 #include "server/common/account.h"
@@ -500,7 +501,7 @@ static struct key_position current_position(const struct key_stream *stream) {
     struct key_position position = stream->round.position;
     if (stream->view == NULL) {
         position.since = complete_index(stream);
-        position.seen = position.since > position.seen ? position.since : position.seen;
+        position.seen = MAX(position.since, position.seen);
     }
     if (stream->state != KEY_STREAM_READING && state_differs_differs(stream->node)) {
         position.copy = KEY_COPY_UNKNOWN; /* The copy may have come from the diverged state. */
@@ -552,7 +553,7 @@ uint64_t node_watch_keys(struct node *node, const struct key_watch *watch, const
         (struct key_stream **)memory_grow((void *)streams->list, &streams->capacity, streams->count + 1, sizeof(void *));
     stream->at = streams->count++;
     streams->list[stream->at] = stream;
-    raft_index min_index = watch->position.seen > watch->min_index ? watch->position.seen : watch->min_index;
+    raft_index min_index = MAX(watch->position.seen, watch->min_index);
     const struct node_query read = {.consistency = watch->consistency, .min_index = min_index, .wait = watch->wait};
     stream->read = node_query(node, &read, on_initial_read, stream);
     return stream->ticket;
@@ -647,8 +648,7 @@ static void serve_streams(struct node *node) {
 static void end_unservable_streams(struct node *node) {
     struct key_streams *streams = node->key_streams;
     uint64_t slice = work_done;
-    for (size_t i = streams->count; i > 0 && !work_slice_is_over(slice);
-         i = i - 1 < streams->count ? i - 1 : streams->count) {
+    for (size_t i = streams->count; i > 0 && !work_slice_is_over(slice); i = MIN(i - 1, streams->count)) {
         struct key_stream *stream = streams->list[i - 1];
         struct problem problem;
         if (stream->state != KEY_STREAM_READING &&

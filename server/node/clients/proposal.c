@@ -1,5 +1,6 @@
 /* Creates and destroys proposals, and keeps lists of them. */
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/machine/registry.h"
 #include "server/node/clients/proposals.h"
 #include "server/node/node_state.h"
@@ -102,7 +103,7 @@ static uint32_t find_level(const struct node *node, const struct proposal *propo
         uint32_t needed = command.size == 0        ? 0
                           : machine->level == NULL ? implied
                                                    : machine->level(command.data, command.size);
-        highest = needed > highest ? needed : highest;
+        highest = MAX(needed, highest);
     }
     return highest;
 }

@@ -2,6 +2,7 @@
 #include "server/node/clients/proposals.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/machine/operation.h"
 #include "server/base/work.h"
 #include "server/node/clients/cluster_time.h"
@@ -360,7 +361,7 @@ static void mark_lost(struct node *node) {
         }
         if (!proposal->lost) {
             proposal->lost = true;
-            proposal->deadline_ms = proposal->deadline_ms < limit_ms ? proposal->deadline_ms : limit_ms;
+            proposal->deadline_ms = MIN(proposal->deadline_ms, limit_ms);
             note_deadline(node->proposals, proposal);
         }
     }

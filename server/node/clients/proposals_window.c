@@ -4,19 +4,20 @@
  * quickly grows the window by its own size, which doubles it per round trip. A slow one shrinks it at once. The bytes need
  * no such window, because the API makes large requests wait before they get here (node_has_room). */
 #include "server/node/clients/forwards.h"
+#include "server/base/min_max.h"
 #include "server/node/node_state.h"
 #include "server/node/clients/proposals.h"
 
 #include <assert.h>
 
 static uint64_t smaller_of(uint64_t a, uint64_t b) {
-    return a < b ? a : b;
+    return MIN(a, b);
 }
 
 /* Returns `limit / parts`, but at least `minimum` and at most `limit`. */
 static uint64_t fraction_of(uint64_t limit, unsigned parts, uint64_t minimum) {
-    uint64_t window = limit / parts > minimum ? limit / parts : minimum;
-    return window < limit ? window : limit;
+    uint64_t window = MAX(limit / parts, minimum);
+    return MIN(window, limit);
 }
 
 static uint64_t min_commands_window(const struct node *node) {

@@ -2,6 +2,7 @@
 
 #include "server/base/list.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/base/table.h"
 #include "server/base/work.h"
 #include "server/machine/btree/key_walk.h"
@@ -61,7 +62,7 @@ static void free_gone(struct query_watches *watches) {
             watches->list[topic->at]->at = topic->at;
             /* The topic that has moved may be due, unless all were settled. */
             size_t settled = watches->settled > watches->count ? watches->count : topic->at;
-            watches->settled = settled < watches->settled ? settled : watches->settled;
+            watches->settled = MIN(settled, watches->settled);
             buffer_release(topic->body);
             free(topic);
         }
@@ -81,8 +82,8 @@ void query_watches_clear(struct query_watches *watches) {
 static void request_result(struct query_watches_topic *topic, struct query_watches *watches) {
     topic->wanted = true;
     watches->behind = true;
-    watches->settled = topic->at < watches->settled ? topic->at : watches->settled;
-    watches->next_ms = topic->next_ms < watches->next_ms ? topic->next_ms : watches->next_ms;
+    watches->settled = MIN(topic->at, watches->settled);
+    watches->next_ms = MIN(topic->next_ms, watches->next_ms);
 }
 
 static void end_watch(struct query_watches_watch *watch, const struct problem *problem) {
@@ -279,7 +280,7 @@ static void plan_round(struct query_watches *watches) {
         const struct query_watches_topic *topic = watches->list[i];
         uint64_t *soonest_ms = is_due(topic, watches->polled_index) ? &due_ms : &idle_ms;
         uint64_t at_ms = next_poll_ms(watches, topic);
-        *soonest_ms = at_ms < *soonest_ms ? at_ms : *soonest_ms;
+        *soonest_ms = MIN(at_ms, *soonest_ms);
     }
     watches->behind = due_ms != UINT64_MAX;
     watches->settled = watches->count;

@@ -1,5 +1,6 @@
 #include "server/node/clients/state_quota.h"
 
+#include "server/base/min_max.h"
 #include "server/machine/btree/cow_tree.h"
 #include "server/machine/key_source.h"
 #include "server/machine/registry.h"
@@ -157,7 +158,7 @@ static uint64_t estimate_growth(const struct node *node, struct json_span comman
         return bound; /* `growth` would parse the command once more. */
     }
     /* `growth` knows only the applied values. An unapplied entry may store a larger one. */
-    uint64_t value_max = ahead < node->options.limits.command_bytes_max ? ahead : node->options.limits.command_bytes_max;
+    uint64_t value_max = MIN(ahead, node->options.limits.command_bytes_max);
     uint64_t growth = machine->growth(node_machine_state(node), command.data, command.size);
     uint64_t assumed = ASSUMED_BYTES + command.size + quota->largest_growth;
     if (quota->overestimates && growth >= get_max_bytes(node) && used + assumed <= get_max_bytes(node) / 2) {
@@ -239,7 +240,7 @@ void state_quota_decide(struct node *node, struct proposal *proposal, struct sta
                                 count_unapplied_bytes(quota) + out_decision->growth, &growth);
         if (verdict == STATE_QUOTA_ADMIT) {
             out_decision->count++;
-            out_decision->growth += growth < max_bytes ? growth : max_bytes;
+            out_decision->growth += MIN(growth, max_bytes);
             out_decision->is_unbounded = growth == UINT64_MAX;
             quota->overestimates |=
                 growth >= max_bytes && machine->size_max == NULL && machine_traits_of(machine)->growth_factor == 0;

@@ -1,5 +1,6 @@
 #include "server/node/membership/leaderless.h"
 
+#include "server/base/min_max.h"
 #include "server/node/contacts.h"
 #include "server/node/membership/discovery.h"
 #include "server/node/membership/member_requests.h"
@@ -26,7 +27,7 @@ static uint64_t next_probe_ms(const struct node *node, bool clients_wait) {
     if (own_membership_is_removed(node)) {
         silent_ms = clients_wait ? 0 : check->left_out ? UINT64_MAX : silent_ms;
     }
-    return check->next_ms > silent_ms ? check->next_ms : silent_ms;
+    return MAX(check->next_ms, silent_ms);
 }
 
 /* Returns true if `url` is http and not listed, while a member has https. It may be an old URL of that member. */

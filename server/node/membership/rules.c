@@ -1,5 +1,6 @@
 #include "server/node/membership/rules.h"
 
+#include "server/base/min_max.h"
 #include "server/base/text.h"
 #include "server/machine/registry.h"
 #include "server/node/cluster_level.h"
@@ -193,7 +194,7 @@ enum rules_next rules_founding(const struct rules_own *own, const enum rules_fou
 uint32_t rules_first_level(const struct rules_own *own, const uint64_t *levels, size_t count) {
     uint64_t level = own->level;
     for (size_t i = 0; i < count; i++) {
-        level = levels[i] < level ? levels[i] : level;
+        level = MIN(levels[i], level);
     }
     return level < CLUSTER_LEVEL_FOUNDING ? 0 : (uint32_t)level;
 }

@@ -1,6 +1,7 @@
 #include "server/node/snapshots/lineage.h"
 
 #include "server/base/fail.h"
+#include "server/base/min_max.h"
 #include "server/node/node_state.h"
 #include "server/node/snapshots/snapshots.h"
 #include "server/node/snapshots/state_repair.h"
@@ -9,7 +10,6 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <sys/param.h>
 
 enum { TERM_MODULUS = 1 << 20 /* Keeps a lineage below RAFT_NUMBER_MAX. */ };
 enum { UNDECIDED = 1 /* What a suspended leader sends instead of a lineage. */ };

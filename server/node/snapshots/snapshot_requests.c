@@ -1,6 +1,7 @@
 #include "server/node/snapshots/snapshot_requests.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/node/clients/reads.h"
 #include "server/node/node_state.h"
 #include "server/node/snapshots/snapshots.h"
@@ -22,7 +23,7 @@ uint64_t node_snapshot(struct node *node, bool open, uint32_t timeout_ms, node_s
     struct snapshot_request *request = pending_add(node, &node->snapshot_requests->list, sizeof *request,
                                                    (struct node_wait){.timeout_ms = timeout_ms}, context);
     /* Wait at most half the timeout for a leader. That leaves time to snapshot the local state. */
-    uint32_t mark_ms = timeout_ms / 2 < READS_MARK_MS ? timeout_ms / 2 : READS_MARK_MS;
+    uint32_t mark_ms = MIN(timeout_ms / 2, READS_MARK_MS);
     request->mark = reads_catch_up(node, mark_ms);
     request->mark_deadline_ms = node->now_ms + mark_ms;
     request->open = open;
@@ -154,7 +155,7 @@ static void advance_request(struct node *node, struct snapshot_request *request)
         node_wake(node, request->pending.deadline_ms);
     }
     if (request->index > snapshots_current(node)->id.index || node->snapshots->lost) {
-        node->snapshots->asked = request->index > node->snapshots->asked ? request->index : node->snapshots->asked;
+        node->snapshots->asked = MAX(request->index, node->snapshots->asked);
     } else if (request->open) {
         begin_opening(node, request);
     } else {

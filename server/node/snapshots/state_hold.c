@@ -4,6 +4,7 @@
  * A holder also keeps alive what later commands replace. This file charges that memory to the holder's client. */
 #include "server/base/list.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/common/account.h"
 #include "server/node/clients/key_streams.h"
 #include "server/node/node_state.h"
@@ -118,7 +119,7 @@ void node_recharge_holds(struct node *node) {
         uint64_t left = replaced - (hold->is_whole && covered > charged ? covered : charged);
         exempt += hold->exempt_bytes;
         uint64_t most = replaced - exempt - hold->outside_bytes + hold->other_bytes;
-        left = left < most ? left : most;
+        left = MIN(left, most);
         hold->kept_bytes = left < hold->shared_bytes ? (size_t)left : hold->shared_bytes;
         charged += hold->kept_bytes;
         covered = hold->is_whole ? replaced : covered;

@@ -3,6 +3,7 @@
 #include "server/base/command_line.h"
 #include "server/base/fail.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/machine/registry.h"
 #include "server/members/urls.h"
 #include "server/options/memory_limit.h"
@@ -303,8 +304,8 @@ static void add_number(struct translation *translation, const char *name, int64_
 /* Returns the flag's number within the bounds, and logs a warning if that changes it. */
 static int64_t clamp_number(struct etcd_settings *settings, const char *name, int64_t minimum, int64_t maximum) {
     const int64_t given = etcd_settings_number(settings, name);
-    int64_t number = given < minimum ? minimum : given;
-    number = number > maximum ? maximum : number;
+    int64_t number = MAX(given, minimum);
+    number = MIN(number, maximum);
     if (number != given) {
         etcd_settings_note(settings, DIAGNOSTICS_WARNING,
                            "%s is %" PRId64 " instead of %" PRId64 ", which is raftd's limit",

@@ -3,6 +3,7 @@
 #include "server/base/command_line.h"
 #include "server/base/fail.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/options/options_table.h"
 
 #include <assert.h>
@@ -86,7 +87,7 @@ static bool is_duration(const char *text) {
         text += whole + point + fraction;
         char unit[8];
         size_t size = strcspn(text, ".0123456789");
-        snprintf(unit, sizeof unit, "%.*s", (int)(size < sizeof unit ? size : sizeof unit), text);
+        snprintf(unit, sizeof unit, "%.*s", (int)MIN(size, sizeof unit), text);
         if (whole + fraction == 0 || !is_among(unit, units)) {
             return false;
         }
@@ -533,7 +534,7 @@ static bool read_config_file(const char *path, struct etcd_settings *settings) {
 static void reject_unknown_flag(const char *name, size_t size, struct etcd_settings *settings) {
     char counterpart[COMMAND_LINE_VARIABLE_SIZE] = "";
     const bool is_raftd_flag = options_find_counterpart(name, size, counterpart) != NULL;
-    fail(&settings->error, "flag provided but not defined: -%.*s; %s%s", (int)(size < 200 ? size : 200), name,
+    fail(&settings->error, "flag provided but not defined: -%.*s; %s%s", (int)MIN(size, 200), name,
          is_raftd_flag ? "with etcd's options, use " : "see etcd --help", counterpart);
 }
 

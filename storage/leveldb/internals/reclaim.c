@@ -2,6 +2,7 @@
 #include "storage/leveldb/internals/reclaim.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/base/now.h"
 #include "storage/file.h"
 #include "storage/leveldb/internals/log_file.h"
@@ -95,7 +96,7 @@ bool table_list_find_overlap(const struct table_list *list, uint64_t *out_positi
         const struct table_span *upper = &list->tables[i];
         for (size_t j = i + 1; j < list->count; j++) {
             const struct table_span *lower = &list->tables[j];
-            uint64_t first = upper->first > lower->first ? upper->first : lower->first;
+            uint64_t first = MAX(upper->first, lower->first);
             if (first < upper->last && first < lower->last) {
                 *out_position = first;
                 return true;

@@ -1,5 +1,6 @@
 #include "storage/leveldb/internals/zeros_ahead.h"
 
+#include "server/base/min_max.h"
 #include "storage/file.h"
 #include "storage/leveldb/internals/database_files.h"
 #include "storage/leveldb/internals/log_file.h"
@@ -90,7 +91,7 @@ static bool write_zeros(int log, size_t from, size_t end) {
     bool ok = true;
     while (ok && from < end) {
         size_t next = from - from % PAGE_BYTES + PAGE_BYTES;
-        next = next < end ? next : end;
+        next = MIN(next, end);
         ok = pwrite(log, zeros, next - from, (off_t)from) == (ssize_t)(next - from);
         from = next;
     }

@@ -2,6 +2,7 @@
 
 #include "server/base/fail.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/base/text.h"
 #include "server/json/base64.h"
 #include "server/json/span.h"
@@ -28,7 +29,7 @@ void *etcd_arena_alloc(struct etcd_arena *arena, size_t size) {
     size = (size + sizeof(max_align_t) - 1) / sizeof(max_align_t) * sizeof(max_align_t);
     struct etcd_block *block = arena->newest;
     if (block == NULL || block->size - block->used < size) {
-        size_t capacity = size > BLOCK_BYTES ? size : BLOCK_BYTES;
+        size_t capacity = MAX(size, BLOCK_BYTES);
         block = memory_alloc(sizeof *block + capacity);
         *block = (struct etcd_block){.older = arena->newest, .size = capacity};
         arena->newest = block;
@@ -80,8 +81,8 @@ static bool reject_type(struct json_span value, const char *wanted, struct etcd_
 }
 
 static bool reject_number(struct json_span number, const char *wanted, struct etcd_why *out_why) {
-    return fail(out_why, "json: cannot unmarshal number %.*s into Go value of type %s",
-                (int)(number.size < 60 ? number.size : 60), number.data, wanted);
+    return fail(out_why, "json: cannot unmarshal number %.*s into Go value of type %s", (int)MIN(number.size, 60),
+                number.data, wanted);
 }
 
 /* Parses an integer literal. Returns false unless it is between `lowest` and `highest`. */
@@ -147,7 +148,7 @@ static bool read_enum(const struct etcd_enum *names, struct json_span value, int
                 return true;
             }
         }
-        size_t size = value.size - 2 < 60 ? value.size - 2 : 60;
+        size_t size = MIN(value.size - 2, 60);
         while (size < value.size - 2 && (value.data[1 + size] & 0xC0) == 0x80) { /* Do not split a UTF-8 character. */
             size--;
         }

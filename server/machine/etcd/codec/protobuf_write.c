@@ -1,6 +1,7 @@
 #include "server/machine/etcd/codec/protobuf.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/json/base64.h"
 
 #include <assert.h>
@@ -11,8 +12,8 @@ enum { VARINT = 0, SIZED = 2, CAPACITY_MIN = 256 };
 
 static void grow_buffer(struct protobuf_writer *writer, size_t size) {
     size_t needed = writer->size + size + (size / 16); /* The key in front of a large value must not double the buffer. */
-    size_t capacity = writer->capacity * 2 > needed ? writer->capacity * 2 : needed;
-    capacity = capacity > CAPACITY_MIN ? capacity : CAPACITY_MIN;
+    size_t capacity = MAX(writer->capacity * 2, needed);
+    capacity = MAX(capacity, CAPACITY_MIN);
     char *data = memory_alloc(capacity);
     if (writer->size > 0) {
         memcpy(data + capacity - writer->size, writer->data + writer->capacity - writer->size, writer->size);
