@@ -42,12 +42,14 @@ static inline size_t text_without_partial_character(const char *text, size_t siz
     return size;
 }
 
-/* Appends to the string in a buffer of `capacity` bytes, as far as it fits. */
-__attribute__((format(printf, 3, 4))) static inline void text_append(char *text, size_t capacity, const char *format, ...) {
+/* Appends to the string in a buffer of `capacity` bytes, as far as it fits. Returns true if all of it fitted. */
+__attribute__((format(printf, 3, 4))) static inline bool text_append(char *text, size_t capacity, const char *format, ...) {
+    size_t size = strlen(text);
     va_list arguments;
     va_start(arguments, format);
-    vsnprintf(text + strlen(text), capacity - strlen(text), format, arguments);
+    int added = vsnprintf(text + size, capacity - size, format, arguments);
     va_end(arguments);
+    return added >= 0 && (size_t)added < capacity - size;
 }
 
 #endif
