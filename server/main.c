@@ -20,6 +20,7 @@
 #include "server/subcommands/recover.h"
 #include "storage/storage.h"
 
+#include <crypt.h>
 #include <curl/curl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -165,6 +166,7 @@ static void ignore_signals(void) {
 /* With SIGHUP it reads certificates and tokens anew. */
 static enum raftd_end run_node(struct options *options) {
     const bool as_etcd = options->member.name != NULL;
+    options->hasher.crypt = crypt_r;
     ignore_signals();
     close_up(options);
     raise_descriptor_limit();

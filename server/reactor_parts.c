@@ -317,6 +317,7 @@ static bool start_api(struct reactor *reactor, uint64_t now_ms, struct storage_m
         .diagnostics = reactor->diagnostics,
         .backups = reactor->backups,
         .downtimes = &reactor->downtimes,
+        .hasher = options->hasher,
         .limits = options->limits,
         .learners_max = options->member.learners_max,
         .peer_bytes_max = options->limits.ndjson_bytes_max + REACTOR_FRAMING_BYTES,

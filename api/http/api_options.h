@@ -5,6 +5,7 @@
 #include "server/access/audit.h"
 #include "server/backup/backups.h"
 #include "server/common/listener.h"
+#include "server/common/password.h"
 #include "server/node/node.h"
 #include "server/peers/peers.h"
 #include "server/access/tls.h"
@@ -35,6 +36,7 @@ struct api_options {
     struct tls *peer_tls;                  /* For the ports of peers; may be NULL. */
     struct tls *peer_client_tls;           /* For requests to peers, if it is not `peer_tls`; may be NULL. */
     const struct diagnostics *diagnostics; /* NULL: nothing is logged. */
+    struct password_hasher hasher;
     struct limits limits;
     uint64_t learners_max;               /* Learners that MemberAdd allows at a time; 0: one. */
     size_t peer_bytes_max;               /* Bodies on /raft/: an AppendEntries or a forwarded batch with its framing. */

@@ -73,8 +73,8 @@ UNOPTIMIZED = $(strip $(if $(SANITIZE),$(filter tests/unit/% tests/raft/thesis/%
 ALL_CFLAGS := -std=c11 -D_GNU_SOURCE -DRAFTD_VERSION='"$(VERSION)"' '-ffile-prefix-map=$(CURDIR)=.' -I. $(WARNINGS) $(OPTIMIZE) $(HARDENING) $(SANITIZE_FLAGS) -pthread $(CFLAGS)
 ALL_LDFLAGS := $(HARDENED_LINK) $(SANITIZE_FLAGS) $(SANITIZE_LINK) -pthread $(LDFLAGS)
 LIBS := -lmicrohttpd -lnghttp2 -lcurl -lgnutls -lleveldb -lcjson
-# Only the program reads etcd's options, so libraftd does without these.
-ASETCD_LIBS := -lyaml
+# Only the program reads etcd's options and hashes passwords, so libraftd does without these.
+ASETCD_LIBS := -lyaml -lcrypt
 
 # Prints one short line for each step; V=1 shows the commands.
 say = $(if $(V),,@printf '  %-7s %s\n' $(1) '$(if $(filter compile,$(1)),$<,$@)'; )

@@ -10,6 +10,7 @@
 #include "server/base/limits.h"
 #include "server/common/diagnostics.h"
 #include "server/common/listener.h"
+#include "server/common/password.h"
 #include "server/machine/machine.h"
 #include "server/members/members.h"
 
@@ -108,6 +109,7 @@ struct options {
     char **allow_hosts;   /* Owned, NULL-terminated; so is each text. */
     char **allow_origins; /* The same. */
     char **warnings;      /* The same; NULL: none. See server/options/warnings.h. */
+    struct password_hasher hasher;
     struct limits limits;
     uint64_t cache_bytes;
     uint64_t snapshot_entries;
