@@ -49,6 +49,7 @@ struct grpc_method {
     const char *path;      /* "/etcdserverpb.KV/Range" */
     enum tokens_role role; /* Required role, if authentication is on. TOKENS_NO_ROLE: none. */
     enum route_class class;
+    enum route_users users;
     bool allows_limited; /* As in struct route. */
     bool streams;        /* The client may send many messages. Otherwise it must send exactly one. */
     bool endless;        /* The responses to its one message never end. */

@@ -23,6 +23,13 @@ enum route_body {
     ROUTE_CHUNK /* A piece of a snapshot file, from a peer. */
 };
 
+/* The clients that may use a route while etcd's Auth is enabled. */
+enum route_users {
+    ROUTE_BY_ROLE,  /* Any user if the route has `allows_limited`, and otherwise only those with the role `root`. */
+    ROUTE_ANY_USER, /* The state machine decides. */
+    ROUTE_NO_LOGIN
+};
+
 struct route {
     const char *method; /* GET answers HEAD as well. */
     const char *path;   /* "/{file}": the page's files; "{id}" in it: a number, or a member's name. */
@@ -31,6 +38,7 @@ struct route {
     unsigned parameters;   /* PARAMETER_ bits of the query parameters it knows. */
     enum route_body body;
     enum route_class class;
+    enum route_users users;
     bool changing;          /* Its errors carry an outcome. */
     bool allows_limited;    /* A token that is limited to prefixes may use it; the handler checks the keys. */
     bool plain_token;       /* The Authorization field may hold the token alone. */

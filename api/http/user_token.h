@@ -1,0 +1,23 @@
+/* The token of one of etcd's users: the name, the revision of the password, and an HMAC-SHA256 of both under the token key
+ * of the state. Every node can verify it, so a login costs no entry and no memory. */
+#ifndef RAFTD_API_USER_TOKEN_H
+#define RAFTD_API_USER_TOKEN_H
+
+#include "server/access/tokens.h"
+
+enum { USER_TOKEN_KEY_SIZE = 32, USER_TOKEN_MAC_SIZE = 24 };
+
+/* The part of a token that precedes the name. */
+struct user_token {
+    uint64_t revision; /* 0: there is no token. */
+    unsigned char mac[USER_TOKEN_MAC_SIZE];
+};
+
+/* Returns the text of a token, which the caller frees. Returns NULL if the name has a NUL or exceeds TOKENS_TOKEN_MAX. */
+char *user_token_issue(const char key[USER_TOKEN_KEY_SIZE], struct json_span name, uint64_t password_revision);
+/* Decodes a token without verifying it. Leaves the outputs unchanged if the text is malformed. */
+void user_token_read(struct json_span text, struct user_token *out_token, char out_name[TOKENS_TOKEN_MAX + 1]);
+/* Returns true if the token was issued for this name with this key. Takes constant time. */
+bool user_token_verify(const char key[USER_TOKEN_KEY_SIZE], const struct user_token *token, const char *name);
+
+#endif
