@@ -202,7 +202,7 @@ static void on_adopted(void *context, const struct message_outcome *outcomes, si
 
 static void propose_adoption(struct submission *submission, const char *cluster_id) {
     struct json_writer writer = {0};
-    traits_of(submission)->write_adoption(cluster_id, &writer);
+    traits_of(submission)->write_adoption(node_machine_state(submission->api->node), cluster_id, &writer);
     struct buffer *body = api_take_body(&writer);
     const struct node_proposal proposal = {
         .body = body, .commands = &(struct json_span){body->data, body->size}, .count = 1};

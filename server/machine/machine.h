@@ -129,7 +129,8 @@ enum {
     MACHINE_LEVEL_LEASES = 4, /* `etcd`: lease IDs that no client can compute. */
     MACHINE_LEVEL_STAMPS = 4, /* Commands carry a stamp. `sqlite`: scripts, time, randomness and higher limits. */
     MACHINE_LEVEL_SQL = 5,    /* `sqlite`: real transactions in scripts, checked schemas, and a cost for long texts. */
-    MACHINE_LEVEL_SORTS = 5   /* `etcd`: a txn may sort more keys. */
+    MACHINE_LEVEL_SORTS = 5,  /* `etcd`: a txn may sort more keys. */
+    MACHINE_LEVEL_USERS = 5   /* `etcd`: users and roles. */
 };
 
 enum { MACHINE_SEED_BYTES = 16 };

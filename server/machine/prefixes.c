@@ -19,8 +19,13 @@ struct prefixes *prefixes_copy(const struct prefixes *prefixes) {
     return copy;
 }
 
+struct prefixes *prefixes_retain(struct prefixes *prefixes) {
+    prefixes->retained++;
+    return prefixes;
+}
+
 void prefixes_destroy(struct prefixes *prefixes) {
-    if (prefixes == NULL) {
+    if (prefixes == NULL || prefixes->retained-- > 0) {
         return;
     }
     for (size_t i = 0; i < prefixes->count; i++) {
@@ -82,7 +87,52 @@ bool prefixes_allow_writes(const struct prefixes *prefixes) {
     return false;
 }
 
+static bool is_below_end(struct json_span key, const struct prefix *range) {
+    return range->end.size == 0 || key_compare(key, range->end) < 0;
+}
+
+static int compare_ranges(const void *left_item, const void *right_item) {
+    const struct prefix *left = left_item;
+    const struct prefix *right = right_item;
+    return left->writable != right->writable ? left->writable - right->writable : key_compare(left->bytes, right->bytes);
+}
+
+struct prefixes *prefixes_merge_ranges(struct prefix *ranges, size_t count) {
+    struct prefixes *merged = prefixes_create();
+    *merged = (struct prefixes){.list = memory_alloc(count * sizeof *ranges), .are_ranges = true};
+    if (count > 0) {
+        qsort(ranges, count, sizeof *ranges, compare_ranges);
+    }
+    for (size_t i = 0; i < count;) {
+        struct prefix run = ranges[i++];
+        for (; i < count && ranges[i].writable == run.writable &&
+               (run.end.size == 0 || key_compare(ranges[i].bytes, run.end) <= 0);
+             i++) {
+            run.end = run.end.size > 0 && is_below_end(run.end, &ranges[i]) ? ranges[i].end : run.end;
+        }
+        if (is_below_end(run.bytes, &run)) { /* etcd 3.4 stored empty ranges, too. */
+            char *block = memory_alloc(run.bytes.size + run.end.size);
+            memory_put(block, run.bytes.data, run.bytes.size);
+            memory_put(block + run.bytes.size, run.end.data, run.end.size);
+            merged->list[merged->count++] =
+                (struct prefix){{block, run.bytes.size}, {block + run.bytes.size, run.end.size}, run.writable};
+        }
+    }
+    return merged;
+}
+
+static int locate_key(const void *key_item, const void *range_item) {
+    const struct prefix *key = key_item;
+    const struct prefix *range = range_item;
+    int order = compare_ranges(key, range);
+    return order > 0 && key->writable == range->writable && is_below_end(key->bytes, range) ? 0 : order;
+}
+
 const struct prefix *prefixes_find(const struct prefixes *prefixes, struct json_span key, bool written) {
+    if (prefixes->are_ranges) {
+        const struct prefix wanted = {.bytes = key, .writable = written};
+        return bsearch(&wanted, prefixes->list, prefixes->count, sizeof wanted, locate_key);
+    }
     for (size_t i = 0; i < prefixes->count; i++) {
         const struct prefix *prefix = &prefixes->list[i];
         if ((prefix->writable || !written) && key.size >= prefix->bytes.size &&
@@ -109,8 +159,12 @@ bool prefixes_cover(const struct prefixes *prefixes, const struct machine_keys *
     const struct json_span key = {keys->key, keys->key_size};
     switch (keys->extent) {
     case MACHINE_KEY:
-    case MACHINE_PREFIX:
         return prefixes_find(prefixes, key, keys->written) != NULL;
+    case MACHINE_PREFIX: { /* An end above the prefix that does not begin with it is above all its keys. */
+        const struct prefix *first = prefixes_find(prefixes, key, keys->written);
+        return first != NULL && (first->end.size == 0 || first->end.size < key.size ||
+                                 key_compare((struct json_span){first->end.data, key.size}, key) != 0);
+    }
     case MACHINE_RANGE:
         return cover_range(prefixes, key, (struct json_span){keys->end, keys->end_size}, keys->written);
     case MACHINE_GROUP:

@@ -1,4 +1,5 @@
-/* A list of key prefixes, each for reading or for writing: the permissions of a limited token. Keys sort in byte order. */
+/* A list of key intervals, each for reading or for writing: the prefixes of a limited token, or the ranges of one of etcd's
+ * users. Keys sort in byte order. */
 #ifndef RAFTD_MACHINE_PREFIXES_H
 #define RAFTD_MACHINE_PREFIXES_H
 
@@ -9,22 +10,29 @@
 #define PREFIXES_DENIED "the token is limited to prefixes, and may not "
 
 struct prefix {
-    struct json_span bytes; /* Owned; not empty. */
-    struct json_span end;   /* Owned; the lowest key above all keys with the prefix. Empty if there is none. */
-    bool writable;          /* Writing includes reading. */
+    struct json_span bytes; /* Owned; the prefix, which is not empty, or the first key of the range. */
+    struct json_span end;   /* Owned; the lowest key above the interval. Empty if there is none. */
+    bool writable;          /* For a prefix, writing includes reading. For a range it does not. */
 };
 
 struct prefixes {
     struct prefix *list; /* Owned. */
     size_t count;
     size_t capacity;
+    size_t retained; /* The references besides the first. */
+    bool are_ranges; /* The list comes from prefixes_merge_ranges. It cannot be copied, compared or extended. */
 };
 
 struct prefixes *prefixes_create(void);
 struct prefixes *prefixes_copy(const struct prefixes *prefixes);
 /* Returns a copy in byte order, without repetitions. It is the same for all lists with the same items. */
 struct prefixes *prefixes_copy_sorted(const struct prefixes *prefixes);
-/* Accepts NULL. */
+/* Returns the union of the ranges: first those for reading, then those for writing, each sorted and with gaps between them.
+ * Sorts `ranges`, and copies the bytes that they borrow. */
+struct prefixes *prefixes_merge_ranges(struct prefix *ranges, size_t count);
+/* Adds a reference. */
+struct prefixes *prefixes_retain(struct prefixes *prefixes);
+/* Drops a reference. Accepts NULL. */
 void prefixes_destroy(struct prefixes *prefixes);
 /* Appends a copy of `bytes`, which must not be empty. */
 void prefixes_add(struct prefixes *prefixes, struct json_span bytes, bool writable);
@@ -32,10 +40,10 @@ void prefixes_add(struct prefixes *prefixes, struct json_span bytes, bool writab
 /* Returns true if both have the same prefixes in the same order. */
 bool prefixes_equal(const struct prefixes *left, const struct prefixes *right);
 bool prefixes_allow_writes(const struct prefixes *prefixes);
-/* Returns a prefix of `key` that allows the access, or NULL. */
+/* Returns an interval with `key` that allows the access, or NULL. Among ranges, the search is binary. */
 const struct prefix *prefixes_find(const struct prefixes *prefixes, struct json_span key, bool written);
-/* Returns true if each of the keys lies in a prefix that allows the access. This is the one rule behind all permissions by
- * prefix. An empty range counts as its first key, and a MACHINE_GROUP is never covered. */
+/* Returns true if each of the keys lies in an interval that allows the access. This is the one rule behind all permissions
+ * for keys. An empty range counts as its first key, and a MACHINE_GROUP is never covered. */
 bool prefixes_cover(const struct prefixes *prefixes, const struct machine_keys *keys);
 
 #endif

@@ -40,7 +40,8 @@ struct machine_traits {
     /* Adoption, all or none. It moves the revisions far ahead for a restored or recovered cluster, whose clients may have
      * seen later ones. A state that already belongs to that cluster keeps its revisions. */
     void (*adopt)(void *state, const char *cluster_id);
-    void (*write_adoption)(const char *cluster_id, struct json_writer *writer); /* The same as a command. */
+    void (*write_adoption)(const void *state, const char *cluster_id,
+                           struct json_writer *writer); /* The same as a command. */
     bool (*belongs_to)(const void *state, const char *cluster_id);
     bool (*is_new)(const void *state); /* No key was ever written, and no cluster has adopted the state. */
 

@@ -7,6 +7,7 @@
 
 #include "server/base/min_max.h"
 #include "server/json/base64.h"
+#include "server/machine/etcd/auth_calls.h"
 #include "server/machine/etcd/events.h"
 #include "server/machine/etcd/lease_id.h"
 #include "server/machine/etcd/limits.h"
@@ -17,7 +18,6 @@
 #include "server/machine/operation.h"
 #include "server/machine/registry.h"
 
-#include <assert.h>
 #include <string.h>
 
 enum { EXPIRED_KEYS_MAX = 10000 /* Leases and keys that one entry expires; its last lease may exceed this. */ };
@@ -31,6 +31,10 @@ static void destroy(void *state) {
     store_destroy(state);
 }
 
+static bool is_query_call(enum etcd_call call) {
+    return call >= ETCD_CALL_RANGE && call <= ETCD_CALL_ROLE_LIST;
+}
+
 static enum machine_verdict check(const char *command, size_t size, struct machine_output why) {
     struct etcd_arena arena = {0};
     struct etcd_request request;
@@ -39,7 +43,9 @@ static enum machine_verdict check(const char *command, size_t size, struct machi
     if (!etcd_request_read(command, size, &request, &arena, &text)) {
         operation_set_cause(why, text.cause);
         verdict = operation_refuse(why, text.text);
-    } else if (request.call >= ETCD_CALL_RANGE) {
+    } else if (request.caller != NULL || request.call == ETCD_CALL_TOKEN_KEY) {
+        verdict = operation_refuse(why, ETCD_REQUEST_USAGE);
+    } else if (is_query_call(request.call)) {
         verdict = operation_refuse(why, OPERATION_IS_QUERY);
     }
     etcd_arena_free(&arena);
@@ -77,19 +83,13 @@ static const struct etcd_error *grant_lease(struct store *store, uint64_t index,
     return NULL;
 }
 
-static void write_revision(const struct store *store, struct json_writer *writer) {
-    json_write_object_begin(writer);
-    reply_header(writer, store->revision);
-    json_write_object_end(writer);
-}
-
 static const struct etcd_error *revoke_lease(struct store *store, int64_t id, struct json_writer *writer) {
     struct lease lease;
     if (!leases_find(&store->leases, id, &lease)) {
         return &etcd_error_lease_not_found;
     }
     store_revoke(store, id);
-    write_revision(store, writer);
+    reply_bare(writer, store->revision);
     return NULL;
 }
 
@@ -164,7 +164,7 @@ static const struct etcd_error *compact_history(struct store *store, int64_t rev
         return &etcd_error_future;
     }
     store_compact(store, revision);
-    write_revision(store, writer);
+    reply_bare(writer, store->revision);
     return NULL;
 }
 
@@ -190,21 +190,17 @@ static const struct etcd_error *run_command(struct store *store, uint64_t index,
         return write_time_to_live(store, &request->lease, store_budget(store, true).work, writer);
     case ETCD_CALL_ADOPT:
         store_adopt(store, request->adoption.cluster);
-        write_revision(store, writer);
+        reply_bare(writer, store->revision);
         return NULL;
     case ETCD_CALL_PUT_EXPIRING:
         return etcd_expiring_put_run(store, index, &request->expiring_put, writer);
     case ETCD_CALL_DELETE_PREFIX:
         etcd_prefix_deletion_run(store, request->prefix_deletion.prefix, writer);
         return NULL;
-    case ETCD_CALL_RANGE:
-    case ETCD_CALL_LEASES:
-    case ETCD_CALL_WATCH:
-    case ETCD_CALL_BROWSE:
-    case ETCD_CALLS:
-        break;
+    default:
+        store->changed_at = index; /* Any query may have gained or lost its permission. */
+        return auth_calls_run(store, request, writer);
     }
-    return NULL;
 }
 
 /* Appends the writer's contents to `result`, or the error if there is one. Frees the writer's buffer. */
@@ -231,7 +227,7 @@ static enum machine_verdict apply(void *state, uint64_t index, const char *comma
     if (!read || !etcd_check_scope(store, &request, &why)) {
         operation_set_cause(result, why.cause);
         verdict = operation_refuse(result, why.text);
-    } else if (request.call >= ETCD_CALL_RANGE) {
+    } else if (is_query_call(request.call)) {
         verdict = operation_refuse(result, "this only reads: it is a query");
     } else {
         int64_t revision = store->revision;
@@ -250,7 +246,7 @@ static enum machine_verdict apply(void *state, uint64_t index, const char *comma
 /* -- Queries -- */
 
 static bool is_read_only(const struct etcd_request *request) {
-    return request->call >= ETCD_CALL_RANGE || request->call == ETCD_CALL_TIMETOLIVE ||
+    return is_query_call(request->call) || request->call == ETCD_CALL_TIMETOLIVE ||
            (request->call == ETCD_CALL_TXN && etcd_txn_is_read_only(&request->txn));
 }
 
@@ -270,10 +266,11 @@ static const struct etcd_error *run_query(const struct store *store, struct etcd
     case ETCD_CALL_LEASES:
         list_leases(store, writer);
         return NULL;
-    default:
-        assert(request->call == ETCD_CALL_BROWSE);
+    case ETCD_CALL_BROWSE:
         etcd_browse_write(store, &request->browse, writer);
         return NULL;
+    default:
+        return auth_calls_query(store, request, writer);
     }
 }
 
@@ -469,13 +466,8 @@ bool etcd_is_query(const void *state, const struct etcd_request *request) {
     return is_read_only(request) && (request->call != ETCD_CALL_TIMETOLIVE || is_new(state));
 }
 
-static void write_adoption(const char *cluster, struct json_writer *writer) {
-    json_write_object_begin(writer);
-    json_write_member_object_begin(writer, "adopt");
-    json_write_name(writer, "cluster");
-    base64_write(writer, json_span_of(cluster));
-    json_write_object_end(writer);
-    json_write_object_end(writer);
+static void write_adoption(const void *state, const char *cluster, struct json_writer *writer) {
+    etcd_write_as_node(state, (struct etcd_request){.call = ETCD_CALL_ADOPT, .adoption = {json_span_of(cluster)}}, writer);
 }
 
 static const struct machine table = {
@@ -533,7 +525,7 @@ const struct machine_traits etcd_traits = {
     .level_adds = {[MACHINE_LEVEL_LIMITS] = "a longer history for watches and more keys on a lease",
                    [MACHINE_LEVEL_EVENTS] = "larger txns and deletions, and watches that start at the compacted revision",
                    [MACHINE_LEVEL_LEASES] = "lease IDs that no client can compute",
-                   [MACHINE_LEVEL_SORTS] = "longer sorted ranges in a txn that writes"},
+                   [MACHINE_LEVEL_SORTS] = "users and roles, and longer sorted ranges in a txn that writes"},
 };
 
 const struct machine *machine_etcd(void) {

@@ -1,7 +1,8 @@
 #include "server/machine/etcd/limits.h"
 
 #include "server/base/min_max.h"
-#include "server/machine/etcd/store.h"
+#include "server/machine/etcd/auth_calls.h"
+#include "server/machine/etcd/scope.h"
 #include "server/machine/etcd/txn_check.h"
 #include "server/machine/operation.h"
 #include "server/machine/registry.h"
@@ -16,7 +17,7 @@ enum {
 
 uint64_t etcd_size(const void *state) {
     const struct store *store = state;
-    return store->key_bytes + (cow_tree_count(&store->leases.all) * LEASE_BYTES);
+    return store->key_bytes + (cow_tree_count(&store->leases.all) * LEASE_BYTES) + store->users.bytes;
 }
 
 /* -- Growth -- */
@@ -53,7 +54,7 @@ static uint64_t estimate_request(const struct store *store, const struct etcd_re
     case ETCD_CALL_GRANT:
         return LEASE_BYTES;
     default:
-        return 0;
+        return request->call >= ETCD_CALL_AUTH_ENABLE ? auth_calls_growth(&store->users, request) : 0;
     }
 }
 
@@ -120,7 +121,7 @@ bool etcd_write_compaction(const void *state, uint64_t keep_bytes, struct json_w
     if (store->level < MACHINE_LEVEL_EVENTS && !skip_deletions(store, &revision)) {
         return false;
     }
-    etcd_request_write(&(struct etcd_request){.call = ETCD_CALL_COMPACT, .compaction.revision = revision}, writer);
+    etcd_write_as_node(state, (struct etcd_request){.call = ETCD_CALL_COMPACT, .compaction.revision = revision}, writer);
     return true;
 }
 

@@ -62,6 +62,12 @@ void reply_header(struct json_writer *writer, int64_t revision) {
     json_write_object_end(writer);
 }
 
+void reply_bare(struct json_writer *writer, int64_t revision) {
+    json_write_object_begin(writer);
+    reply_header(writer, revision);
+    json_write_object_end(writer);
+}
+
 void reply_kv(struct json_writer *writer, const struct pair *pair, bool key_only) {
     struct kv kv = kv_of(pair);
     work_count(REPLY_PAIR_UNITS, 0);
@@ -114,7 +120,10 @@ const struct etcd_error *reply_find_limit_error(const char *text) {
         &etcd_error_compacted,     &etcd_error_lease_ttl,        &etcd_error_lease_full[0],
         &etcd_error_lease_full[1], &etcd_error_too_many_deleted, &etcd_error_request_deletes_too_many,
         &etcd_error_too_large,     &etcd_error_too_much_work,    NULL};
-    const struct etcd_error *const *error = errors;
+    return reply_find_error(errors, text);
+}
+
+const struct etcd_error *reply_find_error(const struct etcd_error *const *error, const char *text) {
     while (*error != NULL && strcmp((*error)->text, text) != 0) {
         error++;
     }

@@ -32,6 +32,8 @@ void reply_int64(struct json_writer *writer, const char *name, int64_t number);
 void reply_bytes(struct json_writer *writer, const char *name, struct json_span bytes);
 /* Writes the member "header" with only the revision. The state machine does not know the cluster, node and term. */
 void reply_header(struct json_writer *writer, int64_t revision);
+/* Writes a response that has only a header. */
+void reply_bare(struct json_writer *writer, int64_t revision);
 /* Writes a pair as a KeyValue object. */
 void reply_kv(struct json_writer *writer, const struct pair *pair, bool key_only);
 /* Writes a pair as the member `name`, or nothing if `pair` is NULL. */
@@ -47,5 +49,7 @@ bool reply_read_bare(struct json_span result, uint64_t *out_revision);
 /* Decodes the TEXT of such a result, which the state hash fixes and sessions store. Returns the error above if it reports a
  * limit, and otherwise NULL. */
 const struct etcd_error *reply_find_limit_error(const char *text);
+/* Returns the error with that text from a list that ends with NULL, or NULL. */
+const struct etcd_error *reply_find_error(const struct etcd_error *const *error, const char *text);
 
 #endif

@@ -1,6 +1,8 @@
 #include "server/machine/etcd/request.h"
 
 #include "server/base/fail.h"
+#include "server/base/level.h"
+#include "server/json/utf8.h"
 #include "server/machine/etcd/codec/message_table.h"
 #include "server/machine/etcd/listing.h"
 #include "server/machine/etcd/store.h"
@@ -161,28 +163,85 @@ static const struct etcd_field scope_fields[] = {
 };
 static const struct etcd_message scope_message = ETCD_MESSAGE_OF(etcd_scope, scope_fields);
 
+static const struct etcd_field caller_fields[] = {
+    ETCD_FIELD(0, etcd_caller, user, ETCD_BYTES),
+    ETCD_FIELD(0, etcd_caller, revision, ETCD_UINT64),
+    ETCD_FIELD(0, etcd_caller, node, ETCD_BOOL),
+};
+const struct etcd_message etcd_caller_schema = ETCD_MESSAGE_OF(etcd_caller, caller_fields);
+
+static const char *const permission_types[] = {"READ", "WRITE", "READWRITE"};
+static const struct etcd_enum permission_type = ETCD_ENUM_OF("authpb.Permission_Type", permission_types);
+static const struct etcd_field permission_fields[] = {
+    {"permType", ETCD_ENUM, offsetof(struct etcd_permission, type), .number = 1, .names = &permission_type},
+    ETCD_FIELD(2, etcd_permission, key, ETCD_BYTES),
+    ETCD_FIELD(3, etcd_permission, range_end, ETCD_BYTES),
+};
+const struct etcd_message etcd_permission_schema = ETCD_MESSAGE_OF(etcd_permission, permission_fields);
+
+static const struct etcd_field user_options_fields[] = {ETCD_FIELD(1, etcd_user_options, no_password, ETCD_BOOL)};
+const struct etcd_message etcd_user_options_schema = ETCD_MESSAGE_OF(etcd_user_options, user_options_fields);
+
+#define AUTH_TEXT(id, member, name) ETCD_NAMED(id, etcd_auth_request, member, ETCD_TEXT, name)
+#define AUTH_MESSAGE(fields)        (&(const struct etcd_message)ETCD_MESSAGE_OF(etcd_auth_request, fields))
+static const struct etcd_message empty_auth_message = {.size = sizeof(struct etcd_auth_request)};
+static const struct etcd_field user_fields[] = {AUTH_TEXT(1, user, "name")};
+static const struct etcd_field user_add_fields[] = {
+    AUTH_TEXT(1, user, "name"), AUTH_TEXT(2, password, "password"),
+    ETCD_PART(3, etcd_auth_request, options, ETCD_MESSAGE, "options", etcd_user_options_schema),
+    AUTH_TEXT(4, hashed_password, "hashedPassword")};
+static const struct etcd_field password_fields[] = {AUTH_TEXT(1, user, "name"), AUTH_TEXT(2, password, "password"),
+                                                    AUTH_TEXT(3, hashed_password, "hashedPassword")};
+static const struct etcd_field grant_role_fields[] = {AUTH_TEXT(1, user, "user"), AUTH_TEXT(2, role, "role")};
+static const struct etcd_field revoke_role_fields[] = {AUTH_TEXT(1, user, "name"), AUTH_TEXT(2, role, "role")};
+static const struct etcd_field role_fields[] = {AUTH_TEXT(1, role, "role")};
+static const struct etcd_field role_add_fields[] = {AUTH_TEXT(1, role, "name")};
+static const struct etcd_field grant_range_fields[] = {
+    AUTH_TEXT(1, role, "name"), ETCD_PART(2, etcd_auth_request, permission, ETCD_MESSAGE, "perm", etcd_permission_schema)};
+static const struct etcd_field revoke_range_fields[] = {AUTH_TEXT(1, role, "role"),
+                                                        ETCD_FIELD(2, etcd_auth_request, key, ETCD_BYTES),
+                                                        ETCD_FIELD(3, etcd_auth_request, range_end, ETCD_BYTES)};
+static const struct etcd_field token_key_fields[] = {ETCD_FIELD(0, etcd_auth_request, key, ETCD_BYTES)};
+
 /* -- Calls -- */
 
 static const struct {
     const char *name;
     const struct etcd_message *message;
-    bool is_late; /* The call is unknown below MACHINE_LEVEL_EVENTS. */
+    uint32_t level; /* The call is unknown below this feature level. */
 } calls[ETCD_CALLS] = {
-    [ETCD_CALL_PUT] = {"put", &put_message, false},
-    [ETCD_CALL_DELETE] = {"deleterange", &delete_message, false},
-    [ETCD_CALL_TXN] = {"txn", &txn_message, false},
-    [ETCD_CALL_COMPACT] = {"compaction", &compaction_message, false},
-    [ETCD_CALL_GRANT] = {"grant", &grant_message, false},
-    [ETCD_CALL_REVOKE] = {"revoke", &lease_message, false},
-    [ETCD_CALL_KEEPALIVE] = {"keepalive", &lease_message, false},
-    [ETCD_CALL_TIMETOLIVE] = {"timetolive", &lease_message, false},
-    [ETCD_CALL_ADOPT] = {"adopt", &adoption_message, false},
-    [ETCD_CALL_PUT_EXPIRING] = {"putexpiring", &expiring_put_message, true},
-    [ETCD_CALL_DELETE_PREFIX] = {"deleteprefix", &prefix_deletion_message, true},
-    [ETCD_CALL_RANGE] = {"range", &range_message, false},
-    [ETCD_CALL_LEASES] = {"leases", &lease_message, false},
-    [ETCD_CALL_WATCH] = {"watch", &watch_message, false},
-    [ETCD_CALL_BROWSE] = {"browse", &browse_message, false},
+    [ETCD_CALL_PUT] = {"put", &put_message, 0},
+    [ETCD_CALL_DELETE] = {"deleterange", &delete_message, 0},
+    [ETCD_CALL_TXN] = {"txn", &txn_message, 0},
+    [ETCD_CALL_COMPACT] = {"compaction", &compaction_message, 0},
+    [ETCD_CALL_GRANT] = {"grant", &grant_message, 0},
+    [ETCD_CALL_REVOKE] = {"revoke", &lease_message, 0},
+    [ETCD_CALL_KEEPALIVE] = {"keepalive", &lease_message, 0},
+    [ETCD_CALL_TIMETOLIVE] = {"timetolive", &lease_message, 0},
+    [ETCD_CALL_ADOPT] = {"adopt", &adoption_message, 0},
+    [ETCD_CALL_PUT_EXPIRING] = {"putexpiring", &expiring_put_message, MACHINE_LEVEL_EVENTS},
+    [ETCD_CALL_DELETE_PREFIX] = {"deleteprefix", &prefix_deletion_message, MACHINE_LEVEL_EVENTS},
+    [ETCD_CALL_RANGE] = {"range", &range_message, 0},
+    [ETCD_CALL_LEASES] = {"leases", &lease_message, 0},
+    [ETCD_CALL_WATCH] = {"watch", &watch_message, 0},
+    [ETCD_CALL_BROWSE] = {"browse", &browse_message, 0},
+    [ETCD_CALL_AUTH_STATUS] = {"authstatus", &empty_auth_message, MACHINE_LEVEL_USERS},
+    [ETCD_CALL_USER_GET] = {"userget", AUTH_MESSAGE(user_fields), MACHINE_LEVEL_USERS},
+    [ETCD_CALL_USER_LIST] = {"userlist", &empty_auth_message, MACHINE_LEVEL_USERS},
+    [ETCD_CALL_ROLE_GET] = {"roleget", AUTH_MESSAGE(role_fields), MACHINE_LEVEL_USERS},
+    [ETCD_CALL_ROLE_LIST] = {"rolelist", &empty_auth_message, MACHINE_LEVEL_USERS},
+    [ETCD_CALL_AUTH_ENABLE] = {"authenable", &empty_auth_message, MACHINE_LEVEL_USERS},
+    [ETCD_CALL_AUTH_DISABLE] = {"authdisable", &empty_auth_message, MACHINE_LEVEL_USERS},
+    [ETCD_CALL_USER_ADD] = {"useradd", AUTH_MESSAGE(user_add_fields), MACHINE_LEVEL_USERS},
+    [ETCD_CALL_USER_DELETE] = {"userdelete", AUTH_MESSAGE(user_fields), MACHINE_LEVEL_USERS},
+    [ETCD_CALL_USER_CHANGE_PASSWORD] = {"userchangepassword", AUTH_MESSAGE(password_fields), MACHINE_LEVEL_USERS},
+    [ETCD_CALL_USER_GRANT_ROLE] = {"usergrantrole", AUTH_MESSAGE(grant_role_fields), MACHINE_LEVEL_USERS},
+    [ETCD_CALL_USER_REVOKE_ROLE] = {"userrevokerole", AUTH_MESSAGE(revoke_role_fields), MACHINE_LEVEL_USERS},
+    [ETCD_CALL_ROLE_ADD] = {"roleadd", AUTH_MESSAGE(role_add_fields), MACHINE_LEVEL_USERS},
+    [ETCD_CALL_ROLE_DELETE] = {"roledelete", AUTH_MESSAGE(role_fields), MACHINE_LEVEL_USERS},
+    [ETCD_CALL_ROLE_GRANT_PERMISSION] = {"rolegrantpermission", AUTH_MESSAGE(grant_range_fields), MACHINE_LEVEL_USERS},
+    [ETCD_CALL_ROLE_REVOKE_PERMISSION] = {"rolerevokepermission", AUTH_MESSAGE(revoke_range_fields), MACHINE_LEVEL_USERS},
+    [ETCD_CALL_TOKEN_KEY] = {"tokenkey", AUTH_MESSAGE(token_key_fields), MACHINE_LEVEL_USERS},
 };
 
 static bool find_call(struct json_span name, enum etcd_call *out_call) {
@@ -204,15 +263,16 @@ enum etcd_call etcd_request_find_call(struct json_span text, bool skips_scope) {
     struct json_span name;
     enum etcd_call call = ETCD_CALLS;
     struct json_cursor cursor = json_open(text.size > 0 && json_type(text) == JSON_OBJECT ? text : json_span_of("{}"));
-    while (peek_name(cursor, &name) && !find_call(name, &call) && skips_scope && json_string_is(name, "within")) {
+    while (peek_name(cursor, &name) && !find_call(name, &call) && skips_scope &&
+           (json_string_is(name, "within") || json_string_is(name, "as"))) {
         (void)json_next_member(&cursor, &name, &(struct json_span){0});
     }
     return call;
 }
 
-bool etcd_request_has_late_call(struct json_span text) {
+uint32_t etcd_request_level(struct json_span text) {
     enum etcd_call call = etcd_request_find_call(text, false);
-    return call != ETCD_CALLS && calls[call].is_late;
+    return call != ETCD_CALLS && calls[call].level > 0 ? calls[call].level : MACHINE_LEVEL_TIME;
 }
 
 static const char *validate_expiring_put(const struct etcd_expiring_put *put) {
@@ -223,6 +283,17 @@ static const char *validate_expiring_put(const struct etcd_expiring_put *put) {
     return error != NULL
                ? error
                : etcd_txn_validate(&(struct etcd_txn){.compare = put->compare}, MACHINE_TXN_OPERATIONS_DEFAULT, true);
+}
+
+static bool is_valid_name(struct json_span name) {
+    return name.size == 0 || (name.size <= PAIR_KEY_SIZE_MAX && json_is_utf8(name));
+}
+
+static const char *validate_auth(const struct etcd_auth_request *auth) {
+    if (auth->password.size > 0) {
+        return "a password must not enter the log: send it to /v3/auth/user, which hashes it";
+    }
+    return is_valid_name(auth->user) && is_valid_name(auth->role) ? NULL : "a name must be UTF-8 of at most 4096 bytes";
 }
 
 static bool has_unknown_sort_target(const struct etcd_range *range) {
@@ -268,16 +339,9 @@ static const char *validate_leniently(const struct etcd_request *request, uint32
         return validate_expiring_put(&request->expiring_put);
     case ETCD_CALL_DELETE_PREFIX:
         return request->prefix_deletion.prefix.size > PAIR_KEY_SIZE_MAX ? "\"prefix\" may have 4096 bytes" : NULL;
-    case ETCD_CALL_COMPACT:
-    case ETCD_CALL_GRANT:
-    case ETCD_CALL_REVOKE:
-    case ETCD_CALL_KEEPALIVE:
-    case ETCD_CALL_TIMETOLIVE:
-    case ETCD_CALL_LEASES:
-    case ETCD_CALLS:
-        break;
+    default:
+        return request->call >= ETCD_CALL_AUTH_STATUS ? validate_auth(&request->auth) : NULL;
     }
-    return NULL;
 }
 
 const char *etcd_request_validate(const struct etcd_request *request) {
@@ -289,13 +353,14 @@ const char *etcd_request_validate(const struct etcd_request *request) {
     return error == NULL && unsortable ? "etcdserver: invalid sort option" : error;
 }
 
-/* Returns false if one of the remaining members names a call, which would be ignored. */
+/* Returns false if one of the remaining members names a call, which would be ignored. Versions before 0.5.0 accepted
+ * the name of an Auth call there, and their entries must replay. */
 static bool check_single_call(struct json_cursor *cursor, enum etcd_call first, struct etcd_why *out_why) {
     struct json_span name;
     struct json_span body;
     enum etcd_call second;
     while (json_next_member(cursor, &name, &body)) {
-        if (find_call(name, &second)) {
+        if (find_call(name, &second) && (second < ETCD_CALL_AUTH_STATUS || first >= ETCD_CALL_AUTH_STATUS)) {
             return fail(out_why, "\"%s\" and \"%s\" are two requests: send one at a time, or a \"txn\"", calls[first].name,
                         calls[second].name);
         }
@@ -316,8 +381,9 @@ static bool read_scope(struct json_cursor *cursor, struct etcd_request *out_requ
     return etcd_message_read(&scope_message, body, out_request->scope, arena, out_why);
 }
 
-static bool read_request(const char *text, size_t size, bool lenient, struct etcd_request *out_request,
+static bool read_request(const char *text, size_t size, uint32_t level, struct etcd_request *out_request,
                          struct etcd_arena *arena, struct etcd_why *out_why) {
+    const bool lenient = level < MACHINE_LEVEL_EVENTS;
     struct json_span object = {.data = text, .size = size};
     struct json_span name;
     struct json_span body;
@@ -326,13 +392,20 @@ static bool read_request(const char *text, size_t size, bool lenient, struct etc
         cursor = json_open(object);
     }
     out_request->scope = NULL;
+    out_request->caller = NULL;
     out_request->call = ETCD_CALL_RANGE;
     out_why->cause = (struct cause){0};
-    if (cursor.at != NULL && !lenient && !read_scope(&cursor, out_request, arena, out_why)) {
+    if (level >= MACHINE_LEVEL_USERS && etcd_has_caller(object)) {
+        (void)json_index_next_member(arena->index, &cursor, &name, &body);
+        out_request->caller = etcd_arena_alloc(arena, sizeof *out_request->caller);
+        if (!etcd_message_read(&etcd_caller_schema, body, out_request->caller, arena, out_why)) {
+            return false;
+        }
+    } else if (cursor.at != NULL && !lenient && !read_scope(&cursor, out_request, arena, out_why)) {
         return false;
     }
     if (cursor.at == NULL || !json_index_next_member(arena->index, &cursor, &name, &body) ||
-        !find_call(name, &out_request->call) || (lenient && calls[out_request->call].is_late)) {
+        !find_call(name, &out_request->call) || level < calls[out_request->call].level) {
         out_request->call = ETCD_CALLS;
         return fail(out_why, ETCD_REQUEST_USAGE);
     }
@@ -357,7 +430,7 @@ bool etcd_request_read_at(uint32_t level, const char *text, size_t size, struct 
                           struct etcd_arena *arena, struct etcd_why *out_why) {
     struct json_index index = json_index_build((struct json_span){text, size}, JSON_INDEX_LEVELS_MAX);
     arena->index = &index;
-    bool read = read_request(text, size, level < MACHINE_LEVEL_EVENTS, out_request, arena, out_why);
+    bool read = read_request(text, size, level, out_request, arena, out_why);
     arena->index = NULL;
     json_index_clear(&index);
     return read;
@@ -365,7 +438,7 @@ bool etcd_request_read_at(uint32_t level, const char *text, size_t size, struct 
 
 bool etcd_request_read(const char *text, size_t size, struct etcd_request *out_request, struct etcd_arena *arena,
                        struct etcd_why *out_why) {
-    return etcd_request_read_at(MACHINE_LEVEL_EVENTS, text, size, out_request, arena, out_why);
+    return etcd_request_read_at(LEVEL_NEWEST, text, size, out_request, arena, out_why);
 }
 
 const char *etcd_call_name(enum etcd_call call) {
@@ -378,6 +451,10 @@ const struct etcd_message *etcd_request_schema(enum etcd_call call) {
 
 void etcd_request_write(const struct etcd_request *request, struct json_writer *writer) {
     json_write_object_begin(writer);
+    if (request->caller != NULL) {
+        json_write_name(writer, "as");
+        etcd_message_write(&etcd_caller_schema, request->caller, writer);
+    }
     json_write_name(writer, calls[request->call].name);
     etcd_message_write(calls[request->call].message, &request->range, writer);
     json_write_object_end(writer);

@@ -1,4 +1,4 @@
-/* The requests of etcd's KV, Lease and Watch services. A command or query is an object with one member. The member's name
+/* The requests of etcd's KV, Lease, Watch and Auth services. A command or query is an object with one member. Its name
  * selects the call, and its value is the body of etcd's request.
  *
  *     {"put":{"key":"YQ==","value":"MQ=="}}
@@ -151,6 +151,37 @@ struct etcd_scope {
     struct etcd_list read;
 };
 
+/* The sender of a request while Auth is enabled (scope.h). */
+struct etcd_caller {
+    struct json_span user;
+    uint64_t revision; /* The `password_revision` in the user's token; 0 for a certificate. */
+    bool node;         /* The request is the node's own. */
+};
+
+enum etcd_permission_type { ETCD_READ, ETCD_WRITE, ETCD_READWRITE };
+
+struct etcd_permission {
+    int32_t type;
+    struct json_span key;
+    struct json_span range_end;
+};
+
+struct etcd_user_options {
+    bool no_password;
+};
+
+/* The request of all Auth calls. Each has some of the fields. */
+struct etcd_auth_request {
+    struct json_span user;
+    struct json_span role;
+    struct json_span password;        /* Must be replaced by its hash before the request is valid. */
+    struct json_span hashed_password; /* In base64, in protobuf too. */
+    struct etcd_user_options *options;
+    struct etcd_permission *permission;
+    struct json_span key; /* The start of a revoked range, or the token key. */
+    struct json_span range_end;
+};
+
 enum etcd_call {
     ETCD_CALL_PUT,
     ETCD_CALL_DELETE,
@@ -163,16 +194,34 @@ enum etcd_call {
     ETCD_CALL_ADOPT,
     ETCD_CALL_PUT_EXPIRING,
     ETCD_CALL_DELETE_PREFIX,
-    ETCD_CALL_RANGE, /* This call and all later ones are read-only. */
+    ETCD_CALL_RANGE, /* The calls from here to ETCD_CALL_ROLE_LIST are read-only. */
     ETCD_CALL_LEASES,
     ETCD_CALL_WATCH,
     ETCD_CALL_BROWSE,
+    ETCD_CALL_AUTH_STATUS, /* This call and all later ones are Auth calls. */
+    ETCD_CALL_USER_GET,
+    ETCD_CALL_USER_LIST,
+    ETCD_CALL_ROLE_GET,
+    ETCD_CALL_ROLE_LIST,
+    ETCD_CALL_AUTH_ENABLE,
+    ETCD_CALL_AUTH_DISABLE,
+    ETCD_CALL_USER_ADD,
+    ETCD_CALL_USER_DELETE,
+    ETCD_CALL_USER_CHANGE_PASSWORD,
+    ETCD_CALL_USER_GRANT_ROLE,
+    ETCD_CALL_USER_REVOKE_ROLE,
+    ETCD_CALL_ROLE_ADD,
+    ETCD_CALL_ROLE_DELETE,
+    ETCD_CALL_ROLE_GRANT_PERMISSION,
+    ETCD_CALL_ROLE_REVOKE_PERMISSION,
+    ETCD_CALL_TOKEN_KEY, /* Sets the key that signs tokens, if Auth is enabled and has none. Only for the node. */
     ETCD_CALLS
 };
 
 struct etcd_request {
     enum etcd_call call;
-    struct etcd_scope *scope; /* NULL: none. etcd_request_write ignores it. */
+    struct etcd_scope *scope;   /* NULL: none. etcd_request_write ignores it. */
+    struct etcd_caller *caller; /* NULL: none. */
     union {
         struct etcd_range range;
         struct etcd_put put;
@@ -185,10 +234,21 @@ struct etcd_request {
         struct etcd_adoption adoption;
         struct etcd_expiring_put expiring_put;
         struct etcd_prefix_deletion prefix_deletion;
+        struct etcd_auth_request auth;
     };
 };
 
 extern const struct etcd_message etcd_watch_message_schema;
+extern const struct etcd_message etcd_caller_schema;
+extern const struct etcd_message etcd_permission_schema;
+extern const struct etcd_message etcd_user_options_schema;
+
+/* The first bytes of a request with a caller. No other spelling counts. */
+#define ETCD_CALLER_BEGIN "{\"as\":"
+
+static inline bool etcd_has_caller(struct json_span text) {
+    return text.size > strlen(ETCD_CALLER_BEGIN) && memcmp(text.data, ETCD_CALLER_BEGIN, strlen(ETCD_CALLER_BEGIN)) == 0;
+}
 
 /* The message for a text that names no call. */
 #define ETCD_REQUEST_USAGE                                                                                                 \
@@ -204,9 +264,9 @@ bool etcd_request_read(const char *text, size_t size, struct etcd_request *out_r
 bool etcd_request_read_at(uint32_t level, const char *text, size_t size, struct etcd_request *out_request,
                           struct etcd_arena *arena, struct etcd_why *out_why);
 
-/* Returns true if the request's first member names a call that exists only from MACHINE_LEVEL_EVENTS on. */
-bool etcd_request_has_late_call(struct json_span text);
-/* Returns the call that the first member names, or ETCD_CALLS. With `skips_scope`, "within" does not count. */
+/* Returns the feature level that the call in the request's first member needs. */
+uint32_t etcd_request_level(struct json_span text);
+/* Returns the call that the first member names, or ETCD_CALLS. With `skips_scope`, "within" and "as" do not count. */
 enum etcd_call etcd_request_find_call(struct json_span text, bool skips_scope);
 
 /* The functions below turn a request that arrives in another encoding into a command or query. */

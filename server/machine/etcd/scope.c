@@ -1,7 +1,9 @@
 #include "server/machine/etcd/scope.h"
 
+#include "server/base/fail.h"
 #include "server/json/base64.h"
 #include "server/machine/btree/cow_cursor.h"
+#include "server/machine/etcd/auth_calls.h"
 #include "server/machine/etcd/lease_id.h"
 
 #include <inttypes.h>
@@ -15,6 +17,7 @@ struct visitor {
     void (*on_keys)(void *context, const struct machine_keys *keys); /* May be NULL. */
     void (*on_lease)(void *context, int64_t id, bool written);
     void *context;
+    bool reads_prev_kv; /* A write with prev_kv is also reported as a read. */
 };
 
 struct machine_keys etcd_keys_of_range(struct json_span key, struct json_span range_end, bool written) {
@@ -39,9 +42,16 @@ static void visit_range(const struct visitor *visitor, struct json_span key, str
     visit_keys(visitor, etcd_keys_of_range(key, range_end, written));
 }
 
+static void visit_write(const struct visitor *visitor, struct json_span key, struct json_span range_end, bool prev_kv) {
+    visit_range(visitor, key, range_end, true);
+    if (prev_kv && visitor->reads_prev_kv) {
+        visit_range(visitor, key, range_end, false);
+    }
+}
+
 /* A key on another client's lease would keep that client from renewing or revoking it, so a put writes its lease. */
 static void visit_put(const struct visitor *visitor, const struct etcd_put *put) {
-    visit_range(visitor, put->key, (struct json_span){0}, true);
+    visit_write(visitor, put->key, (struct json_span){0}, put->prev_kv);
     if (put->lease != 0) {
         visitor->on_lease(visitor->context, put->lease, true);
     }
@@ -60,7 +70,8 @@ static void visit_branch(const struct visitor *visitor, const struct etcd_list *
             visit_put(visitor, operation->put);
         }
         if (operation->delete_range != NULL) {
-            visit_range(visitor, operation->delete_range->key, operation->delete_range->range_end, true);
+            visit_write(visitor, operation->delete_range->key, operation->delete_range->range_end,
+                        operation->delete_range->prev_kv);
         }
         if (operation->txn != NULL) {
             visit_txn(visitor, operation->txn);
@@ -84,7 +95,7 @@ static bool visit_request(const struct visitor *visitor, const struct etcd_reque
         visit_put(visitor, &request->put);
         return true;
     case ETCD_CALL_DELETE:
-        visit_range(visitor, request->delete_range.key, request->delete_range.range_end, true);
+        visit_write(visitor, request->delete_range.key, request->delete_range.range_end, request->delete_range.prev_kv);
         return true;
     case ETCD_CALL_TXN:
         visit_txn(visitor, &request->txn);
@@ -122,13 +133,9 @@ static bool visit_request(const struct visitor *visitor, const struct etcd_reque
                                                   .key = request->browse.prefix.data,
                                                   .key_size = request->browse.prefix.size});
         return true;
-    case ETCD_CALL_LEASES: /* With its ID, any client could take over a lease that has no key yet. */
-    case ETCD_CALL_COMPACT:
-    case ETCD_CALL_ADOPT:
-    case ETCD_CALLS:
-        break;
+    default: /* Also the list of leases: with its ID, any client could take over a lease that has no key yet. */
+        return false;
     }
-    return false;
 }
 
 static bool visit_text(const struct visitor *visitor, struct json_span text) {
@@ -158,7 +165,7 @@ static void report_lease(void *context, int64_t id, bool written) {
 
 bool etcd_keys(const char *text, size_t size, bool is_query, struct machine_keys_output output) {
     (void)is_query; /* Commands and queries share one syntax. */
-    return visit_text(&(struct visitor){report_keys, report_lease, &output}, (struct json_span){text, size});
+    return visit_text(&(struct visitor){report_keys, report_lease, &output, false}, (struct json_span){text, size});
 }
 
 /* -- Adding a scope -- */
@@ -202,12 +209,29 @@ void etcd_write_with_scope(struct json_span text, const struct prefixes *prefixe
     json_write_bytes(writer, text.data + 1, text.size - 1);
 }
 
+void etcd_write_with_caller(struct json_span text, const struct etcd_caller *caller, struct json_writer *writer) {
+    struct json_cursor cursor = json_open(text.size > 0 && json_type(text) == JSON_OBJECT ? text : json_span_of("{}"));
+    if (json_next_element(&cursor, &(struct json_span){0})) {
+        json_write_bytes(writer, ETCD_CALLER_BEGIN, strlen(ETCD_CALLER_BEGIN));
+        writer->need_comma = false;
+        etcd_message_write(&etcd_caller_schema, caller, writer);
+        json_write_bytes(writer, ",", 1);
+        text = (struct json_span){text.data + 1, text.size - 1};
+    }
+    json_write_bytes(writer, text.data, text.size);
+}
+
+void etcd_write_as_node(const void *state, struct etcd_request request, struct json_writer *writer) {
+    request.caller = users_of(state)->enabled ? &(struct etcd_caller){.node = true} : NULL;
+    etcd_request_write(&request, writer);
+}
+
 static bool has_scope(struct json_span text) {
     return text.size > strlen(scope_begin) && memcmp(text.data, scope_begin, strlen(scope_begin)) == 0;
 }
 
 struct json_span etcd_skip_scope(struct json_span command) {
-    if (!has_scope(command)) {
+    if (!has_scope(command) && !etcd_has_caller(command)) {
         return command;
     }
     struct json_cursor cursor = json_open(command);
@@ -220,7 +244,7 @@ struct json_span etcd_skip_scope(struct json_span command) {
 
 uint32_t etcd_level(const char *command, size_t size) {
     const struct json_span text = {command, size};
-    return has_scope(text) || etcd_request_has_late_call(text) ? MACHINE_LEVEL_EVENTS : MACHINE_LEVEL_TIME;
+    return etcd_has_caller(text) ? MACHINE_LEVEL_USERS : has_scope(text) ? MACHINE_LEVEL_EVENTS : etcd_request_level(text);
 }
 
 /* -- Checking a scope -- */
@@ -283,24 +307,95 @@ static void add_prefixes(struct prefixes *prefixes, const struct etcd_list *list
     }
 }
 
-static bool must_hide_lease(const struct scope_check *check, int64_t id) {
+/* Sets `is_hidden` in a TimeToLive, and returns it. */
+static bool hide_lease(const struct scope_check *check, struct etcd_request *request) {
+    if (request->call != ETCD_CALL_TIMETOLIVE || check->store->level < MACHINE_LEVEL_LEASES) {
+        return false;
+    }
     struct json_span key;
-    return check->store->level >= MACHINE_LEVEL_LEASES &&
-           leases_seek_key(&check->store->leases, id, json_span_of(""), &key) && lease_id_reveals_key(id, key) &&
-           prefixes_find(check->prefixes, key, false) == NULL;
+    request->lease.is_hidden = leases_seek_key(&check->store->leases, request->lease.id, json_span_of(""), &key) &&
+                               lease_id_reveals_key(request->lease.id, key) &&
+                               prefixes_find(check->prefixes, key, false) == NULL;
+    return request->lease.is_hidden;
+}
+
+/* -- Checking a caller -- */
+
+static const struct etcd_error invalid_token = {16, "etcdserver: invalid auth token", LIMIT_NONE};
+static const struct etcd_error permission_denied = {7, "etcdserver: permission denied", LIMIT_NONE};
+
+static void check_keys(void *context, const struct machine_keys *keys) {
+    struct scope_check *check = context;
+    check->denied = check->denied || !prefixes_cover(check->prefixes, keys);
+}
+
+static void check_listed_lease(void *context, int64_t id) {
+    check_lease(context, id, false);
+}
+
+/* Returns true if the request reads the caller's own record, or one of its roles. */
+static bool reads_own_record(const struct users *users, const struct etcd_request *request) {
+    struct etcd_arena arena = {0};
+    struct users_record user;
+    bool is_own = users_get(users, USERS_USER, request->caller->user, &arena, &user) &&
+                  ((request->call == ETCD_CALL_USER_GET && key_compare(request->auth.user, user.name) == 0) ||
+                   (request->call == ETCD_CALL_ROLE_GET && users_has_role(&user, request->auth.role)));
+    etcd_arena_free(&arena);
+    return is_own;
+}
+
+/* `user` is NULL for a certificate that names no user. */
+static const struct etcd_error *check_user(struct scope_check check, const struct user *user,
+                                           struct etcd_request *request) {
+    check.prefixes = user != NULL ? user->ranges : &(struct prefixes){0};
+    if (request->call == ETCD_CALL_LEASES) {
+        leases_each(&check.store->leases, check_listed_lease, &check);
+    } else if (!hide_lease(&check, request) &&
+               !visit_request(&(struct visitor){check_keys, check_lease, &check, true}, request) &&
+               !reads_own_record(&check.store->users, request)) {
+        return user != NULL ? &permission_denied : &etcd_error_user_not_found;
+    }
+    return check.denied ? &permission_denied : NULL;
+}
+
+static const struct etcd_error *check_caller(struct scope_check check, struct etcd_request *request) {
+    const struct etcd_caller *caller = request->caller;
+    /* A node that lags may repeat the adoption before it learns that Auth is enabled. That changes nothing. */
+    const struct json_span owner = {check.store->cluster, check.store->cluster_size};
+    if ((caller != NULL && caller->node) || request->call == ETCD_CALL_AUTH_STATUS ||
+        (caller == NULL && request->call == ETCD_CALL_ADOPT && key_compare(request->adoption.cluster, owner) == 0)) {
+        return NULL;
+    }
+    if (caller == NULL || caller->user.size == 0) {
+        return &etcd_error_user_empty;
+    }
+    const struct user *user = users_find(&check.store->users, caller->user);
+    if (caller->revision != 0 && (user == NULL || user->password_revision != caller->revision)) {
+        return &invalid_token;
+    }
+    return user != NULL && user->is_root && request->call != ETCD_CALL_TOKEN_KEY ? NULL : check_user(check, user, request);
+}
+
+const struct etcd_error *etcd_find_denial(const char *text) {
+    static const struct etcd_error *const errors[] = {&etcd_error_user_empty, &etcd_error_user_not_found, &invalid_token,
+                                                      &permission_denied, NULL};
+    return reply_find_error(errors, text);
 }
 
 bool etcd_check_scope(const struct store *store, struct etcd_request *request, struct etcd_why *out_why) {
+    struct scope_check check = {.store = store, .grants = request->call == ETCD_CALL_GRANT, .why = out_why};
+    const struct etcd_error *denial = store->users.enabled ? check_caller(check, request) : NULL;
+    if (denial != NULL) {
+        out_why->cause = (struct cause){.by_prefix = true};
+        return fail(out_why, "%s", denial->text);
+    }
     if (request->scope == NULL) {
         return true;
     }
-    struct scope_check check = {
-        .store = store, .prefixes = prefixes_create(), .grants = request->call == ETCD_CALL_GRANT, .why = out_why};
+    check.prefixes = prefixes_create();
     add_prefixes(check.prefixes, &request->scope->write, true);
     add_prefixes(check.prefixes, &request->scope->read, false);
-    if (request->call == ETCD_CALL_TIMETOLIVE && must_hide_lease(&check, request->lease.id)) {
-        request->lease.is_hidden = true;
-    } else {
+    if (!hide_lease(&check, request)) {
         (void)visit_request(&(struct visitor){.on_lease = check_lease, .context = &check}, request);
     }
     prefixes_destroy(check.prefixes);

@@ -5,7 +5,15 @@
  *
  *     {"within":{"write":["YS8="],"read":["Yi8="]},"revoke":{"ID":"7"}}
  *
- * It is rejected if one of its leases has a key outside them. Below MACHINE_LEVEL_EVENTS, "within" is an unknown call. */
+ * It is rejected if one of its leases has a key outside them. Below MACHINE_LEVEL_EVENTS, "within" is an unknown call.
+ *
+ * While etcd's Auth is enabled, every request carries its caller instead, and is checked here as a whole:
+ *
+ *     {"as":{"user":"Ym9i","revision":"7"},"put":{"key":"YQ=="}}
+ *     {"as":{"node":true},"compaction":{"revision":"9"}}
+ *
+ * Only a node may write "as". `check` rejects a client's command with it, and the API must reject such a query. While Auth
+ * is disabled, the caller is ignored. */
 #ifndef RAFTD_MACHINE_ETCD_SCOPE_H
 #define RAFTD_MACHINE_ETCD_SCOPE_H
 
@@ -13,6 +21,7 @@
 #include "server/machine/etcd/request.h"
 #include "server/machine/prefixes.h"
 
+struct etcd_error;
 struct store;
 
 /* The functions `keys` and `level` of machine.h. A lease is a MACHINE_GROUP. */
@@ -30,13 +39,21 @@ bool etcd_needs_scope(struct json_span text);
 bool etcd_read_needs_scope(const void *state, struct json_span text);
 /* Appends a valid request, with the prefixes as its scope. */
 void etcd_write_with_scope(struct json_span text, const struct prefixes *prefixes, struct json_writer *writer);
-/* Returns the bytes of a command that follow its scope. */
+/* Appends a request with its caller. The result is invalid if `text` is, or if that has a scope or a caller. */
+void etcd_write_with_caller(struct json_span text, const struct etcd_caller *caller, struct json_writer *writer);
+/* Writes a request of the node itself. It has a caller only while Auth is enabled, because older nodes reject that. */
+void etcd_write_as_node(const void *state, struct etcd_request request, struct json_writer *writer);
+/* Returns the bytes of a command that follow its scope or caller. */
 struct json_span etcd_skip_scope(struct json_span command);
 /* Returns true if the request has no scope, or its leases have no key outside it. Otherwise the reason is in `out_why`; it
  * begins with PREFIXES_DENIED, and names the lease, not the key.
  *
  * A lease from below MACHINE_LEVEL_LEASES may have an ID that follows from its key. If that key is outside the scope, marks
- * a TimeToLive with `is_hidden` instead. */
+ * a TimeToLive with `is_hidden` instead.
+ *
+ * While Auth is enabled, returns true if the caller may send the request. Otherwise the reason is etcd's message. */
 bool etcd_check_scope(const struct store *store, struct etcd_request *request, struct etcd_why *out_why);
+/* Returns the error with that message of etcd_check_scope, or NULL. */
+const struct etcd_error *etcd_find_denial(const char *text);
 
 #endif

@@ -7,6 +7,7 @@
 #include "server/machine/operation.h"
 #include "server/machine/snapshot_stream.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,7 +19,9 @@ enum {
     WIDTH = 8,
     KEY_HEADER_SIZE = KEY_SIZE_WIDTH + (5 * WIDTH), /* The numbers of a `key` record. */
     KIND_CREATED = 0,
-    KIND_REPLACED = 1
+    KIND_REPLACED = 1,
+    FLAG_SECRET = 1,
+    FLAG_AUTH = 2
 };
 
 struct etcd_frozen {
@@ -33,6 +36,7 @@ struct etcd_frozen {
     char cluster[STORE_CLUSTER_SIZE_MAX];
     bool has_secret;
     char secret[STORE_SECRET_SIZE];
+    struct users users;
 };
 
 void *etcd_snapshot_freeze(void *state) {
@@ -49,6 +53,8 @@ void *etcd_snapshot_freeze(void *state) {
     memcpy(frozen->cluster, store->cluster, sizeof frozen->cluster);
     frozen->has_secret = store->has_secret;
     memcpy(frozen->secret, store->secret, sizeof frozen->secret);
+    frozen->users = users_share(&store->users);
+    assert(store->level >= MACHINE_LEVEL_USERS || !users_are_used(&store->users));
     return frozen;
 }
 
@@ -57,6 +63,7 @@ void etcd_snapshot_release(struct etcd_frozen *frozen) {
         cow_tree_clear(&frozen->keys);
         history_clear(&frozen->history);
         cow_tree_clear(&frozen->leases);
+        users_clear(&frozen->users);
         free(frozen);
     }
 }
@@ -129,8 +136,28 @@ static void write_steps(struct snapshot_writer *writer, const struct history *hi
     }
 }
 
+static void write_auth(struct snapshot_writer *writer, const struct users *users) {
+    snapshot_write_number(writer, users->enabled, 1);
+    snapshot_write_number(writer, users->revision, WIDTH);
+    snapshot_write_number(writer, users->disabled_revision, WIDTH);
+    snapshot_write_number(writer, users->has_token_key, 1);
+    snapshot_write_bytes(writer, users->token_key, users->has_token_key ? sizeof users->token_key : 0);
+    for (enum users_kind kind = 0; kind < USERS_KINDS; kind++) {
+        snapshot_write_number(writer, cow_tree_count(&users->records[kind]), WIDTH);
+        struct cow_cursor cursor = cow_cursor_seek(&users->records[kind], "", 0, false);
+        for (const struct pair *pair; (pair = cow_cursor_next(&cursor)) != NULL;) {
+            const struct users_revisions *revisions = pair_head(pair);
+            snapshot_write_number(writer, revisions->created, WIDTH);
+            snapshot_write_number(writer, revisions->changed, WIDTH);
+            snapshot_write_number(writer, pair->value_size, WIDTH);
+            snapshot_write_bytes(writer, pair_value(pair).data, pair->value_size);
+        }
+    }
+}
+
 bool etcd_snapshot_write(const void *view, struct machine_output snapshot) {
     const struct etcd_frozen *frozen = view;
+    const bool has_auth = users_are_used(&frozen->users);
     struct snapshot_writer *writer = snapshot_writer_create(snapshot);
     snapshot_write_head(writer, format_name, frozen->level >= STORE_LEVEL ? frozen->level : VERSION_OLDEST);
     write_number(writer, frozen->revision);
@@ -141,8 +168,11 @@ bool etcd_snapshot_write(const void *view, struct machine_output snapshot) {
         snapshot_write_number(writer, frozen->compacted_lossy, 1);
     }
     if (frozen->level >= MACHINE_LEVEL_LEASES) {
-        snapshot_write_number(writer, frozen->has_secret, 1);
+        snapshot_write_number(writer, (frozen->has_secret ? FLAG_SECRET : 0) | (has_auth ? FLAG_AUTH : 0), 1);
         snapshot_write_bytes(writer, frozen->secret, frozen->has_secret ? sizeof frozen->secret : 0);
+    }
+    if (has_auth) {
+        write_auth(writer, &frozen->users);
     }
     write_keys(writer, &frozen->keys);
     write_changes(writer, &frozen->history);
@@ -360,18 +390,49 @@ static const char *read_lossy_flag(struct loader *loader) {
     return lossy > (uint64_t)(store->compacted > 0) ? "its revisions are inconsistent" : NULL;
 }
 
-static const char *read_secret(struct loader *loader) {
+static bool read_records(struct snapshot_reader *reader, struct users *users, enum users_kind kind) {
+    uint64_t count;
+    bool ok = snapshot_read_number(reader, WIDTH, &count);
+    for (uint64_t i = 0; ok && i < count; i++) {
+        struct users_revisions revisions;
+        uint64_t size;
+        struct json_span bytes;
+        ok = snapshot_read_number(reader, WIDTH, &revisions.created) &&
+             snapshot_read_number(reader, WIDTH, &revisions.changed) && revisions.changed > 0 &&
+             snapshot_read_number(reader, WIDTH, &size) && snapshot_read_span(reader, size, &bytes) &&
+             users_put_encoded(users, kind, bytes, revisions);
+    }
+    return ok && cow_tree_count(&users->records[kind]) == count;
+}
+
+static bool read_bool(struct snapshot_reader *reader, bool *out_value) {
+    uint64_t number = 0;
+    bool ok = snapshot_read_number(reader, 1, &number) && number <= 1;
+    *out_value = number == 1;
+    return ok;
+}
+
+static bool read_auth(struct snapshot_reader *reader, struct users *users) {
+    return read_bool(reader, &users->enabled) && snapshot_read_number(reader, WIDTH, &users->revision) &&
+           snapshot_read_number(reader, WIDTH, &users->disabled_revision) && read_bool(reader, &users->has_token_key) &&
+           (!users->has_token_key || snapshot_read_bytes(reader, users->token_key, sizeof users->token_key)) &&
+           read_records(reader, users, USERS_USER) && read_records(reader, users, USERS_ROLE) && users_are_used(users);
+}
+
+static const char *read_optional_parts(struct loader *loader) {
     struct store *store = loader->store;
-    uint64_t flag = 0;
-    if (store->level >= MACHINE_LEVEL_LEASES && !snapshot_read_number(loader->reader, 1, &flag)) {
+    uint64_t flags = 0;
+    if (store->level >= MACHINE_LEVEL_LEASES && !snapshot_read_number(loader->reader, 1, &flags)) {
         return too_short;
     }
-    if (flag > 1) {
+    if (flags > (store->level >= MACHINE_LEVEL_USERS ? FLAG_SECRET | FLAG_AUTH : FLAG_SECRET)) {
         return "the flag of the secret is invalid";
     }
-    store->has_secret = flag == 1;
-    return !store->has_secret || snapshot_read_bytes(loader->reader, store->secret, sizeof store->secret) ? NULL
-                                                                                                          : too_short;
+    store->has_secret = (flags & FLAG_SECRET) != 0;
+    if (store->has_secret && !snapshot_read_bytes(loader->reader, store->secret, sizeof store->secret)) {
+        return too_short;
+    }
+    return (flags & FLAG_AUTH) == 0 || read_auth(loader->reader, &store->users) ? NULL : "its users or roles are invalid";
 }
 
 static const char *read_head(struct loader *loader) {
@@ -393,7 +454,7 @@ static const char *read_head(struct loader *loader) {
     }
     store->cluster_size = (size_t)cluster_size;
     error = snapshot_read_bytes(loader->reader, store->cluster, store->cluster_size) ? read_lossy_flag(loader) : too_short;
-    return error != NULL ? error : read_secret(loader);
+    return error != NULL ? error : read_optional_parts(loader);
 }
 
 bool etcd_snapshot_read(void *state, struct machine_input snapshot, struct machine_output why) {
@@ -485,6 +546,9 @@ bool etcd_snapshot_scan(struct machine_input snapshot, const char *cluster, cons
     *out_revision = loader.store->revision + (ok && jumps ? STORE_REVISION_JUMP : 0);
     ok =
         ok && scan_keys(&loader, visitor) && scan_changes(&loader, *out_revision, visitor) && scan_leases(&loader, visitor);
+    if (ok && visitor->on_users != NULL) {
+        visitor->on_users(visitor->context, &loader.store->users);
+    }
     snapshot_reader_destroy(loader.reader);
     store_destroy(loader.store);
     return ok;

@@ -5,12 +5,14 @@
  *
  *     "raftdetc"  version:4  revision:8  compacted:8  cluster_size:1  cluster
  *     lossy:1                     from version 3 on; 1: events of revision `compacted` may be missing
- *     has_secret:1  secret:32     from version 4 on; the secret for lease IDs follows only a 1
- *     keys:8      key*
- *     changes:8   change*         in descending order of revision
- *     leases:8    lease*
- *     steps:1     step*           from version 2 on
+ *     flags:1                     from version 4 on; the sum of 1: `secret` follows, and from version 5 on 2: `auth`
+ * follows secret:32                   the secret for lease IDs auth                        only if users or roles were ever
+ * used keys:8      key* changes:8   change*         in descending order of revision leases:8    lease* steps:1     step*
+ * from version 2 on
  *
+ *     auth        enabled:1  revision:8  disabled_revision:8  has_token_key:1  token_key:32 (only after a 1)
+ *                 users:8  record*  roles:8  record*
+ *     record      created:8  changed:8  size:8  etcd's protobuf User or Role
  *     key         key_size:2  value_size:8  create:8  mod:8  version:8  lease:8  key  value
  *     change      revision:8  kind:1      0: created; key_size:2 and key follow
  *                                         1: replaced or deleted; the previous `key` record follows
@@ -52,6 +54,7 @@ struct etcd_snapshot_visitor {
     void *context;
     void (*on_key)(void *context, const struct etcd_snapshot_key *key);
     void (*on_lease)(void *context, int64_t id, int64_t ttl_s, uint64_t ends_ms);
+    void (*on_users)(void *context, const struct users *users); /* May be NULL. users_share keeps them. */
 };
 
 /* Reports all keys, the deletions of the newest revision, and all leases. Stores the revision that clients of `cluster` see

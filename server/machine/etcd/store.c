@@ -42,6 +42,7 @@ struct store *store_create(void) {
     struct store *store = memory_zalloc(sizeof *store);
     store->revision = 1;
     store->compacted = -1;
+    users_init(&store->users);
     return store;
 }
 
@@ -52,6 +53,7 @@ void store_destroy(struct store *store) {
         history_clear(&store->tail.changes);
         checkpoints_clear(&store->checkpoints);
         leases_clear(&store->leases);
+        users_clear(&store->users);
         cow_garbage_clear(&store->garbage);
         free(store);
     }
@@ -325,6 +327,7 @@ void store_adopt(struct store *store, struct json_span cluster) {
         store->revision += STORE_REVISION_JUMP;
         store->compacted = store->revision;
         store->compacted_lossy = false;
+        store->users.has_token_key = false;
     }
     memcpy(store->cluster, cluster.data, cluster.size);
     store->cluster_size = cluster.size;

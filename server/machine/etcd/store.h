@@ -13,6 +13,7 @@
 #include "server/machine/etcd/key_range.h"
 #include "server/machine/etcd/lease.h"
 #include "server/machine/etcd/checkpoints.h"
+#include "server/machine/etcd/users.h"
 #include "server/machine/key_source.h"
 #include "server/machine/machine.h"
 
@@ -68,6 +69,7 @@ struct store {
     char cluster[STORE_CLUSTER_SIZE_MAX]; /* The cluster that adopted the state; empty if none has. */
     bool has_secret;
     char secret[STORE_SECRET_SIZE]; /* The secret for lease IDs (lease_id.h). */
+    struct users users;
 };
 
 struct store *store_create(void);
