@@ -326,6 +326,7 @@ static bool start_api(struct reactor *reactor, uint64_t now_ms, struct storage_m
     };
     api_select_machine(&api_options, options->machine);
     const struct api_host host = {.context = reactor,
+                                  .wake = reactor_wake,
                                   .storage_bytes = storage_bytes,
                                   .snapshots_bytes = snapshots_bytes,
                                   .disk_latency = disk_latency,

@@ -1,5 +1,5 @@
-/* etcd's Auth service. The name and the token on a line of --token-file serve as user name and password. Authenticate
- * returns that same token for later requests. */
+/* The Auth service of a node without etcd's users. The name and the token on a line of --token-file serve as user name and
+ * password. Authenticate returns that same token for later requests. */
 #include "api/etcd/internal.h"
 
 #include "server/machine/etcd/service_request.h"
@@ -24,48 +24,39 @@ static bool check_password(const struct tokens *tokens, const struct etcd_user_r
            tokens_role(tokens, token, strlen(token), token_owner) != TOKENS_NO_ROLE && strcmp(name, token_owner) == 0;
 }
 
-/* -- Users and roles, which raftd does not manage through this API -- */
-
-static const struct gateway_error use_token_file = {
-    .code = GRPC_UNIMPLEMENTED, .text = "etcdserver: who may do what stands in raftd's --token-file: change it there"};
-static const struct gateway_error use_variable = {
-    .code = GRPC_UNIMPLEMENTED, .text = "etcdserver: raftd's users are the lines of the file in RAFTD_TOKEN_FILE"};
-
-void gateway_reject_auth(struct gateway_call *call, const void *message) {
-    (void)message;
-    const struct gateway_error *error = call->api->options.tokens != NULL ? &use_token_file : &call->method->rejection;
-    const bool has_etcd_options = call->api->options.listener_count > 0;
-    call->transport->fail(call, has_etcd_options && error->code == GRPC_UNIMPLEMENTED ? &use_variable : error);
-}
-
-void gateway_respond_empty_auth(struct gateway_call *call, const void *message) {
-    if (call->api->options.tokens != NULL) {
-        gateway_reject_auth(call, message);
+void gateway_respond_without_users(struct gateway_call *call) {
+    const struct api_options *options = &call->api->options;
+    if (call->method->machine_call == ETCD_CALL_AUTH_STATUS) {
+        /* etcd's revision starts at 1, and counts the changes of users and roles through this API. */
+        struct etcd_auth_status_response response = {.enabled = options->tokens != NULL, .auth_revision = 1};
+        gateway_respond(call, gateway_revision(call->api), &response);
+    } else if (options->tokens != NULL) {
+        gateway_fail(call, GRPC_UNIMPLEMENTED,
+                     options->listener_count > 0
+                         ? "etcdserver: raftd's users are the lines of the file in RAFTD_TOKEN_FILE"
+                         : "etcdserver: who may do what stands in raftd's --token-file: change it there");
+    } else if (call->method->rejection.text != NULL) {
+        gateway_fail_error(call, &call->method->rejection);
     } else {
-        gateway_respond(call, gateway_revision(call->api), &(struct etcd_names_response){.header = NULL});
+        gateway_respond(call, gateway_revision(call->api), &(struct etcd_response){0});
     }
 }
 
-void gateway_auth_status(struct gateway_call *call, const void *message) {
-    (void)message;
-    /* etcd's revision starts at 1, and counts the changes of users and roles through this API. */
-    struct etcd_auth_status_response response = {.enabled = call->api->options.tokens != NULL, .auth_revision = 1};
-    gateway_respond(call, gateway_revision(call->api), &response);
+void gateway_reject_login(struct gateway_call *call) {
+    api_count_request(call->api, ROUTE_CLASS_SESSION, PROBLEM_UNAUTHORIZED); /* Its client gets no further. */
+    call->transport->fail(call,
+                          &(struct gateway_error){.code = GRPC_INVALID_ARGUMENT,
+                                                  .text = "etcdserver: authentication failed, invalid user ID or password",
+                                                  .name = problem_name(PROBLEM_UNAUTHORIZED)});
 }
 
-/* -- Authenticate -- */
-
-void gateway_authenticate(struct gateway_call *call, const void *message) {
+void gateway_authenticate_without_users(struct gateway_call *call, const void *message) {
     const struct tokens *tokens = call->api->options.tokens;
     char token[TOKENS_TOKEN_MAX + 1];
     if (tokens == NULL) {
         gateway_fail(call, GRPC_FAILED_PRECONDITION, "etcdserver: authentication is not enabled");
     } else if (!check_password(tokens, message, token)) {
-        api_count_request(call->api, ROUTE_CLASS_SESSION, PROBLEM_UNAUTHORIZED); /* Its client gets no further. */
-        call->transport->fail(
-            call, &(struct gateway_error){.code = GRPC_INVALID_ARGUMENT,
-                                          .text = "etcdserver: authentication failed, invalid user ID or password",
-                                          .name = problem_name(PROBLEM_UNAUTHORIZED)});
+        gateway_reject_login(call);
     } else {
         struct etcd_authenticate_response response = {.token = {token, strlen(token)}};
         gateway_respond(call, gateway_revision(call->api), &response);

@@ -71,6 +71,9 @@ bool gateway_needs_cluster(const struct api *api, const struct gateway_method *m
     if (method->needs == GATEWAY_NEEDS_MEMBERS) {
         return ((const struct etcd_member_list_request *)message)->linearizable || node_is_new(api->node);
     }
+    if (method->needs == GATEWAY_NEEDS_USERS) {
+        return gateway_allows_users(api) && users_are_used(users_of(node_machine_state(api->node)));
+    }
     bool is_serializable = method->machine_call == ETCD_CALL_RANGE
                                ? ((const struct etcd_range *)message)->serializable
                                : method->machine_call == ETCD_CALL_TXN && etcd_txn_is_serializable(message);

@@ -1,5 +1,6 @@
 #include "api/etcd/internal.h"
 
+#include "api/etcd/password_queue.h"
 #include "server/base/memory.h"
 
 #include <assert.h>
@@ -8,6 +9,7 @@
 static void *create_gateway(struct api *api) {
     struct gateway *gateway = memory_zalloc(sizeof *gateway);
     gateway->api = api;
+    gateway->passwords = password_queue_create();
     return gateway;
 }
 
@@ -16,6 +18,8 @@ static void destroy_gateway(void *state) {
     assert(gateway->streams == NULL);
     while (!gateway_watches_collect(gateway)) {
     }
+    password_queue_destroy(gateway->passwords);
+    cow_tree_clear(&gateway->digests);
     free(state);
 }
 
@@ -36,6 +40,7 @@ static void run_turn(void *state) {
     bool ends = find_ending(gateway->api, &ending);
     gateway_watches_turn(gateway, ends ? &ending : NULL);
     gateway_elections_turn(gateway, ends ? &ending : NULL);
+    password_queue_turn(gateway->passwords);
     gateway->api->has_work |= ends && work_slice_is_over(ending.slice);
 }
 

@@ -35,6 +35,7 @@ struct gateway_error {
 enum gateway_needs {
     GATEWAY_NEEDS_LEADER,  /* The leader or the log, unless the request is a serializable read. */
     GATEWAY_NEEDS_MEMBERS, /* This node's configuration, unless the request is linearizable. */
+    GATEWAY_NEEDS_USERS,   /* The leader, if the cluster has ever had users. */
     GATEWAY_NEEDS_STATE,   /* Only this node's state. */
     GATEWAY_NEEDS_NOTHING
 };
@@ -50,7 +51,7 @@ struct gateway_method {
     void (*handle)(struct gateway_call *call, const void *message);
     enum etcd_call machine_call; /* The state machine call that serves this method. */
     enum gateway_needs needs;
-    struct gateway_error rejection; /* The error of gateway_reject and gateway_reject_auth. */
+    struct gateway_error rejection; /* The error of gateway_reject and gateway_respond_without_users. */
     bool streams;                   /* The response is a stream; JSON wraps its messages and errors. */
     bool blocks;                    /* The single response may take arbitrarily long. */
 };
@@ -106,6 +107,8 @@ struct gateway {
     struct etcd_watcher_index watchers;    /* The key ranges that watches wait on. */
     struct gateway_candidate *candidates;  /* Waiting candidates and observers; each is owned by its call. */
     struct etcd_candidate_index elections; /* Finds the candidates and observers that a write affects. */
+    struct password_queue *passwords;      /* Owned. */
+    struct cow_tree digests;               /* From a user's name to a digest of the last correct password. */
     uint64_t next_progress_ms;             /* When idle watches are next checked for progress notifications. */
     uint64_t served_revision;              /* The highest revision in a response. */
     uint64_t progress_due;                 /* The lowest revision that a progress request waits for, or 0. */
@@ -398,11 +401,20 @@ void gateway_snapshot(struct gateway_call *call, const void *message);
 
 /* -- auth.c -- */
 
+/* Responds to an Auth call as if there were no users and roles, or rejects it with a hint at the token file. */
+void gateway_respond_without_users(struct gateway_call *call);
+void gateway_authenticate_without_users(struct gateway_call *call, const void *message);
+/* Ends Authenticate with the error for a wrong name or password. */
+void gateway_reject_login(struct gateway_call *call);
+
+/* -- users.c -- */
+
+/* Users need etcd's options: with raftd's own, any client could bypass them through /raft/, which shares its port. */
+static inline bool gateway_allows_users(const struct api *api) {
+    return api->options.tokens == NULL && api->options.listener_count > 0;
+}
 void gateway_authenticate(struct gateway_call *call, const void *message);
-void gateway_auth_status(struct gateway_call *call, const void *message);
-/* Sends an empty response (no users, no roles, nothing to disable) if authentication is off; otherwise rejects the call. */
-void gateway_respond_empty_auth(struct gateway_call *call, const void *message);
-/* Rejects the call: with the method's `rejection` if authentication is off, otherwise with a hint at --token-file. */
-void gateway_reject_auth(struct gateway_call *call, const void *message);
+/* Handles all other Auth calls. */
+void gateway_manage_users(struct gateway_call *call, const void *message);
 
 #endif

@@ -67,6 +67,9 @@ static void on_applied(void *context, const struct message_outcome *outcomes, si
     if (outcomes[0].problem.code == PROBLEM_STORAGE_FULL && call->method->machine_call == ETCD_CALL_TIMETOLIVE) {
         /* Reads continue on a full disk. The time of the last entry must do. */
         query_machine(call, buffer_retain(call->state), NODE_LINEARIZABLE);
+    } else if (outcomes[0].problem.code == PROBLEM_LEVEL_TOO_LOW && call->method->needs == GATEWAY_NEEDS_USERS &&
+               call->method->rejection.code != GRPC_UNIMPLEMENTED) {
+        gateway_respond_without_users(call); /* Only adding a user or a role needs the upgrade. */
     } else if (outcomes[0].problem.code != PROBLEM_NONE) {
         gateway_fail_problem(call, &outcomes[0].problem);
     } else if (outcomes[0].omitted) {

@@ -50,19 +50,15 @@
                                                                .response = &(response_schema)
 #define ADMIN(json_path, name, handler, request_schema, response_schema)                                                   \
     HANDLED(json_path, name, TOKENS_ADMIN, handler, request_schema, response_schema)
-/* A method that always fails. With --token-file, gateway_reject_auth sends its own error instead of the given one. */
-#define REJECTED(json_path, name, handler, error_code, error_text)                                                         \
-    HANDLED(json_path, name, TOKENS_READ, handler, etcd_empty_request, etcd_header_response), LOCAL,                       \
-        .rejection = {.code = error_code, .text = error_text}
-#define NO_USER(json_path, name)                                                                                           \
-    REJECTED("/auth/user/" json_path, "etcdserverpb.Auth/" name, gateway_reject_auth, GRPC_FAILED_PRECONDITION,            \
-             "etcdserver: user name not found")
-#define NO_ROLE(json_path, name)                                                                                           \
-    REJECTED("/auth/role/" json_path, "etcdserverpb.Auth/" name, gateway_reject_auth, GRPC_FAILED_PRECONDITION,            \
-             "etcdserver: role name not found")
-#define IN_TOKEN_FILE(json_path, name)                                                                                     \
-    REJECTED(json_path, "etcdserverpb.Auth/" name, gateway_reject_auth, GRPC_UNIMPLEMENTED,                                \
-             "etcdserver: raftd's users are the lines of its --token-file")
+/* A method for users and roles. `min_role` applies to a token file, and the rejection to a node without users. */
+#define AUTH(json_path, name, min_role, call)                                                                              \
+    ENDPOINTS("/auth/" json_path, "etcdserverpb.Auth/" name, min_role, ROUTE_CLASS_STATUS),                                \
+        .handle = gateway_manage_users, .machine_call = ETCD_CALL_##call, .needs = GATEWAY_NEEDS_USERS,                    \
+        .rpc.at_most_once = ETCD_CALL_##call > ETCD_CALL_ROLE_LIST
+#define NO_USER .rejection = {.code = GRPC_FAILED_PRECONDITION, .text = "etcdserver: user name not found"}
+#define NO_ROLE .rejection = {.code = GRPC_FAILED_PRECONDITION, .text = "etcdserver: role name not found"}
+#define IN_TOKEN_FILE                                                                                                      \
+    .rejection = {.code = GRPC_UNIMPLEMENTED, .text = "etcdserver: raftd's users are the lines of its --token-file"}
 
 /* Lookup is linear, so the most frequent methods come first. */
 static const struct gateway_method methods[] = {
@@ -126,32 +122,24 @@ static const struct gateway_method methods[] = {
 
     {HANDLED("/auth/authenticate", "etcdserverpb.Auth/Authenticate", TOKENS_NO_ROLE, gateway_authenticate,
              etcd_user_request_schema, etcd_authenticate_response_schema),
-     LOCAL},
-    {HANDLED("/auth/status", "etcdserverpb.Auth/AuthStatus", TOKENS_READ, gateway_auth_status, etcd_empty_request,
-             etcd_auth_status_response_schema),
-     LOCAL, LIMITED},
-    {ADMIN("/auth/disable", "etcdserverpb.Auth/AuthDisable", gateway_respond_empty_auth, etcd_empty_request,
-           etcd_header_response),
-     LOCAL},
-    {ADMIN("/auth/user/list", "etcdserverpb.Auth/UserList", gateway_respond_empty_auth, etcd_empty_request,
-           etcd_users_response),
-     LOCAL},
-    {ADMIN("/auth/role/list", "etcdserverpb.Auth/RoleList", gateway_respond_empty_auth, etcd_empty_request,
-           etcd_roles_response),
-     LOCAL},
-    {REJECTED("/auth/enable", "etcdserverpb.Auth/AuthEnable", gateway_reject_auth, GRPC_FAILED_PRECONDITION,
-              "etcdserver: root user does not exist")},
-    {IN_TOKEN_FILE("/auth/user/add", "UserAdd")},
-    {IN_TOKEN_FILE("/auth/role/add", "RoleAdd")},
-    {NO_USER("get", "UserGet")},
-    {NO_USER("delete", "UserDelete")},
-    {NO_USER("changepw", "UserChangePassword")},
-    {NO_USER("grant", "UserGrantRole")},
-    {NO_USER("revoke", "UserRevokeRole")},
-    {NO_ROLE("get", "RoleGet")},
-    {NO_ROLE("delete", "RoleDelete")},
-    {NO_ROLE("grant", "RoleGrantPermission")},
-    {NO_ROLE("revoke", "RoleRevokePermission")},
+     .needs = GATEWAY_NEEDS_USERS},
+    {AUTH("status", "AuthStatus", TOKENS_READ, AUTH_STATUS), LIMITED, .response = &etcd_auth_status_response_schema},
+    {AUTH("disable", "AuthDisable", TOKENS_ADMIN, AUTH_DISABLE), .response = &etcd_header_response},
+    {AUTH("user/list", "UserList", TOKENS_ADMIN, USER_LIST), .response = &etcd_header_response},
+    {AUTH("role/list", "RoleList", TOKENS_ADMIN, ROLE_LIST), .response = &etcd_header_response},
+    {AUTH("enable", "AuthEnable", TOKENS_READ, AUTH_ENABLE),
+     .rejection = {.code = GRPC_FAILED_PRECONDITION, .text = "etcdserver: root user does not exist"}},
+    {AUTH("user/add", "UserAdd", TOKENS_READ, USER_ADD), IN_TOKEN_FILE},
+    {AUTH("role/add", "RoleAdd", TOKENS_READ, ROLE_ADD), IN_TOKEN_FILE},
+    {AUTH("user/get", "UserGet", TOKENS_READ, USER_GET), NO_USER},
+    {AUTH("user/delete", "UserDelete", TOKENS_READ, USER_DELETE), NO_USER},
+    {AUTH("user/changepw", "UserChangePassword", TOKENS_READ, USER_CHANGE_PASSWORD), NO_USER},
+    {AUTH("user/grant", "UserGrantRole", TOKENS_READ, USER_GRANT_ROLE), NO_USER},
+    {AUTH("user/revoke", "UserRevokeRole", TOKENS_READ, USER_REVOKE_ROLE), NO_USER},
+    {AUTH("role/get", "RoleGet", TOKENS_READ, ROLE_GET), NO_ROLE},
+    {AUTH("role/delete", "RoleDelete", TOKENS_READ, ROLE_DELETE), NO_ROLE},
+    {AUTH("role/grant", "RoleGrantPermission", TOKENS_READ, ROLE_GRANT_PERMISSION), NO_ROLE},
+    {AUTH("role/revoke", "RoleRevokePermission", TOKENS_READ, ROLE_REVOKE_PERMISSION), NO_ROLE},
 
     {ELECTION("/lock/lock", "v3lockpb.Lock/Lock", TOKENS_WRITE, gateway_lock, etcd_lock_request_schema,
               etcd_lock_response_schema),

@@ -52,6 +52,7 @@ struct api_options {
 /* Disk figures that the status shows beside the node's own state. No callback waits for the disk. */
 struct api_host {
     void *context;
+    void (*wake)(void *context);                /* Ends the wait of the event loop, from any thread. May be NULL. */
     uint64_t (*storage_bytes)(void *context);   /* Returns the size of all data on disk. */
     uint64_t (*snapshots_bytes)(void *context); /* Returns the snapshots' share of that size. */
     uint64_t (*disk_latency)(void *context, double *out_p50_ms,

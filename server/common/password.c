@@ -3,10 +3,11 @@
 #include "server/base/min_max.h"
 
 #include <crypt.h>
-#include <gnutls/crypto.h>
+#include <gnutls/gnutls.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 
 enum { COST_MIN = 4, COST_DEFAULT = 10, COST_ALWAYS_VERIFIED = 14, COST_MAX = 31, SALT_LENGTH = 22 };
 
@@ -25,7 +26,7 @@ bool password_hash(const struct password_hasher *hasher, const char *password, c
     static const char digits[] = "./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
     char setting[PASSWORD_HASH_SIZE] = {0};
     char *salt = setting + snprintf(setting, sizeof setting, "$2a$%02d$", choose_cost(hasher));
-    if (strlen(password) > PASSWORD_BYTES_MAX || gnutls_rnd(GNUTLS_RND_RANDOM, salt, SALT_LENGTH) != 0) {
+    if (strlen(password) > PASSWORD_BYTES_MAX || getrandom(salt, SALT_LENGTH, 0) != SALT_LENGTH) {
         return false;
     }
     for (size_t i = 0; i < SALT_LENGTH; i++) { /* musl has no crypt_gensalt. */

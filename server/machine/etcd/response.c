@@ -141,15 +141,15 @@ struct lease_status {
 };
 static const struct etcd_field lease_status_fields[] = {ETCD_NAMED(1, lease_status, id, ETCD_INT64, "ID")};
 static const struct etcd_message lease_status_schema = SCHEMA(lease_status, lease_status_fields);
-struct leases_response {
+struct list_response {
     struct etcd_header *header;
-    struct etcd_list leases;
+    struct etcd_list items;
 };
 static const struct etcd_field leases_fields[] = {
-    HEADER(leases_response),
-    ETCD_PART(2, leases_response, leases, ETCD_LIST, "leases", lease_status_schema),
+    HEADER(list_response),
+    ETCD_PART(2, list_response, items, ETCD_LIST, "leases", lease_status_schema),
 };
-static const struct etcd_message leases_schema = SCHEMA(leases_response, leases_fields);
+static const struct etcd_message leases_schema = SCHEMA(list_response, leases_fields);
 
 /* -- Cluster -- */
 
@@ -256,15 +256,20 @@ static const struct etcd_field auth_status_fields[] = {
 const struct etcd_message etcd_auth_status_response_schema = SCHEMA(etcd_auth_status_response, auth_status_fields);
 
 static const struct etcd_field users_fields[] = {
-    HEADER(etcd_names_response),
-    ETCD_NAMED(2, etcd_names_response, names, ETCD_TEXT_LIST, "users"),
+    HEADER(list_response),
+    ETCD_NAMED(2, list_response, items, ETCD_TEXT_LIST, "users"),
 };
-const struct etcd_message etcd_users_response = SCHEMA(etcd_names_response, users_fields);
+static const struct etcd_message users_schema = SCHEMA(list_response, users_fields);
 static const struct etcd_field roles_fields[] = {
-    HEADER(etcd_names_response),
-    ETCD_NAMED(2, etcd_names_response, names, ETCD_TEXT_LIST, "roles"),
+    HEADER(list_response),
+    ETCD_NAMED(2, list_response, items, ETCD_TEXT_LIST, "roles"),
 };
-const struct etcd_message etcd_roles_response = SCHEMA(etcd_names_response, roles_fields);
+static const struct etcd_message roles_schema = SCHEMA(list_response, roles_fields);
+static const struct etcd_field permissions_fields[] = {
+    HEADER(list_response),
+    ETCD_PART(2, list_response, items, ETCD_LIST, "perm", etcd_permission_schema),
+};
+static const struct etcd_message permissions_schema = SCHEMA(list_response, permissions_fields);
 
 const struct etcd_message *etcd_response_schema(enum etcd_call call) {
     static const struct etcd_message *const schemas[ETCD_CALLS] = {
@@ -278,6 +283,11 @@ const struct etcd_message *etcd_response_schema(enum etcd_call call) {
         [ETCD_CALL_TIMETOLIVE] = &etcd_timetolive_response,
         [ETCD_CALL_RANGE] = &etcd_range_response_schema,
         [ETCD_CALL_LEASES] = &leases_schema,
+        [ETCD_CALL_AUTH_STATUS] = &etcd_auth_status_response_schema,
+        [ETCD_CALL_USER_GET] = &roles_schema,
+        [ETCD_CALL_USER_LIST] = &users_schema,
+        [ETCD_CALL_ROLE_GET] = &permissions_schema,
+        [ETCD_CALL_ROLE_LIST] = &roles_schema,
     };
-    return schemas[call];
+    return call >= ETCD_CALL_AUTH_ENABLE ? &etcd_header_response : schemas[call];
 }

@@ -183,12 +183,4 @@ struct etcd_auth_status_response {
 };
 extern const struct etcd_message etcd_auth_status_response_schema;
 
-/* The response of UserList and UserGet. */
-struct etcd_names_response {
-    struct etcd_header *header;
-    struct etcd_list names; /* Items: struct json_span. */
-};
-extern const struct etcd_message etcd_users_response;
-extern const struct etcd_message etcd_roles_response;
-
 #endif

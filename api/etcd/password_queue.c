@@ -1,0 +1,144 @@
+#include "api/etcd/password_queue.h"
+
+#include "server/base/list.h"
+#include "server/base/min_max.h"
+#include "server/common/detached.h"
+
+#include <gnutls/gnutls.h>
+#include <stdlib.h>
+
+/* The thread's own data, because it may outlive the call and the node. */
+struct task {
+    struct password_hasher hasher;
+    struct password_job job;
+    bool succeeded;
+};
+
+struct password_queue {
+    struct password_job *first[PASSWORD_JOB_KINDS];
+    struct password_job *last[PASSWORD_JOB_KINDS];
+    size_t counts[PASSWORD_JOB_KINDS];
+    struct detached *thread; /* NULL while idle. */
+    struct task *task;       /* Owned by `thread`. */
+};
+
+/* -- Jobs -- */
+
+static struct password_queue *queue_of(const struct password_job *job) {
+    return ((struct gateway *)job->call->api->extension_state)->passwords;
+}
+
+struct password_job *password_job_create(struct gateway_call *call, enum password_job_kind kind, struct json_span user,
+                                         struct json_span password) {
+    struct password_job *job = memory_alloc(sizeof *job + user.size);
+    const size_t size = MIN(password.size, sizeof job->password - 1);
+    *job = (struct password_job){.call = call, .kind = kind, .user = {(char *)(job + 1), user.size}};
+    memory_put(job + 1, user.data, user.size);
+    memory_put(job->password, password.data, size);
+    job->has_nul = strlen(job->password) < size;
+    call->release = password_job_destroy;
+    return call->state = job;
+}
+
+static void dequeue(struct password_job *job) {
+    if (job->done != NULL) {
+        struct password_queue *queue = queue_of(job);
+        QUEUE_UNLINK(queue->first[job->kind], queue->last[job->kind], job);
+        queue->counts[job->kind]--;
+        job->done = NULL;
+    }
+}
+
+void password_job_destroy(void *state) {
+    dequeue(state);
+    explicit_bzero(state, sizeof(struct password_job));
+    free(state);
+}
+
+static void reject(struct gateway_call *call) {
+    const struct problem overloaded = {.code = PROBLEM_OVERLOADED, .cause.limit = LIMIT_ANONYMOUS_CALLS};
+    gateway_fail_problem(call, call->api->stopping ? &(struct problem){.code = PROBLEM_SHUTTING_DOWN} : &overloaded);
+}
+
+void password_job_submit(struct password_job *job, void (*done)(struct gateway_call *call, bool succeeded)) {
+    struct password_queue *queue = queue_of(job);
+    if (queue->counts[job->kind] == PASSWORD_QUEUE_MAX) {
+        reject(job->call);
+        return;
+    }
+    job->done = done;
+    QUEUE_APPEND(queue->first[job->kind], queue->last[job->kind], job);
+    queue->counts[job->kind]++;
+    job->call->api->has_work = true;
+}
+
+/* -- The thread -- */
+
+static void run_task(void *context) {
+    struct task *task = context;
+    task->succeeded = task->job.kind == PASSWORD_JOB_HASH
+                          ? password_hash(&task->hasher, task->job.password, task->job.hash)
+                          : password_verify(&task->hasher, task->job.password, task->job.hash);
+}
+
+static void free_task(void *task) {
+    explicit_bzero(task, sizeof(struct task));
+    free(task);
+}
+
+/* If no thread is available, the next turn tries again. */
+static void start_task(struct password_queue *queue, const struct password_job *job) {
+    const struct api *api = job->call->api;
+    queue->task = memory_alloc(sizeof *queue->task);
+    *queue->task = (struct task){.hasher = api->options.hasher, .job = *job};
+    queue->thread =
+        detached_begin(&(struct detached_work){queue->task, run_task, free_task, api->host.wake, api->host.context});
+}
+
+/* Completes the first job with the task's input. Returns false if there is none. */
+static bool complete_job(const struct password_queue *queue, const struct task *task) {
+    for (struct password_job *job = queue->first[task->job.kind]; job != NULL; job = job->next) {
+        if ((job->kind == PASSWORD_JOB_HASH || strcmp(job->hash, task->job.hash) == 0) &&
+            gnutls_memcmp(job->password, task->job.password, sizeof job->password) == 0) {
+            void (*done)(struct gateway_call *, bool) = job->done;
+            memcpy(job->hash, task->job.hash, sizeof job->hash);
+            dequeue(job);
+            done(job->call, task->succeeded);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* -- The queue -- */
+
+struct password_queue *password_queue_create(void) {
+    return memory_zalloc(sizeof(struct password_queue));
+}
+
+void password_queue_destroy(struct password_queue *queue) {
+    detached_leave(queue->thread);
+    free(queue);
+}
+
+static bool is_overdue(const struct gateway_call *call) {
+    return call->api->stopping || call->api->now_ms >= call->begun_ms + call->pending.wait.timeout_ms;
+}
+
+void password_queue_turn(struct password_queue *queue) {
+    if (queue->thread != NULL && detached_wait(queue->thread, 0)) {
+        /* Equal logins share a result, but each new hash needs its own salt. */
+        while (complete_job(queue, queue->task) && queue->task->job.kind == PASSWORD_JOB_VERIFY) {
+        }
+        detached_leave(queue->thread);
+        queue->thread = NULL;
+    }
+    for (size_t kind = 0; kind < PASSWORD_JOB_KINDS; kind++) {
+        while (queue->first[kind] != NULL && is_overdue(queue->first[kind]->call)) {
+            reject(queue->first[kind]->call);
+        }
+        if (queue->first[kind] != NULL && queue->thread == NULL) {
+            start_task(queue, queue->first[kind]);
+        }
+    }
+}

@@ -1,0 +1,36 @@
+/* Runs bcrypt for calls outside the event loop, one password at a time, so that a flood of logins takes one core at most.
+ */
+#ifndef RAFTD_API_ETCD_PASSWORD_QUEUE_H
+#define RAFTD_API_ETCD_PASSWORD_QUEUE_H
+
+#include "api/etcd/internal.h"
+
+enum { PASSWORD_QUEUE_MAX = 128 };                                                     /* Waiting calls of each kind. */
+enum password_job_kind { PASSWORD_JOB_HASH, PASSWORD_JOB_VERIFY, PASSWORD_JOB_KINDS }; /* In the order of priority. */
+
+struct password_job {
+    struct password_job *next;
+    struct password_job *previous;
+    struct gateway_call *call;
+    void (*done)(struct gateway_call *call, bool succeeded); /* Not NULL while the job is queued. */
+    enum password_job_kind kind;
+    struct json_span user;
+    char password[PASSWORD_BYTES_MAX + 1]; /* Truncated, and padded with zeros. */
+    bool has_nul;                          /* libcrypt would end the password there. */
+    char hash[PASSWORD_HASH_SIZE];         /* The input of a verification, or the result of hashing. */
+};
+
+struct password_queue *password_queue_create(void);
+/* Does not wait for bcrypt. All calls must have ended. */
+void password_queue_destroy(struct password_queue *queue);
+/* Delivers a result, fails the calls whose time is up, and starts the next job. */
+void password_queue_turn(struct password_queue *queue);
+
+/* Copies the credentials into a job, which becomes the call's state and ends with it. */
+struct password_job *password_job_create(struct gateway_call *call, enum password_job_kind kind, struct json_span user,
+                                         struct json_span password);
+/* Either calls `done` in a later turn, or fails the call. */
+void password_job_submit(struct password_job *job, void (*done)(struct gateway_call *call, bool succeeded));
+void password_job_destroy(void *state);
+
+#endif

@@ -1,0 +1,157 @@
+/* The Auth service for etcd's users and roles. The state machine serves all calls but Authenticate, and sees only hashes.
+ */
+#include "api/etcd/password_queue.h"
+
+#include "api/http/user_token.h"
+#include "server/json/base64.h"
+#include "server/json/span.h"
+#include "server/machine/etcd/service_request.h"
+#include "server/machine/etcd/users.h"
+
+#include <gnutls/crypto.h>
+#include <stdlib.h>
+
+enum { DIGEST_SIZE = 32 };
+
+/* Returns true if auth.c serves the call. A cluster that has never had users answers reads without a majority, too. */
+static bool lacks_users(const struct gateway_call *call) {
+    return !gateway_allows_users(call->api) ||
+           (call->method->machine_call <= ETCD_CALL_ROLE_LIST && node_outage(call->api->node) != NULL &&
+            !gateway_needs_cluster(call->api, call->method, NULL));
+}
+
+/* -- Managing users -- */
+
+static void on_hashed(struct gateway_call *call, bool succeeded) {
+    struct password_job *job = call->state;
+    struct json_writer writer = {0};
+    if (!succeeded) {
+        gateway_fail(call, GRPC_INTERNAL, "bcrypt: this system's libcrypt cannot hash the password");
+        return;
+    }
+    base64_write(&writer, json_span_of(job->hash));
+    const struct json_span hash = json_string_inside((struct json_span){writer.data, writer.size});
+    call->release = NULL; /* gateway_call_machine has a state of its own. */
+    gateway_call_machine(call, &(struct etcd_auth_request){.user = job->user, .hashed_password = hash});
+    json_writer_discard(&writer);
+    password_job_destroy(job);
+}
+
+void gateway_manage_users(struct gateway_call *call, const void *message) {
+    struct etcd_auth_request request = *(const struct etcd_auth_request *)message;
+    const bool needs_hash = call->method->machine_call == ETCD_CALL_USER_ADD
+                                ? request.options == NULL || !request.options->no_password
+                                : request.password.size > 0 && request.hashed_password.size == 0;
+    call->request_json = (struct json_span){0}; /* Any member of it may hold a password. */
+    if (lacks_users(call)) {
+        gateway_respond_without_users(call);
+    } else if (!needs_hash) {
+        request.password = (struct json_span){0};
+        gateway_call_machine(call, &request);
+    } else if (request.password.size > PASSWORD_BYTES_MAX) {
+        gateway_fail(call, GRPC_UNKNOWN, "bcrypt: password length exceeds 72 bytes");
+    } else if (request.user.size > TOKENS_TOKEN_MAX) {
+        gateway_fail_invalid(call, "etcdserver: the name of a user with a password may have 256 bytes");
+    } else if (password_job_create(call, PASSWORD_JOB_HASH, request.user, request.password)->has_nul) {
+        gateway_fail_invalid(call, "bcrypt: password contains a zero byte");
+    } else {
+        password_job_submit(call->state, on_hashed);
+    }
+}
+
+/* -- Authenticate. The state may change during each wait, so every step ends in try_login, which checks all again. -- */
+
+static void try_login(struct gateway_call *call);
+
+/* The stored hash is the key, so a digest is salted, and matches nothing after a change of the password. */
+static bool compute_digest(const struct password_job *job, char out_digest[DIGEST_SIZE]) {
+    return gnutls_hmac_fast(GNUTLS_MAC_SHA256, job->hash, sizeof job->hash, job->password, sizeof job->password,
+                            out_digest) == 0;
+}
+
+static bool was_verified(const struct gateway *gateway, const struct password_job *job) {
+    const struct pair *known = cow_tree_get(&gateway->digests, job->user.data, job->user.size);
+    char digest[DIGEST_SIZE];
+    return known != NULL && compute_digest(job, digest) && gnutls_memcmp(pair_value(known).data, digest, DIGEST_SIZE) == 0;
+}
+
+static void on_verified(struct gateway_call *call, bool succeeded) {
+    struct cow_tree *digests = &((struct gateway *)call->api->extension_state)->digests;
+    const struct password_job *job = call->state;
+    char digest[DIGEST_SIZE];
+    if (!succeeded || !compute_digest(job, digest)) {
+        gateway_reject_login(call);
+        return;
+    }
+    if (cow_tree_count(digests) > 2 * cow_tree_count(&users_of(node_machine_state(call->api->node))->records[USERS_USER])) {
+        cow_tree_clear(digests); /* Most are those of deleted users. */
+    }
+    pair_release(
+        cow_tree_put(digests, pair_create(job->user.data, job->user.size, (struct json_span){digest, DIGEST_SIZE})));
+    try_login(call);
+}
+
+/* The adoption must come first, because it clears the token key. */
+static void await_current_users(struct gateway_call *call) {
+    gateway_read(call, (struct api_read){.adopts = true, .metrics = SUBMISSION_UNCOUNTED}, try_login);
+}
+
+static void on_key_applied(void *call, const struct message_outcome *outcomes, size_t count) {
+    (void)count;
+    if (outcomes[0].problem.code != PROBLEM_NONE) {
+        gateway_fail_problem(call, &outcomes[0].problem);
+    } else {
+        await_current_users(call);
+    }
+}
+
+static void propose_token_key(struct gateway_call *call) {
+    char key[USERS_TOKEN_KEY_SIZE];
+    if (gnutls_rnd(GNUTLS_RND_KEY, key, sizeof key) != 0) {
+        gateway_fail(call, GRPC_INTERNAL, "etcdserver: no random bytes for the token key");
+        return;
+    }
+    struct buffer *body = gateway_encode_request(&(struct etcd_request){
+        .call = ETCD_CALL_TOKEN_KEY, .caller = &(struct etcd_caller){.node = true}, .auth.key = {key, sizeof key}});
+    const struct api_write write = {.body = body, .checked = API_INTERNAL, .done = on_key_applied, .context = call};
+    (void)api_propose(&call->pending, write, &(struct problem){0});
+}
+
+static void try_login(struct gateway_call *call) {
+    struct password_job *job = call->state;
+    const struct users *users = users_of(node_machine_state(call->api->node));
+    const struct user *user = users_find(users, job->user);
+    char *token = user != NULL ? user_token_issue(users->token_key, job->user, user->password_revision) : NULL;
+    const bool can_log_in = token != NULL && !job->has_nul && user->hash.size == sizeof job->hash - 1;
+    if (can_log_in) {
+        memcpy(job->hash, user->hash.data, user->hash.size);
+    }
+    if (!users->enabled) {
+        gateway_fail(call, GRPC_FAILED_PRECONDITION, "etcdserver: authentication is not enabled");
+    } else if (user != NULL && user->no_password) {
+        gateway_fail(call, GRPC_UNKNOWN, "auth: authentication failed, password was given for no password user");
+    } else if (!can_log_in) {
+        gateway_reject_login(call);
+    } else if (!password_can_verify(&call->api->options.hasher, job->hash)) {
+        gateway_fail(call, GRPC_FAILED_PRECONDITION,
+                     "bcrypt: the user's hash has another method, or exceeds --bcrypt-cost");
+    } else if (!was_verified(call->api->extension_state, job)) {
+        password_job_submit(job, on_verified);
+    } else if (!users->has_token_key) {
+        propose_token_key(call);
+    } else {
+        gateway_respond(call, gateway_revision(call->api),
+                        &(struct etcd_authenticate_response){.token = json_span_of(token)});
+    }
+    free(token);
+}
+
+void gateway_authenticate(struct gateway_call *call, const void *message) {
+    const struct etcd_user_request *request = message;
+    if (lacks_users(call)) {
+        gateway_authenticate_without_users(call, request);
+    } else {
+        (void)password_job_create(call, PASSWORD_JOB_VERIFY, request->name, request->password);
+        await_current_users(call);
+    }
+}
