@@ -4,6 +4,7 @@
 
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
+#include "server/base/text.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -20,8 +21,7 @@ enum { GRACE_MS = 500, GRACE_DIVISOR = 10, ATTEMPT_MAX_MS = 60000 };
  * ATTEMPT_MAX_MS. */
 static uint32_t node_timeout_ms(uint64_t left_ms) {
     uint64_t grace = MIN(left_ms / GRACE_DIVISOR, GRACE_MS);
-    uint64_t timeout_ms = MIN(left_ms - grace, ATTEMPT_MAX_MS);
-    return timeout_ms > 0 ? (uint32_t)timeout_ms : 1;
+    return (uint32_t)MAX(MIN(left_ms - grace, ATTEMPT_MAX_MS), 1);
 }
 
 static void send_call(struct raftclient *client, struct nodes_entry *node, const struct call *call, uint64_t deadline_ms) {
@@ -29,10 +29,9 @@ static void send_call(struct raftclient *client, struct nodes_entry *node, const
     char *url = memory_alloc(capacity);
     uint64_t now = clock_ms();
     uint64_t left = deadline_ms > now ? deadline_ms - now : 1;
-    int size = snprintf(url, capacity, "%s%s", node->url, call->path);
+    snprintf(url, capacity, "%s%s", node->url, call->path);
     if (call->takes_timeout) {
-        snprintf(url + size, capacity - (size_t)size, "%ctimeout=%" PRIu32 "ms", strchr(call->path, '?') ? '&' : '?',
-                 node_timeout_ms(left));
+        text_append(url, capacity, "%ctimeout=%" PRIu32 "ms", strchr(call->path, '?') ? '&' : '?', node_timeout_ms(left));
     }
     struct exchange_request request = {
         .method = call->method,

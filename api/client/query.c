@@ -2,6 +2,7 @@
 
 #include "api/client/call.h"
 
+#include "server/base/text.h"
 #include "server/json/json.h"
 
 #include <inttypes.h>
@@ -43,9 +44,9 @@ const struct raftclient_answer *raftclient_query(struct raftclient *client, cons
                                                  enum raftclient_consistency consistency, uint64_t min_index) {
     static const char *const names[] = {"linearizable", "lease", "stale"};
     char path[PATH_SIZE];
-    int length = snprintf(path, sizeof path, "/v1/query?consistency=%s", names[consistency]);
+    snprintf(path, sizeof path, "/v1/query?consistency=%s", names[consistency]);
     if (min_index > 0) {
-        snprintf(path + length, sizeof path - (size_t)length, "&min_index=%" PRIu64, min_index);
+        text_append(path, sizeof path, "&min_index=%" PRIu64, min_index);
     }
     const struct call call = {.method = "POST",
                               .path = path,

@@ -322,8 +322,7 @@ static uint64_t sweep_connection(struct grpc_connection *connection, uint64_t no
     }
     uint64_t next = grpc_connection_sweep_drain(connection, now_ms);
     for (struct grpc_stream *stream = connection->streams; stream != NULL; stream = stream->next) {
-        uint64_t due = grpc_stream_sweep(stream, now_ms);
-        next = MIN(due, next);
+        next = MIN(grpc_stream_sweep(stream, now_ms), next);
     }
     if (next_deadline_ms(connection) <= now_ms) {
         bool needs_ping = !connection->closing && connection->established && connection->header_ms == 0 &&
@@ -337,8 +336,7 @@ static uint64_t sweep_connection(struct grpc_connection *connection, uint64_t no
         nghttp2_submit_ping(connection->session, NGHTTP2_FLAG_NONE, NULL);
         grpc_connection_wake(connection);
     }
-    uint64_t due = next_deadline_ms(connection);
-    return MIN(due, next);
+    return MIN(next_deadline_ms(connection), next);
 }
 
 static void sweep_deadlines(struct grpc *grpc) {
@@ -351,13 +349,9 @@ static void sweep_deadlines(struct grpc *grpc) {
     struct grpc_connection *following;
     for (struct grpc_connection *connection = grpc->connections; connection != NULL; connection = following) {
         following = connection->next;
-        uint64_t due = sweep_connection(connection, now_ms);
-        next = MIN(due, next);
+        next = MIN(sweep_connection(connection, now_ms), next);
     }
-    grpc_schedule_sweep(grpc, next);
-    if (grpc->next_sweep_ms < now_ms + SWEEP_MS) {
-        grpc->next_sweep_ms = now_ms + SWEEP_MS;
-    }
+    grpc->next_sweep_ms = MAX(MIN(next, grpc->next_sweep_ms), now_ms + SWEEP_MS);
 }
 
 /* -- New connections -- */

@@ -41,8 +41,7 @@ static ssize_t read_body(struct grpc_http_stream *http, char *buffer, size_t cap
         *out_ended = size == HTTP_STREAM_END;
         return *out_ended ? 0 : size;
     }
-    size_t left = http->size - http->sent;
-    ssize_t size = (ssize_t)MIN(left, capacity);
+    ssize_t size = (ssize_t)MIN(http->size - http->sent, capacity);
     if (http->source.read != NULL) {
         size = http->source.read(http->source.context, http->sent, buffer, (size_t)size);
     } else {

@@ -75,8 +75,7 @@ enum grpc_incoming_result grpc_incoming_next(struct grpc_incoming *incoming, str
     if (length > limit) {
         return GRPC_INCOMING_TOO_LARGE;
     }
-    size_t missing = length - incoming->size;
-    size_t taken = MIN(*inout_size, missing);
+    size_t taken = MIN(*inout_size, length - incoming->size);
     const char *bytes = *inout_bytes;
     *inout_bytes += taken;
     *inout_size -= taken;

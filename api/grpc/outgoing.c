@@ -195,8 +195,7 @@ void grpc_stream_drop_output(struct grpc_stream *stream) {
 /* Writes the next bytes of a message, at least one. Returns their number. */
 static size_t write_some(struct grpc_outgoing *message, char *bytes, size_t capacity) {
     if (message->sent < PREFIX_BYTES) {
-        size_t left = PREFIX_BYTES - message->sent;
-        size_t size = MIN(left, capacity);
+        size_t size = MIN(PREFIX_BYTES - message->sent, capacity);
         memcpy(bytes, message->prefix + message->sent, size);
         return size;
     }

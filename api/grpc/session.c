@@ -127,8 +127,7 @@ static ssize_t on_send(nghttp2_session *session, const uint8_t *bytes, size_t si
     if (!has_output_space(grpc)) {
         return NGHTTP2_ERR_WOULDBLOCK;
     }
-    size_t space = sizeof grpc->output - grpc->output_size;
-    size_t taken = MIN(size, space);
+    size_t taken = MIN(size, sizeof grpc->output - grpc->output_size);
     memcpy(grpc->output + grpc->output_size, bytes, taken);
     grpc->output_size += taken;
     return (ssize_t)taken;

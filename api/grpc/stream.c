@@ -331,12 +331,8 @@ static void end_if_late(struct grpc_stream *stream, uint64_t now_ms) {
     }
 }
 
-static uint64_t earliest(uint64_t left, uint64_t right) {
-    return MIN(left, right);
-}
-
 uint64_t grpc_stream_sweep(struct grpc_stream *stream, uint64_t now_ms) {
     end_if_late(stream, now_ms);
-    uint64_t next = earliest(stream->deadline_ms, stall_deadline_ms(stream));
-    return stream->open ? earliest(next, stream->message_due_ms) : next;
+    uint64_t next = MIN(stream->deadline_ms, stall_deadline_ms(stream));
+    return stream->open ? MIN(next, stream->message_due_ms) : next;
 }

@@ -3,6 +3,7 @@
 #include "server/access/tls_policy.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/common/heap.h"
 #include "server/base/work.h"
 
@@ -191,7 +192,7 @@ void connections_update_allowance(struct connections *connections) {
     } else {
         bytes += count_resident_bytes(connections) + (int64_t)(account->used - account->excess) - (int64_t)account->size;
     }
-    account_set_allowance(account, (size_t)(bytes > least ? bytes : least));
+    account_set_allowance(account, (size_t)MAX(bytes, least));
 }
 
 void connections_free_memory(struct connections *connections) {
@@ -398,8 +399,7 @@ static bool is_stuck(struct connection *connection) {
 /* The library takes a short read for all there is, and misses an end that came together with the last bytes: whoever has
  * closed its side sends nothing more, and there is nothing to wait for. */
 void connections_await(struct connection *connection, uint64_t milliseconds) {
-    bool vain = connection->hung_up && milliseconds > CONNECTIONS_FAREWELL_MS;
-    connections_set_deadline(connection, vain ? CONNECTIONS_FAREWELL_MS : milliseconds);
+    connections_set_deadline(connection, connection->hung_up ? MIN(milliseconds, CONNECTIONS_FAREWELL_MS) : milliseconds);
 }
 
 static bool is_awaited(const struct connection *connection) {
@@ -464,9 +464,9 @@ void connections_sweep(struct connections *connections) {
         if (connection->deadline_ms <= now_ms) {
             end_time(connection);
         }
-        next = connection->deadline_ms < next ? connection->deadline_ms : next;
+        next = MIN(connection->deadline_ms, next);
     }
-    connections->next_sweep_ms = next < now_ms + SWEEP_MS ? now_ms + SWEEP_MS : next;
+    connections->next_sweep_ms = MAX(next, now_ms + SWEEP_MS);
 }
 
 /* The library asks for more of a handshake again and again, since it does not notice that there is nothing yet. */

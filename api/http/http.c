@@ -5,6 +5,7 @@
 #include "api/http/revocation.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/base/now.h"
 #include "storage/file.h"
 
@@ -79,8 +80,7 @@ static void complete_request(struct connection *connection) {
     }
     connections_mark_quiet(connection);
     uint64_t idle_ms = connection->all->api->options.limits.idle_timeout_ms;
-    connections_await(connection,
-                      connection->peer && idle_ms < CONNECTIONS_PEER_IDLE_MS ? CONNECTIONS_PEER_IDLE_MS : idle_ms);
+    connections_await(connection, connection->peer ? MAX(idle_ms, CONNECTIONS_PEER_IDLE_MS) : idle_ms);
 }
 
 /* -- Callbacks -- */
@@ -262,8 +262,7 @@ static struct MHD_Daemon *start_daemon(struct connections *connections, enum dae
 /* Returns the limit that the descriptors allow. At its own limit, libmicrohttpd takes no connection, not even a peer's. */
 static unsigned connection_limit(void) {
     uint64_t most = (UINT64_C(1) << CONNECTIONS_SLOT_BITS) / 2;
-    uint64_t usable = lingering_descriptors() - lingering_most();
-    return (unsigned)(usable < most ? usable : most);
+    return (unsigned)MIN(lingering_descriptors() - lingering_most(), most);
 }
 
 static int descriptor_of(struct MHD_Daemon *daemon) {
@@ -308,7 +307,7 @@ struct http *http_create(struct api *api) {
     unsigned most = (http->limit - 1) / 2;
     if (api->options.limits.connections_max > most) {
         unsigned excess = (unsigned)api->options.limits.connections_max - most;
-        api->grpc_extra_connections = excess < most / 2 ? excess : most / 2;
+        api->grpc_extra_connections = MIN(excess, most / 2);
         api->options.limits.connections_max = most;
     }
     static const struct connections_events events = {request_hung_up, request_due, request_refuse_framing};
@@ -406,8 +405,7 @@ uint64_t http_timeout_ms(struct http *http, uint64_t now_ms) {
     if (sweep == UINT64_MAX) {
         return library;
     }
-    uint64_t left = sweep > now_ms ? sweep - now_ms : 0;
-    return left < library ? left : library;
+    return MIN(sweep > now_ms ? sweep - now_ms : 0, library);
 }
 
 void http_run(struct http *http, unsigned ready) {

@@ -102,18 +102,17 @@ void library_on_log(void *api, const char *format, va_list arguments) {
 /* The response fits into the empty send buffer of any socket. If it does not, the client only misses the reason. */
 void library_write_past(const struct connection *connection, const struct answer *answer, const struct fields *fields) {
     char text[4096];
-    size_t size = (size_t)snprintf(text, sizeof text, "HTTP/1.1 %u %s\r\nConnection: close\r\nContent-Length: %zu\r\n",
-                                   answer->status, answer->status == 413 ? "Content Too Large" : "Refused", answer->size);
-    for (size_t i = 0; i < fields->count && size < sizeof text; i++) {
-        size += (size_t)snprintf(text + size, sizeof text - size, "%s: %s\r\n", fields->names[i], fields->values[i]);
+    snprintf(text, sizeof text, "HTTP/1.1 %u %s\r\nConnection: close\r\nContent-Length: %zu\r\n", answer->status,
+             answer->status == 413 ? "Content Too Large" : "Refused", answer->size);
+    for (size_t i = 0; i < fields->count; i++) {
+        text_append(text, sizeof text, "%s: %s\r\n", fields->names[i], fields->values[i]);
     }
-    if (size < sizeof text) {
-        size += (size_t)snprintf(text + size, sizeof text - size, "\r\n%.*s", (int)answer->size, answer->body);
-    }
+    const bool fits = text_append(text, sizeof text, "\r\n%.*s", (int)answer->size, answer->body);
     free(answer->body);
-    if (size >= sizeof text) {
+    if (!fits) {
         return;
     }
+    const size_t size = strlen(text);
     gnutls_session_t session = connections_session(connection);
     if (session == NULL) {
         (void)send(connection->descriptor, text, size, MSG_DONTWAIT | MSG_NOSIGNAL);

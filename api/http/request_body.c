@@ -18,10 +18,6 @@ static const struct problem memory_is_full = {.code = PROBLEM_OVERLOADED,
                                               .cause.limit = LIMIT_REQUEST_MEMORY,
                                               .detail = "too many large bodies are being received; try again soon"};
 
-static size_t smaller_of(uint64_t a, uint64_t b) {
-    return (size_t)MIN(a, b);
-}
-
 static bool is_from_peer(const struct request *request) {
     return request->route->body == ROUTE_PEER || request->route->body == ROUTE_CHUNK;
 }
@@ -39,7 +35,7 @@ const struct problem *request_body_check_capacity(const struct request *request)
     if (is_write(request) && throttle_rejects(&api->throttle, size, api->now_ms)) {
         return &queue_is_full;
     }
-    return account_admits(request->client, smaller_of(size, UNKNOWN_SIZE)) ? NULL : &memory_is_full;
+    return account_admits(request->client, MIN(size, UNKNOWN_SIZE)) ? NULL : &memory_is_full;
 }
 
 /* -- The throttle -- */
@@ -61,7 +57,7 @@ static void call_handler(struct request *request) {
 static void shorten_timeout(struct request *request) {
     uint32_t *timeout_ms = &request->parameters.wait.timeout_ms;
     if (request->throttled.complete || request->parameters.has_timeout || node_outage(request->api->node) != NULL) {
-        *timeout_ms -= (uint32_t)smaller_of(request->throttled.waited_ms, *timeout_ms / 4 * 3);
+        *timeout_ms -= (uint32_t)MIN(request->throttled.waited_ms, *timeout_ms / 4 * 3);
     }
 }
 
@@ -120,7 +116,7 @@ void request_body_dispatch(struct request *request) {
 static size_t choose_capacity(const struct request *request, size_t needed) {
     size_t declared = (size_t)request->head.body_bytes;
     if (declared < needed && needed <= API_SMALL_BODY) {
-        return smaller_of(2 * (uint64_t)needed, API_SMALL_BODY);
+        return MIN(2 * needed, API_SMALL_BODY);
     }
     if (declared >= needed && declared <= (is_from_peer(request) ? API_BODY_STEP : API_SMALL_BODY)) {
         return declared;
@@ -147,7 +143,7 @@ const struct problem *request_body_append(struct request *request, const char *b
     }
     const struct parameters *parameters = &request->parameters;
     struct throttle_entry *entry = prepare_entry(request, parameters->has_timeout ? parameters->wait.timeout_ms : 0);
-    size_t expected = request->head.chunked ? smaller_of(UNKNOWN_SIZE, body->limit) : (size_t)request->head.body_bytes;
+    size_t expected = request->head.chunked ? MIN(UNKNOWN_SIZE, body->limit) : (size_t)request->head.body_bytes;
     return throttle_receive(&api->throttle, entry, body->size, expected, api->now_ms) == THROTTLE_REJECTED ? &queue_is_full
                                                                                                            : NULL;
 }

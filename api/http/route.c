@@ -40,15 +40,9 @@ static bool matches_path(const struct route *route, const char *path, size_t siz
 
 /* Adds a method to the Allow list, once: a UI file that has its own row also matches "/{file}". */
 static void add_allowed_method(char *list, const char *method) {
-    if (strstr(list, method) != NULL) {
-        return;
-    }
-    if (list[0] != '\0') {
-        strcat(list, ", ");
-    }
-    strcat(list, method);
-    if (strcmp(method, "GET") == 0) {
-        strcat(list, ", HEAD");
+    if (strstr(list, method) == NULL) {
+        text_append(list, ROUTE_ALLOW_SIZE, "%s%s", list[0] != '\0' ? ", " : "",
+                    strcmp(method, "GET") == 0 ? "GET, HEAD" : method);
     }
 }
 

@@ -1,6 +1,7 @@
 #include "api/limits/lingering.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -22,8 +23,7 @@ uint64_t lingering_descriptors(void) {
 }
 
 size_t lingering_most(void) {
-    uint64_t part = lingering_descriptors() / 4;
-    return part < LINGERING_MAX ? (size_t)part : LINGERING_MAX;
+    return (size_t)MIN(lingering_descriptors() / 4, LINGERING_MAX);
 }
 
 bool lingering_open(struct lingering *lingering) {
@@ -104,17 +104,11 @@ void lingering_hear(struct lingering *lingering, uint64_t now_ms) {
     }
 }
 
-static uint64_t due_ms(const struct lingering_one *one) {
-    uint64_t quiet = one->heard_ms + LINGERING_QUIET_MS;
-    uint64_t whole = one->begun_ms + LINGERING_MS;
-    return quiet < whole ? quiet : whole;
-}
-
 uint64_t lingering_sweep(struct lingering *lingering, uint64_t now_ms) {
     uint64_t next = UINT64_MAX;
     for (size_t i = lingering->count; i-- > 0;) {
         struct lingering_one *one = lingering->list[i];
-        uint64_t due = due_ms(one);
+        uint64_t due = MIN(one->heard_ms + LINGERING_QUIET_MS, one->begun_ms + LINGERING_MS);
         if (due <= now_ms) {
             end(lingering, one);
         } else if (due < next) {

@@ -9,12 +9,8 @@ enum {
     BUFFER_AHEAD_BYTES = 1024 * 1024 /* Beyond this size a buffer only doubles. */
 };
 
-static uint64_t smaller_of(uint64_t a, uint64_t b) {
-    return MIN(a, b);
-}
-
 static size_t share_of(const struct throttle *throttle, size_t size) {
-    return smaller_of(size, throttle->capacity / SHARES_MIN);
+    return MIN(size, throttle->capacity / SHARES_MIN);
 }
 
 /* Returns true if the request can be admitted, once it is first in line. */
@@ -39,7 +35,7 @@ static bool accepts_waiting(const struct throttle *throttle, const struct thrott
 }
 
 static uint64_t deadline_of(const struct throttle_entry *entry) {
-    return entry->since_ms + (entry->timeout_ms > 0 ? smaller_of(entry->timeout_ms, THROTTLE_WAIT_MS) : THROTTLE_WAIT_MS);
+    return entry->since_ms + (entry->timeout_ms > 0 ? MIN(entry->timeout_ms, THROTTLE_WAIT_MS) : THROTTLE_WAIT_MS);
 }
 
 void throttle_leave(struct throttle *throttle, struct throttle_entry *entry) {
@@ -76,7 +72,7 @@ static void enqueue_entry(struct throttle_entry *entry, bool at_front, uint64_t 
         lane->moved_ms = now_ms;
         lane->sweep_ms = UINT64_MAX;
     }
-    lane->sweep_ms = smaller_of(lane->sweep_ms, deadline_of(entry));
+    lane->sweep_ms = MIN(lane->sweep_ms, deadline_of(entry));
     if (at_front && lane->waiting.first != NULL) {
         LIST_PUSH(lane->waiting.first, entry);
     } else {
@@ -136,7 +132,7 @@ size_t throttle_buffer_size(bool waits, size_t needed, size_t size) {
     uint64_t limit = needed <= THROTTLE_MEDIUM_BYTES ? THROTTLE_MEDIUM_BYTES
                      : waits                         ? needed + THROTTLE_STEP_BYTES
                                                      : 2 * (uint64_t)needed + BUFFER_AHEAD_BYTES;
-    return smaller_of(smaller_of(grown, limit), size);
+    return MIN(MIN(grown, limit), size);
 }
 
 /* Rejects the entries that have waited too long, or all of them if the lane has stalled. One that is held up only by
@@ -152,7 +148,7 @@ static void reject_overdue(struct throttle *throttle, struct throttle_lane *lane
     for (struct throttle_entry *entry = lane->waiting.first; entry != NULL; entry = following) {
         following = entry->next;
         if ((!stalled || has_capacity(throttle, lane, entry->size, entry->complete)) && now_ms < deadline_of(entry)) {
-            lane->sweep_ms = smaller_of(lane->sweep_ms, deadline_of(entry));
+            lane->sweep_ms = MIN(lane->sweep_ms, deadline_of(entry));
             continue;
         }
         if (now_ms >= entry->since_ms + THROTTLE_WAIT_MS) {
@@ -194,14 +190,13 @@ static uint64_t lane_timeout_ms(const struct throttle *throttle, const struct th
     if (lane->waiting.first == NULL) {
         return UINT64_MAX;
     }
-    uint64_t due_ms = smaller_of(lane->sweep_ms, lane->moved_ms + THROTTLE_STALL_MS);
+    uint64_t due_ms = MIN(lane->sweep_ms, lane->moved_ms + THROTTLE_STALL_MS);
     if (lane->arriving.first != NULL) {
-        due_ms = smaller_of(due_ms, lane->arriving.first->since_ms + THROTTLE_STEP_MS);
+        due_ms = MIN(due_ms, lane->arriving.first->since_ms + THROTTLE_STEP_MS);
     }
     return due_ms <= now_ms || can_admit_first(throttle, lane) ? 0 : due_ms - now_ms;
 }
 
 uint64_t throttle_timeout_ms(const struct throttle *throttle, uint64_t now_ms) {
-    return smaller_of(lane_timeout_ms(throttle, &throttle->medium, now_ms),
-                      lane_timeout_ms(throttle, &throttle->large, now_ms));
+    return MIN(lane_timeout_ms(throttle, &throttle->medium, now_ms), lane_timeout_ms(throttle, &throttle->large, now_ms));
 }

@@ -174,8 +174,7 @@ static unsigned choose_rate_s(const struct clients *clients, uint64_t now_ms) {
     const unsigned age_s = (unsigned)((now_ms / 1000) - (clients->last_failure_ms / 1000));
     const bool has_paused = now_ms - clients->failing_since_ms >= UINT64_C(1000) * (RATE_S + clients->pause_s);
     const unsigned least_s = RATE_S + (has_paused ? clients->pause_s : 0);
-    const unsigned rate_s = MAX(age_s, least_s);
-    return rate_s < CLIENTS_SECONDS ? rate_s : CLIENTS_SECONDS - 1;
+    return MIN(MAX(age_s, least_s), CLIENTS_SECONDS - 1);
 }
 
 static uint64_t count_recent(const struct clients *clients, uint64_t now_ms, unsigned outcome) {

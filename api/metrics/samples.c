@@ -8,33 +8,25 @@ bool samples_are_due(const struct samples *samples, uint64_t now_ms) {
     return now_ms >= samples->spans[0].due_ms;
 }
 
-static uint64_t max_uint64(uint64_t a, uint64_t b) {
-    return MAX(a, b);
-}
-
 static uint64_t max_known(uint64_t a, uint64_t b) {
-    return a == SAMPLES_UNKNOWN ? b : b == SAMPLES_UNKNOWN ? a : max_uint64(a, b);
-}
-
-static double max_double(double a, double b) {
-    return MAX(a, b);
+    return a == SAMPLES_UNKNOWN ? b : b == SAMPLES_UNKNOWN ? a : MAX(a, b);
 }
 
 static void merge_sample(struct sample *into, const struct sample *sample) {
     into->at_ms = sample->at_ms;
     into->commit_index = sample->commit_index;
-    into->waiting = max_uint64(into->waiting, sample->waiting);
-    into->storage_bytes = max_uint64(into->storage_bytes, sample->storage_bytes);
-    into->snapshot_bytes = max_uint64(into->snapshot_bytes, sample->snapshot_bytes);
+    into->waiting = MAX(into->waiting, sample->waiting);
+    into->storage_bytes = MAX(into->storage_bytes, sample->storage_bytes);
+    into->snapshot_bytes = MAX(into->snapshot_bytes, sample->snapshot_bytes);
     into->reads = sample->reads;
     into->served = sample->served;
     into->failed = sample->failed;
     into->state_bytes = max_known(into->state_bytes, sample->state_bytes);
     into->keys = max_known(into->keys, sample->keys);
     for (size_t i = 0; i < 2; i++) {
-        into->read_ms[i] = max_double(into->read_ms[i], sample->read_ms[i]);
-        into->latency_ms[i] = max_double(into->latency_ms[i], sample->latency_ms[i]);
-        into->disk_ms[i] = max_double(into->disk_ms[i], sample->disk_ms[i]);
+        into->read_ms[i] = MAX(into->read_ms[i], sample->read_ms[i]);
+        into->latency_ms[i] = MAX(into->latency_ms[i], sample->latency_ms[i]);
+        into->disk_ms[i] = MAX(into->disk_ms[i], sample->disk_ms[i]);
     }
 }
 

@@ -72,9 +72,9 @@ struct raftclient *ctl_client(const struct ctl *ctl) {
 void ctl_keep_nodes(struct ctl *ctl) {
     const char *url;
     uint64_t id;
-    size_t size = 0;
+    ctl->nodes[0] = '\0';
     for (size_t i = 0; raftclient_node(ctl->client, i, &url, &id); i++) {
-        size += (size_t)snprintf(ctl->nodes + size, sizeof ctl->nodes - size, "%s%s", i == 0 ? "" : ",", url);
+        text_append(ctl->nodes, sizeof ctl->nodes, "%s%s", i == 0 ? "" : ",", url);
     }
 }
 

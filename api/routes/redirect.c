@@ -3,6 +3,7 @@
 #include "api/http/answer.h"
 #include "api/http/http.h"
 #include "api/routes/node_requests.h"
+#include "server/base/min_max.h"
 #include "server/members/urls.h"
 
 #include <stdio.h>
@@ -121,8 +122,7 @@ static void ask(struct request *request, raft_node_id leader, const char *url) {
     struct node_requests *ask = node_requests_create(request->api, 1, told, request);
     request->api->redirects++;
     request_wait(request, undo, ask);
-    node_requests_add(ask, leader, url, "/raft/v1/status",
-                      timeout_ms < API_NODE_REQUEST_TIMEOUT_MS ? timeout_ms : API_NODE_REQUEST_TIMEOUT_MS);
+    node_requests_add(ask, leader, url, "/raft/v1/status", MIN(timeout_ms, API_NODE_REQUEST_TIMEOUT_MS));
 }
 
 void redirect_or_problem(struct request *request, const struct problem *problem) {

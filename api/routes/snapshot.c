@@ -5,6 +5,7 @@
 #include "api/http/revocation.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -91,9 +92,8 @@ static void on_chunk_read(void *context, bool read) {
 }
 
 static bool read_chunk(struct download *download, uint64_t offset) {
-    uint64_t left = download->size - offset;
     download->offset = offset;
-    download->length = left < DOWNLOAD_CHUNK_BYTES ? (size_t)left : DOWNLOAD_CHUNK_BYTES;
+    download->length = (size_t)MIN(download->size - offset, DOWNLOAD_CHUNK_BYTES);
     const struct node_snapshot_piece chunk = {.file = download->file,
                                               .offset = offset,
                                               .bytes = download->chunk,
@@ -114,7 +114,7 @@ static ssize_t read_file(void *context, uint64_t offset, char *bytes, size_t cap
         return download->reading || read_chunk(download, offset) ? 0 : ANSWER_SOURCE_FAILED;
     }
     size_t at = (size_t)(offset - download->offset);
-    size_t size = download->length - at < capacity ? download->length - at : capacity;
+    size_t size = MIN(download->length - at, capacity);
     memcpy(bytes, download->chunk + at, size);
     return (ssize_t)size;
 }

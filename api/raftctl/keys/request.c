@@ -1,6 +1,7 @@
 #include "api/raftctl/keys/request.h"
 
 #include "server/base/memory.h"
+#include "server/base/text.h"
 #include "server/json/base64.h"
 #include "server/json/utf8.h"
 
@@ -95,8 +96,7 @@ static void append_encoded(struct request_path *path, struct json_span bytes) {
     for (size_t i = 0; i < bytes.size; i++) {
         unsigned char byte = (unsigned char)bytes.data[i];
         bool is_plain = memchr(plain, byte, sizeof plain - 1) != NULL;
-        path->size +=
-            (size_t)snprintf(path->text + path->size, sizeof path->text - path->size, is_plain ? "%c" : "%%%02X", byte);
+        text_append(path->text, sizeof path->text, is_plain ? "%c" : "%%%02X", byte);
     }
 }
 
@@ -109,8 +109,7 @@ bool request_path_begin(struct request_path *path, const char *key, bool is_pref
         ctl_wrong("the key is empty");
         return false;
     }
-    path->size = (size_t)snprintf(path->text, sizeof path->text, "/v1/kv/");
-    path->has_parameters = false;
+    snprintf(path->text, sizeof path->text, "/v1/kv/");
     append_encoded(path, json_span_of(key));
     if (is_prefix) {
         request_path_add(path, "prefix");
@@ -121,9 +120,8 @@ bool request_path_begin(struct request_path *path, const char *key, bool is_pref
 void request_path_add(struct request_path *path, const char *format, ...) {
     va_list arguments;
     va_start(arguments, format);
-    path->text[path->size++] = path->has_parameters ? '&' : '?';
-    path->size += (size_t)vsnprintf(path->text + path->size, sizeof path->text - path->size, format, arguments);
-    path->has_parameters = true;
+    text_append(path->text, sizeof path->text, strchr(path->text, '?') != NULL ? "&" : "?");
+    vsnprintf(path->text + strlen(path->text), sizeof path->text - strlen(path->text), format, arguments);
     va_end(arguments);
 }
 

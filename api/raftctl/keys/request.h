@@ -34,8 +34,6 @@ enum { REQUEST_PATH_SIZE = 7 * PAIR_KEY_SIZE_MAX + 512 };
 
 struct request_path {
     char text[REQUEST_PATH_SIZE];
-    size_t size;
-    bool has_parameters;
 };
 
 /* Starts the path of a key or prefix. Returns false after printing the cause if it is too long, or an empty key. */

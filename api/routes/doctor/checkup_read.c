@@ -262,7 +262,6 @@ void checkup_take_reach(struct checkup *checkup, size_t place, const cJSON *reac
 
 void checkup_take_events(struct checkup *checkup, const struct event *events, size_t count, uint64_t now_ms) {
     raft_term leader_term = 0; /* The first leader that the node saw does not count as a change. */
-    size_t size = 0;
     for (size_t i = 0; i < count; i++) {
         const struct event *event = &events[i];
         uint64_t ago_ms = now_ms - event->at_ms;
@@ -278,10 +277,11 @@ void checkup_take_events(struct checkup *checkup, const struct event *events, si
             struct tm utc;
             char text[16] = "";
             strftime(text, sizeof text, "%T", gmtime_r(&at, &utc));
-            size_t space = sizeof checkup->leader_changed_at - size;
-            int written = snprintf(checkup->leader_changed_at + size, space, "%s%s", size > 0 ? ", " : "", text);
-            size += (size_t)written < space ? (size_t)written : 0;
-            checkup->leader_changed_at[size] = '\0'; /* Drops a truncated time. */
+            const size_t size = strlen(checkup->leader_changed_at);
+            if (!text_append(checkup->leader_changed_at, sizeof checkup->leader_changed_at, "%s%s", size > 0 ? ", " : "",
+                             text)) {
+                checkup->leader_changed_at[size] = '\0'; /* Drops a truncated time. */
+            }
             checkup->leader_changes++;
             checkup->handed_over += event->handed_over ? 1 : 0;
         }
