@@ -86,6 +86,9 @@ int doctor_run(struct ctl *ctl);
 int bench_run(struct ctl *ctl);
 int lock_run(struct ctl *ctl);
 
+/* Prints a response of /v1/cluster as a table. Returns false if it is invalid. */
+bool status_print(const struct raftclient_answer *answer);
+
 /* A part of snapshot_run: looks at the file of a backup, asks no node. */
 int snapshot_verify(struct ctl *ctl, const char *path);
 

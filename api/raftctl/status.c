@@ -1,22 +1,34 @@
 #include "api/raftctl/ctl.h"
 #include "api/raftctl/table.h"
-#include "api/raftctl/view.h"
 
+#include "server/base/min_max.h"
 #include "server/replies/response_json.h"
 #include "server/base/memory.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
-static const char *trouble(const struct view *view, const struct view_node *node) {
-    return node->diverged                     ? "its state differs"
-           : node->divergence_alarm           ? "states differ"
-           : node->disk_full                  ? "disk full"
-           : node->disk_stalled               ? "disk stalled"
-           : node->state_full                 ? "quota reached"
-           : node->state_nearly_full          ? "near its quota"
-           : node->level < view->newest_level ? "older raftd"
-                                              : "";
+/* Returns the status in an element of "nodes", or NULL if that node was not reached. */
+static const cJSON *find_status(const cJSON *node) {
+    return response_json_is_true(node, "reachable") ? response_json_object(node, "status") : NULL;
+}
+
+/* Returns the newest feature level that the node supports. */
+static uint64_t read_level(const cJSON *status) {
+    return response_json_uint64(response_json_object(status, "level"), "known");
+}
+
+static const char *trouble(const cJSON *status, uint64_t newest_level) {
+    const cJSON *disk = response_json_object(status, "disk"), *state = response_json_object(status, "state");
+    return response_json_object(status, "diverged") != NULL    ? "its state differs"
+           : response_json_is_true(status, "divergence_alarm") ? "states differ"
+           : response_json_is_true(disk, "full")               ? "disk full"
+           : response_json_is_true(disk, "stalled")            ? "disk stalled"
+           : response_json_is_true(state, "full")              ? "quota reached"
+           : response_json_is_true(state, "nearly_full")       ? "near its quota"
+           : read_level(status) < newest_level                 ? "older raftd"
+                                                               : "";
 }
 
 static void uptime(struct table *table, uint64_t seconds) {
@@ -31,35 +43,39 @@ static void uptime(struct table *table, uint64_t seconds) {
     }
 }
 
-static void show_node(struct table *table, const struct view_node *node) {
-    table_cell(table, "%" PRIu64, node->id);
-    if (!node->reachable) {
+static void show_node(struct table *table, const cJSON *node) {
+    const cJSON *status = find_status(node);
+    table_cell(table, "%" PRIu64, response_json_uint64(node, "id"));
+    if (status == NULL) {
         table_cell(table, "unreachable");
         for (int i = 0; i < 7; i++) {
             table_cell(table, "-");
         }
     } else {
-        table_cell(table, "%s", node->role);
-        table_cell(table, "%" PRIu64, node->term);
-        table_cell(table, "%" PRIu64, node->applied_index);
-        table_cell(table, "%" PRIu64, node->commit_index);
-        table_cell(table, "%" PRIu64, node->last_index);
-        table_cell(table, "%.1f MB", (double)node->storage_bytes / 1e6);
-        uptime(table, node->uptime_seconds);
-        table_cell(table, "%s", node->version);
+        table_cell(table, "%s", response_json_text(status, "role"));
+        table_cell(table, "%" PRIu64, response_json_uint64(status, "term"));
+        table_cell(table, "%" PRIu64, response_json_uint64(status, "applied_index"));
+        table_cell(table, "%" PRIu64, response_json_uint64(status, "commit_index"));
+        table_cell(table, "%" PRIu64, response_json_uint64(status, "last_index"));
+        table_cell(table, "%.1f MB", (double)response_json_uint64(status, "storage_bytes") / 1e6);
+        uptime(table, response_json_uint64(status, "uptime_seconds"));
+        table_cell(table, "%s", response_json_text(status, "version"));
     }
-    table_cell(table, "%s", node->client_url);
+    table_cell(table, "%s", response_json_text(node, "client_url"));
 }
 
 /* When every node can: the earlier version has been replaced everywhere. */
-static void show_upgrade(const struct view *view) {
+static void show_upgrade(const cJSON *nodes, uint64_t leader, uint64_t newest_level) {
     const char *adds = "";
-    for (size_t i = 0; i < view->count; i++) {
-        const struct view_node *node = &view->nodes[i];
-        if (!node->reachable || node->level < view->newest_level) {
+    const cJSON *node;
+    cJSON_ArrayForEach(node, nodes) {
+        const cJSON *status = find_status(node);
+        if (status == NULL || read_level(status) < newest_level) {
             return;
         }
-        adds = node->id == view->leader ? node->upgrade_adds : adds; /* Others may not have all of the log yet. */
+        if (response_json_uint64(node, "id") == leader) { /* Others may not have all of the log yet. */
+            adds = response_json_text(response_json_object(status, "level"), "upgrade_adds");
+        }
     }
     if (adds[0] != '\0') {
         printf("the upgrade can be finished: raftctl upgrade adds ");
@@ -68,46 +84,58 @@ static void show_upgrade(const struct view *view) {
     }
 }
 
-static void show(const struct view *view, const cJSON *cluster, uint64_t asked) {
+static void show(const cJSON *cluster, const cJSON *nodes, uint64_t asked) {
+    uint64_t leader = response_json_uint64(cluster, "leader"), term = response_json_uint64(cluster, "term");
+    uint64_t newest_level = 0;
+    const cJSON *node;
+    cJSON_ArrayForEach(node, nodes) {
+        const cJSON *status = find_status(node);
+        newest_level = MAX(read_level(status), newest_level);
+        /* A removed node knows no leader. A leader of an earlier term may have been replaced. */
+        if (leader == 0 && strcmp(response_json_text(status, "role"), "leader") == 0 &&
+            response_json_uint64(status, "term") >= term) {
+            leader = response_json_uint64(node, "id");
+            term = response_json_uint64(status, "term");
+        }
+    }
+
     const bool has_names = response_json_object(cluster, "names") != NULL;
     struct table table = {0};
     size_t reachable = 0;
     table_row(&table, "ID", "ROLE", "TERM", "APPLIED", "COMMIT", "LAST", "STORAGE", "UP", "VERSION", "URL",
               has_names ? "NAME" : "", has_names ? "" : NULL, NULL);
-    for (size_t i = 0; i < view->count; i++) {
-        const struct view_node *node = &view->nodes[i];
+    cJSON_ArrayForEach(node, nodes) {
         show_node(&table, node);
         if (has_names) {
-            table_cell(&table, "%s", response_json_label(cluster, node->id).text);
+            table_cell(&table, "%s", response_json_label(cluster, response_json_uint64(node, "id")).text);
         }
-        table_cell(&table, "%s", node->reachable ? trouble(view, node) : "");
-        reachable += node->reachable;
+        table_cell(&table, "%s", find_status(node) != NULL ? trouble(find_status(node), newest_level) : "");
+        reachable += find_status(node) != NULL;
     }
-    if (view->leader != 0) {
-        printf("node %s leads in term %" PRIu64 "; ", response_json_label(cluster, view->leader).text, view->term);
+    if (leader != 0) {
+        printf("node %s leads in term %" PRIu64 "; ", response_json_label(cluster, leader).text, term);
     } else {
         printf("node %s knows no leader in term %" PRIu64 " (raftctl doctor says why); ",
-               response_json_label(cluster, asked).text, view->term);
+               response_json_label(cluster, asked).text, term);
     }
-    printf("%zu of %zu nodes can be reached\n", reachable, view->count);
+    printf("%zu of %d nodes can be reached\n", reachable, cJSON_GetArraySize(nodes));
     table_print(&table, stdout);
-    show_upgrade(view);
+    show_upgrade(nodes, leader, newest_level);
 }
 
-static bool print_cluster(const struct raftclient_answer *answer) {
-    struct view *view = memory_alloc(sizeof *view);
-    bool read = view_read(answer->body, answer->body_size, view);
-    if (read) {
-        cJSON *cluster = response_json_parse(answer->body, answer->body_size);
-        show(view, cluster, answer->node);
-        cJSON_Delete(cluster);
+bool status_print(const struct raftclient_answer *answer) {
+    cJSON *cluster = response_json_parse(answer->body, answer->body_size);
+    const cJSON *nodes = response_json_array(cluster, "nodes");
+    const bool is_valid = nodes != NULL;
+    if (is_valid) {
+        show(cluster, nodes, answer->node);
     }
-    free(view);
-    return read;
+    cJSON_Delete(cluster);
+    return is_valid;
 }
 
 int status_run(struct ctl *ctl) {
     const struct raftclient_answer *answer;
     int code = ctl_get(ctl, "/v1/cluster", &answer);
-    return code == CTL_DONE ? ctl_show(ctl, answer, print_cluster, "does not describe a cluster") : code;
+    return code == CTL_DONE ? ctl_show(ctl, answer, status_print, "does not describe a cluster") : code;
 }
