@@ -10,14 +10,17 @@
 #include <stdlib.h>
 #include <string.h>
 
-int ctl_wrong(const char *format, ...) {
+int ctl_error(int code, const char *format, ...) {
     va_list arguments;
     va_start(arguments, format);
-    fprintf(stderr, "raftctl: ");
-    vfprintf(stderr, format, arguments);
-    fprintf(stderr, "\n");
+    char *text;
+    if (vasprintf(&text, format, arguments) < 0) {
+        abort(); /* Out of memory. */
+    }
     va_end(arguments);
-    return CTL_WRONG_OPTION;
+    fprintf(stderr, "raftctl: %s\n", text); /* One write, so that the lines of several processes do not mix. */
+    free(text);
+    return code;
 }
 
 /* The doctor also takes a node's token file. Of any other file, the first word counts. */
@@ -159,8 +162,7 @@ int ctl_judge(const struct raftclient_answer *answer) {
 }
 
 int ctl_bad_json(const char *what, size_t offset, const char *hint) {
-    fprintf(stderr, "raftctl: bad_json: the %s stops being JSON at byte %zu%s\n", what, offset, hint);
-    return CTL_FAILED;
+    return ctl_fail("bad_json: the %s stops being JSON at byte %zu%s", what, offset, hint);
 }
 
 const char *ctl_hint(const char *typed, size_t offset) {
@@ -189,8 +191,7 @@ int ctl_show(const struct ctl *ctl, const struct raftclient_answer *answer,
         return ctl_line(answer->body, answer->body_size) ? CTL_DONE : CTL_FAILED;
     }
     if (!print(answer)) {
-        fprintf(stderr, "raftctl: the answer of %s %s\n", answer->node_url, complaint);
-        return CTL_FAILED;
+        return ctl_fail("the answer of %s %s", answer->node_url, complaint);
     }
     return CTL_DONE;
 }

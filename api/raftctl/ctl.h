@@ -31,8 +31,10 @@ void ctl_keep_nodes(struct ctl *ctl);
 /* CTL_DONE when the answer is, else says on standard error what is wrong and answers with the exit code for that. */
 int ctl_judge(const struct raftclient_answer *answer);
 
-/* One line on standard error; answers CTL_WRONG_OPTION. */
-__attribute__((format(printf, 1, 2))) int ctl_wrong(const char *format, ...);
+/* Prints "raftctl: " and the message as one line on standard error. Returns `code`. */
+__attribute__((format(printf, 2, 3))) int ctl_error(int code, const char *format, ...);
+#define ctl_wrong(...) ctl_error(CTL_WRONG_OPTION, __VA_ARGS__)
+#define ctl_fail(...)  ctl_error(CTL_FAILED, __VA_ARGS__)
 
 /* One line on standard error: a command or a query ("command") is not JSON from that byte on; answers CTL_FAILED. */
 int ctl_bad_json(const char *what, size_t offset, const char *hint);

@@ -27,8 +27,7 @@ int doctor_run(struct ctl *ctl) {
     bool shown = findings_show(value, ctl->options->json ? NULL : stdout, &healthy);
     cJSON_Delete(value);
     if (!shown) {
-        fprintf(stderr, "raftctl: the answer of %s is not a diagnosis\n", answer->node_url);
-        return CTL_FAILED;
+        return ctl_fail("the answer of %s is not a diagnosis", answer->node_url);
     }
     if (ctl->options->json && !ctl_line(answer->body, answer->body_size)) {
         return CTL_FAILED;

@@ -425,9 +425,8 @@ static enum lease_result try_acquire(struct lock *lock) {
 }
 
 static int report_lock_busy(const struct lock *lock) {
-    fprintf(stderr, "raftctl: another holder has the lock %s: %.300s\n", lock->lease.key,
-            lock->lease.other != NULL ? lock->lease.other : "it has just changed hands");
-    return CTL_UNAVAILABLE;
+    return ctl_error(CTL_UNAVAILABLE, "another holder has the lock %s: %.300s", lock->lease.key,
+                     lock->lease.other != NULL ? lock->lease.other : "it has just changed hands");
 }
 
 /* Returns CTL_DONE once the lock is held. With any other exit code, the command must not run. */
@@ -453,10 +452,9 @@ static int acquire_lock(struct lock *lock) {
         }
     }
     if (outcome == LEASE_NO_LOCK) {
-        fprintf(stderr,
-                "raftctl: the key %s is not a lock: it has the value %.300s and never expires; choose another name\n",
-                lock->lease.key, lock->lease.other);
-        return CTL_UNAVAILABLE;
+        return ctl_error(CTL_UNAVAILABLE,
+                         "the key %s is not a lock: it has the value %.300s and never expires; choose another name",
+                         lock->lease.key, lock->lease.other);
     }
     int code = outcome == LEASE_HELD ? CTL_DONE : ctl_judge(&client->answer);
     if (code == CTL_FAILED && strcmp(client->answer.code, "invalid_command") == 0) {

@@ -21,8 +21,7 @@ static int (*const commands[OPTIONS_COMMANDS])(struct ctl *) = {
 /* The output could not be written. */
 static int lose(int code, bool changed) {
     if (changed) {
-        fprintf(stderr, "raftctl: it was done, but its result could not be written\n");
-        return CTL_UNKNOWN;
+        return ctl_error(CTL_UNKNOWN, "it was done, but its result could not be written");
     }
     if (closed_output_detected() && code != CTL_UNKNOWN) {
         end_by_signal(SIGPIPE);

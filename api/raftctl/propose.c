@@ -33,8 +33,7 @@ static int show_done(const struct ctl *ctl, const struct raftclient_answer *answ
     if (print(ctl, answer)) {
         return CTL_DONE;
     }
-    fprintf(stderr, "raftctl: it was done, but its result could not be written\n");
-    return CTL_UNKNOWN;
+    return ctl_error(CTL_UNKNOWN, "it was done, but its result could not be written");
 }
 
 int propose_one(struct ctl *ctl, const char *command, propose_printer print) {
@@ -106,8 +105,7 @@ static void suggest_import(const struct lines *lines, const char *line, size_t s
 static int propose_lines(struct ctl *ctl, const char *path) {
     struct lines lines;
     if (!lines_open(&lines, path)) {
-        fprintf(stderr, "raftctl: %s cannot be read: %s\n", path, strerror(errno));
-        return CTL_FAILED;
+        return ctl_fail("%s cannot be read: %s", path, strerror(errno));
     }
     struct progress progress;
     const char *line;

@@ -115,24 +115,20 @@ static int extract_database(struct save *save, const char *path) {
 /* The bytes came; now they get their name. */
 static int finish(struct save *save, const char *path) {
     if (save->error == 0 && save->total != 0 && save->written != save->total) {
-        fprintf(stderr, "raftctl: %" PRIu64 " of %" PRIu64 " bytes arrived\n", save->written, save->total);
-        return CTL_FAILED;
+        return ctl_fail("%" PRIu64 " of %" PRIu64 " bytes arrived", save->written, save->total);
     }
     if (save->error == 0 && save->written == 0) {
-        fprintf(stderr, "raftctl: the backup that arrived is empty\n");
-        return CTL_FAILED;
+        return ctl_fail("the backup that arrived is empty");
     }
     if (save->error == 0 && (fsync(save->file) != 0 || rename(save->temporary, path) != 0)) {
         save->error = errno;
     }
     if (save->error != 0) {
-        fprintf(stderr, "raftctl: %s: %s\n", path, strerror(save->error));
-        return CTL_FAILED;
+        return ctl_fail("%s: %s", path, strerror(save->error));
     }
     save->temporary[0] = '\0';
     if (!file_sync_parent(path)) {
-        fprintf(stderr, "raftctl: %s is saved, but its folder cannot be synced: %s\n", path, strerror(errno));
-        return CTL_FAILED;
+        return ctl_fail("%s is saved, but its folder cannot be synced: %s", path, strerror(errno));
     }
     return CTL_DONE;
 }
@@ -166,14 +162,12 @@ static bool pass_on(void *context, const char *bytes, size_t size, uint64_t tota
 static int save_to_output(struct ctl *ctl) {
     struct save save = {.file = STDOUT_FILENO};
     if (isatty(STDOUT_FILENO)) {
-        fprintf(stderr, "raftctl: a backup is binary and is not written to a terminal: add >FILE\n");
-        return CTL_WRONG_OPTION;
+        return ctl_wrong("a backup is binary and is not written to a terminal: add >FILE");
     }
     int code = download(ctl, pass_on, &save);
     if (save.error != 0 || (save.written > 0 && (code != CTL_DONE || (save.total != 0 && save.written != save.total)))) {
-        fprintf(stderr, "raftctl: the backup is incomplete (%s): delete what was written of it, and try again\n",
-                save.error != 0 ? strerror(save.error) : "the download was cut short");
-        return CTL_FAILED;
+        return ctl_fail("the backup is incomplete (%s): delete what was written of it, and try again",
+                        save.error != 0 ? strerror(save.error) : "the download was cut short");
     }
     if (code == CTL_DONE) {
         warn_if_stale(&save.source);
@@ -201,19 +195,16 @@ static int save_to(struct ctl *ctl, const char *path, bool is_export) {
     struct stat there;
     bool exists = stat(path, &there) == 0; /* Looked at before all is downloaded. */
     if (exists && S_ISDIR(there.st_mode)) {
-        fprintf(stderr, "raftctl: %s is a folder; name a file in it\n", path);
-        return CTL_FAILED;
+        return ctl_fail("%s is a folder; name a file in it", path);
     }
     if (exists && (!S_ISREG(there.st_mode) || is_link_to_output(path, &there))) {
-        fprintf(stderr, "raftctl: %s is not a file; to write a backup to a pipe, use - for standard output\n", path);
-        return CTL_FAILED;
+        return ctl_fail("%s is not a file; to write a backup to a pipe, use - for standard output", path);
     }
     int length = snprintf(save.temporary, sizeof save.temporary, "%s.XXXXXX", path);
     errno = ENAMETOOLONG;
     interrupt_hold(ctl->client); /* No half of a backup is left behind. */
     if (length < 0 || (size_t)length >= sizeof save.temporary || (save.file = mkostemp(save.temporary, O_CLOEXEC)) < 0) {
-        fprintf(stderr, "raftctl: %s cannot be written: %s\n", path, strerror(errno));
-        return CTL_FAILED;
+        return ctl_fail("%s cannot be written: %s", path, strerror(errno));
     }
     progress_begin(&save.progress, "downloading");
     int code = download(ctl, sink, &save);

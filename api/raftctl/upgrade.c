@@ -37,9 +37,8 @@ int upgrade_run(struct ctl *ctl) {
                                                .takes_timeout = true};
     const struct raftclient_answer *response = raftclient_call(ctl->client, &request);
     if (strcmp(response->code, "not_found") == 0) { /* The node predates feature levels. */
-        fprintf(stderr, "raftctl: level_too_low: %s runs an older raftd: install this version on every node first\n",
-                response->node_url);
-        return CTL_FAILED;
+        return ctl_fail("level_too_low: %s runs an older raftd: install this version on every node first",
+                        response->node_url);
     }
     int code = ctl_judge(response);
     ctl->changed = code == CTL_DONE;

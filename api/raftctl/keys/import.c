@@ -49,15 +49,12 @@ static int target_fetch(const struct ctl *ctl, struct target *out_target) {
     }
     if (!json_scan(response->body, response->body_size, &status, NULL) ||
         json_member_text(status, "machine", machine, sizeof machine) == 0) {
-        fprintf(stderr, "raftctl: the response of %s is not a raftd response\n", response->node_url);
-        return CTL_UNAVAILABLE;
+        return ctl_error(CTL_UNAVAILABLE, "the response of %s is not a raftd response", response->node_url);
     }
     out_target->is_etcd = strcmp(machine, "etcd") == 0;
     if (!out_target->is_etcd && strcmp(machine, "hashmap") != 0) {
-        fprintf(stderr,
-                "raftctl: import needs the state machine hashmap or etcd, but the cluster runs %s; use propose --file\n",
-                machine);
-        return CTL_FAILED;
+        return ctl_fail("import needs the state machine hashmap or etcd, but the cluster runs %s; use propose --file",
+                        machine);
     }
     out_target->command_max = out_target->is_etcd ? ETCD_COMMAND_BYTES : COMMAND_BYTES;
     if (json_member(status, "level", &member)) {
@@ -495,9 +492,8 @@ int import_run(struct ctl *ctl) {
     bool is_input = strcmp(path, "-") == 0;
     FILE *file = is_input ? stdin : fopen(path, "r");
     if (file == NULL) {
-        fprintf(stderr, "raftctl: %s cannot be read: %s%s\n", path, strerror(errno),
-                path[0] == '@' ? "; name the file without @" : "");
-        return CTL_FAILED;
+        return ctl_fail("%s cannot be read: %s%s", path, strerror(errno),
+                        path[0] == '@' ? "; name the file without @" : "");
     }
     struct import import = {.ctl = ctl, .name = is_input ? "standard input" : path};
     struct stat status;

@@ -100,8 +100,7 @@ static int follow_keys(const struct ctl *ctl, const char *path) {
 enum { PAGE_KEYS = 1000 };
 
 static int reject_response(const struct raftclient_answer *response) {
-    fprintf(stderr, "raftctl: the response of %s is not a raftd response\n", response->node_url);
-    return CTL_UNAVAILABLE;
+    return ctl_error(CTL_UNAVAILABLE, "the response of %s is not a raftd response", response->node_url);
 }
 
 /* Prints a value so that both a terminal and `get KEY >FILE` get what the user expects: only text that lacks a line end

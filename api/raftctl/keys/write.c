@@ -54,9 +54,8 @@ static int print_result(struct ctl *ctl, const struct raftclient_answer *respons
     uint64_t index, deleted = 0, modified = ctl->client->exchange.etag;
     if (!json_scan(response->body, response->body_size, &object, NULL) ||
         !json_member_uint64(object, "index", UINT64_MAX, &index)) {
-        fprintf(stderr, "raftctl: the outcome is unknown: the response of %s is not a raftd response\n",
-                response->node_url);
-        return CTL_UNKNOWN;
+        return ctl_error(CTL_UNKNOWN, "the outcome is unknown: the response of %s is not a raftd response",
+                         response->node_url);
     }
     bool has_count = json_member_uint64(object, "deleted", UINT64_MAX, &deleted);
     if (options->json && modified != 0) {
@@ -70,9 +69,8 @@ static int print_result(struct ctl *ctl, const struct raftclient_answer *respons
     }
     if (has_count && deleted == 0 && !options->prefix) {
         char name[OUTPUT_NAME_SIZE];
-        fprintf(stderr, "raftctl: key_not_found: the key '%s' does not exist\n",
-                output_format_name(json_span_of(options->arguments[0]), name));
-        return CTL_FAILED;
+        return ctl_fail("key_not_found: the key '%s' does not exist",
+                        output_format_name(json_span_of(options->arguments[0]), name));
     }
     ctl->changed = true;
     return CTL_DONE;
@@ -131,9 +129,8 @@ static int check_json(const char *data, size_t size) {
     if (json_scan(data + mark, size - mark, &value, &offset)) {
         return CTL_DONE;
     }
-    fprintf(stderr, "raftctl: bad_json: the value stops being JSON at byte %zu%s; to store text, omit --json\n",
-            mark + offset, json_reason(data + mark, size - mark, offset));
-    return CTL_FAILED;
+    return ctl_fail("bad_json: the value stops being JSON at byte %zu%s; to store text, omit --json", mark + offset,
+                    json_reason(data + mark, size - mark, offset));
 }
 
 static int check_put(const struct options *options) {

@@ -132,8 +132,7 @@ static int run_script(struct ctl *ctl, const char *path) {
     const bool is_input = strcmp(path, "-") == 0;
     FILE *file = is_input ? stdin : fopen(path, "r");
     if (file == NULL) {
-        fprintf(stderr, "raftctl: %s cannot be read: %s\n", path, strerror(errno));
-        return CTL_FAILED;
+        return ctl_fail("%s cannot be read: %s", path, strerror(errno));
     }
     struct source source;
     source_open(&source, file, SCRIPT_BYTES_MAX);
