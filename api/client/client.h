@@ -35,6 +35,9 @@ static inline const struct verdict_problem *client_problem_of(const struct raftc
     return &((const struct raftclient *)((const char *)answer - offsetof(struct raftclient, answer)))->problem;
 }
 
+/* Returns true if `key` is valid as an idempotency key. */
+bool propose_is_key(const char *key);
+
 /* Closes the session, if there is one and a node responds within RAFTCLIENT_CLOSE_MS. */
 void propose_close(struct raftclient *client);
 

@@ -98,16 +98,20 @@ const struct raftclient_answer *raftclient_propose(struct raftclient *client, co
     return propose_with_key(client, clock_random_id(key), command, size);
 }
 
-const struct raftclient_answer *raftclient_propose_keyed(struct raftclient *client, const char *key, const char *command,
-                                                         size_t size) {
-    call_begin(client);
+bool propose_is_key(const char *key) {
     size_t length = strlen(key);
     bool printable = length >= 1 && length <= RAFTCLIENT_KEY_MAX;
     for (size_t i = 0; printable && i < length; i++) {
         /* A blank at either end would be lost on the way. */
         printable = key[i] > ' ' ? key[i] < 0x7F : key[i] == ' ' && i > 0 && i + 1 < length;
     }
-    if (!printable) {
+    return printable;
+}
+
+const struct raftclient_answer *raftclient_propose_keyed(struct raftclient *client, const char *key, const char *command,
+                                                         size_t size) {
+    call_begin(client);
+    if (!propose_is_key(key)) {
         return call_say(client, RAFTCLIENT_REJECTED, "bad_request", "a key is 1 to 128 printable ASCII characters");
     }
     return propose_with_key(client, key, command, size);

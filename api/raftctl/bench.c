@@ -21,7 +21,6 @@ struct bench {
     const struct ctl *ctl;
     uint64_t run; /* Tells the keys of this run from others'. */
     atomic_bool ended;
-    atomic_uint_least64_t done;
 };
 
 struct worker {
@@ -74,7 +73,6 @@ static void note(struct worker *worker, const struct raftclient_answer *answer, 
     worker->outcomes[answer->outcome]++;
     if (answer->outcome == RAFTCLIENT_DONE) {
         histogram_add(histogram, now_us(CLOCK_MONOTONIC) - begun);
-        atomic_fetch_add_explicit(&worker->bench->done, 1, memory_order_relaxed);
     } else if (worker->failure[0] == '\0' && strcmp(answer->code, "stopped") != 0) {
         snprintf(worker->failure, sizeof worker->failure, "%s: %s", answer->code, answer->detail);
     }

@@ -36,6 +36,7 @@
 struct lease {
     char *key;       /* Owned. The lock's name, as JSON. */
     char *holder;    /* Owned. The value that identifies this process, as JSON. */
+    char *query;     /* Owned. The query that gets the key. */
     uint32_t ttl_ms; /* The TTL that each renewal sets. */
     uint64_t token;  /* The fencing token. Set by lease_acquire. */
     char *other;     /* Owned. The value of the other holder at the last check; NULL if there was none. */
@@ -50,6 +51,19 @@ enum lease_result {
 
 enum { HOST_SIZE = 256, ATTEMPTS = 6 };
 
+/* Returns a formatted string, which the caller frees. */
+__attribute__((format(printf, 1, 2))) static char *format_text(const char *format, ...) {
+    char *text = NULL;
+    va_list arguments;
+    va_start(arguments, format);
+    int size = vasprintf(&text, format, arguments);
+    va_end(arguments);
+    if (size < 0) {
+        abort();
+    }
+    return text;
+}
+
 static void lease_create(struct lease *lease, const char *name, uint32_t ttl_ms) {
     struct json_writer key = {0}, holder = {0};
     char host[HOST_SIZE] = "", id[CLOCK_ID_SIZE];
@@ -63,11 +77,13 @@ static void lease_create(struct lease *lease, const char *name, uint32_t ttl_ms)
     json_write_object_end(&holder);
     *lease = (struct lease){
         .key = json_writer_take(&key, &ignored), .holder = json_writer_take(&holder, &ignored), .ttl_ms = ttl_ms};
+    lease->query = format_text("{\"op\":\"get\",\"key\":%s}", lease->key);
 }
 
 static void lease_discard(struct lease *lease) {
     free(lease->key);
     free(lease->holder);
+    free(lease->query);
     free(lease->other);
 }
 
@@ -77,19 +93,6 @@ static uint64_t lease_now_ms(void) {
 }
 
 /* -- Commands and queries -- */
-
-/* Returns a formatted string, which the caller frees. */
-__attribute__((format(printf, 1, 2))) static char *format_text(const char *format, ...) {
-    char *text = NULL;
-    va_list arguments;
-    va_start(arguments, format);
-    int size = vasprintf(&text, format, arguments);
-    va_end(arguments);
-    if (size < 0) {
-        abort();
-    }
-    return text;
-}
 
 /* Proposes a txn that is safe to retry: a repetition has no effect, or affects only a lock that this process holds.
  * Frees `command`. Returns LEASE_HELD if its condition was true, LEASE_TAKEN if it was false, and LEASE_FAILED if the
@@ -145,15 +148,10 @@ static enum lease_result lease_acquire(struct lease *lease, struct raftclient *c
     return may_be_held ? query_holder(lease, client) : LEASE_FAILED;
 }
 
-static char *format_get_query(const struct lease *lease) {
-    return format_text("{\"op\":\"get\",\"key\":%s}", lease->key);
-}
-
 /* Returns true if the lock is free now, or if the query fails. */
 static bool lease_is_free(const struct lease *lease, struct raftclient *client) {
-    char *query = format_get_query(lease);
-    const struct raftclient_answer *response = raftclient_query(client, query, strlen(query), RAFTCLIENT_LINEARIZABLE, 0);
-    free(query);
+    const struct raftclient_answer *response =
+        raftclient_query(client, lease->query, strlen(lease->query), RAFTCLIENT_LINEARIZABLE, 0);
     return response->outcome != RAFTCLIENT_DONE ||
            !json_member_true((struct json_span){response->result, response->result_size}, "found");
 }
@@ -167,9 +165,7 @@ static bool on_change(void *context, const struct raftclient_change *change) {
 /* Blocks until the lock is free, raftclient_stop is called, or the watch fails. Returns true if the lock was seen free. */
 static bool lease_await(const struct lease *lease, struct raftclient *client) {
     bool is_free = false;
-    char *query = format_get_query(lease);
-    raftclient_watch_query(client, query, strlen(query), RAFTCLIENT_LINEARIZABLE, on_change, &is_free);
-    free(query);
+    raftclient_watch_query(client, lease->query, strlen(lease->query), RAFTCLIENT_LINEARIZABLE, on_change, &is_free);
     return is_free;
 }
 
@@ -343,15 +339,6 @@ struct lock {
 
 /* -- Waiting for the lock -- */
 
-/* Prints the current holder once, if standard error is a terminal. */
-static void print_waiting(const struct lock *lock, bool *printed) {
-    if (!*printed && isatty(STDERR_FILENO)) {
-        fprintf(stderr, "raftctl: waiting for the lock %s, held by %.300s\n", lock->lease.key,
-                lock->lease.other != NULL ? lock->lease.other : "another client");
-    }
-    *printed = true;
-}
-
 /* Returns the timeout for the next call, or 0 if no time is left. Without --timeout, raftctl waits forever for the lock,
  * but each call to the cluster still has the default timeout. */
 static uint32_t time_left_ms(const struct lock *lock) {
@@ -433,12 +420,14 @@ static int report_lock_busy(const struct lock *lock) {
 static int acquire_lock(struct lock *lock) {
     struct raftclient *client = lock->ctl->client;
     enum lease_result outcome;
-    bool printed = false;
-    while ((outcome = try_acquire(lock)) == LEASE_TAKEN) {
+    for (bool is_first = true; (outcome = try_acquire(lock)) == LEASE_TAKEN; is_first = false) {
         if (lock->ctl->options->once) {
             return report_lock_busy(lock);
         }
-        print_waiting(lock, &printed);
+        if (is_first && isatty(STDERR_FILENO)) {
+            fprintf(stderr, "raftctl: waiting for the lock %s, held by %.300s\n", lock->lease.key,
+                    lock->lease.other != NULL ? lock->lease.other : "another client");
+        }
         for (bool is_free = false; !is_free;) {
             is_free = wait_until_free(lock);
             if (time_left_ms(lock) == 0) {

@@ -18,20 +18,18 @@ static int (*const commands[OPTIONS_COMMANDS])(struct ctl *) = {
     [OPTIONS_SQL] = sql_run,
 };
 
-/* The output could not be written. */
-static int lose(int code, bool changed) {
+/* Returns the exit code, which is `code` if all output was written. */
+static int finish(int code, bool changed) {
+    if (fflush(stdout) == 0 && !ferror(stdout)) {
+        return code;
+    }
     if (changed) {
         return ctl_error(CTL_UNKNOWN, "it was done, but its result could not be written");
     }
     if (closed_output_detected() && code != CTL_UNKNOWN) {
         end_by_signal(SIGPIPE);
     }
-    fprintf(stderr, "raftctl: the output could not be written\n");
-    return code != CTL_DONE ? code : CTL_FAILED;
-}
-
-static int finish(int code, bool changed) {
-    return fflush(stdout) == 0 && !ferror(stdout) ? code : lose(code, changed);
+    return ctl_error(code != CTL_DONE ? code : CTL_FAILED, "the output could not be written");
 }
 
 static int run(const struct options *options) {

@@ -206,9 +206,7 @@ static int show_leader(const struct ctl *ctl, const struct raftclient_answer *an
     if (!known) {
         return ctl_line(answer->body, answer->body_size) ? CTL_DONE : CTL_FAILED;
     }
-    char line[128];
-    int size = snprintf(line, sizeof line, "node %s leads in term %" PRIu64, label.text, term);
-    return ctl_line(line, (size_t)size) ? CTL_DONE : CTL_FAILED;
+    return printf("node %s leads in term %" PRIu64 "\n", label.text, term) > 0 ? CTL_DONE : CTL_FAILED;
 }
 
 int transfer_run(struct ctl *ctl) {

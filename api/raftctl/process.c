@@ -40,11 +40,10 @@ static bool read_process(const char *name, struct process *out_process) {
     }
     snprintf(path, sizeof path, "/proc/%d/stat", id);
     FILE *file = fopen(path, "re");
-    size_t size = file != NULL ? fread(text, 1, sizeof text - 1, file) : 0;
     if (file != NULL) {
+        text[fread(text, 1, sizeof text - 1, file)] = '\0';
         fclose(file);
     }
-    text[size] = '\0';
     const char *name_end = strrchr(text, ')'); /* The program's name may contain any character. */
     if (name_end == NULL || sscanf(name_end + 1, " %c %d %d %d", &state, &parent, &group, &session) != 4) {
         return false;
@@ -280,12 +279,6 @@ static int wait_and_forward_signals(pid_t id, const sigset_t *signals) {
     return status;
 }
 
-static void kill_descendants(void) {
-    while (descendants_signal(SIGKILL, 0) > 0) {
-        poll(NULL, 0, POLL_MS);
-    }
-}
-
 int background_run(background_work work, void *context, int if_killed) {
     struct background background = {
         .foreground = getpid(), .group = getpgrp(), .had_shell = descendants_have_shell(getpgrp())};
@@ -306,7 +299,9 @@ int background_run(background_work work, void *context, int if_killed) {
     if (!WIFSIGNALED(status)) {
         return WEXITSTATUS(status);
     }
-    kill_descendants();
+    while (descendants_signal(SIGKILL, 0) > 0) {
+        poll(NULL, 0, POLL_MS);
+    }
     if (WTERMSIG(status) == SIGKILL) {
         fprintf(stderr, "raftctl: lock-keeper, which supervises the command, was killed, so the command is terminated\n");
         return if_killed;

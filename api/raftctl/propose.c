@@ -30,10 +30,7 @@ bool propose_print_result(const struct ctl *ctl, const struct raftclient_answer 
 
 /* Whoever was not told may propose it again, and must not take it for refused. */
 static int show_done(const struct ctl *ctl, const struct raftclient_answer *answer, propose_printer print) {
-    if (print(ctl, answer)) {
-        return CTL_DONE;
-    }
-    return ctl_error(CTL_UNKNOWN, "it was done, but its result could not be written");
+    return print(ctl, answer) ? CTL_DONE : ctl_error(CTL_UNKNOWN, "it was done, but its result could not be written");
 }
 
 int propose_one(struct ctl *ctl, const char *command, propose_printer print) {

@@ -6,23 +6,9 @@
 
 #include <string.h>
 
-struct tale {
-    const struct ctl *ctl;
-    bool unread;
-};
-
 static bool tell(void *context, const struct raftclient_change *change) {
-    struct tale *tale = context;
-    tale->unread = tale->ctl->options->json ? !ctl_line(change->data, change->data_size)
-                                            : !ctl_line(change->result, change->result_size);
-    return !tale->unread;
-}
-
-static int watch(struct ctl *ctl, const char *query, size_t size) {
-    struct tale tale = {.ctl = ctl};
-    closed_output_start_monitor();
-    int code = ctl_judge(raftclient_watch_query(ctl->client, query, size, ctl->options->consistency, tell, &tale));
-    return tale.unread ? CTL_FAILED : code;
+    const struct ctl *ctl = context;
+    return ctl->options->json ? ctl_line(change->data, change->data_size) : ctl_line(change->result, change->result_size);
 }
 
 static int ask(struct ctl *ctl, const char *query, size_t size, bool typed) {
@@ -33,7 +19,9 @@ static int ask(struct ctl *ctl, const char *query, size_t size, bool typed) {
         return ctl_bad_json("query", offset, typed ? ctl_hint(query, offset) : json_reason(query, size, offset));
     }
     if (options->watch) {
-        return watch(ctl, query, size);
+        closed_output_start_monitor();
+        int code = ctl_judge(raftclient_watch_query(ctl->client, query, size, options->consistency, tell, ctl));
+        return ferror(stdout) ? CTL_FAILED : code;
     }
     const struct raftclient_answer *answer =
         raftclient_query(ctl->client, query, size, options->consistency, options->min_index);

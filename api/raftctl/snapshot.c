@@ -228,23 +228,20 @@ static int save_to(struct ctl *ctl, const char *path, bool is_export) {
 
 int snapshot_run(struct ctl *ctl) {
     const struct options *options = ctl->options;
-    if (options->argument_count == 2 && strcmp(options->arguments[0], "save") == 0) {
-        if (strcmp(options->arguments[1], "-") == 0) {
-            return save_to_output(ctl);
-        }
-        return save_to(ctl, options->arguments[1], false);
+    const char *action = options->argument_count == 2 ? options->arguments[0] : "", *path = options->arguments[1];
+    if (strcmp(action, "save") == 0) {
+        return strcmp(path, "-") == 0 ? save_to_output(ctl) : save_to(ctl, path, false);
     }
-    if (options->argument_count == 2 && strcmp(options->arguments[0], "export") == 0) {
-        return strcmp(options->arguments[1], "-") == 0 ? ctl_wrong("snapshot export needs a file, not standard output")
-                                                       : save_to(ctl, options->arguments[1], true);
+    if (strcmp(action, "export") == 0) {
+        return strcmp(path, "-") == 0 ? ctl_wrong("snapshot export needs a file, not standard output")
+                                      : save_to(ctl, path, true);
     }
-    if (options->argument_count == 2 &&
-        (strcmp(options->arguments[0], "verify") == 0 || strcmp(options->arguments[0], "restore") == 0)) {
+    if (strcmp(action, "verify") == 0 || strcmp(action, "restore") == 0) {
         /* Released scripts verify backups under this name, so its exit code and standard output must not change. */
-        if (strcmp(options->arguments[0], "restore") == 0 && !options->json) {
+        if (strcmp(action, "restore") == 0 && !options->json) {
             fputs("raftctl: warning: this restores nothing; it only verifies the file. Use raftd --restore FILE\n", stderr);
         }
-        return snapshot_verify(ctl, options->arguments[1]);
+        return snapshot_verify(ctl, path);
     }
     return ctl_wrong("snapshot takes save FILE, export FILE or verify FILE");
 }

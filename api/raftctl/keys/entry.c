@@ -95,8 +95,7 @@ struct json_span entry_value_bytes(const struct entry *entry, struct entry_bytes
 static void write_bytes(struct json_writer *writer, const char *name, const char *base64_name, struct json_span bytes,
                         bool is_text) {
     if (is_text || json_is_utf8(bytes)) {
-        json_write_name(writer, name);
-        json_write_string(writer, bytes.data, bytes.size);
+        json_write_member_string(writer, name, bytes.data, bytes.size);
     } else {
         json_write_name(writer, base64_name);
         base64_write(writer, bytes);

@@ -96,13 +96,6 @@ struct writing {
     struct verdict_problem grant_problem; /* The first rejected grant or renewal of the last attempt. */
 };
 
-/* Appends a batch to the spool. An error shows in ferror. */
-static void import_write_spool(FILE *spool, const struct batch *batch) {
-    fwrite(batch, sizeof *batch, 1, spool);
-    fwrite(batch->leases, sizeof *batch->leases, batch->lease_count, spool);
-    fwrite(batch->command.data, 1, batch->command.size, spool);
-}
-
 static bool read_batch(struct writing *writing, FILE *spool) {
     struct batch *batch = &writing->batch;
     if (!spool_read(spool, batch, sizeof *batch)) {
@@ -339,10 +332,12 @@ struct import {
     uint64_t lease_hash;
 };
 
-static void on_batch(void *context, const struct batch *batch) {
-    struct import *import = context;
-    if (import->spool != NULL) {
-        import_write_spool(import->spool, batch);
+/* Appends a batch to the spool, for read_batch. An error shows in ferror. */
+static void on_batch(void *spool, const struct batch *batch) {
+    if (spool != NULL) {
+        fwrite(batch, sizeof *batch, 1, spool);
+        fwrite(batch->leases, sizeof *batch->leases, batch->lease_count, spool);
+        fwrite(batch->command.data, 1, batch->command.size, spool);
     }
 }
 
@@ -371,8 +366,7 @@ static bool on_entry(void *context, const struct entry *found) {
                            import->target.state_max);
     }
     if (import->key_count < SAMPLE_KEYS) {
-        output_format_name(entry.key, name);
-        json_write_bytes(&import->sample, name, strlen(name));
+        json_write_raw(&import->sample, output_format_name(entry.key, name));
         json_write_bytes(&import->sample, "\n", 1);
     }
     if (++import->key_count % PROGRESS_EVERY_KEYS == 0) {
@@ -420,7 +414,7 @@ static bool check_values(struct import *import) {
 /* Runs the first pass. Returns false after printing the cause. */
 static bool check_file(struct import *import, FILE *file) {
     struct source *source = &import->reader.source;
-    import->batcher = batcher_create(&import->target, on_batch, import);
+    import->batcher = batcher_create(&import->target, on_batch, import->spool);
     import->reader = (struct reader){.on_entry = on_entry, .on_warning = on_warning, .context = import};
     source_open(source, file, ESCAPE_BYTES * import->target.command_max + ENTRY_SLACK);
     progress_begin(&import->progress, "checking");

@@ -193,16 +193,10 @@ static int print_prefix(const struct ctl *ctl, const struct request_path *first)
     return code;
 }
 
-int get_run(struct ctl *ctl) {
+static int read_keys(const struct ctl *ctl, bool is_prefix) {
     const struct options *options = ctl->options;
     struct request_path path;
-    if (options->argument_count > 1 || (options->argument_count == 0 && !options->prefix)) {
-        return ctl_wrong("get takes one key, or --prefix and one prefix");
-    }
-    if (options->raw && (options->prefix || options->watch || options->json)) {
-        return ctl_wrong("--raw prints one value, so it excludes --prefix, --watch and --output json");
-    }
-    if (!request_path_begin(&path, options->argument_count > 0 ? options->arguments[0] : "", options->prefix)) {
+    if (!request_path_begin(&path, options->argument_count > 0 ? options->arguments[0] : "", is_prefix)) {
         return CTL_WRONG_OPTION;
     }
     request_path_add_consistency(&path, options);
@@ -210,18 +204,20 @@ int get_run(struct ctl *ctl) {
         request_path_add(&path, "watch");
         return follow_keys(ctl, path.text);
     }
-    return options->prefix ? print_prefix(ctl, &path) : print_one_key(ctl, &path);
+    return is_prefix ? print_prefix(ctl, &path) : print_one_key(ctl, &path);
+}
+
+int get_run(struct ctl *ctl) {
+    const struct options *options = ctl->options;
+    if (options->argument_count > 1 || (options->argument_count == 0 && !options->prefix)) {
+        return ctl_wrong("get takes one key, or --prefix and one prefix");
+    }
+    if (options->raw && (options->prefix || options->watch || options->json)) {
+        return ctl_wrong("--raw prints one value, so it excludes --prefix, --watch and --output json");
+    }
+    return read_keys(ctl, options->prefix);
 }
 
 int ls_run(struct ctl *ctl) {
-    const struct options *options = ctl->options;
-    struct request_path path;
-    if (options->argument_count > 1) {
-        return ctl_wrong("ls takes one prefix, or none");
-    }
-    if (!request_path_begin(&path, options->argument_count > 0 ? options->arguments[0] : "", true)) {
-        return CTL_WRONG_OPTION;
-    }
-    request_path_add_consistency(&path, options);
-    return print_prefix(ctl, &path);
+    return ctl->options->argument_count > 1 ? ctl_wrong("ls takes one prefix, or none") : read_keys(ctl, true);
 }

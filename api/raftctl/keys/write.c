@@ -17,36 +17,6 @@ enum {
     HEADER_SIZE = RAFTCLIENT_KEY_MAX + 64
 };
 
-/* Returns false after printing the cause if --key cannot stand in a header. */
-static bool choose_idempotency_key(const struct options *options, char out_key[RAFTCLIENT_KEY_MAX + 1]) {
-    if (options->key == NULL) {
-        clock_random_id(out_key);
-        return true;
-    }
-    size_t size = strlen(options->key);
-    bool is_valid = size <= RAFTCLIENT_KEY_MAX && options->key[0] != ' ' && options->key[size - 1] != ' ';
-    for (size_t i = 0; is_valid && i < size; i++) {
-        is_valid = options->key[i] >= ' ' && options->key[i] < 0x7F;
-    }
-    if (!is_valid) {
-        ctl_wrong("--key: an idempotency key is 1 to 128 printable ASCII characters");
-        return false;
-    }
-    memcpy(out_key, options->key, size + 1);
-    return true;
-}
-
-static void format_condition(const struct options *options, char out_header[HEADER_SIZE]) {
-    if (options->if_match != 0) {
-        snprintf(out_header, HEADER_SIZE, "If-Match: \"%" PRIu64 "\"", options->if_match);
-    } else {
-        snprintf(out_header, HEADER_SIZE, "%s",
-                 options->if_absent   ? "If-None-Match: *"
-                 : options->if_exists ? "If-Match: *"
-                                      : "");
-    }
-}
-
 /* Prints the response to a request that was applied. Returns an exit code. */
 static int print_result(struct ctl *ctl, const struct raftclient_answer *response) {
     const struct options *options = ctl->options;
@@ -77,14 +47,19 @@ static int print_result(struct ctl *ctl, const struct raftclient_answer *respons
 }
 
 static int send_change(struct ctl *ctl, struct call call) {
-    char key[RAFTCLIENT_KEY_MAX + 1], key_header[HEADER_SIZE], condition[HEADER_SIZE];
-    if (!choose_idempotency_key(ctl->options, key)) {
-        return CTL_WRONG_OPTION;
+    const struct options *options = ctl->options;
+    char random_key[CLOCK_ID_SIZE], key_header[HEADER_SIZE], if_match[HEADER_SIZE];
+    const char *key = options->key != NULL ? options->key : clock_random_id(random_key);
+    if (!propose_is_key(key)) {
+        return ctl_wrong("--key: an idempotency key is 1 to 128 printable ASCII characters");
     }
     snprintf(key_header, sizeof key_header, "Idempotency-Key: %s", key);
-    format_condition(ctl->options, condition);
+    snprintf(if_match, sizeof if_match, "If-Match: \"%" PRIu64 "\"", options->if_match);
     call.header = key_header;
-    call.extra_headers[0] = condition;
+    call.extra_headers[0] = options->if_match != 0 ? if_match
+                            : options->if_absent   ? "If-None-Match: *"
+                            : options->if_exists   ? "If-Match: *"
+                                                   : NULL;
     call.kind = VERDICT_REPEATABLE;
     ctl->client->on_retry = propose_report_full_storage;
     interrupt_hold(ctl->client);

@@ -73,8 +73,7 @@ static char *make_request(const char *name, struct json_span text) {
     struct json_writer writer = {0};
     size_t size;
     json_write_object_begin(&writer);
-    json_write_name(&writer, name);
-    json_write_string(&writer, text.data, text.size);
+    json_write_member_string(&writer, name, text.data, text.size);
     json_write_object_end(&writer);
     return json_writer_take(&writer, &size);
 }
