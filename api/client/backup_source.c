@@ -126,8 +126,7 @@ const struct raftclient_answer *backup_source_download(struct raftclient *client
                             .probe_ms = MIN(timeout_ms, PROBE_MS),
                             .left_ms = timeout_ms,
                             .confirmed_index = UINT64_MAX};
-    char error[1]; /* raftclient_create has accepted the URLs. */
-    nodes_read(&search.nodes, urls, error, sizeof error);
+    nodes_read(&search.nodes, urls, NULL, 0); /* raftclient_create has accepted the URLs. */
     const struct raftclient_answer *response = run_search(&search);
     *out_source = (struct backup_source){
         .node = response->node, .index = response->index, .is_stale = response->index < search.confirmed_index};

@@ -67,11 +67,7 @@ static bool read_options(const struct raftclient_options *given, struct raftclie
 
 struct raftclient *raftclient_create(const char *urls, const struct raftclient_options *options, char *error,
                                      size_t error_size) {
-    char unheard[1];
-    if (error == NULL || error_size == 0) {
-        error = unheard;
-        error_size = sizeof unheard;
-    }
+    error_size = error != NULL ? error_size : 0;
     struct raftclient *client = memory_zalloc(sizeof *client);
     if (!read_options(options, &client->options, error, error_size) ||
         !nodes_read(&client->nodes, urls, error, error_size)) {

@@ -35,6 +35,13 @@ static inline const struct verdict_problem *client_problem_of(const struct raftc
     return &((const struct raftclient *)((const char *)answer - offsetof(struct raftclient, answer)))->problem;
 }
 
+/* Takes index, term, result, duplicate and result_omitted out of `answer->body` into the answer; the result points into the
+ * body. False: it is no answer to a proposal or query, and nothing has changed. */
+bool reading_result(struct raftclient_answer *answer);
+
+/* The id of a session that was opened; 0: the body is no such answer. */
+uint64_t reading_session(const char *body, size_t size);
+
 /* Returns true if `key` is valid as an idempotency key. */
 bool propose_is_key(const char *key);
 

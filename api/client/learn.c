@@ -33,7 +33,7 @@ bool learn_from(struct nodes *nodes, const char *body, size_t size) {
     return true;
 }
 
-static bool wanted(const struct raftclient *client, bool patient, uint64_t now_ms) {
+static bool wanted(struct raftclient *client, bool patient, uint64_t now_ms) {
     if (client->options.only_given || now_ms < client->learn_after_ms) {
         return false;
     }

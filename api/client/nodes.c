@@ -1,6 +1,7 @@
 #include "api/client/nodes.h"
 
 #include "server/base/fail.h"
+#include "server/base/text.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -13,21 +14,14 @@ bool nodes_url_read(const char *text, size_t size, char out_url[RAFTCLIENT_URL_M
     if (size > 0 && text[size - 1] == '/') {
         size--;
     }
-    if (size > RAFTCLIENT_URL_MAX || memchr(text, '\0', size) != NULL) {
+    if (size > RAFTCLIENT_URL_MAX || !text_is_visible(text, size)) {
         return false;
     }
     char url[RAFTCLIENT_URL_MAX + 1] = "";
     memcpy(url, text, size);
-    url[size] = '\0';
     size_t scheme = scheme_size(url);
-    if (scheme == 0 || size == scheme || url[scheme] == ':') {
+    if (scheme == 0 || size == scheme || url[scheme] == ':' || strpbrk(url + scheme, "/?#@\\\"<>{}|^`") != NULL) {
         return false;
-    }
-    for (size_t i = scheme; i < size; i++) {
-        unsigned char byte = (unsigned char)url[i];
-        if (byte <= ' ' || byte >= 0x7F || strchr("/?#@\\\"<>{}|^`", byte) != NULL) {
-            return false;
-        }
     }
     memcpy(out_url, url, size + 1);
     return true;
@@ -198,11 +192,6 @@ void nodes_failed(struct nodes *nodes, struct nodes_entry *node, uint64_t now_ms
     }
 }
 
-bool nodes_leader_is_stranger(const struct nodes *nodes) {
-    for (size_t i = 0; i < nodes->count; i++) {
-        if (nodes->list[i].id == nodes->leader) {
-            return false;
-        }
-    }
-    return nodes->leader != 0;
+bool nodes_leader_is_stranger(struct nodes *nodes) {
+    return nodes->leader != 0 && find_id(nodes, nodes->leader) == NULL;
 }

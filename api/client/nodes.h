@@ -57,6 +57,6 @@ void nodes_answered(struct nodes *nodes, struct nodes_entry *node, uint64_t id, 
 void nodes_failed(struct nodes *nodes, struct nodes_entry *node, uint64_t now_ms);
 
 /* The leader is known by an id that no URL is known of. */
-bool nodes_leader_is_stranger(const struct nodes *nodes);
+bool nodes_leader_is_stranger(struct nodes *nodes);
 
 #endif

@@ -18,9 +18,6 @@ uint32_t pause_ms(unsigned round, uint32_t retry_after_ms, uint64_t random) {
 
 uint32_t pause_retry_after(const char *text) {
     uint32_t seconds = 0;
-    if (*text == '\0') {
-        return 0;
-    }
     for (; *text != '\0'; text++) {
         if (*text < '0' || *text > '9') {
             return 0;

@@ -3,7 +3,6 @@
  * before the session went, nobody can say any more, and it is not sent again. */
 #include "api/client/call.h"
 #include "api/client/clock.h"
-#include "api/client/query.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,5 +1,3 @@
-#include "api/client/query.h"
-
 #include "api/client/call.h"
 
 #include "server/base/text.h"

@@ -38,12 +38,11 @@ static bool passes(const struct exchange_answer *answer, const struct verdict_pr
     static const char *const codes[] = {"overloaded",      "not_leader",    "no_leader",
                                         "leadership_lost", "shutting_down", "timeout",
                                         "not_ready",       "storage_full",  NULL};
-    static const char *const own[] = {"change_in_progress", NULL};
     if (problem->code[0] == '\0') { /* Somebody between us and the node. */
         return answer->status == 408 || answer->status == 429 || answer->status >= 500;
     }
     /* A change that is under way may be the very one that an earlier attempt began. */
-    return is(problem, codes) || (doubtful && is(problem, own));
+    return is(problem, codes) || (doubtful && strcmp(problem->code, "change_in_progress") == 0);
 }
 
 static struct verdict of_answer(const struct exchange_answer *answer, const struct verdict_problem *problem,
@@ -51,8 +50,7 @@ static struct verdict of_answer(const struct exchange_answer *answer, const stru
     static const char *const here_only[] = {"wrong_cluster", "wrong_host", NULL};
     struct verdict verdict = {.next = VERDICT_FINAL};
     if (answer->status >= 200 && answer->status < 300) {
-        verdict.next = VERDICT_DONE;
-        return verdict;
+        return (struct verdict){.next = VERDICT_DONE};
     }
     if (kind != VERDICT_READ) {
         /* Who refuses without a word about the outcome has not understood it; who fails without one may have begun. */

@@ -1,4 +1,4 @@
-#include "api/client/query.h"
+#include "api/client/client.h"
 
 #include "tests/support/check_main.h"
 
