@@ -46,56 +46,43 @@ void samples_add(struct samples *samples, const struct sample *sample) {
     }
 }
 
-enum column {
-    AGE,
-    COMMIT,
-    WAITING,
-    STORAGE,
-    SNAPSHOT,
-    SERVED,
-    FAILED,
-    READS,
-    STATE,
-    KEYS,
-    LATENCY_P50,
-    LATENCY_P99,
-    READ_P50,
-    READ_P99,
-    DISK_P50,
-    DISK_P99,
-    COLUMNS
-};
-static const char *const column_names[COLUMNS] = {
-    [AGE] = "age_ms",
-    [COMMIT] = "commit_index",
-    [WAITING] = "waiting",
-    [STORAGE] = "storage_bytes",
-    [SNAPSHOT] = "snapshot_bytes",
-    [SERVED] = "served",
-    [FAILED] = "failed",
-    [READS] = "reads",
-    [STATE] = "state_bytes",
-    [KEYS] = "keys",
-    [LATENCY_P50] = "latency_p50_ms",
-    [LATENCY_P99] = "latency_p99_ms",
-    [READ_P50] = "read_latency_p50_ms",
-    [READ_P99] = "read_latency_p99_ms",
-    [DISK_P50] = "disk_write_p50_ms",
-    [DISK_P99] = "disk_write_p99_ms",
-};
+enum column_kind { AGE, INTEGER, REAL };
 
-static void write_value(const struct sample *sample, enum column column, uint64_t now_ms, struct json_writer *writer) {
-    const uint64_t integers[] = {now_ms - sample->at_ms, sample->commit_index, sample->waiting, sample->storage_bytes,
-                                 sample->snapshot_bytes, sample->served,       sample->failed,  sample->reads,
-                                 sample->state_bytes,    sample->keys};
-    const double reals[] = {sample->latency_ms[0], sample->latency_ms[1], sample->read_ms[0],
-                            sample->read_ms[1],    sample->disk_ms[0],    sample->disk_ms[1]};
-    if (column < LATENCY_P50 ? integers[column] == SAMPLES_UNKNOWN : reals[column - LATENCY_P50] < 0) {
+static const struct column {
+    const char *name;
+    enum column_kind kind;
+    size_t offset;
+} columns[] = {
+    {"age_ms", AGE, offsetof(struct sample, at_ms)},
+    {"commit_index", INTEGER, offsetof(struct sample, commit_index)},
+    {"waiting", INTEGER, offsetof(struct sample, waiting)},
+    {"storage_bytes", INTEGER, offsetof(struct sample, storage_bytes)},
+    {"snapshot_bytes", INTEGER, offsetof(struct sample, snapshot_bytes)},
+    {"served", INTEGER, offsetof(struct sample, served)},
+    {"failed", INTEGER, offsetof(struct sample, failed)},
+    {"reads", INTEGER, offsetof(struct sample, reads)},
+    {"state_bytes", INTEGER, offsetof(struct sample, state_bytes)},
+    {"keys", INTEGER, offsetof(struct sample, keys)},
+    {"latency_p50_ms", REAL, offsetof(struct sample, latency_ms[0])},
+    {"latency_p99_ms", REAL, offsetof(struct sample, latency_ms[1])},
+    {"read_latency_p50_ms", REAL, offsetof(struct sample, read_ms[0])},
+    {"read_latency_p99_ms", REAL, offsetof(struct sample, read_ms[1])},
+    {"disk_write_p50_ms", REAL, offsetof(struct sample, disk_ms[0])},
+    {"disk_write_p99_ms", REAL, offsetof(struct sample, disk_ms[1])},
+};
+enum { COLUMNS = sizeof columns / sizeof columns[0] };
+
+static void write_value(const struct sample *sample, const struct column *column, uint64_t now_ms,
+                        struct json_writer *writer) {
+    const void *member = (const char *)sample + column->offset;
+    const uint64_t *integer = member;
+    const double *real = member;
+    if (column->kind == REAL ? *real < 0 : *integer == SAMPLES_UNKNOWN) {
         json_write_null(writer);
-    } else if (column < LATENCY_P50) {
-        json_write_uint64(writer, integers[column]);
+    } else if (column->kind == REAL) {
+        json_write_double(writer, *real, 3);
     } else {
-        json_write_double(writer, reals[column - LATENCY_P50], 3);
+        json_write_uint64(writer, column->kind == AGE ? now_ms - *integer : *integer);
     }
 }
 
@@ -103,8 +90,8 @@ void samples_write(const struct samples *samples, unsigned span, uint64_t now_ms
     const struct samples_span *ring = &samples->spans[span];
     uint64_t kept = MIN(ring->count, SAMPLES_KEPT);
     json_write_object_begin(writer);
-    for (enum column column = 0; column < COLUMNS; column++) {
-        json_write_member_array_begin(writer, column_names[column]);
+    for (const struct column *column = columns; column < columns + COLUMNS; column++) {
+        json_write_member_array_begin(writer, column->name);
         for (uint64_t i = ring->count - kept; i < ring->count; i++) {
             write_value(&ring->kept[i % SAMPLES_KEPT], column, now_ms, writer);
         }
@@ -120,8 +107,8 @@ void samples_write_newest(const struct samples *samples, uint64_t now_ms, struct
         return;
     }
     json_write_object_begin(writer);
-    for (enum column column = 0; column < COLUMNS; column++) {
-        json_write_name(writer, column_names[column]);
+    for (const struct column *column = columns; column < columns + COLUMNS; column++) {
+        json_write_name(writer, column->name);
         write_value(&ring->kept[(ring->count - 1) % SAMPLES_KEPT], column, now_ms, writer);
     }
     json_write_object_end(writer);

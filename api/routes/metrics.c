@@ -4,16 +4,18 @@
 
 #include "api/http/answer.h"
 #include "api/http/extension_api.h"
+#include "api/http/http.h"
 #include "api/metrics/exposition.h"
-#include "api/routes/metrics_traffic.h"
 #include "api/metrics/process.h"
+#include "api/routes/query.h"
+#include "api/routes/status.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 /* The first bound that is shown, a power of two in microseconds: below it nobody asks. */
-enum { FIRST_OF_WRITES = 6, FIRST_OF_APPLYING = 0 };
+enum { FIRST_OF_WRITES = 6, FIRST_OF_APPLYING = 0, FIRST_OF_REQUESTS = 7, FIRST_OF_PEERS = 6 };
 
 static void write_identity(struct exposition *text, const struct api *api, const struct node_status *status) {
     char labels[EXPOSITION_LABELS_SIZE];
@@ -140,17 +142,16 @@ static void write_quota(struct exposition *text, const struct node_quota_status 
     exposition_gauge(text, "raftd_state_full", "1 while the state has reached the quota of this node or of its leader.",
                      quota->full || quota->leader_full ? 1 : 0);
     /* Only if the state machine reports its size. */
-    exposition_begin(text, "raftd_state_quota_rejections_total", "counter",
-                     "Commands that this node rejected as the leader because of the quota.");
-    exposition_number(text, NULL, quota->rejected);
+    exposition_counter(text, "raftd_state_quota_rejections_total",
+                       "Commands that this node rejected as the leader because of the quota.", quota->rejected);
 }
 
 static void write_machine(struct exposition *text, const struct api *api, const struct node_status *status) {
     exposition_begin(text, "raftd_apply_duration_seconds", "histogram", "How long it took to apply one log entry.");
     exposition_histogram(text, NULL, &node_measures(api->node)->apply, FIRST_OF_APPLYING);
     /* See [work](limits.md#work). */
-    exposition_begin(text, "raftd_work_total", "counter", "Work of the event loop: keys visited, and units of 256 bytes.");
-    exposition_number(text, NULL, node_measures(api->node)->work);
+    exposition_counter(text, "raftd_work_total", "Work of the event loop: keys visited, and units of 256 bytes.",
+                       node_measures(api->node)->work);
     exposition_gauge(text, "raftd_work_turn_max", "The most work that one turn of the event loop has done.",
                      node_measures(api->node)->turn_work_max);
     write_quota(text, &status->quota);
@@ -166,6 +167,215 @@ static void write_machine(struct exposition *text, const struct api *api, const 
     exposition_gauge(text, "raftd_divergence_alarm",
                      "1 on a leader while states differ and no majority of voters agrees on one.",
                      status->divergence_alarm ? 1 : 0);
+}
+
+/* -- Clients -- */
+
+static void write_outcomes(struct exposition *text, const char *family, const char *help,
+                           const uint64_t counts[HTTP_METRICS_OUTCOME_COUNT], bool commands) {
+    exposition_begin(text, family, "counter", help);
+    for (int i = 0; i < HTTP_METRICS_OUTCOME_COUNT; i++) {
+        bool never = !commands && (i == HTTP_METRICS_DUPLICATE || i == HTTP_METRICS_UNKNOWN);
+        char labels[EXPOSITION_LABELS_SIZE];
+        snprintf(labels, sizeof labels, "outcome=\"%s\"", http_metrics_outcome_name((enum http_metrics_outcome)i));
+        if (!never) {
+            exposition_number(text, labels, counts[i]);
+        }
+    }
+}
+
+static void write_proposals(struct exposition *text, const struct http_metrics *figures) {
+    /* Labels: outcome. */
+    write_outcomes(text, "raftd_proposals_total",
+                   "Commands that clients proposed to this node, by outcome: done (applied), duplicate (a retry of an "
+                   "applied command), invalid (a client error), rejected (no leader, overloaded, disk full, ...), "
+                   "unknown (it may still be applied), gone (the client disconnected first).",
+                   figures->commands, true);
+    /* Labels: outcome. */
+    write_outcomes(text, "raftd_queries_total",
+                   "Queries that this node received, by outcome; the outcomes are those of raftd_proposals_total.",
+                   figures->queries, false);
+    /* Only successful commands count. */
+    exposition_begin(text, "raftd_propose_duration_seconds", "histogram",
+                     "How long a client waited for a single command to be committed and applied, forwarding included.");
+    exposition_histogram(text, NULL, &figures->propose, FIRST_OF_REQUESTS);
+    /* Labels: consistency. Only successful queries count. */
+    exposition_begin(text, "raftd_query_duration_seconds", "histogram",
+                     "How long a client waited for a query to be answered, by consistency.");
+    for (int i = 0; i < HTTP_METRICS_CONSISTENCY_COUNT; i++) {
+        char labels[EXPOSITION_LABELS_SIZE];
+        snprintf(labels, sizeof labels, "consistency=\"%s\"", query_consistency_name((enum node_consistency)i));
+        exposition_histogram(text, labels, &figures->query[i], FIRST_OF_REQUESTS);
+    }
+}
+
+static void request_labels(char labels[EXPOSITION_LABELS_SIZE], int class, int status) {
+    snprintf(labels, EXPOSITION_LABELS_SIZE, "route=\"%s\",status=\"%dxx\"", route_class_name((enum route_class) class),
+             status + 2);
+}
+
+static void write_requests(struct exposition *text, const struct http_metrics *figures) {
+    char labels[EXPOSITION_LABELS_SIZE];
+    /* Labels: route, status. `status` is a class such as `2xx`. The other routes are `propose`, `query`, `session`,
+     * `watch`, `status`, `admin`, `peer`, `monitor` and `page`. A gRPC call counts with the status that the JSON gateway
+     * has for its code. */
+    exposition_begin(text, "raftd_http_requests_total", "counter",
+                     "Requests answered, by kind of route and class of status. route=none: there is no such path.");
+    for (int class = 0; class < ROUTE_CLASS_COUNT; class ++) {
+        for (int status = 0; status < HTTP_METRICS_STATUS_COUNT; status++) {
+            request_labels(labels, class, status);
+            exposition_number(text, labels, histogram_count(&figures->http[class][status]));
+        }
+    }
+    /* Labels: route, status. */
+    exposition_begin(text, "raftd_http_request_duration_seconds", "histogram",
+                     "Time from receiving the complete request to the start of the response. For a watch, until its "
+                     "stream starts.");
+    for (int class = 0; class < ROUTE_CLASS_COUNT; class ++) {
+        for (int status = 0; status < HTTP_METRICS_STATUS_COUNT; status++) {
+            if (histogram_count(&figures->http[class][status]) > 0) {
+                request_labels(labels, class, status);
+                exposition_histogram(text, labels, &figures->http[class][status], FIRST_OF_REQUESTS);
+            }
+        }
+    }
+    exposition_counter(text, "raftd_http_requests_abandoned_total",
+                       "Requests whose client disconnected before the response.", figures->abandoned);
+    exposition_counter(text, "raftd_http_requests_overloaded_total",
+                       "Requests rejected, in whole or in part, because too many were queued (overloaded).",
+                       figures->overloaded);
+}
+
+static void write_queues(struct exposition *text, const struct api *api, const struct node_status *status) {
+    exposition_gauge(text, "raftd_connections", "Open HTTP connections, those of other nodes and of gRPC included.",
+                     http_connection_count(api->http) + api->grpc_connections);
+    exposition_gauge(text, "raftd_watches", "Open watches of commands, and of keys by etcd's API.",
+                     status->watches + api->watches);
+    exposition_gauge(text, "raftd_query_watches", "Clients that watch a query, or long-poll for a change of its result.",
+                     status->query_watches);
+    exposition_counter(text, "raftd_query_watch_reads_total",
+                       "How often watched queries were evaluated by the state machine.", status->query_watch_reads);
+    exposition_gauge(text, "raftd_key_streams", "Open watches of /v1/kv.", status->key_streams);
+    exposition_counter(text, "raftd_key_stream_resets_total",
+                       "How often a watch of /v1/kv sent all its keys again, because changes were no longer known.",
+                       status->key_stream_resets);
+    exposition_gauge(text, "raftd_proposals_waiting",
+                     "Commands accepted and not yet answered; new ones are rejected (429) beyond --max-queued-commands.",
+                     status->commands_waiting);
+    exposition_gauge(text, "raftd_proposals_waiting_bytes",
+                     "Bytes of the commands accepted and not yet answered; new ones are rejected (429) beyond "
+                     "--max-queued-bytes.",
+                     status->bytes_waiting);
+    exposition_gauge(text, "raftd_queries_waiting", "Queries accepted and not yet answered.", status->queries_waiting);
+    exposition_gauge(text, "raftd_peer_requests_waiting", "Requests to other nodes that have no answer yet.",
+                     status->calls);
+    /* See [memory](limits.md#memory). */
+    exposition_gauge(text, "raftd_client_memory_bytes", "Memory that this node holds for its clients.",
+                     api->account.used + api->anonymous.used);
+    exposition_gauge(text, "raftd_client_memory_peak_bytes", "Highest value of raftd_client_memory_bytes since the start.",
+                     api->account.peak + api->anonymous.peak);
+    exposition_gauge(text, "raftd_client_memory_max_bytes",
+                     "Memory for clients; beyond it the client that holds most is rejected or dropped.",
+                     api->account.size + api->anonymous.size);
+}
+
+/* -- Other nodes -- */
+
+static const char *peer_labels(char labels[EXPOSITION_LABELS_SIZE], uint64_t id) {
+    snprintf(labels, EXPOSITION_LABELS_SIZE, "peer=\"%" PRIu64 "\"", id);
+    return labels;
+}
+
+static uint64_t lag_of(const struct node_status *status, const struct raft_peer_status *peer) {
+    raft_index last = status->raft.last.index;
+    return last > peer->match_index ? last - peer->match_index : 0;
+}
+
+static void write_lag(struct exposition *text, const struct api *api, const struct node_status *status) {
+    char labels[EXPOSITION_LABELS_SIZE];
+    /* Labels: peer. */
+    exposition_begin(text, "raftd_peer_match_index", "gauge",
+                     "On the leader: the highest index known to be replicated to each peer.");
+    for (size_t i = 0; i < status->raft.peer_count; i++) {
+        exposition_number(text, peer_labels(labels, status->raft.peers[i].id), status->raft.peers[i].match_index);
+    }
+    /* Labels: peer. */
+    exposition_begin(text, "raftd_peer_lag_entries", "gauge",
+                     "On the leader: how many log entries each peer has not acknowledged.");
+    for (size_t i = 0; i < status->raft.peer_count; i++) {
+        exposition_number(text, peer_labels(labels, status->raft.peers[i].id), lag_of(status, &status->raft.peers[i]));
+    }
+    /* Labels: peer. */
+    exposition_begin(text, "raftd_peer_last_contact_seconds", "gauge",
+                     "On the leader: time since each peer last responded.");
+    for (size_t i = 0; i < status->raft.peer_count; i++) {
+        uint64_t then_ms = status->raft.peers[i].last_contact_ms;
+        exposition_seconds(text, peer_labels(labels, status->raft.peers[i].id),
+                           api->now_ms > then_ms ? (api->now_ms - then_ms) * 1000 : 0);
+    }
+}
+
+static void write_states(struct exposition *text, const struct node_status *status) {
+    char labels[EXPOSITION_LABELS_SIZE];
+    /* Labels: peer, state. */
+    exposition_begin(text, "raftd_peer_state", "gauge",
+                     "On the leader: 1 for each peer's current replication state. replicate: entries are streamed. "
+                     "probe: the leader is searching for the last matching entry, or the peer does not respond. "
+                     "snapshot: the peer needs entries that were compacted.");
+    for (size_t i = 0; i < status->raft.peer_count; i++) {
+        const struct raft_peer_status *peer = &status->raft.peers[i];
+        for (enum raft_progress_state state = RAFT_PROBE; state <= RAFT_SNAPSHOT; state++) {
+            snprintf(labels, sizeof labels, "peer=\"%" PRIu64 "\",state=\"%s\"", peer->id, status_peer_state_name(state));
+            exposition_number(text, labels, peer->state == state ? 1 : 0);
+        }
+    }
+    /* Labels: peer. */
+    exposition_begin(text, "raftd_peer_snapshot_ratio", "gauge",
+                     "On the leader: progress of each snapshot transfer to a peer, from 0 to 1.");
+    for (size_t i = 0; i < status->raft.peer_count; i++) {
+        if (status->raft.peers[i].state == RAFT_SNAPSHOT && status->snapshot_percent[i] >= 0) {
+            exposition_real(text, peer_labels(labels, status->raft.peers[i].id),
+                            (double)status->snapshot_percent[i] / 100.0);
+        }
+    }
+}
+
+/* Of members that were asked something of the kind. */
+static bool is_told(const struct node_status *status, const struct node_metrics_peer *peer, size_t rpc) {
+    return members_find(&status->members, peer->id) != NULL &&
+           (peer->failed[rpc] > 0 || histogram_count(&peer->round_trips[rpc]) > 0);
+}
+
+static void rpc_labels(char labels[EXPOSITION_LABELS_SIZE], uint64_t id, size_t rpc) {
+    snprintf(labels, EXPOSITION_LABELS_SIZE, "peer=\"%" PRIu64 "\",rpc=\"%s\"", id, node_metrics_rpc_name(rpc));
+}
+
+static void write_round_trips(struct exposition *text, const struct node_metrics *measures,
+                              const struct node_status *status) {
+    char labels[EXPOSITION_LABELS_SIZE];
+    /* Labels: peer, rpc. */
+    exposition_begin(text, "raftd_peer_round_trip_seconds", "histogram",
+                     "Round-trip time of this node's requests to peers. heartbeat covers the network and the peer's "
+                     "event loop; append_entries also includes the peer's disk write.");
+    for (size_t i = 0; i < measures->peer_count; i++) {
+        for (size_t rpc = 0; rpc < NODE_METRICS_RPC_COUNT; rpc++) {
+            if (is_told(status, measures->peers[i], rpc)) {
+                rpc_labels(labels, measures->peers[i]->id, rpc);
+                exposition_histogram(text, labels, &measures->peers[i]->round_trips[rpc], FIRST_OF_PEERS);
+            }
+        }
+    }
+    /* Labels: peer, rpc. */
+    exposition_begin(text, "raftd_peer_requests_failed_total", "counter",
+                     "Requests of this node that other nodes did not answer.");
+    for (size_t i = 0; i < measures->peer_count; i++) {
+        for (size_t rpc = 0; rpc < NODE_METRICS_RPC_COUNT; rpc++) {
+            if (is_told(status, measures->peers[i], rpc)) {
+                rpc_labels(labels, measures->peers[i]->id, rpc);
+                exposition_number(text, labels, measures->peers[i]->failed[rpc]);
+            }
+        }
+    }
 }
 
 /* -- The process -- */
@@ -238,7 +448,14 @@ void metrics_handle(struct request *request) {
     write_machine(&text, api, status);
     write_snapshots(&text, status);
     write_disk(&text, api, &status->disk);
-    metrics_traffic_write(&text, api, status);
+    write_proposals(&text, &api->http_metrics);
+    write_requests(&text, &api->http_metrics);
+    clients_write_metrics(&api->clients, api->now_ms, &text);
+    write_queues(&text, api, status);
+    limit_hits_write_metrics(api->limit_hits, &text);
+    write_lag(&text, api, status);
+    write_states(&text, status);
+    write_round_trips(&text, node_measures(api->node), status);
     write_options(&text, api);
     write_process(&text, api);
     if (api->options.extension_api != NULL && api->options.extension_api->write_metrics != NULL) {

@@ -17,16 +17,10 @@
 /* -- The response: 200 with the result and its ETag, or 304 -- */
 
 const char *query_consistency_name(enum node_consistency consistency) {
-    switch (consistency) {
-    case NODE_LINEARIZABLE:
-        return "linearizable";
-    case NODE_LEASE:
-        return "lease";
-    case NODE_STALE:
-        return "stale";
-    }
-    assert(false);
-    return "";
+    static const char *const names[] = {
+        [NODE_LINEARIZABLE] = "linearizable", [NODE_LEASE] = "lease", [NODE_STALE] = "stale"};
+    assert(consistency < sizeof names / sizeof names[0]);
+    return names[consistency];
 }
 
 /* The ETag is weak, because the index and term in the body may change while the result stays the same. */

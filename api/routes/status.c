@@ -36,7 +36,7 @@ static void write_leader(const struct api *api, const struct node_status *status
     json_write_object_end(writer);
 }
 
-static const char *peer_state_name(enum raft_progress_state state) {
+const char *status_peer_state_name(enum raft_progress_state state) {
     return state == RAFT_REPLICATE ? "replicate" : state == RAFT_SNAPSHOT ? "snapshot" : "probe";
 }
 
@@ -48,7 +48,7 @@ static void write_peers(const struct api *api, const struct node_status *status,
         json_write_object_begin(writer);
         json_write_member_uint64(writer, "id", peer->id);
         json_write_member_text(writer, "url", url != NULL ? url : "");
-        json_write_member_text(writer, "state", peer_state_name(peer->state));
+        json_write_member_text(writer, "state", status_peer_state_name(peer->state));
         json_write_member_uint64(writer, "match_index", peer->match_index);
         json_write_member_uint64(writer, "next_index", peer->next_index);
         json_write_member_uint64(writer, "last_contact_ms",
