@@ -55,10 +55,9 @@ static void write_line(struct event_stream *stream, const char *name, const char
 }
 
 static void write_end(struct event_stream *stream, const struct problem *problem, const char *member, uint64_t number) {
-    static const char head[] = "event: end\ndata: ";
     api_record_limit_of_problem(stream->request->api, problem);
     struct json_writer *out = event_stream_write(stream);
-    json_write_bytes(out, head, sizeof head - 1);
+    json_write_raw(out, "event: end\ndata: ");
     answer_problem_body(stream->request, problem, problem_status(problem->code), member, number, out);
     event_stream_send(stream);
     stream->paused = false;

@@ -2,7 +2,7 @@
 
 #include "api/http/answer.h"
 
-static void answer_ok(struct request *request) {
+void health_handle_healthz(struct request *request) {
     static const char ok[] = "{\"status\":\"ok\"}";
     answer_send(request, &(struct answer){
                              .status = 200,
@@ -12,14 +12,10 @@ static void answer_ok(struct request *request) {
                          });
 }
 
-void health_handle_healthz(struct request *request) {
-    answer_ok(request);
-}
-
 void health_handle_readyz(struct request *request) {
     char why[PROBLEM_DETAIL_SIZE] = "";
     if (node_ready(request->api->node, why, sizeof why)) {
-        answer_ok(request);
+        health_handle_healthz(request);
         return;
     }
     answer_reject(request, PROBLEM_NOT_READY, "%s", why);

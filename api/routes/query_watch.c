@@ -6,6 +6,7 @@
 #include "api/routes/query.h"
 #include "api/submit/submit.h"
 #include "server/base/min_max.h"
+#include "server/base/text.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -24,38 +25,24 @@ struct position {
 
 /* -- Event ids -- */
 
-static void write_id(struct json_writer *out, const struct request *request, raft_index index, struct sessions_hash hash) {
-    char text[ID_SIZE];
-    struct node_brief brief;
-    node_brief(request->api->node, &brief);
-    int size = snprintf(text, sizeof text, "%" PRIu64 "-%016" PRIx64 "%016" PRIx64 "-%.*s", index, hash.high, hash.low,
-                        CLUSTER_DIGITS, brief.cluster_id);
-    json_write_bytes(out, text, (size_t)size);
+/* Returns the length of the id. */
+static size_t format_id(raft_index index, struct sessions_hash hash, const char *cluster, char out_id[ID_SIZE]) {
+    return (size_t)snprintf(out_id, ID_SIZE, "%" PRIu64 "-%016" PRIx64 "%016" PRIx64 "-%.*s", index, hash.high, hash.low,
+                            CLUSTER_DIGITS, cluster);
 }
 
-/* Parses an event id. Accepts only NOTHING_SEEN and the exact format of write_id; returns false for any other text. */
-static bool read_id(const char *text, size_t size, struct position *out_position) {
-    struct position position = {.index = 0};
+/* Parses an event id. Accepts only NOTHING_SEEN and the exact output of format_id; returns false for any other text. */
+static bool read_id(const char *text, size_t size, struct position *position) {
     char copy[ID_SIZE];
     char canonical[ID_SIZE];
-    if (size == strlen(NOTHING_SEEN) && memcmp(text, NOTHING_SEEN, size) == 0) {
-        *out_position = position;
-        return true;
+    snprintf(copy, sizeof copy, "%.*s", (int)size, text);
+    if (sscanf(copy, "%16" SCNu64 "-%16" SCNx64 "%16" SCNx64 "-%8[0-9a-f]", &position->index, &position->hash.high,
+               &position->hash.low, position->cluster) != 4) {
+        return text_equals(text, size, NOTHING_SEEN);
     }
-    if (size >= sizeof copy) {
-        return false;
-    }
-    memcpy(copy, text, size);
-    copy[size] = '\0';
-    if (sscanf(copy, "%16" SCNu64 "-%16" SCNx64 "%16" SCNx64 "-%8[0-9a-f]", &position.index, &position.hash.high,
-               &position.hash.low, position.cluster) != 4) {
-        return false;
-    }
-    snprintf(canonical, sizeof canonical, "%" PRIu64 "-%016" PRIx64 "%016" PRIx64 "-%s", position.index, position.hash.high,
-             position.hash.low, position.cluster);
-    *out_position = position;
-    return strcmp(copy, canonical) == 0 && position.index != 0 && position.index <= RAFT_NUMBER_MAX &&
-           strlen(position.cluster) == CLUSTER_DIGITS;
+    format_id(position->index, position->hash, position->cluster, canonical);
+    return text_equals(text, size, canonical) && position->index != 0 && position->index <= RAFT_NUMBER_MAX &&
+           strlen(position->cluster) == CLUSTER_DIGITS;
 }
 
 /* Finds the position at which the client resumes. If it cannot resume on this node, responds with an error and returns
@@ -111,9 +98,12 @@ static bool on_result(void *context, const struct node_query_result *result) {
     if (!open_stream(stream) || !event_stream_reserve(stream, result->result.size)) {
         return false;
     }
+    char id[ID_SIZE];
+    struct node_brief brief;
+    node_brief(stream->request->api->node, &brief);
     struct json_writer *out = event_stream_write(stream);
     json_write_raw(out, "event: result\nid: ");
-    write_id(out, stream->request, result->index, result->hash);
+    json_write_bytes(out, id, format_id(result->index, result->hash, brief.cluster_id, id));
     json_write_raw(out, "\ndata: ");
     query_write_result(out, result, true);
     return event_stream_send(stream);

@@ -88,10 +88,6 @@ static void answer_redirect(struct request *request, raft_node_id leader, const 
     free(text);
 }
 
-static void answer_no_leader(struct request *request) {
-    answer_reject(request, PROBLEM_NO_LEADER, "there is no leader; an election may be under way");
-}
-
 static void finish(struct node_requests *ask) {
     ask->api->redirects--;
     node_requests_destroy(ask);
@@ -136,7 +132,7 @@ void redirect_or_problem(struct request *request, const struct problem *problem)
     node_brief(api->node, &brief);
     const char *url = brief.leader != 0 ? node_member_url(api->node, brief.leader) : NULL;
     if (url == NULL) {
-        answer_no_leader(request);
+        answer_reject(request, PROBLEM_NO_LEADER, "there is no leader; an election may be under way");
         return;
     }
     const char *client_url = brief.leader == brief.id ? api->options.client_url

@@ -19,6 +19,15 @@ static void write_null(struct json_writer *writer, const char *name) {
     json_write_null(writer);
 }
 
+/* Writes null for UINT64_MAX. */
+static void write_number_or_null(struct json_writer *writer, const char *name, uint64_t number) {
+    if (number == UINT64_MAX) {
+        write_null(writer, name);
+    } else {
+        json_write_member_uint64(writer, name, number);
+    }
+}
+
 static void write_leader(const struct api *api, const struct node_status *status, struct json_writer *writer) {
     raft_node_id leader = status->raft.leader;
     if (leader == 0) {
@@ -53,11 +62,8 @@ static void write_peers(const struct api *api, const struct node_status *status,
         json_write_member_uint64(writer, "next_index", peer->next_index);
         json_write_member_uint64(writer, "last_contact_ms",
                                  api->now_ms > peer->last_contact_ms ? api->now_ms - peer->last_contact_ms : 0);
-        if (peer->state == RAFT_SNAPSHOT && status->snapshot_percent[i] >= 0) {
-            json_write_member_uint64(writer, "snapshot_percent", (uint64_t)status->snapshot_percent[i]);
-        } else {
-            write_null(writer, "snapshot_percent");
-        }
+        const bool has_percent = peer->state == RAFT_SNAPSHOT && status->snapshot_percent[i] >= 0;
+        write_number_or_null(writer, "snapshot_percent", has_percent ? (uint64_t)status->snapshot_percent[i] : UINT64_MAX);
         json_write_object_end(writer);
     }
     json_write_array_end(writer);
@@ -105,6 +111,13 @@ static void write_log_terms(const struct node_status *status, struct json_writer
     json_write_array_end(writer);
 }
 
+static void write_percentiles(double p50_ms, double p99_ms, struct json_writer *writer) {
+    json_write_name(writer, "p50");
+    json_write_double(writer, p50_ms, 3);
+    json_write_name(writer, "p99");
+    json_write_double(writer, p99_ms, 3);
+}
+
 static void write_proposals(const struct api *api, const struct node_status *status, struct json_writer *writer) {
     double p50_ms = 0;
     double p99_ms = 0;
@@ -113,10 +126,7 @@ static void write_proposals(const struct api *api, const struct node_status *sta
     json_write_name(writer, "latency_ms");
     if (propose_latency_read(&api->propose_latency, api->now_ms, &p50_ms, &p99_ms)) {
         json_write_object_begin(writer);
-        json_write_name(writer, "p50");
-        json_write_double(writer, p50_ms, 3);
-        json_write_name(writer, "p99");
-        json_write_double(writer, p99_ms, 3);
+        write_percentiles(p50_ms, p99_ms, writer);
         json_write_object_end(writer);
     } else {
         json_write_null(writer);
@@ -132,10 +142,7 @@ static void write_host(const struct api *api, struct json_writer *writer) {
     json_write_member_uint64(writer, "uptime_seconds", up_ms / 1000);
     json_write_member_uint64(writer, "storage_bytes", api->host.storage_bytes(api->host.context));
     json_write_member_object_begin(writer, "disk_write_ms");
-    json_write_name(writer, "p50");
-    json_write_double(writer, p50_ms, 3);
-    json_write_name(writer, "p99");
-    json_write_double(writer, p99_ms, 3);
+    write_percentiles(p50_ms, p99_ms, writer);
     json_write_member_uint64(writer, "count", writes);
     json_write_object_end(writer);
 }
@@ -144,11 +151,7 @@ static void write_disk(const struct node_disk_status *disk, struct json_writer *
     json_write_member_object_begin(writer, "disk");
     json_write_member_uint64(writer, "oldest_write_ms", disk->oldest_write_ms);
     json_write_member_bool(writer, "stalled", disk->stalled);
-    if (disk->free_bytes == UINT64_MAX) {
-        write_null(writer, "free_bytes");
-    } else {
-        json_write_member_uint64(writer, "free_bytes", disk->free_bytes);
-    }
+    write_number_or_null(writer, "free_bytes", disk->free_bytes);
     json_write_member_bool(writer, "full", disk->full);
     json_write_member_bool(writer, "files_deleted", disk->files_deleted);
     json_write_object_end(writer);
@@ -171,22 +174,20 @@ static void write_quota(const struct node_quota_status *quota, struct json_write
 }
 
 static void write_state(const struct node_status *status, struct json_writer *writer) {
-    json_write_name(writer, "state_hash");
     if (status->state_hash.index == 0) {
-        json_write_null(writer);
+        write_null(writer, "state_hash");
     } else {
         char digits[17];
         snprintf(digits, sizeof digits, "%016" PRIx64, status->state_hash.hash);
-        json_write_object_begin(writer);
+        json_write_member_object_begin(writer, "state_hash");
         json_write_member_uint64(writer, "index", status->state_hash.index);
         json_write_member_text(writer, "hash", digits);
         json_write_object_end(writer);
     }
-    json_write_name(writer, "diverged");
     if (status->diverged_since == 0) {
-        json_write_null(writer);
+        write_null(writer, "diverged");
     } else {
-        json_write_object_begin(writer);
+        json_write_member_object_begin(writer, "diverged");
         json_write_member_uint64(writer, "since_index", status->diverged_since);
         json_write_object_end(writer);
     }
@@ -201,21 +202,11 @@ static void write_times(const struct api *api, struct json_writer *writer) {
     json_write_member_uint64(writer, "wall_ms", now_us(CLOCK_REALTIME) / 1000);
     json_write_object_end(writer);
     int64_t expiry_s = api_certificate_expiry_s(api);
-    if (expiry_s != 0) {
-        json_write_member_uint64(writer, "certificate_expires", (uint64_t)expiry_s);
-    } else {
-        write_null(writer, "certificate_expires");
-    }
-    if (api->options.tokens != NULL && tokens_are_optional(api->options.tokens)) {
-        json_write_member_uint64(writer, "without_token", tokens_missing(api->options.tokens));
-    } else {
-        write_null(writer, "without_token");
-    }
-    if (tls_is_optional(api->options.tls)) {
-        json_write_member_uint64(writer, "without_tls", tls_plain(api->options.tls));
-    } else {
-        write_null(writer, "without_tls");
-    }
+    write_number_or_null(writer, "certificate_expires", expiry_s != 0 ? (uint64_t)expiry_s : UINT64_MAX);
+    const bool is_optional = api->options.tokens != NULL && tokens_are_optional(api->options.tokens);
+    write_number_or_null(writer, "without_token", is_optional ? tokens_missing(api->options.tokens) : UINT64_MAX);
+    write_number_or_null(writer, "without_tls",
+                         tls_is_optional(api->options.tls) ? tls_plain(api->options.tls) : UINT64_MAX);
 }
 
 /* Writes nothing for a node with one port: that is open only with --insecure. */
@@ -279,15 +270,13 @@ static void write_accepts(const struct request *request, struct json_writer *wri
 }
 
 static void write_members(const struct api *api, const struct node_status *status, struct json_writer *writer) {
-    bool member = status->cluster_id[0] != '\0';
     json_write_member_uint64(writer, "id", status->id);
     json_write_member_text(writer, "url", api->options.advertise_url);
     json_write_member_text(writer, "client_url", api->options.client_url);
-    json_write_name(writer, "cluster_id");
-    if (member) {
-        json_write_text(writer, status->cluster_id);
+    if (status->cluster_id[0] != '\0') {
+        json_write_member_text(writer, "cluster_id", status->cluster_id);
     } else {
-        json_write_null(writer);
+        write_null(writer, "cluster_id");
     }
     json_write_member_text(writer, "incarnation", status->incarnation);
     json_write_member_text(writer, "version", RAFTD_VERSION);
@@ -325,9 +314,7 @@ static void write_members(const struct api *api, const struct node_status *statu
     write_times(api, writer);
     write_open_urls(api, writer);
     write_option_warnings(api->options.option_warnings, writer);
-    if (node_url_problem(api->node)[0] != '\0') {
-        json_write_member_text(writer, "url_problem", node_url_problem(api->node));
-    }
+    json_write_optional_text(writer, "url_problem", node_url_problem(api->node));
     write_token_warnings(api->options.tokens, writer);
     clients_write_status(&api->clients, api->now_ms, writer);
     limit_hits_write_status(api->limit_hits, api->now_ms, writer);

@@ -37,7 +37,7 @@ static void on_watch_ended(void *context, const struct problem *problem, raft_in
     event_stream_end(context, problem, problem->code == PROBLEM_COMPACTED ? "first_index" : NULL, first_index);
 }
 
-/* Finds the first index to send; 0 means the next command. Returns false if Last-Event-ID, which browsers send when they
+/* Sets the first index to send, if the request names one. Returns false if Last-Event-ID, which browsers send when they
  * reconnect, is not a valid index. */
 static bool find_start(struct request *request, raft_index *out_from) {
     size_t size = 0;
@@ -50,14 +50,12 @@ static bool find_start(struct request *request, raft_index *out_from) {
         *out_from = last_seen + 1;
     } else if (target_has(&request->target, "from")) { /* from=0 means from=1. */
         *out_from = request->parameters.from == 0 ? 1 : request->parameters.from;
-    } else {
-        *out_from = 0;
     }
     return true;
 }
 
 void watch_handle(struct request *request) {
-    raft_index from = 0;
+    raft_index from = 0; /* The next command. */
     if (!find_start(request, &from)) {
         answer_reject(request, PROBLEM_BAD_REQUEST, "Last-Event-ID must be a number from 0 to %" PRIu64,
                       (uint64_t)RAFT_NUMBER_MAX);

@@ -49,7 +49,11 @@ static void write_update(struct follower *follower) {
     http_resume(follower->request);
 }
 
-static void write_end(struct follower *follower, const struct problem *problem) {
+static void write_end(struct request *request, const struct problem *problem) {
+    struct follower *follower = request->state;
+    if (follower->ended) {
+        return;
+    }
     json_write_raw(&follower->out, "event: end\ndata: ");
     answer_problem_body(follower->request, problem, problem_status(problem->code), NULL, 0, &follower->out);
     json_write_raw(&follower->out, "\n\n");
@@ -92,7 +96,7 @@ static void due(struct request *request) {
     if (!follower->ended && api->stopping) {
         struct problem problem;
         problem_set(&problem, PROBLEM_SHUTTING_DOWN, false, "this node is shutting down");
-        write_end(follower, &problem);
+        write_end(request, &problem);
     } else if (taken && !follower->ended && (follower->begun || members_live_is_complete(api))) {
         write_update(follower);
     } else if (!taken && api->now_ms - follower->moved_ms >= CLUSTER_WATCH_STALLED_MS) {
@@ -109,13 +113,6 @@ static void undo(struct request *request) {
     http_release_stream(request->api->http);
     json_writer_discard(&follower->out);
     free(follower);
-}
-
-static void on_revoked(struct request *request, const struct problem *problem) {
-    struct follower *follower = request->state;
-    if (!follower->ended) {
-        write_end(follower, problem);
-    }
 }
 
 void cluster_watch_handle(struct request *request) {
@@ -138,7 +135,7 @@ void cluster_watch_handle(struct request *request) {
         return;
     }
     request_stream(request, undo, due);
-    request->revoke = on_revoked;
+    request->revoke = write_end;
     members_live_turn(api);
     json_write_raw(&follower->out, ": all members as seen from this node\n\n");
     http_resume(request);

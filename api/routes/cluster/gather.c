@@ -18,17 +18,12 @@ struct gather_node {
     struct json_span recorded; /* The node's record. Valid if `state` is NULL. */
 };
 
-struct gather {
-    const char *path; /* Appended to each member's URL; copied. */
+/* The state of one client request. */
+struct gathering {
     void (*write_own)(const struct request *request, struct json_writer *writer);
     /* Responds to the request. `nodes` is borrowed for the call. */
     void (*respond)(struct request *request, const struct gather_node *nodes, size_t count);
-};
-
-/* The state of one client request. */
-struct gathering {
     struct request *request;
-    struct gather gather;
     struct node_requests *requests; /* Owned. */
 };
 
@@ -52,14 +47,14 @@ static void on_gathered(void *context) {
     const struct node_requests *requests = gathering->requests;
     struct gather_node nodes[NODE_REQUESTS_ALL];
     struct json_writer own = {0};
-    gathering->gather.write_own(gathering->request, &own);
+    gathering->write_own(gathering->request, &own);
     for (size_t i = 0; i < requests->count; i++) {
         nodes[i] = read_node(&requests->list[i]);
         if (requests->list[i].path[0] == '\0') {
             nodes[i] = (struct gather_node){.id = requests->list[i].id, .recorded = {own.data, own.size}};
         }
     }
-    gathering->gather.respond(gathering->request, nodes, requests->count);
+    gathering->respond(gathering->request, nodes, requests->count);
     json_writer_discard(&own);
     destroy_gathering(gathering);
 }
@@ -69,7 +64,7 @@ static void on_cancel(struct request *request) {
 }
 
 /* For use in a handler. Suspends the request, or responds at once. */
-static void gather_begin(struct request *request, const struct gather *gather) {
+static void gather_begin(struct request *request, const char *path, struct gathering callbacks) {
     struct api *api = request->api;
     if (api->traces == API_TRACES_MAX) {
         api_record_limit(api, LIMIT_REPORTS);
@@ -79,12 +74,10 @@ static void gather_begin(struct request *request, const struct gather *gather) {
         return;
     }
     api->traces++;
-    struct gathering *gathering = memory_zalloc(sizeof *gathering);
+    struct gathering *gathering = memory_copy(&callbacks, sizeof callbacks);
     gathering->request = request;
-    gathering->gather = *gather;
     gathering->requests = node_requests_create(api, NODE_REQUESTS_ALL, on_gathered, gathering);
-    node_requests_add_all(gathering->requests, gather->path);
-    gathering->gather.path = NULL;
+    node_requests_add_all(gathering->requests, path);
     if (gathering->requests->pending > 0) {
         request_wait(request, on_cancel, gathering);
     } else {
@@ -162,7 +155,7 @@ static void respond_with_trace(struct request *request, const struct gather_node
 void trace_handle(struct request *request) {
     char path[48];
     snprintf(path, sizeof path, "/raft/v1/trace/%" PRIu64, request->path_id);
-    gather_begin(request, &(struct gather){.path = path, .write_own = write_own_trace, .respond = respond_with_trace});
+    gather_begin(request, path, (struct gathering){.write_own = write_own_trace, .respond = respond_with_trace});
 }
 
 /* -- Failovers -- */
@@ -276,7 +269,6 @@ static void respond_with_failover(struct request *request, const struct gather_n
 }
 
 void failover_handle(struct request *request) {
-    gather_begin(
-        request,
-        &(struct gather){.path = "/raft/v1/failover", .write_own = write_own_failover, .respond = respond_with_failover});
+    gather_begin(request, "/raft/v1/failover",
+                 (struct gathering){.write_own = write_own_failover, .respond = respond_with_failover});
 }

@@ -57,17 +57,13 @@ static void free_place(struct place *place) {
     *place = (struct place){.live = place->live};
 }
 
-static size_t find_index(const struct members_live *live, raft_node_id id) {
-    size_t i = 0;
-    while (i <= RAFT_MEMBERS_MAX && live->places[i].id != id) {
-        i++;
-    }
-    return i;
-}
-
 static struct place *find(struct members_live *live, raft_node_id id) {
-    size_t i = find_index(live, id);
-    return i <= RAFT_MEMBERS_MAX ? &live->places[i] : NULL;
+    for (size_t i = 0; i <= RAFT_MEMBERS_MAX; i++) {
+        if (live->places[i].id == id) {
+            return &live->places[i];
+        }
+    }
+    return NULL;
 }
 
 static void list(struct members_live *live, raft_node_id id, const char *url) {
@@ -319,14 +315,14 @@ struct json_span members_live_view(struct api *api, bool inside) {
     return (struct json_span){writer->data, writer->size};
 }
 
-static struct members_live_sent *find_told(struct members_live_sent told[RAFT_MEMBERS_MAX + 1],
-                                           const struct members_live *live, raft_node_id id) {
+static struct members_live_sent *find_told(struct members_live_sent told[RAFT_MEMBERS_MAX + 1], struct members_live *live,
+                                           raft_node_id id) {
     struct members_live_sent *free_one = NULL;
     for (size_t i = 0; i <= RAFT_MEMBERS_MAX; i++) {
         if (told[i].id == id) {
             return &told[i];
         }
-        bool gone = told[i].id == 0 || find_index(live, told[i].id) > RAFT_MEMBERS_MAX;
+        bool gone = told[i].id == 0 || find(live, told[i].id) == NULL;
         free_one = free_one == NULL && gone ? &told[i] : free_one;
     }
     assert(free_one != NULL);
@@ -337,7 +333,7 @@ static struct members_live_sent *find_told(struct members_live_sent told[RAFT_ME
 void members_live_send_events(struct api *api, struct members_live_sent told[RAFT_MEMBERS_MAX + 1],
                               void (*tell)(void *context, raft_node_id id, uint64_t late_ms, struct json_span events),
                               void *context) {
-    const struct members_live *live = api->members_live;
+    struct members_live *live = api->members_live;
     for (size_t i = 0; i <= RAFT_MEMBERS_MAX; i++) {
         const struct place *place = &live->places[i];
         if (place->id == 0 || place->events == NULL) {

@@ -26,9 +26,11 @@ struct members_status {
 };
 
 static void destroy_round(struct members_status *round) {
-    node_requests_destroy(round->requests);
-    free(round->waiters);
-    free(round);
+    if (round != NULL) {
+        node_requests_destroy(round->requests);
+        free(round->waiters);
+        free(round);
+    }
 }
 
 static void start_next_round(struct api *api);
@@ -113,11 +115,7 @@ void members_status_cancel(struct api *api, const void *context) {
 
 void members_status_end_all(struct api *api) {
     for (size_t i = 0; i < API_STATUS_ROUNDS_MAX; i++) {
-        if (api->statuses[i] != NULL) {
-            destroy_round(api->statuses[i]);
-        }
+        destroy_round(api->statuses[i]);
     }
-    if (api->next_status != NULL) {
-        destroy_round(api->next_status);
-    }
+    destroy_round(api->next_status);
 }
