@@ -9,14 +9,11 @@
 #include <string.h>
 #include <time.h>
 
-/* Copies a string member to `out`, truncated to fit. Leaves `out` unchanged if the member is missing or empty. Replaces
+/* Copies a string member to `out`, truncated to fit. A missing member counts as empty. Replaces
  * unprintable bytes with '?', because the text is printed to terminals. */
 static void read_text(const cJSON *object, const char *name, char *out, size_t size) {
     const char *text = response_json_text(object, name);
     size_t length = 0;
-    if (text[0] == '\0') {
-        return;
-    }
     for (; text[length] != '\0' && length < size - 1; length++) {
         out[length] = text[length] < 0x20 || text[length] > 0x7e ? '?' : text[length];
     }
@@ -34,26 +31,20 @@ static double read_real(const cJSON *object, const char *name) {
 static void read_disk(const cJSON *status, struct checkup_node *node) {
     const cJSON *part = response_json_object(status, "disk_write_ms");
     response_json_number(status, "storage_bytes", &node->storage_bytes);
-    if (part != NULL) {
-        node->write_p99_ms = read_real(part, "p99");
-        node->write_count = response_json_uint64(part, "count");
-    }
+    node->write_p99_ms = read_real(part, "p99");
+    node->write_count = response_json_uint64(part, "count");
     node->free_bytes = UINT64_MAX;
     part = response_json_object(status, "disk");
-    if (part != NULL) {
-        response_json_number(part, "oldest_write_ms", &node->oldest_write_ms);
-        response_json_number(part, "free_bytes", &node->free_bytes);
-        node->stalled = response_json_is_true(part, "stalled");
-        node->full = response_json_is_true(part, "full");
-        node->files_deleted = response_json_is_true(part, "files_deleted");
-    }
+    response_json_number(part, "oldest_write_ms", &node->oldest_write_ms);
+    response_json_number(part, "free_bytes", &node->free_bytes);
+    node->stalled = response_json_is_true(part, "stalled");
+    node->full = response_json_is_true(part, "full");
+    node->files_deleted = response_json_is_true(part, "files_deleted");
     part = response_json_object(status, "state");
-    if (part != NULL) {
-        response_json_number(part, "bytes", &node->state_bytes);
-        response_json_number(part, "max_bytes", &node->state_max_bytes);
-        response_json_number(part, "default_max_bytes", &node->state_default_max_bytes);
-        node->state_nearly_full = response_json_is_true(part, "nearly_full");
-    }
+    response_json_number(part, "bytes", &node->state_bytes);
+    response_json_number(part, "max_bytes", &node->state_max_bytes);
+    response_json_number(part, "default_max_bytes", &node->state_default_max_bytes);
+    node->state_nearly_full = response_json_is_true(part, "nearly_full");
 }
 
 /* Replaces `phrase` in another node's message with the counterpart of the option `name`. Nodes name raftd's flags. */
@@ -88,7 +79,6 @@ static void read_waiting(const struct checkup *checkup, const cJSON *status, str
 
 static void read_warnings(const cJSON *status, struct checkup_node *node) {
     for (enum token_warning_kind kind = 0; kind < TOKEN_WARNING_KINDS; kind++) {
-        node->token_warnings[kind][0] = '\0';
         read_text(response_json_object(status, "token_warnings"), token_warning_finding(kind)->code,
                   node->token_warnings[kind], sizeof node->token_warnings[kind]);
     }
@@ -113,9 +103,7 @@ static void read_limits(const cJSON *status, struct checkup_node *node) {
     const cJSON *element;
     memset(node->limits, 0, sizeof node->limits);
     cJSON_ArrayForEach(element, response_json_array(status, "limits")) {
-        char name[64] = "";
-        read_text(element, "name", name, sizeof name);
-        enum limit limit = limit_find_by_name(name);
+        enum limit limit = limit_find_by_name(response_json_text(element, "name"));
         if (limit != LIMIT_NONE) { /* A newer version may have more limits. */
             response_json_number(element, "hits", &node->limits[limit].hits);
             response_json_number(element, "last_hit_ms", &node->limits[limit].last_hit_ms);
@@ -139,9 +127,7 @@ static void read_clients(const cJSON *reported, struct checkup_clients *clients)
 static void read_clock(const cJSON *status, struct checkup_clock *clock) {
     const cJSON *reported = response_json_object(status, "clock");
     clock->known = response_json_number(reported, "elapsed_us", &clock->elapsed_us);
-    if (clock->known) {
-        response_json_number(reported, "wall_ms", &clock->wall_ms);
-    }
+    response_json_number(reported, "wall_ms", &clock->wall_ms);
 }
 
 static void read_peers(struct checkup *checkup, size_t time, const cJSON *status) {
@@ -171,18 +157,15 @@ bool checkup_take_status(struct checkup *checkup, size_t place, size_t time, con
     }
     node->answered = true;
     node->said_id = id;
-    node->cluster_id[0] = '\0';
     read_text(status, "cluster_id", node->cluster_id, sizeof node->cluster_id);
     read_text(status, "incarnation", node->said_incarnation, sizeof node->said_incarnation);
     read_text(status, "version", node->version, sizeof node->version);
     read_text(status, "machine", node->machine, sizeof node->machine);
     read_text(status, "machine_version", node->machine_version, sizeof node->machine_version);
     node->is_suspended = response_json_is_true(status, "suspended");
-    node->url_problem[0] = '\0';
     read_text(status, "url_problem", node->url_problem, sizeof node->url_problem);
     read_text(status, "role", node->role, sizeof node->role);
     node->level = response_json_uint64(response_json_object(status, "level"), "known");
-    node->upgrade_adds[0] = '\0';
     read_text(response_json_object(status, "level"), "upgrade_adds", node->upgrade_adds, sizeof node->upgrade_adds);
     node->said_leader = response_json_uint64(response_json_object(status, "leader"), "id");
     node->term = response_json_uint64(status, "term");
@@ -250,7 +233,6 @@ void checkup_take_reach(struct checkup *checkup, size_t place, const cJSON *reac
         if (response_json_is_true(element, "reachable")) {
             checkup->reach[place][to] = CHECKUP_REACHED;
         } else {
-            checkup->reach_why[place][to][0] = '\0';
             read_text(element, "why", checkup->reach_why[place][to], sizeof checkup->reach_why[place][to]);
             checkup->reach_failure[place][to] = read_failure(element, checkup->reach_why[place][to]);
             checkup->reach[place][to] = checkup_why_not(other->url, checkup->reach_failure[place][to]);

@@ -195,10 +195,9 @@ static void undo(struct request *request) {
 /* What this node says of itself goes the way of the others'. */
 static void ask_self(struct visit *visit, size_t place) {
     const struct api *api = visit->request->api;
-    struct node_status *status = memory_alloc(sizeof *status);
+    struct node_status *status = api_read_status(api);
     struct json_writer writer = {0};
     struct checkup_clock clock = {.sent_us = now_us(CLOCK_BOOTTIME)};
-    node_status(api->node, status);
     status_write(api, status, &writer);
     free(status);
     cJSON *value = response_json_parse(writer.data, writer.size);
@@ -308,17 +307,15 @@ static void take_events(struct checkup *checkup, const struct api *api) {
 void doctor_handle(struct request *request) {
     struct api *api = request->api;
     if (api->doctors == API_DOCTORS_MAX) {
-        struct problem problem;
         api_record_limit(api, LIMIT_REPORTS);
-        problem_set(&problem, PROBLEM_OVERLOADED, false,
-                    "%d other clients are already requesting a diagnosis from this node; try again soon", API_DOCTORS_MAX);
-        answer_problem(request, &problem);
+        answer_reject(request, PROBLEM_OVERLOADED,
+                      "%d other clients are already requesting a diagnosis from this node; try again soon",
+                      API_DOCTORS_MAX);
         return;
     }
     api->doctors++;
     struct visit *visit = memory_zalloc(sizeof *visit);
-    struct node_status *status = memory_alloc(sizeof *status);
-    node_status(api->node, status);
+    struct node_status *status = api_read_status(api);
     list(&visit->checkup, request, status);
     take_events(&visit->checkup, api);
     free(status);
