@@ -7,6 +7,7 @@
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
 #include "server/base/now.h"
+#include "server/base/text.h"
 #include "storage/file.h"
 
 #include <assert.h>
@@ -31,7 +32,7 @@ enum {
 
 static const char preface[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
-enum { RECORD_HANDSHAKE = 22, RECORD_HEAD_BYTES = 5, CLIENT_HELLO = 1, RANDOM_BYTES = 32, EXTENSION_ALPN = 16 };
+enum { RECORD_HANDSHAKE = 22, CLIENT_HELLO = 1, RANDOM_BYTES = 32, EXTENSION_ALPN = 16 };
 
 /* The unread input. After a read beyond its end, it stays empty and `truncated`. */
 struct cursor {
@@ -69,18 +70,14 @@ static struct cursor take_vector(struct cursor *cursor, size_t bytes) {
     return (struct cursor){at, at != NULL ? size : 0, cursor->truncated};
 }
 
-static bool equals(const struct cursor *name, const char *text) {
-    return name->left == strlen(text) && memcmp(name->at, text, name->left) == 0;
-}
-
 static enum protocol read_alpn(struct cursor extension) {
     struct cursor names = take_vector(&extension, 2);
     bool http2 = false;
     bool http1 = false;
     while (names.left > 0) {
         struct cursor name = take_vector(&names, 1);
-        http2 = http2 || equals(&name, "h2");
-        http1 = http1 || equals(&name, "http/1.1");
+        http2 = http2 || text_equals((const char *)name.at, name.left, "h2");
+        http1 = http1 || text_equals((const char *)name.at, name.left, "http/1.1");
     }
     return !http2 ? PROTOCOL_TLS : http1 ? PROTOCOL_TLS_EITHER : PROTOCOL_TLS_HTTP2;
 }

@@ -232,11 +232,6 @@ bool answer_has_room(struct request *request, size_t size) {
     return true;
 }
 
-static void refuse_for_room(struct request *request, const struct answer *answer) {
-    free(answer->body);
-    answer_reject(request, PROBLEM_OVERLOADED, "too many large responses are waiting to be read; try again soon");
-}
-
 void answer_count(const struct request *request, unsigned status, const char *code) {
     uint64_t taken_us = request->begun_us == 0 ? 0 : propose_latency_now_us() - request->begun_us;
     enum route_class class = request->route == NULL ? ROUTE_CLASS_NONE : request->route->class;
@@ -251,7 +246,8 @@ void answer_count(const struct request *request, unsigned status, const char *co
 void answer_send(struct request *request, const struct answer *answer) {
     assert(request->stage != REQUEST_NONE && request->stage != REQUEST_ANSWERED);
     if (answer->body != NULL && !is_changing(request) && !answer_has_room(request, answer->size)) {
-        refuse_for_room(request, answer);
+        free(answer->body);
+        answer_reject(request, PROBLEM_OVERLOADED, "too many large responses are waiting to be read; try again soon");
         return;
     }
     if (answer->body != NULL && !is_to_peer(request)) {
