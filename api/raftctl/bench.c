@@ -6,6 +6,7 @@
 #include "api/client/clock.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/base/now.h"
 
 #include <inttypes.h>
@@ -165,9 +166,8 @@ static void wait(struct bench *bench, uint64_t begun) {
     uint64_t total = (uint64_t)bench->ctl->options->seconds * 1000000;
     progress_begin(&progress, "asking");
     for (uint64_t past; (past = now_us(CLOCK_MONOTONIC) - begun) < total && !interrupt_is_pending();) {
-        uint64_t left = total - past, look = (uint64_t)LOOK_MS * 1000;
         progress_show(&progress, past, total);
-        uint64_t nap = left < look ? left : look;
+        uint64_t nap = MIN(total - past, (uint64_t)LOOK_MS * 1000);
         nanosleep(&(struct timespec){.tv_nsec = (long)nap * 1000}, NULL);
     }
     progress_end(&progress);

@@ -195,12 +195,3 @@ int ctl_show(const struct ctl *ctl, const struct raftclient_answer *answer,
     }
     return CTL_DONE;
 }
-
-int ctl_change(struct ctl *ctl, const struct raftclient_request *request, const struct raftclient_answer **out_answer) {
-    interrupt_hold(ctl->client);
-    *out_answer = raftclient_call(ctl->client, request);
-    int code = ctl_judge(*out_answer);
-    interrupt_release();
-    ctl->changed = code == CTL_DONE;
-    return code;
-}

@@ -53,9 +53,6 @@ int ctl_get(const struct ctl *ctl, const char *path, const struct raftclient_ans
 int ctl_show(const struct ctl *ctl, const struct raftclient_answer *answer,
              bool (*print)(const struct raftclient_answer *answer), const char *complaint);
 
-/* Like ctl_get, for any other request. Reports its outcome even after an interrupt. */
-int ctl_change(struct ctl *ctl, const struct raftclient_request *request, const struct raftclient_answer **out_answer);
-
 /* The client's `on_retry` for writes. A full disk or quota, unlike an election, rarely passes before the timeout, so this
  * prints that cause once. */
 void propose_report_full_storage(struct raftclient *client);

@@ -1,5 +1,6 @@
 /* Who is a member, and which of them leads. */
 #include "api/raftctl/ctl.h"
+#include "api/raftctl/interrupt.h"
 #include "api/raftctl/table.h"
 
 #include "server/members/members.h"
@@ -135,7 +136,12 @@ static int send_change(struct ctl *ctl, const char *method, const char *path, co
                                                .takes_timeout = true,
                                                .attempt_ms = CHANGE_TIMEOUT_MS};
     extend_timeout(ctl);
-    return ctl_change(ctl, &request, out_answer);
+    interrupt_hold(ctl->client); /* The outcome is reported even after a signal. */
+    *out_answer = raftclient_call(ctl->client, &request);
+    int code = ctl_judge(*out_answer);
+    interrupt_release();
+    ctl->changed = code == CTL_DONE;
+    return code;
 }
 
 /* `state`: what the node was already when there is nothing to change. */

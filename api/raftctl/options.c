@@ -111,10 +111,6 @@ static const struct command {
      "Each node uses its own clock, so times of two nodes can differ by some milliseconds."},
 };
 
-const char *options_command_name(enum options_command command) {
-    return commands[command].name;
-}
-
 /* Returns the command of that name, or OPTIONS_COMMANDS. */
 static enum options_command find_command(const char *word) {
     enum options_command command = 0;

@@ -90,9 +90,6 @@ enum options_end options_read(const char *const *arguments, const char *const *e
  * The brief help has at most 40 rows. */
 void options_print_help(FILE *file, enum options_command command, bool is_brief);
 
-/* "propose". */
-const char *options_command_name(enum options_command command);
-
 /* Digits, within bounds. */
 bool options_number(const char *text, uint64_t minimum, uint64_t maximum, uint64_t *out_number);
 

@@ -64,11 +64,6 @@ static const struct raftclient_answer *propose_line(struct ctl *ctl, uint64_t nu
     return raftclient_propose_keyed(ctl->client, key, line, size);
 }
 
-static void tell_where(const struct lines *lines, uint64_t done) {
-    fprintf(stderr, "raftctl: that was line %" PRIu64 " of %s; commands applied before it: %" PRIu64 ", after it: none\n",
-            lines->number, lines->name, done);
-}
-
 /* One of many: an exit code. What is told of it has a line of its own. */
 static int do_line(struct ctl *ctl, const struct lines *lines, const char *line, size_t size, struct progress *progress) {
     struct json_span command;
@@ -123,7 +118,9 @@ static int propose_lines(struct ctl *ctl, const char *path) {
             done++;
             progress_show(&progress, lines.read, lines.total);
         } else {
-            tell_where(&lines, done);
+            fprintf(stderr,
+                    "raftctl: that was line %" PRIu64 " of %s; commands applied before it: %" PRIu64 ", after it: none\n",
+                    lines.number, lines.name, done);
         }
         interrupt_release();
     }

@@ -10,23 +10,12 @@
 
 enum { GAP = 2, WIDTH_MAX = 200 /* A longer cell pushes the rest of its row aside. */ };
 
-static void add(struct table *table, const char *text) {
-    char *cell = memory_text(text, strlen(text));
-    for (char *at = cell; *at != '\0'; at++) {
-        if ((unsigned char)*at < ' ' || *at == 0x7F) {
-            *at = '?';
-        }
-    }
-    table->cells = memory_grow(table->cells, &table->capacity, table->count + 1, sizeof *table->cells);
-    table->cells[table->count++] = cell;
-}
-
 void table_row(struct table *table, ...) {
     va_list cells;
     size_t before = table->count;
     va_start(cells, table);
     for (const char *cell; (cell = va_arg(cells, const char *)) != NULL;) {
-        add(table, cell);
+        table_cell(table, "%s", cell);
     }
     va_end(cells);
     if (before == 0) {
@@ -42,8 +31,13 @@ void table_cell(struct table *table, const char *format, ...) {
         abort(); /* Out of memory. */
     }
     va_end(arguments);
-    add(table, text);
-    free(text);
+    for (char *at = text; *at != '\0'; at++) {
+        if ((unsigned char)*at < ' ' || *at == 0x7F) {
+            *at = '?';
+        }
+    }
+    table->cells = memory_grow(table->cells, &table->capacity, table->count + 1, sizeof *table->cells);
+    table->cells[table->count++] = text;
 }
 
 /* Returns the number of UTF-8 characters, at most WIDTH_MAX. */

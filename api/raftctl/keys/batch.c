@@ -271,9 +271,7 @@ static void write_hashmap_item(struct batcher *batcher, const struct entry *entr
     /* Unlike `put`, `set` does not return the previous value, which could exceed the limit for the results of a txn. */
     json_write_member_text(item, "op", batcher->target->level > 0 ? "set" : "put");
     entry_write_members(item, entry);
-    if (entry->ttl_ms > 0) {
-        json_write_member_uint64(item, "ttl_ms", entry->ttl_ms);
-    }
+    json_write_optional_uint64(item, "ttl_ms", entry->ttl_ms);
     json_write_object_end(item);
 }
 

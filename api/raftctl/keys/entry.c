@@ -116,9 +116,7 @@ void entry_write_line(struct json_writer *writer, const struct entry *entry) {
     json_write_object_begin(writer);
     json_write_member_text(writer, "op", entry->ttl_ms > 0 ? "set" : "put");
     entry_write_members(writer, entry);
-    if (entry->ttl_ms > 0) {
-        json_write_member_uint64(writer, "ttl_ms", entry->ttl_ms);
-    }
+    json_write_optional_uint64(writer, "ttl_ms", entry->ttl_ms);
     if (entry->ttl_ms > 0 && entry->lease != 0) {
         char id[sizeof "-9223372036854775808"];
         snprintf(id, sizeof id, "%" PRId64, (int64_t)entry->lease);

@@ -79,9 +79,7 @@ void output_print_json(const char *event, const struct entry *entry) {
         json_write_member_text(&writer, "event", event);
     }
     entry_write_members(&writer, entry);
-    if (entry->modified != 0) {
-        json_write_member_uint64(&writer, "modified", entry->modified);
-    }
+    json_write_optional_uint64(&writer, "modified", entry->modified);
     json_write_object_end(&writer);
     fwrite(writer.data, 1, writer.size, stdout);
     putchar('\n');

@@ -24,9 +24,25 @@ static void for_each_option(char *text, void (*each)(const char *option)) {
     }
 }
 
+/* Returns the name with which the command's help begins. */
+static const char *find_name(enum options_command command) {
+    static char name[32];
+    char text[8192] = "";
+    FILE *file = fmemopen(text, sizeof text - 1, "w");
+    options_print_help(file, command, true);
+    fclose(file);
+    ck_assert_int_eq(sscanf(text, " raftctl %31s", name), 1);
+    struct options options;
+    char message[512];
+    options_read((const char *const[]){name, "--help", NULL}, (const char *const[]){NULL}, &options, message,
+                 sizeof message);
+    ck_assert_int_eq(options.command, command);
+    return name;
+}
+
 static bool known_to(const char *option, enum options_command command) {
     /* Whatever the value: an option that is known is wrong in another way, if at all. */
-    const char *const arguments[] = {options_command_name(command), option, "1", NULL}, *const none[] = {NULL};
+    const char *const arguments[] = {find_name(command), option, "1", NULL}, *const none[] = {NULL};
     struct options options;
     char message[512] = "";
     options_read(arguments, none, &options, message, sizeof message);
@@ -56,13 +72,13 @@ END_TEST
 static enum options_command command_of_help;
 
 static void is_known_to_command(const char *option) {
-    ck_assert_msg(known_to(option, command_of_help), "%s %s", options_command_name(command_of_help), option);
+    ck_assert_msg(known_to(option, command_of_help), "%s %s", find_name(command_of_help), option);
 }
 
 START_TEST(the_help_of_a_command_has_its_usage_and_only_options_that_it_knows) {
     for (command_of_help = 0; command_of_help < OPTIONS_COMMANDS; command_of_help++) {
         char usage[64], *text = printed(command_of_help), *all = printed(OPTIONS_COMMANDS);
-        snprintf(usage, sizeof usage, "  raftctl %s", options_command_name(command_of_help));
+        snprintf(usage, sizeof usage, "  raftctl %s", find_name(command_of_help));
         ck_assert_ptr_nonnull(strstr(text, usage));
         ck_assert_ptr_nonnull(strstr(all, usage));
         ck_assert_ptr_nonnull(strstr(text, "--endpoints"));
