@@ -4,6 +4,7 @@
 #include "api/etcd/internal.h"
 
 #include "server/base/memory.h"
+#include "server/json/word.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,10 +18,6 @@ struct scanner {
     const char *expected;
     char word[48]; /* Storage for an `expected` that names a literal. */
 };
-
-static bool is_whitespace(char byte) {
-    return byte == ' ' || byte == '\n' || byte == '\r' || byte == '\t';
-}
 
 /* Each skip function advances over one token, and returns false if `end` lies inside it. */
 
@@ -106,11 +103,9 @@ static void find_expected(struct scanner *scanner) {
     static const char key[] = "looking for beginning of object key string";
     static const char colon[] = "after object key";
     scanner->expected = value;
-    while (scanner->at < scanner->end) {
+    while ((scanner->at = json_skip_white(scanner->at, scanner->end)) < scanner->end) {
         char byte = *scanner->at;
-        if (is_whitespace(byte)) {
-            scanner->at++;
-        } else if (byte == '{' || byte == '[') {
+        if (byte == '{' || byte == '[') {
             scanner->open[scanner->depth++] = byte;
             scanner->expected = byte == '{' ? key : value;
             scanner->at++;
@@ -161,11 +156,7 @@ bool gateway_scan_json(const char *text, size_t size, struct json_span *out_valu
     if (json_scan(text, size, out_value, &offset)) {
         return true;
     }
-    size_t begin = 0;
-    while (begin < size && is_whitespace(text[begin])) {
-        begin++;
-    }
-    if (begin == size) {
+    if (size == 0 || json_skip_white(text, text + size) == text + size) {
         *out_value = (struct json_span){.data = "{}", .size = 2};
         *out_size = 0;
         return true;

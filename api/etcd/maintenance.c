@@ -5,6 +5,7 @@
 #include "server/base/memory.h"
 #include "server/machine/etcd/service_request.h"
 
+#include <endian.h>
 #include <stdlib.h>
 
 /* -- Alarms: raised and cleared automatically with their cause -- */
@@ -126,10 +127,8 @@ static void free_hashing(void *state) {
 }
 
 static uint64_t mix_number(uint64_t hash, uint64_t number) {
-    for (size_t i = 0; i < sizeof number; i++) {
-        hash = (hash ^ (number >> 8 * i & 0xFF)) * 0x100000001B3U;
-    }
-    return hash;
+    number = htole64(number);
+    return fnv_add(hash, (const char *)&number, sizeof number);
 }
 
 static uint64_t mix_pair(uint64_t hash, const struct pair *pair) {

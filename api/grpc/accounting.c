@@ -7,33 +7,19 @@
 #include <string.h>
 
 unsigned grpc_http_status(enum grpc_code code) {
-    switch (code) {
-    case GRPC_OK:
-        return 200;
-    case GRPC_INVALID_ARGUMENT:
-    case GRPC_OUT_OF_RANGE:
-        return 400;
-    case GRPC_NOT_FOUND:
-        return 404;
-    case GRPC_PERMISSION_DENIED:
-        return 403;
-    case GRPC_RESOURCE_EXHAUSTED:
-        return 429;
-    case GRPC_FAILED_PRECONDITION:
-        return 412;
-    case GRPC_UNIMPLEMENTED:
-        return 501;
-    case GRPC_UNAVAILABLE:
-        return 503;
-    case GRPC_UNAUTHENTICATED:
-        return 401;
-    case GRPC_CANCELLED:
-    case GRPC_UNKNOWN:
-    case GRPC_DEADLINE_EXCEEDED:
-    case GRPC_INTERNAL:
-        break;
-    }
-    return 500;
+    static const unsigned statuses[GRPC_CODE_COUNT] = {
+        [GRPC_OK] = 200,
+        [GRPC_INVALID_ARGUMENT] = 400,
+        [GRPC_OUT_OF_RANGE] = 400,
+        [GRPC_UNAUTHENTICATED] = 401,
+        [GRPC_PERMISSION_DENIED] = 403,
+        [GRPC_NOT_FOUND] = 404,
+        [GRPC_FAILED_PRECONDITION] = 412,
+        [GRPC_RESOURCE_EXHAUSTED] = 429,
+        [GRPC_UNIMPLEMENTED] = 501,
+        [GRPC_UNAVAILABLE] = 503,
+    };
+    return (unsigned)code < GRPC_CODE_COUNT && statuses[code] != 0 ? statuses[code] : 500;
 }
 
 static bool is_problem(const char *problem, enum problem_code code) {

@@ -7,11 +7,6 @@
 #include <string.h>
 #include <strings.h>
 
-struct name {
-    const char *text;
-    size_t size;
-};
-
 static bool all_digits(const char *text, size_t size) {
     for (size_t i = 0; i < size; i++) {
         if (text[i] < '0' || text[i] > '9') {
@@ -23,45 +18,45 @@ static bool all_digits(const char *text, size_t size) {
 
 /* Takes a port off, and the dot at the end of a name that is whole (RFC 1034 §3.1); brackets stay. An empty name: this is
  * no host. */
-static struct name without_port(const char *host, size_t size) {
+static struct json_span without_port(const char *host, size_t size) {
     const char *bracket = size > 0 && host[0] == '[' ? memchr(host, ']', size) : NULL;
     const char *from = bracket != NULL ? bracket : host;
     const char *colon = memchr(from, ':', size - (size_t)(from - host));
     size_t name_size = colon != NULL ? (size_t)(colon - host) : size;
     bool glued = bracket != NULL && bracket + 1 != host + name_size;
     if (glued || (colon != NULL && (size - name_size > 6 || !all_digits(colon + 1, size - name_size - 1)))) {
-        return (struct name){host, 0};
+        return (struct json_span){host, 0};
     }
     bool dotted = name_size > 1 && host[name_size - 1] == '.';
-    return (struct name){host, name_size - (dotted ? 1 : 0)};
+    return (struct json_span){host, name_size - (dotted ? 1 : 0)};
 }
 
-static bool is_ip_literal(struct name name) {
+static bool is_ip_literal(struct json_span name) {
     char text[INET6_ADDRSTRLEN];
     unsigned char address[16];
-    bool bracketed = name.size > 2 && name.text[0] == '[' && name.text[name.size - 1] == ']';
+    bool bracketed = name.size > 2 && name.data[0] == '[' && name.data[name.size - 1] == ']';
     size_t size = bracketed ? name.size - 2 : name.size;
     if (size >= sizeof text) {
         return false;
     }
-    memcpy(text, name.text + (bracketed ? 1 : 0), size);
+    memcpy(text, name.data + (bracketed ? 1 : 0), size);
     text[size] = '\0';
     return strlen(text) == size && inet_pton(bracketed ? AF_INET6 : AF_INET, text, address) == 1;
 }
 
-static bool same(struct name left, struct name right) {
-    return left.size == right.size && strncasecmp(left.text, right.text, left.size) == 0;
+static bool same(struct json_span left, struct json_span right) {
+    return left.size == right.size && strncasecmp(left.data, right.data, left.size) == 0;
 }
 
 /* Of a URL, or of a bare host. */
-static struct name host_of(const char *url) {
+static struct json_span host_of(const char *url) {
     const char *scheme = strstr(url, "://");
     const char *begin = scheme != NULL ? scheme + 3 : url;
     return without_port(begin, strcspn(begin, "/?#"));
 }
 
-static bool names(const char *url, struct name host) {
-    struct name found = host_of(url);
+static bool names(const char *url, struct json_span host) {
+    struct json_span found = host_of(url);
     return found.size > 0 && same(found, host);
 }
 
@@ -71,7 +66,7 @@ static bool copy_next_url(const char **cursor, char out_url[MEMBERS_URLS_SIZE]) 
     return members_urls_next(cursor, &url) && snprintf(out_url, MEMBERS_URLS_SIZE, "%.*s", (int)url.size, url.data) >= 0;
 }
 
-static bool is_in_urls(const char *urls, struct name host) {
+static bool is_in_urls(const char *urls, struct json_span host) {
     char url[MEMBERS_URLS_SIZE];
     while (copy_next_url(&urls, url)) {
         if (names(url, host)) {
@@ -82,7 +77,7 @@ static bool is_in_urls(const char *urls, struct name host) {
 }
 
 /* With `for_clients`, the client URLs in the members' profiles count too. */
-static bool member_names(const struct node *node, struct name host, bool for_clients) {
+static bool member_names(const struct node *node, struct json_span host, bool for_clients) {
     struct node_status status;
     node_status(node, &status);
     for (size_t i = 0; i < status.members.count; i++) {
@@ -100,12 +95,12 @@ static bool member_names(const struct node *node, struct name host, bool for_cli
 }
 
 /* How a browser calls the machine that it runs on, and a container the one that it runs on. */
-static bool is_own_machine(struct name name) {
-    return same(name, (struct name){"localhost", 9}) || same(name, (struct name){"host.docker.internal", 20});
+static bool is_own_machine(struct json_span name) {
+    return same(name, json_span_of("localhost")) || same(name, json_span_of("host.docker.internal"));
 }
 
 /* Of a node, or of --allow-host. */
-static bool is_named(const struct guard *guard, struct name name) {
+static bool is_named(const struct guard *guard, struct json_span name) {
     if (is_own_machine(name) || names(guard->advertise_url, name) || names(guard->client_url, name)) {
         return true;
     }
@@ -122,7 +117,7 @@ bool guard_host_allowed(const struct guard *guard, const char *host, size_t size
     if (scheme_end != NULL && text_equals(host, size, scheme_end + 3)) {
         return true; /* Peers and most clients use the node's own URL, which needs no parsing. */
     }
-    struct name name = without_port(host, size);
+    struct json_span name = without_port(host, size);
     return name.size > 0 && (is_ip_literal(name) || is_named(guard, name));
 }
 
@@ -133,7 +128,7 @@ bool guard_is_from_browser(const struct head *head, bool get_returns_data) {
 }
 
 bool guard_host_is_for_members(const struct guard *guard, const char *host, size_t size) {
-    struct name name = without_port(host, size);
+    struct json_span name = without_port(host, size);
     return name.size > 0 && !guard->has_separate_ports && !names(guard->client_url, name) &&
            (names(guard->advertise_url, name) || member_names(guard->node, name, false));
 }
@@ -141,10 +136,10 @@ bool guard_host_is_for_members(const struct guard *guard, const char *host, size
 /* A source of a Content-Security-Policy, which has no form for an IPv6 address; " HOST:*". */
 static void add_source(const char *url, char *text, size_t size) {
     char source[MEMBERS_URLS_SIZE + 4];
-    struct name host = host_of(url);
+    struct json_span host = host_of(url);
     size_t used = strlen(text);
-    int added = snprintf(source, sizeof source, " %.*s:*", (int)host.size, host.text);
-    if (host.size > 0 && host.text[0] != '[' && strstr(text, source) == NULL && used + (size_t)added < size) {
+    int added = snprintf(source, sizeof source, " %.*s:*", (int)host.size, host.data);
+    if (host.size > 0 && host.data[0] != '[' && strstr(text, source) == NULL && used + (size_t)added < size) {
         memcpy(text + used, source, (size_t)added + 1);
     }
 }
@@ -172,7 +167,7 @@ bool guard_knows_page(const struct guard *guard, const struct head *head) {
     if (scheme == NULL) {
         return false;
     }
-    struct name host = without_port(scheme + 3, origin->size - (size_t)(scheme + 3 - origin->text));
+    struct json_span host = without_port(scheme + 3, origin->size - (size_t)(scheme + 3 - origin->text));
     return host.size > 0 && is_named(guard, host);
 }
 
@@ -185,11 +180,11 @@ static bool is_own(bool tls, const struct head_value *origin, const struct head_
     if (host->count == 0 || origin->size < scheme_size || strncasecmp(origin->text, scheme, scheme_size) != 0) {
         return false;
     }
-    struct name left = {origin->text + scheme_size, origin->size - scheme_size};
-    struct name right = {host->text, host->size};
-    struct name *both[] = {&left, &right};
+    struct json_span left = {origin->text + scheme_size, origin->size - scheme_size};
+    struct json_span right = {host->text, host->size};
+    struct json_span *both[] = {&left, &right};
     for (size_t i = 0; i < 2; i++) {
-        if (both[i]->size > port_size && memcmp(both[i]->text + both[i]->size - port_size, port, port_size) == 0) {
+        if (both[i]->size > port_size && memcmp(both[i]->data + both[i]->size - port_size, port, port_size) == 0) {
             both[i]->size -= port_size;
         }
     }
@@ -197,8 +192,8 @@ static bool is_own(bool tls, const struct head_value *origin, const struct head_
 }
 
 /* Returns true if `origin` is the URL as it stands, or as a browser sends it: without a final slash and a default port. */
-static bool is_origin_of(const char *url, struct name origin) {
-    if (strlen(url) < origin.size || strncasecmp(url, origin.text, origin.size) != 0) {
+static bool is_origin_of(const char *url, struct json_span origin) {
+    if (strlen(url) < origin.size || strncasecmp(url, origin.data, origin.size) != 0) {
         return false;
     }
     const char *port = strncasecmp(url, "https:", 6) == 0 ? ":443" : strncasecmp(url, "http:", 5) == 0 ? ":80" : "";
@@ -215,7 +210,7 @@ enum guard_origin guard_origin(const struct guard *guard, const struct head *hea
     if (origin->count > 1) {
         return GUARD_FOREIGN;
     }
-    struct name name = {origin->text, origin->size};
+    struct json_span name = {origin->text, origin->size};
     /* Between us and the page may stand who speaks https for us, or gives us another Host: then our clients' URL tells, or
      * the browser. */
     if (host_allowed &&

@@ -39,24 +39,20 @@ static void quote_addresses(char command[CHECKUP_TEXT_SIZE]) {
     }
 }
 
-static void judge(const struct checkup *checkup, struct checkup_findings *out_findings) {
-    const struct checkup_node *self = checkup_find(checkup, checkup->self);
-    if (strcmp(self->role, "removed") == 0) { /* What it knows of the others stopped with that. */
-        checkup_removed(checkup, self, out_findings);
-        return;
-    }
-    checkup_cluster(checkup, out_findings);
-    checkup_contacts(checkup, out_findings);
-    checkup_nodes(checkup, out_findings);
-    checkup_unstarted(checkup, out_findings);
-    checkup_clocks(checkup, out_findings);
-    checkup_clients(checkup, out_findings);
-    checkup_limits(checkup, out_findings);
-}
-
 void checkup_judge(const struct checkup *checkup, struct checkup_findings *out_findings) {
     out_findings->count = 0;
-    judge(checkup, out_findings);
+    const struct checkup_node *self = checkup_find(checkup, checkup->self);
+    if (strcmp(self->role, "removed") == 0) { /* Its knowledge of the others is outdated. */
+        checkup_removed(checkup, self, out_findings);
+    } else {
+        checkup_cluster(checkup, out_findings);
+        checkup_contacts(checkup, out_findings);
+        checkup_nodes(checkup, out_findings);
+        checkup_unstarted(checkup, out_findings);
+        checkup_clocks(checkup, out_findings);
+        checkup_clients(checkup, out_findings);
+        checkup_limits(checkup, out_findings);
+    }
     worst_first(out_findings);
     for (size_t i = 0; i < out_findings->count; i++) {
         quote_addresses(out_findings->list[i].command);
