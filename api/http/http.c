@@ -14,7 +14,6 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 enum {
     ROUNDS_MAX = 4,          /* Runs of libmicrohttpd in one http_run, so that the work that it defers is done at once. */

@@ -1,5 +1,4 @@
 #include "api/raftctl/ctl.h"
-#include "api/raftctl/interrupt.h"
 
 #include "api/client/client.h"
 #include "server/access/token_file.h"

@@ -2,7 +2,6 @@
 #include "api/raftctl/table.h"
 
 #include "server/base/memory.h"
-#include "server/json/json.h"
 #include "server/replies/response_json.h"
 
 #include <inttypes.h>

@@ -3,10 +3,8 @@
 
 #include "server/base/min_max.h"
 #include "server/replies/response_json.h"
-#include "server/base/memory.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* Returns the status in an element of "nodes", or NULL if that node was not reached. */

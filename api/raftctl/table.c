@@ -6,7 +6,6 @@
 #include <assert.h>
 #include <stdarg.h>
 #include <stdlib.h>
-#include <string.h>
 
 enum { GAP = 2, WIDTH_MAX = 200 /* A longer cell pushes the rest of its row aside. */ };
 

@@ -5,8 +5,6 @@
 #include "server/json/utf8.h"
 #include "server/machine/btree/cow_cursor.h"
 
-#include <stdlib.h>
-
 /* -- get --watch -- */
 
 /* raftctl get --watch. */
