@@ -1,4 +1,5 @@
 #include "api/api.h"
+#include "api/http/user_access.h"
 #include "api/route_table.h"
 
 #include "api/grpc/grpc.h"
@@ -144,6 +145,48 @@ static bool start(struct api *api, struct storage_message *out_message) {
                 api->listeners[0].port);
 }
 
+/* Returns true if etcd's users have changed since the last call, as far as they apply. */
+static bool note_users(struct api *api) {
+    const struct users *users = user_access_users(api);
+    const uint64_t previous = api->users_version;
+    api->has_replayed = api->has_replayed || !node_is_behind(api->node);
+    api->users_version = users->enabled ? (2 * users->revision) + (users->has_token_key ? 1 : 0) : 0;
+    return api->users_version != previous;
+}
+
+static void recheck_requests(struct api *api) {
+    api->next_recheck_ms = api->now_ms + API_RECHECK_MS;
+    http_recheck_access(api->http);
+    grpc_recheck_access(api->grpc);
+    if (api->extension_state != NULL && api->options.extension_api->recheck_access != NULL) {
+        api->options.extension_api->recheck_access(api->extension_state);
+    }
+}
+
+/* Runs before any client sees a new state. The commit index is stored, so that a restart does not undo the change. */
+static void follow_users(void *context) {
+    struct api *api = context;
+    if (note_users(api)) {
+        node_store_commit_index(api->node);
+        recheck_requests(api);
+    }
+}
+
+/* Runs before any input is read, so no message on an open stream is handled with the roles of an older token file. */
+static void recheck_access(struct api *api) {
+    const struct tokens *tokens = api->options.tokens;
+    const uint64_t generation = tokens != NULL ? tokens_generation(tokens) : 0;
+    const bool has_certificates =
+        tokens != NULL ? tokens_has_certificates(tokens) : api->users_version != 0 && api->options.certificates_name_users;
+    if (generation != api->tokens_generation || (has_certificates && api->now_ms >= api->next_recheck_ms)) {
+        api->tokens_generation = generation;
+        recheck_requests(api);
+    }
+    if (api->options.has_users) { /* A snapshot can replace the state between turns. */
+        follow_users(api);
+    }
+}
+
 struct api *api_create(const struct api_options *options, const struct api_host *host, struct node *node,
                        struct peers *peers, struct storage_message *out_message) {
     struct api *api = memory_zalloc(sizeof *api);
@@ -187,6 +230,7 @@ struct api *api_create(const struct api_options *options, const struct api_host 
         api->peer_hosts = peer_hosts_create(peers, options->advertise_url, options->initial_cluster);
     }
     api->extension_state = options->extension_api != NULL ? options->extension_api->create(api) : NULL;
+    node_observe_state(node, options->has_users ? follow_users : NULL, api);
     return api;
 }
 
@@ -273,25 +317,6 @@ static void take_sample(struct api *api) {
     latency_window_take(&api->http_metrics.recent_reads, sample.read_ms);
     api->host.disk_latency(api->host.context, &sample.disk_ms[0], &sample.disk_ms[1]);
     samples_add(&api->samples, &sample);
-}
-
-/* Runs before any input is read, so no message on an open stream is handled with the roles of an older token file. */
-static void recheck_access(struct api *api) {
-    const struct tokens *tokens = api->options.tokens;
-    if (tokens == NULL) {
-        return;
-    }
-    bool certificates_due = tokens_has_certificates(tokens) && api->now_ms >= api->next_recheck_ms;
-    if (tokens_generation(tokens) == api->tokens_generation && !certificates_due) {
-        return;
-    }
-    api->tokens_generation = tokens_generation(tokens);
-    api->next_recheck_ms = api->now_ms + API_RECHECK_MS;
-    http_recheck_access(api->http);
-    grpc_recheck_access(api->grpc);
-    if (api->extension_state != NULL && api->options.extension_api->recheck_access != NULL) {
-        api->options.extension_api->recheck_access(api->extension_state);
-    }
 }
 
 void api_run(struct api *api, uint64_t now_ms, unsigned ready) {

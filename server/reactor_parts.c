@@ -302,6 +302,7 @@ static bool start_api(struct reactor *reactor, uint64_t now_ms, struct storage_m
         .listeners = options->ports.listeners,
         .listener_count = options->ports.count,
         .initial_cluster = options->member.initial_cluster,
+        .certificates_name_users = options->ports.client_tls.client_cert_auth,
         .allows_any_host = options->ports.open,
         .advertise_url = options->advertise_url,
         .client_url = options->client_url,

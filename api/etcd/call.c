@@ -17,7 +17,13 @@
 bool gateway_call_begin(struct gateway_call *call, const void *message) {
     call->begun_ms = call->api->now_ms;
     call->handling = true;
-    call->method->handle(call, message);
+    if (call->pending.principal->basis == ACCESS_UNCONFIRMED && call->method->route.role == TOKENS_ADMIN &&
+        call->method->needs == GATEWAY_NEEDS_LEADER) {
+        /* The leader does not check the user of a forwarded change. */
+        gateway_fail_problem(call, &(struct problem){.code = PROBLEM_NO_LEADER});
+    } else {
+        call->method->handle(call, message);
+    }
     call->handling = false;
     if (call->ended) {
         gateway_call_end(call);
@@ -178,7 +184,7 @@ void gateway_fail_problem(struct gateway_call *call, const struct problem *probl
         call->rpc->unprocessed =
             call->rpc->needs_cluster && (problem->code == PROBLEM_SHUTTING_DOWN || problem->code == PROBLEM_NOT_READY);
     }
-    struct gateway_error error = gateway_error_of(problem, &call->principal, true);
+    struct gateway_error error = gateway_error_of(problem, call->pending.principal, true);
     /* In etcd, these two calls go to the leader. All others wait for their result, and time out. */
     bool seeks_leader = call->method->machine_call == ETCD_CALL_TIMETOLIVE ||
                         strcmp(call->method->route.path, "/cluster/member/promote") == 0;
@@ -201,15 +207,10 @@ void gateway_fail_invalid(struct gateway_call *call, const char *text) {
 
 /* -- Permissions and audit -- */
 
-/* The transport's principal follows the token file, whereas the call's is a copy from its start. */
-static const struct access_principal *find_principal(const struct gateway_call *call) {
-    return call->rpc != NULL ? &call->rpc->principal : &call->request->who;
-}
-
 bool gateway_allows_range(const struct gateway_call *call, struct json_span key, struct json_span range_end, bool written,
                           struct problem *out_problem) {
     const struct machine_keys keys = etcd_keys_of_range(key, range_end, written);
-    return permission_check_keys(find_principal(call), &keys, out_problem);
+    return permission_check_keys(call->api, call->pending.principal, &keys, out_problem);
 }
 
 bool gateway_check_range(struct gateway_call *call, struct json_span key, struct json_span range_end, bool written) {
@@ -217,7 +218,6 @@ bool gateway_check_range(struct gateway_call *call, struct json_span key, struct
     if (gateway_allows_range(call, key, range_end, written, &problem)) {
         return true;
     }
-    call->principal = *find_principal(call);
     gateway_fail_problem(call, &problem);
     return false;
 }
@@ -254,7 +254,7 @@ void gateway_wrap_request(enum etcd_call machine_call, struct json_span text, st
 
 struct api_write gateway_describe_write(const struct gateway_call *call, struct api_write write) {
     const struct grpc_call *rpc = call->rpc;
-    if (call->api->options.audit_writes) { /* A simulated call has no socket. */
+    if (call->api->options.audit != NULL) { /* A simulated call has no socket. */
         write.source = rpc != NULL
                            ? (struct write_source){&rpc->principal, grpc_call_socket(rpc), "POST", "", rpc->method->path}
                            : write_source_of(call->request);

@@ -2,10 +2,12 @@
  * once its key is the oldest there. The two services differ only in their responses. */
 #include "api/etcd/internal.h"
 
+#include "api/http/user_access.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
 #include "server/base/work.h"
 #include "server/machine/etcd/candidate.h"
+#include "server/machine/etcd/scope.h"
 #include "server/machine/etcd/service_request.h"
 
 #include <stdlib.h>
@@ -88,6 +90,12 @@ static void ignore_outcome(void *context, const struct message_outcome *outcomes
 /* The context of `done` is the api. */
 static void propose_cleanup(struct api *api, struct buffer *body, node_propose_done done) {
     struct submission submission = {.api = api, .wait = {GATEWAY_TIMEOUT_MS, true}};
+    if (user_access_is_on(api)) {
+        struct json_writer writer = {0};
+        etcd_write_with_caller((struct json_span){body->data, body->size}, &(struct etcd_caller){.node = true}, &writer);
+        buffer_release(body);
+        body = api_take_body(&writer);
+    }
     const struct api_write write = {.body = body, .checked = API_INTERNAL, .done = done, .context = api};
     (void)api_propose(&submission, write, &(struct problem){0});
 }
@@ -181,10 +189,25 @@ static bool is_lock(const struct gateway_candidate *candidate) {
     return candidate->call->method->response == &etcd_lock_response_schema;
 }
 
-/* Returns true if the client may use all keys of the lock or election. Otherwise fails the call. */
+/* Returns true if the client may use all keys of the lock or election. A user's writing does not include reading. */
+static bool has_access(const struct gateway_candidate *candidate, struct problem *out_problem) {
+    const struct gateway_call *call = candidate->call;
+    return (call->method->route.role != TOKENS_WRITE ||
+            gateway_allows_range(call, candidate->prefix, candidate->prefix_end, true, out_problem)) &&
+           gateway_allows_range(call, candidate->prefix, candidate->prefix_end, false, out_problem);
+}
+
+/* Like has_access, but fails the call on a denial, and deletes the candidate's key if it has one. */
 static bool check_access(struct gateway_candidate *candidate) {
-    struct gateway_call *call = candidate->call;
-    return gateway_check_range(call, candidate->prefix, candidate->prefix_end, call->method->route.role == TOKENS_WRITE);
+    struct problem problem;
+    if (has_access(candidate, &problem)) {
+        return true;
+    }
+    if (candidate->key.size > 0) {
+        withdraw_candidate(candidate->call->api, candidate->key);
+    }
+    gateway_fail_problem(candidate->call, &problem);
+    return false;
 }
 
 /* Grants a lease for a request that has none. `done` passes the outcome to read_granted_lease. */
@@ -230,20 +253,10 @@ static void respond_acquired(struct gateway_candidate *candidate, uint64_t revis
                     is_lock(candidate) ? (void *)&lock : (void *)&campaign);
 }
 
-/* Like check_access, for a candidate that may have a key. Deletes that key if the client has lost its access. */
-static bool recheck_access(struct gateway_candidate *candidate) {
-    struct gateway_call *call = candidate->call;
-    struct problem ignored;
-    if (candidate->key.size > 0 && !gateway_allows_range(call, candidate->prefix, candidate->prefix_end, true, &ignored)) {
-        withdraw_candidate(call->api, candidate->key);
-    }
-    return check_access(candidate);
-}
-
 /* Responds if the candidate's key is the oldest, fails if it is gone, and otherwise waits. A stale state is safe to use:
  * the oldest key stays the oldest for as long as it exists. */
 static void check_acquired(struct gateway_candidate *candidate) {
-    if (!recheck_access(candidate)) {
+    if (!check_access(candidate)) {
         return;
     }
     struct gateway_call *call = candidate->call;
@@ -326,9 +339,9 @@ static void cancel_campaign(struct gateway_call *call) {
     }
 }
 
-void gateway_campaign(struct gateway_call *call, const void *message) {
-    struct gateway_candidate *candidate = create_candidate(call, message);
-    if (candidate == NULL || !check_access(candidate)) {
+static void start_campaign(struct gateway_call *call) {
+    struct gateway_candidate *candidate = call->state;
+    if (!check_access(candidate)) {
         return;
     }
     call->on_cancel = cancel_campaign;
@@ -337,6 +350,17 @@ void gateway_campaign(struct gateway_call *call, const void *message) {
     } else {
         build_key(candidate);
         put_candidate_key(candidate);
+    }
+}
+
+void gateway_campaign(struct gateway_call *call, const void *message) {
+    if (create_candidate(call, message) == NULL) {
+        return;
+    }
+    if (call->pending.principal->is_user && !has_access(call->state, &(struct problem){0})) { /* This node may lag. */
+        gateway_read(call, (struct api_read){0}, start_campaign);
+    } else {
+        start_campaign(call);
     }
 }
 
@@ -400,7 +424,8 @@ static void on_leader_lease_granted(struct gateway_call *call, const struct mess
 void gateway_proclaim(struct gateway_call *call, const void *message) {
     const struct etcd_proclaim_request *request = message;
     if (!check_leader_key(call, request->leader) ||
-        !gateway_check_range(call, request->leader->key, (struct json_span){0}, true)) {
+        (!call->pending.principal->is_user &&
+         !gateway_check_range(call, request->leader->key, (struct json_span){0}, true))) {
         return;
     }
     const struct etcd_lock_request copied = {
@@ -465,8 +490,11 @@ static void on_leader_readable(struct gateway_call *call) {
 }
 
 void gateway_leader(struct gateway_call *call, const void *message) {
-    if (create_candidate(call, message) != NULL && check_access(call->state)) {
-        gateway_read(call, (struct api_read){.adopts = true, .metrics = SUBMISSION_COUNTED}, on_leader_readable);
+    const struct gateway_candidate *candidate = create_candidate(call, message);
+    if (candidate != NULL) {
+        const struct machine_keys keys = etcd_keys_of_range(candidate->prefix, candidate->prefix_end, false);
+        gateway_read(call, (struct api_read){.keys = &keys, .adopts = true, .metrics = SUBMISSION_COUNTED},
+                     on_leader_readable);
     }
 }
 
@@ -512,6 +540,6 @@ void gateway_elections_recheck(struct gateway *gateway) {
     struct gateway_candidate *following;
     for (struct gateway_candidate *at = gateway->candidates; at != NULL; at = following) {
         following = at->next;
-        (void)recheck_access(at);
+        (void)check_access(at);
     }
 }

@@ -2,6 +2,7 @@
  */
 #include "api/etcd/internal.h"
 #include "server/machine/etcd/reply.h"
+#include "server/machine/etcd/scope.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -56,6 +57,11 @@ static const struct gateway_error errors[PROBLEM_CODE_COUNT] = {
 struct gateway_error gateway_error_of(const struct problem *problem, const struct access_principal *principal,
                                       bool has_token) {
     struct gateway_error error = errors[problem->code];
+    const struct etcd_error *denial = problem->cause.by_prefix ? etcd_find_denial(problem->detail) : NULL;
+    if (denial != NULL) {
+        const char *name = problem_name(access_restate_problem(principal, problem).code);
+        return (struct gateway_error){.code = denial->code, .text = denial->text, .name = name};
+    }
     if (access_is_denied_by_prefix(principal, problem)) {
         static _Thread_local char text[sizeof PERMISSION_DENIED ": " + PROBLEM_DETAIL_SIZE];
         (void)snprintf(text, sizeof text, PERMISSION_DENIED ": %s", problem->detail);
@@ -66,12 +72,13 @@ struct gateway_error gateway_error_of(const struct problem *problem, const struc
     }
     if (error.text == NULL) {
         error = (struct gateway_error){.code = GRPC_INVALID_ARGUMENT, .text = problem->detail};
-    } else if (problem->code == PROBLEM_UNAUTHORIZED && !has_token) {
+    } else if (problem->code == PROBLEM_UNAUTHORIZED && !(principal->is_user ? principal->has_token : has_token)) {
         error = (struct gateway_error){.code = GRPC_INVALID_ARGUMENT, .text = "etcdserver: user name is empty"};
     } else if (problem->code == PROBLEM_FORBIDDEN && principal->role == TOKENS_NO_ROLE) {
         error.text = problem->detail;
     }
     error.name = problem_name(problem->code);
+    error.denial = access_find_denial(problem);
     return problem->outcome_unknown ? gateway_leave_outcome_open(error) : error;
 }
 

@@ -82,9 +82,8 @@ struct gateway_call {
     struct request *request;                 /* Borrowed; NULL for a gRPC call. */
     struct grpc_call *rpc;                   /* Borrowed; NULL for a JSON call. */
     struct gateway_json_stream *json_stream; /* NULL unless the response is a JSON stream. */
-    struct access_principal principal;
-    struct json_span request_json; /* The request's text while the handler runs; empty for gRPC. */
-    uint64_t begun_ms;             /* The start of the call, on the API's clock. */
+    struct json_span request_json;           /* The request's text while the handler runs; empty for gRPC. */
+    uint64_t begun_ms;                       /* The start of the call, on the API's clock. */
     struct submission pending;
     void (*on_readable)(struct gateway_call *call); /* The callback of gateway_read. */
     /* Locks and elections: continues the call after a command. */

@@ -75,9 +75,8 @@ struct gateway_call *gateway_json_create_call(struct request *request) {
     call->method = gateway_method_of(request->route);
     call->transport = &json_transport;
     call->request = request;
-    call->principal = request->who;
     call->pending = (struct submission){.api = call->api,
-                                        .principal = &call->principal,
+                                        .principal = &request->who,
                                         .client = request->client,
                                         .wait = {GATEWAY_TIMEOUT_MS, true},
                                         .begun_us = request->begun_us};

@@ -26,6 +26,11 @@ size_t gateway_list_alarms(const struct api *api, struct etcd_alarm out_alarms[R
 
 void gateway_alarm(struct gateway_call *call, const void *message) {
     const struct etcd_alarm_request *request = message;
+    if (request->action != ETCD_ALARM_GET && call->pending.principal->is_user &&
+        call->pending.principal->role != TOKENS_ADMIN) {
+        gateway_fail_problem(call, &(struct problem){.code = PROBLEM_FORBIDDEN});
+        return;
+    }
     if (request->action == ETCD_ALARM_ACTIVATE && request->alarm != ETCD_ALARM_NONE) {
         gateway_fail(call, GRPC_UNIMPLEMENTED, "etcdserver: raftd sets its alarms itself, and ends them");
         return;

@@ -32,6 +32,8 @@
         .streams = true, .rpc.streams = true, .rpc.begin = handler##_begin
 /* A token that is limited to prefixes may call the method. Its handler checks the keys, or shows none. */
 #define LIMITED .route.allows_limited = true, .rpc.allows_limited = true
+/* The clients that may call the method while Auth is enabled, if LIMITED does not decide that. */
+#define OPEN_TO(clients) .route.users = ROUTE_##clients, .rpc.users = ROUTE_##clients
 /* The method writes keys each time it is called. */
 #define AT_MOST_ONCE .rpc.at_most_once = true
 /* The method works without the leader. All others need it. */
@@ -80,7 +82,8 @@ static const struct gateway_method methods[] = {
     /* TimeToLive is usually a command, because only the log has the exact time. */
     {ENDPOINTS("/lease/timetolive", "etcdserverpb.Lease/LeaseTimeToLive", TOKENS_READ, ROUTE_CLASS_PROPOSE), LIMITED,
      .handle = gateway_call_machine, .machine_call = ETCD_CALL_TIMETOLIVE},
-    {MACHINE_CALL("/lease/leases", "etcdserverpb.Lease/LeaseLeases", TOKENS_READ, ROUTE_CLASS_QUERY, ETCD_CALL_LEASES)},
+    {MACHINE_CALL("/lease/leases", "etcdserverpb.Lease/LeaseLeases", TOKENS_READ, ROUTE_CLASS_QUERY, ETCD_CALL_LEASES),
+     OPEN_TO(ANY_USER)},
 
     {HANDLED("/cluster/member/list", "etcdserverpb.Cluster/MemberList", TOKENS_NO_ROLE, gateway_members,
              etcd_member_list_request_schema, etcd_members_response_schema),
@@ -123,7 +126,8 @@ static const struct gateway_method methods[] = {
     {HANDLED("/auth/authenticate", "etcdserverpb.Auth/Authenticate", TOKENS_NO_ROLE, gateway_authenticate,
              etcd_user_request_schema, etcd_authenticate_response_schema),
      .needs = GATEWAY_NEEDS_USERS},
-    {AUTH("status", "AuthStatus", TOKENS_READ, AUTH_STATUS), LIMITED, .response = &etcd_auth_status_response_schema},
+    {AUTH("status", "AuthStatus", TOKENS_READ, AUTH_STATUS), LIMITED, OPEN_TO(NO_LOGIN),
+     .response = &etcd_auth_status_response_schema},
     {AUTH("disable", "AuthDisable", TOKENS_ADMIN, AUTH_DISABLE), .response = &etcd_header_response},
     {AUTH("user/list", "UserList", TOKENS_ADMIN, USER_LIST), .response = &etcd_header_response},
     {AUTH("role/list", "RoleList", TOKENS_ADMIN, ROLE_LIST), .response = &etcd_header_response},
@@ -131,12 +135,12 @@ static const struct gateway_method methods[] = {
      .rejection = {.code = GRPC_FAILED_PRECONDITION, .text = "etcdserver: root user does not exist"}},
     {AUTH("user/add", "UserAdd", TOKENS_READ, USER_ADD), IN_TOKEN_FILE},
     {AUTH("role/add", "RoleAdd", TOKENS_READ, ROLE_ADD), IN_TOKEN_FILE},
-    {AUTH("user/get", "UserGet", TOKENS_READ, USER_GET), NO_USER},
+    {AUTH("user/get", "UserGet", TOKENS_READ, USER_GET), OPEN_TO(ANY_USER), NO_USER},
     {AUTH("user/delete", "UserDelete", TOKENS_READ, USER_DELETE), NO_USER},
     {AUTH("user/changepw", "UserChangePassword", TOKENS_READ, USER_CHANGE_PASSWORD), NO_USER},
     {AUTH("user/grant", "UserGrantRole", TOKENS_READ, USER_GRANT_ROLE), NO_USER},
     {AUTH("user/revoke", "UserRevokeRole", TOKENS_READ, USER_REVOKE_ROLE), NO_USER},
-    {AUTH("role/get", "RoleGet", TOKENS_READ, ROLE_GET), NO_ROLE},
+    {AUTH("role/get", "RoleGet", TOKENS_READ, ROLE_GET), OPEN_TO(ANY_USER), NO_ROLE},
     {AUTH("role/delete", "RoleDelete", TOKENS_READ, ROLE_DELETE), NO_ROLE},
     {AUTH("role/grant", "RoleGrantPermission", TOKENS_READ, ROLE_GRANT_PERMISSION), NO_ROLE},
     {AUTH("role/revoke", "RoleRevokePermission", TOKENS_READ, ROLE_REVOKE_PERMISSION), NO_ROLE},

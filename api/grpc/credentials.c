@@ -1,8 +1,8 @@
-/* Checks the token or certificate of a call: when it begins, when the token file has changed, and periodically in case
- * the certificate has expired. */
+/* Checks the token or certificate of a call: when it begins, when the token file or the users change, and periodically in
+ * case the certificate has expired. */
 #include "api/grpc/internal.h"
 
-#include "api/http/access.h"
+#include "api/http/user_access.h"
 
 #include <stdio.h>
 
@@ -22,7 +22,7 @@ static void verify_certificate(struct grpc_connection *connection) {
 
 uint64_t grpc_connection_check_certificate(struct grpc_connection *connection) {
     const struct grpc *grpc = connection->grpc;
-    if (grpc->api->options.tokens == NULL || connection->channel.session == NULL) {
+    if (connection->channel.session == NULL || !user_access_needs_certificate(grpc->api)) {
         return 0;
     }
     verify_certificate(connection);
@@ -65,7 +65,7 @@ static void close_if_invalid(const struct grpc_stream *stream) {
 static const struct certificate_identity *find_certificate(struct grpc_stream *stream) {
     struct grpc_connection *connection = stream->connection;
     const struct api *api = stream->call.api;
-    if (api->options.tokens == NULL || stream->call.has_token || connection->channel.session == NULL) {
+    if (stream->call.has_token || connection->channel.session == NULL || !user_access_needs_certificate(api)) {
         return NULL;
     }
     verify_certificate(connection);
@@ -83,6 +83,23 @@ static enum tokens_role role_to_check(const struct grpc_method *method) {
 
 static bool allows_limited(const struct grpc_method *method) {
     return !needs_role(method) || method->allows_limited;
+}
+
+static struct route route_of(const struct grpc_method *method) {
+    return (struct route){.role = role_to_check(method),
+                          .class = method != NULL ? method->class : ROUTE_CLASS_NONE,
+                          .users = needs_role(method) ? method->users : ROUTE_NO_LOGIN,
+                          .plain_token = true,
+                          .allows_limited = allows_limited(method)};
+}
+
+static struct user_request describe_user(struct grpc_stream *stream, const struct route *route) {
+    return (struct user_request){stream->call.api, route, find_certificate(stream), &stream->call.principal};
+}
+
+/* Returns true if etcd's Auth is enabled, and the call has no user. */
+static bool lacks_user(const struct grpc_call *call) {
+    return call->api->users_version != 0 && call->principal.role == TOKENS_NO_ROLE;
 }
 
 static void log_certificate(const struct grpc_stream *stream) {
@@ -121,21 +138,21 @@ void grpc_stream_mark_authenticated(struct grpc_stream *stream) {
     connection->grpc->authenticated_streams++;
 }
 
-bool grpc_stream_authenticate(struct grpc_stream *stream, const struct grpc_method *method, struct problem *out_problem) {
+bool grpc_stream_authenticate(struct grpc_stream *stream, const struct grpc_method *method, uint32_t *out_wait_ms,
+                              struct problem *out_problem) {
     struct grpc_call *call = &stream->call;
     struct grpc_connection *connection = stream->connection;
     if (is_from_foreign_page(connection)) {
         return problem_reject(out_problem, PROBLEM_FORBIDDEN, "pages of this Origin may not use this node");
     }
-    const struct route route = {.role = role_to_check(method),
-                                .class = method != NULL ? method->class : ROUTE_CLASS_NONE,
-                                .plain_token = true,
-                                .allows_limited = allows_limited(method)};
+    const struct route route = route_of(method);
     const struct head head = {.authorization = connection->headers.authorization};
     call->has_token = head.authorization.count > 0;
-    bool allowed =
-        access_check(call->api->options.tokens, find_certificate(stream), &route, &head, &call->principal, out_problem);
-    if (allowed && (needs_role(method) || (call->principal.role != TOKENS_NO_ROLE && !call->principal.missing))) {
+    const struct user_request user = describe_user(stream, &route);
+    bool allowed = access_check(call->api->options.tokens, user.certificate, &route, &head, &call->principal, out_problem);
+    *out_wait_ms = allowed && call->api->options.has_users ? user_access_begin(&user, &head, 0) : 0;
+    if (allowed && !lacks_user(call) &&
+        (needs_role(method) || (call->principal.role != TOKENS_NO_ROLE && !call->principal.missing))) {
         grpc_stream_mark_authenticated(stream);
     }
     if (!needs_role(method)) {
@@ -148,14 +165,27 @@ bool grpc_stream_authenticate(struct grpc_stream *stream, const struct grpc_meth
     return allowed;
 }
 
+bool grpc_stream_conclude_access(struct grpc_stream *stream, const struct problem *outcome, struct problem *out_problem) {
+    const struct route route = route_of(stream->call.method);
+    const struct user_request user = describe_user(stream, &route);
+    const bool allowed = user_access_conclude(&user, outcome, out_problem);
+    if (allowed && stream->anonymous && !lacks_user(&stream->call)) {
+        grpc_stream_mark_authenticated(stream);
+    }
+    return allowed;
+}
+
 bool grpc_stream_reauthenticate(struct grpc_stream *stream, struct problem *out_problem) {
     struct grpc_call *call = &stream->call;
     const struct grpc_method *method = call->method;
     bool has_begun = stream->has_message && stream->throttled.state != THROTTLE_WAITING;
     bool completes = has_begun && !method->streams && !method->endless && !call->long_lived;
+    const struct route route = route_of(method);
+    const struct user_request user = describe_user(stream, &route);
+    const bool is_user_allowed = user_access_recheck(&user, out_problem); /* A short read needs the new principal too. */
     if (stream->anonymous || completes ||
-        (access_recheck(call->api->options.tokens, find_certificate(stream), role_to_check(method), &call->principal,
-                        out_problem) &&
+        (is_user_allowed &&
+         access_recheck(call->api->options.tokens, user.certificate, route.role, &call->principal, out_problem) &&
          access_check_route(&call->principal, allows_limited(method), out_problem))) {
         return true;
     }

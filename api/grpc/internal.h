@@ -147,6 +147,8 @@ struct grpc_stream {
     struct charge charge;          /* The stream, its handler, and what that keeps of the request. */
     struct charge incoming_charge; /* The buffer of `incoming`. */
     struct charge outgoing_charge; /* The queued messages. */
+    uint64_t access_ticket;        /* The read index that the method waits for (user_access.h); 0: none. */
+    struct json_writer early;      /* The bytes that arrive during that wait. The first window limits them. */
     struct grpc_incoming incoming;
     struct throttle_entry throttled; /* Only for a call; a request by HTTP has its own. */
     bool widened;                    /* The window has grown to GRPC_WINDOW_BYTES. */
@@ -357,7 +359,10 @@ size_t grpc_http_stream_weigh(const struct grpc_stream *stream);
 void grpc_stream_mark_authenticated(struct grpc_stream *stream);
 /* Finds the client's role from the headers, and marks the stream if it is authenticated. Returns false
  * and sets the problem if the call may not begin. `method` may be NULL. */
-bool grpc_stream_authenticate(struct grpc_stream *stream, const struct grpc_method *method, struct problem *out_problem);
+bool grpc_stream_authenticate(struct grpc_stream *stream, const struct grpc_method *method, uint32_t *out_wait_ms,
+                              struct problem *out_problem);
+/* Completes that check after the wait for a read index, which it demands by setting `*out_wait_ms` above 0. */
+bool grpc_stream_conclude_access(struct grpc_stream *stream, const struct problem *outcome, struct problem *out_problem);
 /* Checks the credentials of an open call again. Returns false with the problem if the call must end. */
 bool grpc_stream_reauthenticate(struct grpc_stream *stream, struct problem *out_problem);
 /* Verifies the client's certificate when the handshake is complete. Returns how long the connection is held back. */

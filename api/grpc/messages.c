@@ -264,6 +264,13 @@ void grpc_stream_receive(struct grpc_stream *stream, const char *bytes, size_t s
         grpc_http_stream_receive(stream, bytes, size);
         return;
     }
+    if (stream->access_ticket != 0 && stream->open) {
+        json_write_bytes(&stream->early, bytes, size);
+        if (!charge_try(&stream->incoming_charge, stream->early.size)) {
+            reject_message(stream, GRPC_INCOMING_NO_SPACE);
+        }
+        return;
+    }
     while (stream->open && size > 0) {
         if (!stream->call.method->streams && stream->has_message) {
             api_record_limit(stream->call.api, stream->anonymous ? LIMIT_ANONYMOUS_BYTES : LIMIT_NONE);
@@ -298,7 +305,7 @@ void grpc_stream_half_close(struct grpc_stream *stream) {
     if (stream->http != NULL) {
         grpc_http_stream_half_close(stream);
     }
-    if (!stream->open) {
+    if (!stream->open || stream->access_ticket != 0) {
         return;
     }
     if (!is_between_messages(&stream->incoming) || (!stream->call.method->streams && !stream->has_message)) {

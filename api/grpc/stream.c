@@ -38,6 +38,10 @@ struct grpc_stream *grpc_stream_create(struct grpc_connection *connection, int32
 static void cancel_method(struct grpc_stream *stream) {
     if (stream->open) {
         stream->open = false;
+        if (stream->access_ticket != 0) {
+            node_cancel(stream->call.api->node, stream->access_ticket);
+            json_writer_discard(&stream->early);
+        }
         throttle_leave(&stream->call.api->throttle, &stream->throttled);
         if (stream->call.method->cancel != NULL) {
             stream->call.method->cancel(&stream->call);
@@ -132,7 +136,7 @@ static void deny_call(struct grpc_stream *stream, const struct problem *problem)
 
 void grpc_stream_recheck_access(struct grpc_stream *stream) {
     struct problem problem;
-    if (!stream->open || grpc_stream_reauthenticate(stream, &problem)) {
+    if (!stream->open || stream->access_ticket != 0 || grpc_stream_reauthenticate(stream, &problem)) {
         return;
     }
     if (!stream->call.has_token && grpc_connection_close_if_lapsed(stream->connection)) {
@@ -207,6 +211,28 @@ static void begin_non_grpc(struct grpc_stream *stream, const struct grpc_method 
     }
 }
 
+static void on_users_current(void *context, const struct node_query_answer *response) {
+    struct grpc_stream *stream = context;
+    struct problem problem;
+    stream->access_ticket = 0;
+    charge_set(&stream->incoming_charge, 0);
+    if (grpc_stream_conclude_access(stream, &response->problem, &problem)) {
+        if (stream->call.method->begin != NULL) {
+            stream->call.method->begin(&stream->call);
+        }
+        grpc_stream_receive(stream, stream->early.data, stream->early.size);
+        if (stream->half_closed) {
+            grpc_stream_half_close(stream);
+        }
+    } else if (problem.code == response->problem.code) {
+        stream->call.unprocessed = true;
+        grpc_stream_fail(stream, GRPC_UNAVAILABLE, GRPC_CANNOT_SERVE);
+    } else {
+        deny_call(stream, &problem);
+    }
+    json_writer_discard(&stream->early);
+}
+
 void grpc_stream_begin(struct grpc_stream *stream, bool has_body) {
     const struct grpc_headers *headers = &stream->connection->headers;
     struct grpc_call *call = &stream->call;
@@ -224,7 +250,8 @@ void grpc_stream_begin(struct grpc_stream *stream, bool has_body) {
     call->begun_us = propose_latency_now_us();
     grpc_stream_count_start(stream, method);
     struct problem problem;
-    bool allowed = grpc_stream_authenticate(stream, method, &problem);
+    uint32_t wait_ms = 0;
+    bool allowed = grpc_stream_authenticate(stream, method, &wait_ms, &problem);
     if (!check_preconditions(stream, method)) {
         return;
     }
@@ -245,7 +272,9 @@ void grpc_stream_begin(struct grpc_stream *stream, bool has_body) {
         grpc_stream_await_message(stream);
     }
     stream->open = true;
-    if (method->begin != NULL) {
+    if (wait_ms > 0) {
+        stream->access_ticket = node_notify_when_current(call->api->node, wait_ms, on_users_current, stream);
+    } else if (method->begin != NULL) {
         method->begin(call);
     }
 }

@@ -4,6 +4,8 @@
 #include "api/http/connections.h"
 #include "api/http/http.h"
 #include "api/http/internal.h"
+#include "server/machine/etcd/reply.h"
+#include "server/machine/etcd/scope.h"
 
 #include <inttypes.h>
 #include <net/if.h>
@@ -34,6 +36,14 @@ static bool find_token(const struct head_value *authorization, bool plain, const
     *out_text = text;
     *out_size = size;
     return size > 0;
+}
+
+struct json_span access_find_token(const struct route *route, const struct head *head) {
+    struct json_span token;
+    bool plain = route->plain_token || head->token.count > 0;
+    return head->authorization.count == 1 && find_token(&head->authorization, plain, &token.data, &token.size)
+               ? token
+               : json_span_of("");
 }
 
 bool access_has_valid_token(const struct tokens *tokens, const struct head_value *authorization) {
@@ -132,19 +142,17 @@ bool access_check(const struct tokens *tokens, const struct certificate_identity
     if (tokens == NULL || route->role == TOKENS_NO_ROLE) {
         return true;
     }
-    const char *text;
-    size_t size;
     if (head->authorization.count == 0) {
         return check_prefixes(check_certificate(tokens, certificate, route->role, out_principal, out_problem), route,
                               out_principal, out_problem);
     }
-    bool plain = route->plain_token || head->token.count > 0;
-    if (head->authorization.count > 1 || !find_token(&head->authorization, plain, &text, &size)) {
+    const struct json_span token = access_find_token(route, head);
+    if (token.size == 0) {
         return problem_reject(
             out_problem, PROBLEM_UNAUTHORIZED,
             "the header Authorization must be given once, as: Bearer TOKEN; or Raft-Token once, as: TOKEN");
     }
-    out_principal->token_id = tokens_find(tokens, text, size);
+    out_principal->token_id = tokens_find(tokens, token.data, token.size);
     bool has_access = check_token(tokens, route->role, "the token is unknown", out_principal, out_problem);
     return check_prefixes(has_access, route, out_principal, out_problem);
 }
@@ -160,7 +168,7 @@ bool access_recheck(const struct tokens *tokens, const struct certificate_identi
 }
 
 bool access_check_route(const struct access_principal *principal, bool allows_limited, struct problem *out_problem) {
-    if (principal->prefixes == NULL || allows_limited) {
+    if (principal->prefixes == NULL || allows_limited || principal->is_user) {
         return true;
     }
     problem_set(out_problem, PROBLEM_FORBIDDEN, false, PREFIXES_DENIED "use this: it needs a role for all keys");
@@ -169,12 +177,18 @@ bool access_check_route(const struct access_principal *principal, bool allows_li
 }
 
 bool access_is_denied_by_prefix(const struct access_principal *principal, const struct problem *problem) {
-    return problem->code != PROBLEM_NONE && problem->cause.by_prefix && principal->prefixes != NULL;
+    return problem->code != PROBLEM_NONE && problem->cause.by_prefix && principal->prefixes != NULL && !principal->is_user;
 }
 
 struct problem access_restate_problem(const struct access_principal *principal, const struct problem *problem) {
+    enum { INVALID_ARGUMENT = 3, UNAUTHENTICATED = 16 };
     struct problem restated = *problem;
     restated.code = access_is_denied_by_prefix(principal, problem) ? PROBLEM_FORBIDDEN : problem->code;
+    const struct etcd_error *denial = problem->cause.by_prefix ? etcd_find_denial(problem->detail) : NULL;
+    if (denial != NULL) {
+        restated.code =
+            denial->code == INVALID_ARGUMENT || denial->code == UNAUTHENTICATED ? PROBLEM_UNAUTHORIZED : PROBLEM_FORBIDDEN;
+    }
     return restated;
 }
 

@@ -5,6 +5,7 @@
 
 #include "api/http/head.h"
 #include "api/http/route.h"
+#include "api/http/user_token.h"
 #include "server/access/audit.h"
 #include "server/common/problem.h"
 #include "server/access/certificate_identity.h"
@@ -12,6 +13,13 @@
 struct answer;
 struct api;
 struct request;
+
+/* The copy of etcd's users that has admitted a request (user_access.h). */
+enum access_basis {
+    ACCESS_LOCAL,
+    ACCESS_CONFIRMED,  /* It has reached a read index. */
+    ACCESS_UNCONFIRMED /* The wait for a read index has failed. */
+};
 
 /* The identity behind a token or certificate. */
 struct access_principal {
@@ -21,10 +29,21 @@ struct access_principal {
     bool certificate_rejected;       /* The client has a certificate and no token, and the certificate has no role. */
     uint64_t token_id;               /* See tokens_find; 0: the client has no valid token. */
     const struct prefixes *prefixes; /* The role applies only to these keys (api/permission); NULL: to all. */
+
+    bool is_user;   /* etcd's Auth applies. `prefixes` is then NULL or empty, and user_access_ranges has the keys. */
+    bool has_token; /* Set only without a token file. */
+    enum access_basis basis;
+    struct user_token token;
+    uint64_t created_revision; /* See struct user. */
 };
 
 static inline const char *access_role_name(const struct access_principal *principal) {
     return principal->missing ? "" : tokens_role_name(principal->role);
+}
+
+/* Returns the start of an error about the keys of a limited principal. A verb follows. */
+static inline const char *access_begin_denial(const struct access_principal *principal) {
+    return principal->is_user ? "the user may not " : PREFIXES_DENIED;
 }
 
 /* Returns true if the request may proceed. Otherwise sets `out_problem` to `unauthorized` (missing or unknown token) or
@@ -32,6 +51,9 @@ static inline const char *access_role_name(const struct access_principal *princi
  * which is NULL without TLS, only if the request has no token. Always fills in `out_principal`. */
 bool access_check(const struct tokens *tokens, const struct certificate_identity *certificate, const struct route *route,
                   const struct head *head, struct access_principal *out_principal, struct problem *out_problem);
+
+/* Returns the token of a request, or an empty span if its header fields are malformed. */
+struct json_span access_find_token(const struct route *route, const struct head *head);
 
 /* Returns true if the field has a token of the file, whatever its role. Such a request may name any Host, since a page of
  * another site has no token. A certificate is no such proof: the browser presents it for any page. */
@@ -62,7 +84,7 @@ bool access_is_denied_by_prefix(const struct access_principal *principal, const 
 static inline const char *access_find_denial(const struct problem *problem) {
     return problem->code == PROBLEM_FORBIDDEN && problem->cause.by_prefix ? problem->detail : NULL;
 }
-/* Returns the problem as the client gets it: `forbidden` if the state machine has rejected a request for its scope. */
+/* Returns the problem as the client gets it: `forbidden` or `unauthorized` if the state machine has denied the request. */
 struct problem access_restate_problem(const struct access_principal *principal, const struct problem *problem);
 
 /* Formats the peer address of a socket, or "unknown". */

@@ -21,8 +21,10 @@ struct api_options {
     uint16_t listen_port;
     const struct listener *listeners; /* Separate ports, which replace the one above. */
     size_t listener_count;
-    const char *initial_cluster; /* NAME=URL, separated by commas; may be NULL. */
-    bool allows_any_host;        /* Only browsers must send a known Host. */
+    const char *initial_cluster;  /* NAME=URL, separated by commas; may be NULL. */
+    bool has_users;               /* The state has etcd's users (user_access.h). */
+    bool certificates_name_users; /* --client-cert-auth */
+    bool allows_any_host;         /* Only browsers must send a known Host. */
     const char *advertise_url;
     const char *client_url;
     const char *const *allow_hosts;        /* --allow-host, NULL-terminated; may be NULL. */

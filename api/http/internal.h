@@ -89,6 +89,8 @@ struct api {
     size_t grpc_extra_connections;
 
     uint64_t tokens_generation; /* Version of the token file against which open requests were last checked. */
+    uint64_t users_version;     /* The same for etcd's users; 0: Auth is disabled. */
+    bool has_replayed;          /* The state has all entries that were known to be committed at the start. */
     uint64_t next_recheck_ms;
     struct log_limit certificate_log;
     struct limit_hits limit_hits[LIMIT_COUNT];

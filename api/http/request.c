@@ -8,6 +8,7 @@
 #include "api/http/parameters.h"
 #include "api/http/request_body.h"
 #include "api/http/extension_api.h"
+#include "api/http/user_access.h"
 #include "api/http/write_fields.h"
 
 #include "server/base/memory.h"
@@ -133,6 +134,13 @@ static void judge_cluster(struct request *request) {
     }
 }
 
+/* After any 401, a browser forgets the password of the proxy in front, and prompts for it again. */
+static void keep_browser_password(struct request *request) {
+    if (request->refused && request->problem.code == PROBLEM_UNAUTHORIZED && request->head.has_browser_password) {
+        request->problem.code = PROBLEM_FORBIDDEN;
+    }
+}
+
 static void judge_access(struct request *request) {
     const struct route *route = request->route;
     if (request->refused || route == NULL || request->connection->listener == LISTENER_METRICS) {
@@ -145,16 +153,67 @@ static void judge_access(struct request *request) {
         (route->role == TOKENS_PEER && !access_check_node(request, NULL, &request->problem))) {
         request->refused = true;
     }
-    /* After any 401, a browser forgets the password of the proxy in front, and prompts for it again. */
-    if (request->refused && request->problem.code == PROBLEM_UNAUTHORIZED && request->head.has_browser_password) {
-        request->problem.code = PROBLEM_FORBIDDEN;
-    }
+    keep_browser_password(request);
     if (request->who.certificate_rejected) {
         access_log_certificate(request->api, request->connection->descriptor, certified,
                                access_certificate_reason(certified));
     }
     if (request->who.missing) {
         auditing_count_missing_token(request);
+    }
+}
+
+struct user_request request_describe_user(struct request *request) {
+    const bool by_certificate =
+        user_access_needs_certificate(request->api) && request->who.token_id == 0 && !request->who.has_token;
+    return (struct user_request){request->api, request->route, by_certificate ? http_certified(request) : NULL,
+                                 &request->who};
+}
+
+static void on_users_current(void *context, const struct node_query_answer *response) {
+    struct request *request = context;
+    const struct user_request user = request_describe_user(request);
+    struct problem problem;
+    request->access_ticket = 0;
+    if (!user_access_conclude(&user, &response->problem, &problem)) {
+        request->refused = true;
+        request->problem = problem;
+        keep_browser_password(request);
+    }
+    if (request->stage == REQUEST_WAITING && !request->gone) {
+        request->stage = REQUEST_BODY;
+        request_handle(request);
+        if (request->stage != REQUEST_WAITING) {
+            http_resume(request);
+        }
+    }
+}
+
+/* The wait for a read index begins before the body arrives, so that a client without a login cannot keep a large one here.
+ */
+static void check_user(struct request *request) {
+    if (!request->api->options.has_users || request->route == NULL || request->route->role == TOKENS_PEER ||
+        request->refused) {
+        return;
+    }
+    const struct user_request user = request_describe_user(request);
+    const struct node_wait wait = request->parameters.wait;
+    const bool forwards = (request->route->parameters & PARAMETER_FORWARD) != 0 && wait.forward;
+    const uint32_t wait_ms = user_access_begin(&user, &request->head, forwards ? wait.timeout_ms : 0);
+    if (wait_ms > 0) {
+        request->access_ticket = node_notify_when_current(request->api->node, wait_ms, on_users_current, request);
+    }
+}
+
+void request_deny(struct request *request, const struct problem *problem) {
+    if (!request->who.is_user || request->who.basis == ACCESS_CONFIRMED) {
+        answer_problem(request, problem);
+    } else if (request->who.basis == ACCESS_UNCONFIRMED) {
+        answer_reject(request, PROBLEM_TIMEOUT, "the leader did not confirm the user's permissions in time");
+    } else {
+        request->access_ticket =
+            node_notify_when_current(request->api->node, USER_ACCESS_WAIT_MS, on_users_current, request);
+        request_wait(request, NULL, NULL);
     }
 }
 
@@ -299,6 +358,7 @@ void request_check_head(struct request *request, const char *method, bool comple
         answer_problem(request, &request->problem);
         return;
     }
+    check_user(request);
     request->body.drop = request->body.drop || request->refused;
     request->stage = REQUEST_BODY;
 }
@@ -323,6 +383,9 @@ bool request_data(struct request *request, const char *bytes, size_t size) {
     if (body->drop) {
         body->size += size;
         return true;
+    }
+    if (request->refused && request->who.is_user && body->size > API_DROPPED_BODY_MAX) {
+        return cut(request, request->problem.code, "");
     }
     const struct problem *overload = request_body_append(request, bytes, size);
     if (overload != NULL) { /* The body of a request that was rejected before is dropped, so this is the first reason. */
@@ -382,6 +445,10 @@ void request_handle(struct request *request) {
         answer_problem(request, &request->problem);
         return;
     }
+    if (request->access_ticket != 0) {
+        request_wait(request, NULL, NULL);
+        return;
+    }
     if (request->preflight) {
         answer_send(request, &(struct answer){.status = 204, .preflight = true});
         return;
@@ -414,6 +481,11 @@ static void forget_body(struct request *request) {
 static void cancel(struct request *request) {
     void (*undo)(struct request * request) = request->cancel;
     request->cancel = NULL;
+    if (request->access_ticket != 0) {
+        node_cancel(request->api->node, request->access_ticket);
+        request->access_ticket = 0;
+        refuse(request, PROBLEM_TIMEOUT, "the client has left");
+    }
     if (undo != NULL && request->stage == REQUEST_WAITING) {
         auditing_record_disconnect(request);
         request->api->http_metrics.abandoned++;

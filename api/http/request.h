@@ -19,6 +19,7 @@
 #include "server/machine/ignored_members.h"
 
 struct connection;
+struct user_request;
 
 enum request_stage {
     REQUEST_NONE,    /* Between requests. */
@@ -81,6 +82,7 @@ struct request {
     void *state;        /* The handler's own; freed by its callback or its cancel. */
     const void *format; /* The propose_format or query_format of a request that waits for the state machine. */
     uint64_t ticket;
+    uint64_t access_ticket;       /* The read index that the handler waits for (user_access.h); 0: none. */
     struct submission submission; /* Its write or read (api/submit). */
     size_t bad_offset;            /* The offset at which the body of a rejected command stops being JSON. */
 };
@@ -104,6 +106,8 @@ bool request_due(struct request *request);
 /* Frees what is kept from request to request. */
 void request_clear(struct request *request);
 
+struct user_request request_describe_user(struct request *request);
+
 /* -- For handlers -- */
 
 /* The answer will come later; `cancel` undoes what was started (called at most once, never after an answer). */
@@ -115,6 +119,9 @@ void request_wait_due(struct request *request, void (*due)(struct request *reque
 /* After an answer that is a stream (http_stream): it goes on until it ends by itself or its client is gone, when `cancel`
  * is called. `due` is called when the time of http_set_due has come; the handler sets the next. The state stays. */
 void request_stream(struct request *request, void (*cancel)(struct request *request), void (*due)(struct request *request));
+/* Responds to a GET whose keys are denied. For one of etcd's users, first waits for a read index, and runs the handler
+ * again. */
+void request_deny(struct request *request, const struct problem *problem);
 /* Closes the connection without an answer, so that clients with several nodes ask another one. /metrics counts it as 503.
  */
 void request_close(struct request *request);

@@ -3,16 +3,23 @@
 #include "api/http/answer.h"
 #include "api/http/connections.h"
 #include "api/http/http.h"
+#include "api/http/user_access.h"
 
 void revocation_check(struct request *request) {
     bool arriving = request->stage == REQUEST_BODY && !request->refused;
     bool in_line = request->stage == REQUEST_WAITING && request->throttled.state == THROTTLE_WAITING;
-    if (request->gone || request->route == NULL || (!arriving && !in_line && request->revoke == NULL)) {
+    if (request->gone || request->stage < REQUEST_BODY || request->route == NULL || request->access_ticket != 0) {
         return;
     }
     struct problem problem;
-    const struct certificate_identity *certificate = request->who.token_id == 0 ? http_certified(request) : NULL;
-    if (access_recheck(request->api->options.tokens, certificate, request->route->role, &request->who, &problem) &&
+    const struct user_request user = request_describe_user(request);
+    const bool is_user_allowed = user_access_recheck(&user, &problem); /* A short read needs the new principal too. */
+    if (!arriving && !in_line && request->revoke == NULL) {
+        return;
+    }
+    const struct certificate_identity *certificate = user.certificate;
+    if (is_user_allowed &&
+        access_recheck(request->api->options.tokens, certificate, request->route->role, &request->who, &problem) &&
         access_check_route(&request->who, request->route->allows_limited, &problem) &&
         (request->recheck == NULL || request->recheck(request, &problem))) {
         return;

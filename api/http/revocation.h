@@ -1,4 +1,5 @@
-/* Applies a changed token file, or the expiry of a certificate, to the HTTP/1 requests that are open.
+/* Applies a change of the token file or of etcd's users, or the expiry of a certificate, to the HTTP/1 requests that are
+ * open.
  *
  * A request whose body is still arriving, or that waits in line, is rejected. One that can last long, such as a watch or a
  * download, has set `revoke` and is ended. Any other has begun while its credentials were valid, and completes within its

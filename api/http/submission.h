@@ -26,9 +26,11 @@ struct submission {
     node_propose_done on_applied;
     node_query_done on_read;
     void *context;
-    size_t count; /* The number of commands; 0 for a read. */
+    struct machine_keys keys; /* Those of struct api_read, if `has_keys` is set. */
+    size_t count;             /* The number of commands; 0 for a read. */
     enum submission_metrics metrics;
     enum node_consistency consistency;
+    bool has_keys;
     bool has_fallback; /* The owner reads instead if the disk is full, so that outcome is not counted. */
 };
 

@@ -204,8 +204,8 @@ static void read_keys(struct request *request, const struct kv_dialect *dialect,
     static const struct query_format list_format = {.describe = describe_list, .respond = respond_with_list};
     bool reads_state = request->api->options.key_source != NULL && !query_waits(request);
     const struct query_format *format = call->prefix ? &list_format : reads_state ? &state_format : &key_format;
-    if (format->reads_state && request->who.prefixes == NULL) { /* Only the check of prefixes would use the query. */
-        query_run(request, NULL, (struct json_span){0}, format);
+    if (format->reads_state) {
+        query_run(request, NULL, kv_call_key(&request->target), format);
         return;
     }
     struct json_writer writer = {0};

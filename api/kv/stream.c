@@ -148,7 +148,7 @@ void kv_stream_begin(struct request *request, const struct kv_dialect *dialect, 
         .extent = call->prefix ? MACHINE_PREFIX : MACHINE_KEY, .key = key.data, .key_size = key.size};
     struct problem problem;
     if (!permission_hold_keys(request, &keys, &problem)) {
-        answer_problem(request, &problem);
+        request_deny(request, &problem);
         return;
     }
     char last_key[PAIR_KEY_SIZE_MAX];

@@ -14,13 +14,21 @@ struct derived_key {
     char text[sizeof ORIGIN_OWNER_LABEL + (size_t)2 * DIGEST_BYTES];
 };
 
+/* That includes `root`, because a lagging node may not know yet that Auth is enabled, and admit any client. */
+static bool is_owner(const struct access_principal *principal) {
+    return principal->prefixes != NULL || principal->is_user;
+}
+
 /* Returns ORIGIN_OWNER_LABEL and a digest of the principal's name, of its prefixes if `with_prefixes` is set, and of
  * `suffix`. The secret is no part of it, so a token can be rotated between a request and its retry. */
 static struct derived_key derive_key(const struct access_principal *principal, bool with_prefixes,
                                      struct json_span suffix) {
     struct json_writer input = {0};
     json_write_bytes(&input, principal->name, strlen(principal->name) + 1);
-    if (with_prefixes) {
+    if (principal->is_user) { /* A session ends with the password: a lagging node may still accept an older token. */
+        json_write_uint64(&input,
+                          with_prefixes && principal->has_token ? principal->token.revision : principal->created_revision);
+    } else if (with_prefixes) {
         struct prefixes *sorted = prefixes_copy_sorted(principal->prefixes);
         token_prefixes_write(sorted, &input);
         prefixes_destroy(sorted);
@@ -49,7 +57,7 @@ struct buffer *ownership_build_origin(const struct request *request, struct buff
                                       struct origin *out_origin) {
     const struct access_principal *principal = &request->who;
     const struct head_value *given = &request->head.idempotency_key;
-    if (principal->prefixes == NULL || (given->count == 0 && request->parameters.session == 0)) {
+    if (!is_owner(principal) || (given->count == 0 && request->parameters.session == 0)) {
         return once_origin(request, body, io_command, out_origin);
     }
     /* An idempotency key returns a result only for the same command, which was just checked. So it survives new prefixes,
@@ -68,7 +76,7 @@ struct buffer *ownership_build_session_change(const struct request *request, uin
     struct buffer *buffer = NULL;
     *out_command = (struct json_span){0};
     *out_origin = origin_plain();
-    if (request->who.prefixes != NULL) {
+    if (is_owner(&request->who)) {
         struct derived_key key = derive_owner(&request->who);
         struct json_span empty = {"", 0};
         buffer = origin_with_key(key.text, strlen(key.text), &empty, out_origin);
@@ -79,7 +87,7 @@ struct buffer *ownership_build_session_change(const struct request *request, uin
 }
 
 uint64_t ownership_find_owner(const struct access_principal *principal) {
-    if (principal->prefixes == NULL) {
+    if (!is_owner(principal)) {
         return 0;
     }
     struct derived_key key = derive_owner(principal);

@@ -1,5 +1,6 @@
 /* Keeps the stored results of a limited token apart from those of all other clients. Such a token has idempotency keys and
- * sessions of its own, so it can neither read another client's result nor block its retry. */
+ * sessions of its own, so it can neither read another client's result nor block its retry. The same holds for
+ * each of etcd's users. */
 #ifndef RAFTD_API_OWNERSHIP_H
 #define RAFTD_API_OWNERSHIP_H
 

@@ -1,7 +1,9 @@
 #include "api/permission/permission.h"
 
+#include "api/http/user_access.h"
 #include "api/permission/key_text.h"
 #include "server/base/memory.h"
+#include "server/machine/etcd/scope.h"
 #include "server/machine/traits.h"
 #include "server/machine/operation.h"
 
@@ -10,7 +12,8 @@
 
 /* -- The decision -- */
 
-static void describe_denial(const struct machine_keys *keys, struct problem *out_problem) {
+static void describe_denial(const struct access_principal *principal, const struct machine_keys *keys,
+                            struct problem *out_problem) {
     char key[KEY_TEXT_QUOTED_SIZE];
     char end[KEY_TEXT_QUOTED_SIZE];
     key_text_quote((struct json_span){keys->key, keys->key_size}, key);
@@ -22,17 +25,19 @@ static void describe_denial(const struct machine_keys *keys, struct problem *out
                        : keys->extent == MACHINE_PREFIX ? "all keys with the prefix "
                        : keys->extent == MACHINE_RANGE  ? "all keys from "
                                                         : "the keys of ";
-    problem_set(out_problem, PROBLEM_FORBIDDEN, false, PREFIXES_DENIED "%s %s%s%s%s", keys->written ? "write" : "read",
-                noun, is_all ? "" : key, is_bounded ? " to " : "", is_bounded ? end : "");
+    problem_set(out_problem, PROBLEM_FORBIDDEN, false, "%s%s %s%s%s%s", access_begin_denial(principal),
+                keys->written ? "write" : "read", noun, is_all ? "" : key, is_bounded ? " to " : "", is_bounded ? end : "");
     out_problem->cause.by_prefix = true;
 }
 
-bool permission_check_keys(const struct access_principal *principal, const struct machine_keys *keys,
+bool permission_check_keys(const struct api *api, const struct access_principal *principal, const struct machine_keys *keys,
                            struct problem *out_problem) {
-    if (principal->prefixes == NULL || prefixes_cover(principal->prefixes, keys)) {
+    if (principal->prefixes == NULL || prefixes_cover(user_access_ranges(api, principal), keys)) {
         return true;
     }
-    describe_denial(keys, out_problem);
+    if (user_access_check_login(principal, out_problem)) {
+        describe_denial(principal, keys, out_problem);
+    }
     return false;
 }
 
@@ -53,7 +58,8 @@ struct check {
 static void check_reported_keys(void *context, const struct machine_keys *keys) {
     struct check *check = context;
     bool deferred = keys->extent == MACHINE_GROUP && can_confine(check->api);
-    check->denied = check->denied || (!deferred && !permission_check_keys(check->principal, keys, check->problem));
+    check->denied =
+        check->denied || (!deferred && !permission_check_keys(check->api, check->principal, keys, check->problem));
 }
 
 /* Returns true, with the state machine's own error, if a built-in state machine rejects the query. It runs on an empty
@@ -109,11 +115,18 @@ static bool needs_scope(const struct api *api, struct json_span request, bool is
 
 bool permission_confine(const struct api *api, const struct access_principal *principal, struct buffer **io_body,
                         struct json_span *io_requests, size_t count, bool are_queries, struct problem *out_problem) {
-    if (principal->prefixes == NULL || !can_confine(api)) {
+    if (are_queries && api->options.has_users && etcd_has_caller(io_requests[0])) {
+        return problem_reject(out_problem, PROBLEM_INVALID_COMMAND, ETCD_REQUEST_USAGE);
+    }
+    if (!principal->is_user && (principal->prefixes == NULL || !can_confine(api))) {
         return true;
     }
+    if (!user_access_check_login(principal, out_problem)) {
+        return false;
+    }
+    const struct etcd_caller caller = {.user = json_span_of(principal->name), .revision = principal->token.revision};
     size_t first = 0;
-    while (first < count && !needs_scope(api, io_requests[first], are_queries)) {
+    while (first < count && !principal->is_user && !needs_scope(api, io_requests[first], are_queries)) {
         first++;
     }
     if (first == count) {
@@ -123,7 +136,9 @@ bool permission_confine(const struct api *api, const struct access_principal *pr
     size_t added = 0;
     for (size_t i = 0; i < count && added <= api->options.limits.ndjson_bytes_max; i++) {
         size_t begin = writer.size;
-        if (i == first || (i > first && needs_scope(api, io_requests[i], are_queries))) {
+        if (principal->is_user) {
+            etcd_write_with_caller(io_requests[i], &caller, &writer);
+        } else if (i == first || (i > first && needs_scope(api, io_requests[i], are_queries))) {
             machine_traits_of(api->options.machine)->write_with_scope(io_requests[i], principal->prefixes, &writer);
         } else {
             json_write_bytes(&writer, io_requests[i].data, io_requests[i].size);
@@ -133,9 +148,8 @@ bool permission_confine(const struct api *api, const struct access_principal *pr
     }
     if (added > api->options.limits.ndjson_bytes_max) {
         json_writer_discard(&writer);
-        return problem_reject(
-            out_problem, PROBLEM_TOO_LARGE,
-            "each command with a lease carries the token's prefixes, which makes this batch too large; split it");
+        return problem_reject(out_problem, PROBLEM_TOO_LARGE, "each command %s, which makes this batch too large; split it",
+                              principal->is_user ? "carries the user's name" : "with a lease carries the token's prefixes");
     }
     size_t size;
     char *text = json_writer_take(&writer, &size);
@@ -157,6 +171,10 @@ struct held {
     char bytes[];
 };
 
+static bool may_lose_access(const struct request *request) {
+    return request->api->options.tokens != NULL || request->api->options.has_users;
+}
+
 static struct held *hold_bytes(struct request *request, struct json_span first, struct json_span second) {
     struct held *held = memory_zalloc(sizeof *held + first.size + second.size);
     held->prefixes = request->who.prefixes;
@@ -169,11 +187,11 @@ static struct held *hold_bytes(struct request *request, struct json_span first, 
 
 static bool recheck_keys(const struct request *request, struct problem *out_problem) {
     const struct held *held = request->held;
-    return permission_check_keys(&request->who, &held->keys, out_problem);
+    return permission_check_keys(request->api, &request->who, &held->keys, out_problem);
 }
 
 bool permission_hold_keys(struct request *request, const struct machine_keys *keys, struct problem *out_problem) {
-    if (request->api->options.tokens != NULL) {
+    if (may_lose_access(request)) {
         struct held *held = hold_bytes(request, (struct json_span){keys->key, keys->key_size},
                                        (struct json_span){keys->end, keys->end_size});
         held->keys = *keys;
@@ -181,7 +199,7 @@ bool permission_hold_keys(struct request *request, const struct machine_keys *ke
         held->keys.end = held->bytes + keys->key_size;
         request->recheck = recheck_keys;
     }
-    return permission_check_keys(&request->who, keys, out_problem);
+    return permission_check_keys(request->api, &request->who, keys, out_problem);
 }
 
 static bool recheck_query(const struct request *request, struct problem *out_problem) {
@@ -195,7 +213,7 @@ static bool recheck_query(const struct request *request, struct problem *out_pro
 }
 
 bool permission_hold_query(struct request *request, struct json_span query, struct problem *out_problem) {
-    if (request->api->options.tokens != NULL) {
+    if (may_lose_access(request)) {
         struct held *held = hold_bytes(request, query, (struct json_span){0});
         held->query = (struct json_span){held->bytes, query.size};
         request->recheck = recheck_query;

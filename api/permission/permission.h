@@ -7,7 +7,7 @@
 #include "api/http/request.h"
 
 /* Returns true if the principal may access these keys. Otherwise sets `out_problem` to `forbidden`, and names the keys. */
-bool permission_check_keys(const struct access_principal *principal, const struct machine_keys *keys,
+bool permission_check_keys(const struct api *api, const struct access_principal *principal, const struct machine_keys *keys,
                            struct problem *out_problem);
 
 /* Checks the keys that the state machine reports for a command or query, and the role write for a command. Before the
@@ -16,7 +16,8 @@ bool permission_check_keys(const struct access_principal *principal, const struc
 bool permission_check_request(const struct api *api, const struct access_principal *principal, struct json_span request,
                               bool is_query, struct problem *out_problem);
 
-/* Adds the principal's prefixes to those of the requests that use a lease of `etcd`. Only the state knows the keys of a
+/* Adds one of etcd's users to each request, for the state machine to check, and rejects a query that names one itself.
+ * Adds a token's prefixes to those of the requests that use a lease of `etcd`. Only the state knows the keys of a
  * lease, so the state machine checks them when it runs the request. If any request changes, replaces the caller's
  * reference in `io_body`, and all spans. Returns false if the requests would become too large. */
 bool permission_confine(const struct api *api, const struct access_principal *principal, struct buffer **io_body,
@@ -26,7 +27,7 @@ bool permission_confine(const struct api *api, const struct access_principal *pr
  * that knows the others could use it to guess a short value. */
 void permission_hide_hashes(const struct access_principal *principal, char *json, size_t size);
 
-/* -- Requests that stay open. They are checked again whenever the token file changes, and end through their `revoke`. -- */
+/* -- Requests that stay open. They are checked again whenever permissions change, and end through their `revoke`. -- */
 
 /* Like permission_check_keys, for a stream of these keys. Copies them. */
 bool permission_hold_keys(struct request *request, const struct machine_keys *keys, struct problem *out_problem);

@@ -2,6 +2,7 @@
 
 #include "api/http/connections.h"
 #include "api/permission/key_text.h"
+#include "api/permission/secrets.h"
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
 #include "server/machine/traits.h"
@@ -69,6 +70,11 @@ static void add_keys(void *context, const struct machine_keys *keys) {
 
 static void audit_command(const struct record *record, struct json_span command, const struct message_outcome *outcome) {
     const struct api_options *options = &record->api->options;
+    const bool is_auth = secrets_is_auth_command(record->api, command);
+    if (!is_auth && !options->audit_writes) {
+        return;
+    }
+    struct json_writer scratch = {0};
     bool is_applied = outcome->problem.code == PROBLEM_NONE;
     const struct machine_traits *traits = machine_traits_of(options->machine);
     struct machine_outcome effect = {.name = is_applied ? NULL : "unknown"};
@@ -76,25 +82,29 @@ static void audit_command(const struct record *record, struct json_span command,
         json_type(outcome->result) == JSON_OBJECT) {
         effect = traits->read_outcome(command, outcome->result);
     }
-    struct listing listing = {.audit = options->audit,
-                              .line = {.request = record->request,
-                                       .who = record->principal.name,
-                                       .role = access_role_name(&record->principal),
-                                       .address = record->address,
-                                       .index = is_applied ? outcome->id.index : 0,
-                                       .outcome = effect.name,
-                                       .error = effect.error}};
+    struct listing listing = {
+        .audit = options->audit,
+        .line = {.request = record->request,
+                 .who = record->principal.name,
+                 .role = access_role_name(&record->principal),
+                 .address = record->address,
+                 .index = is_applied ? outcome->id.index : 0,
+                 .outcome = effect.name,
+                 .error = effect.error,
+                 .change = is_auth ? secrets_hide(record->api, command, &scratch) : (struct json_span){0}}};
     const struct machine_keys_output output = {.add = add_keys, .context = &listing};
     if (options->machine->keys != NULL) {
         node_await_machine(record->api->node);
     }
-    bool known = options->machine->keys != NULL && options->machine->keys(command.data, command.size, false, output);
+    bool known =
+        !is_auth && options->machine->keys != NULL && options->machine->keys(command.data, command.size, false, output);
     if (effect.lease != 0) {
         traits->report_lease(effect.lease, true, output);
     }
     if (!known || listing.keys.size > 0) {
         write_line(&listing);
     }
+    json_writer_discard(&scratch);
 }
 
 static void on_outcomes(void *context, const struct json_span *commands, const struct message_outcome *outcomes,
@@ -117,7 +127,15 @@ struct write_source write_source_of(const struct request *request) {
                                  request->other_api != NULL ? "/v3" : "", request->route->path};
 }
 
-struct node_observer write_audit_observe(struct api *api, const struct write_source *source) {
+struct node_observer write_audit_observe(struct api *api, const struct write_source *source,
+                                         const struct node_proposal *proposal) {
+    bool is_audited = api->options.audit_writes;
+    for (size_t i = 0; i < proposal->count && !is_audited; i++) {
+        is_audited = secrets_is_auth_command(api, proposal->commands[i]);
+    }
+    if (!is_audited) {
+        return (struct node_observer){0};
+    }
     struct record *record = memory_alloc(sizeof *record);
     *record = (struct record){.api = api, .principal = *source->principal};
     (void)snprintf(record->request, sizeof record->request, "%s %s%s", source->method, source->root, source->path);

@@ -1,9 +1,27 @@
 #include "api/routes/handlers.h"
 
 #include "api/http/answer.h"
+#include "api/http/user_access.h"
+#include "api/permission/secrets.h"
+
+/* An entry that this node has not applied may follow one that ends the client's access. */
+static raft_index find_last_visible(const struct request *request, const struct node_log_answer *answer) {
+    struct node_brief brief;
+    node_brief(request->api->node, &brief);
+    const bool lags = request->who.basis == ACCESS_UNCONFIRMED && answer->commit_index > brief.applied_index;
+    return lags || (request->api->options.has_users && users_are_used(user_access_users(request->api)))
+               ? brief.applied_index
+               : UINT64_MAX;
+}
 
 static void done(void *context, const struct node_log_answer *answer) {
     struct request *request = context;
+    const struct user_request user = request_describe_user(request);
+    struct problem denial;
+    if (!user_access_recheck(&user, &denial)) {
+        answer_problem(request, &denial);
+        return;
+    }
     if (answer->problem.code == PROBLEM_COMPACTED) {
         answer_problem_with(request, &answer->problem, "first_index", answer->first_index);
         return;
@@ -18,8 +36,18 @@ static void done(void *context, const struct node_log_answer *answer) {
     json_write_member_uint64(&writer, "last_index", answer->last_index);
     json_write_member_uint64(&writer, "commit_index", answer->commit_index);
     json_write_member_array_begin(&writer, "entries");
-    for (size_t i = 0; i < answer->count; i++) {
-        message_entry_write(&answer->entries[i], &writer);
+    const raft_index last = find_last_visible(request, answer);
+    for (size_t i = 0; i < answer->count && answer->entries[i].id.index <= last; i++) {
+        struct raft_entry entry = answer->entries[i];
+        struct json_writer scratch = {0};
+        if (entry.type == RAFT_COMMAND) {
+            const struct json_span command =
+                secrets_hide(request->api, (struct json_span){entry.data, entry.size}, &scratch);
+            entry.data = command.data;
+            entry.size = (uint32_t)command.size;
+        }
+        message_entry_write(&entry, &writer);
+        json_writer_discard(&scratch);
     }
     json_write_array_end(&writer);
     json_write_object_end(&writer);

@@ -177,6 +177,7 @@ static void answer_lines(struct request *request, const struct batch *batch, con
     json_writer_reserve(&writer, room ? size : size_of_lines(request, batch));
     raft_index highest = 0;
     size_t failed = 0;
+    bool is_denied = false;
     enum problem_code failure = PROBLEM_NONE;
     for (size_t i = 0; i < batch->count; i++) {
         enum problem_code code = batch->verdicts[i].code;
@@ -188,6 +189,10 @@ static void answer_lines(struct request *request, const struct batch *batch, con
             struct message_outcome outcome = *outcomes++;
             if (outcome.problem.code != PROBLEM_NONE) {
                 outcome.problem = access_restate_problem(&request->who, &outcome.problem);
+            }
+            if (request->who.is_user && !is_denied && access_find_denial(&outcome.problem) != NULL) {
+                auditing_record_revocation(request, &outcome.problem);
+                is_denied = true;
             }
             api_record_limit_of_problem(request->api, &outcome.problem);
             api_record_limit_of_result(request->api, &outcome);

@@ -158,8 +158,9 @@ static struct node_query make_query(const struct request *request, struct buffer
 static void start_query(struct request *request, struct buffer *body, struct json_span query) {
     struct problem problem;
     const struct query_format *format = request->format;
-    const struct api_read read = {.query = make_query(request, body, query),
-                                  .reads_state = format->reads_state,
+    const struct machine_keys key = {.extent = MACHINE_KEY, .key = query.data, .key_size = query.size};
+    const struct api_read read = {.query = make_query(request, body, format->reads_state ? (struct json_span){0} : query),
+                                  .keys = format->reads_state ? &key : NULL,
                                   .metrics = request_is_probe(request) ? SUBMISSION_PROBE : SUBMISSION_COUNTED,
                                   .done = on_query_done,
                                   .context = request};
@@ -306,7 +307,7 @@ static void begin_wait(struct request *request, struct buffer *body, struct json
     struct problem problem;
     if (!permission_hold_query(request, query, &problem)) {
         buffer_release(body);
-        answer_problem(request, &problem);
+        request_deny(request, &problem);
         return;
     }
     if (!http_reserve_stream(request->api->http)) {

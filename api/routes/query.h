@@ -30,8 +30,8 @@ struct query_format {
     /* If the version is `missing`, `result` may have no bytes. */
     void (*respond)(struct request *request, const struct node_query_result *result);
     bool uses_hash; /* The functions read the hash of the result. Otherwise it may be zero. */
-    /* The functions read node_machine_state, and the result has no bytes. The query only serves to check prefixes,
-     * and may be absent for a client without any. Not for a request that waits. */
+    /* The functions read node_machine_state, and the result has no bytes. There is no body, and the query is the one key
+     * that they read. Not for a request that waits. */
     bool reads_state;
 };
 

@@ -131,7 +131,7 @@ void query_watch_handle(struct request *request) {
     if (permission_hold_query(request, read.query.query, &problem)) {
         stream = event_stream_begin(request, node_watch_query_resume);
     } else {
-        answer_problem(request, &problem);
+        request_deny(request, &problem);
     }
     if (stream == NULL) {
         buffer_release(read.query.body);

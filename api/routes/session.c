@@ -1,6 +1,7 @@
 #include "api/routes/handlers.h"
 
 #include "api/http/answer.h"
+#include "api/http/user_access.h"
 #include "api/permission/ownership.h"
 #include "api/routes/redirect.h"
 #include "api/submit/submit.h"
@@ -58,10 +59,14 @@ void session_handle_close(struct request *request) {
 
 static void was_read(void *context, const struct node_query_answer *answer) {
     struct request *request = context;
+    struct problem problem;
+    if (!user_access_check_login(&request->who, &problem)) {
+        answer_problem(request, &problem);
+        return;
+    }
     if (answer->problem.code == PROBLEM_SESSION_EXPIRED && request->who.prefixes != NULL) {
-        struct problem problem;
-        problem_set(&problem, PROBLEM_FORBIDDEN, false,
-                    PREFIXES_DENIED "read this session: it belongs to another client, or has expired");
+        problem_set(&problem, PROBLEM_FORBIDDEN, false, "%sread this session: it belongs to another client, or has expired",
+                    access_begin_denial(&request->who));
         problem.cause.by_prefix = true;
         answer_problem(request, &problem);
         return;

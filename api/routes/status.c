@@ -257,7 +257,7 @@ static void write_accepts(const struct request *request, struct json_writer *wri
     json_write_member_uint64(writer, "txn_operations",
                              options->limits.txn_operations_max > 0 ? options->limits.txn_operations_max
                                                                     : MACHINE_TXN_OPERATIONS_DEFAULT);
-    if (prefixes != NULL || request->who.role == TOKENS_READ) {
+    if (!request->who.is_user && (prefixes != NULL || request->who.role == TOKENS_READ)) { /* A user has ranges. */
         json_write_member_array_begin(writer, "writable_prefixes");
         for (size_t i = 0; prefixes != NULL && i < prefixes->count; i++) {
             if (prefixes->list[i].writable) {

@@ -1,5 +1,6 @@
 #include "api/routes/handlers.h"
 
+#include "api/permission/secrets.h"
 #include "api/routes/event_stream.h"
 
 #include <inttypes.h>
@@ -18,7 +19,10 @@ static bool on_command(void *context, const struct raft_entry *entry) {
     json_write_member_uint64(out, "index", entry->id.index);
     json_write_member_uint64(out, "term", entry->id.term);
     json_write_name(out, "command");
-    json_write_value_one_line(out, (struct json_span){entry->data, entry->size});
+    struct json_writer scratch = {0};
+    json_write_value_one_line(out,
+                              secrets_hide(stream->request->api, (struct json_span){entry->data, entry->size}, &scratch));
+    json_writer_discard(&scratch);
     struct origin origin = origin_of_entry(entry);
     origin_write_members(&origin, out);
     json_write_object_end(out);

@@ -2,7 +2,9 @@
 
 #include "api/permission/ownership.h"
 #include "api/permission/permission.h"
+#include "api/permission/secrets.h"
 #include "server/base/memory.h"
+#include "server/machine/etcd/request.h"
 #include "server/machine/registry.h"
 #include "server/node/retries.h"
 
@@ -85,7 +87,14 @@ bool api_postpone_read(struct submission *submission, size_t bytes) {
 static void on_read(void *context, const struct node_query_answer *response) {
     struct submission *submission = context;
     struct http_metrics *metrics = &submission->api->http_metrics;
+    struct node_query_answer denial;
     end_submission(submission);
+    if (submission->has_keys && submission->principal->is_user && response->problem.code == PROBLEM_NONE) {
+        denial = *response;
+        response = permission_check_keys(submission->api, submission->principal, &submission->keys, &denial.problem)
+                       ? response
+                       : &denial;
+    }
     if (submission->metrics != SUBMISSION_UNCOUNTED) {
         metrics->queries[http_metrics_outcome(&response->problem, false)]++;
     }
@@ -148,8 +157,8 @@ static void start_write(struct submission *submission, const struct api_write *w
         submission->ticket = node_propose(api->node, &proposal, submission->wait, write->done, write->context);
         return;
     }
-    if (api->options.audit_writes) {
-        proposal.observer = write_audit_observe(api, &write->source);
+    if (api->options.audit != NULL) {
+        proposal.observer = write_audit_observe(api, &write->source, &proposal);
     }
     submission->ticket = node_propose(api->node, &proposal, submission->wait, on_applied, submission);
     if (write->request != NULL && write->request->parameters.trace) {
@@ -267,14 +276,23 @@ static bool adopt_state(struct submission *submission, struct api_write write, s
 static bool check_permission(const struct submission *submission, struct json_span command, bool is_query,
                              struct problem *out_problem) {
     const struct access_principal *principal = submission->principal;
-    return principal->prefixes != NULL
+    return principal->prefixes != NULL && !principal->is_user /* The state machine checks a user. */
                ? permission_check_request(submission->api, principal, command, is_query, out_problem)
                : is_query || access_check_role(submission->api->options.tokens, principal, TOKENS_WRITE, out_problem);
 }
 
+/* etcd's users need a port that peers do not share, and cannot stand beside a token file. */
+static bool validate_command(const struct api *api, struct json_span command, bool *out_may_ignore,
+                             struct problem *out_problem) {
+    const bool rejects_users = api->options.has_users && (api->options.tokens != NULL || api->options.listener_count == 0);
+    return rejects_users && secrets_is_auth_command(api, command)
+               ? problem_reject(out_problem, PROBLEM_INVALID_COMMAND, ETCD_REQUEST_USAGE)
+               : node_check(api->node, command, out_may_ignore, out_problem);
+}
+
 bool api_check_command(const struct submission *submission, struct json_span command, bool *out_may_ignore,
                        struct problem *out_problem) {
-    return node_check(submission->api->node, command, out_may_ignore, out_problem) &&
+    return validate_command(submission->api, command, out_may_ignore, out_problem) &&
            check_permission(submission, command, false, out_problem);
 }
 
@@ -358,7 +376,7 @@ bool api_propose(struct submission *submission, struct api_write write, struct p
     bool may_ignore = true;
     bool is_valid =
         write.rejection == NULL &&
-        (write.checked != API_UNCHECKED || node_check(submission->api->node, write.commands[0], &may_ignore, out_problem));
+        (write.checked != API_UNCHECKED || validate_command(submission->api, write.commands[0], &may_ignore, out_problem));
     if (may_ignore && write.ignored != NULL) {
         machine_list_ignored(submission->api->options.machine, write.commands[0], false, write.ignored);
     }
@@ -389,7 +407,9 @@ static bool admit_read(const struct submission *submission, struct api_read *rea
     const struct access_principal *principal = submission->principal;
     struct node_query *query = &read->query;
     if (query->body == NULL) {
-        return read->keys == NULL || permission_check_keys(principal, read->keys, out_problem);
+        /* on_read checks a user, by the state that is read. */
+        return read->keys == NULL || principal->is_user ||
+               permission_check_keys(submission->api, principal, read->keys, out_problem);
     }
     if (query->query.size == 0) {
         query->query = (struct json_span){query->body->data, query->body->size};
@@ -404,15 +424,14 @@ bool api_read(struct submission *submission, struct api_read read, struct proble
     submission->count = 0;
     submission->metrics = read.metrics;
     submission->consistency = read.query.consistency;
+    submission->has_keys = read.keys != NULL;
+    if (read.keys != NULL) {
+        submission->keys = *read.keys;
+    }
     read.query.wait = submission->wait;
     if (!admit_read(submission, &read, out_problem)) {
         buffer_release(read.query.body);
         return false;
-    }
-    if (read.reads_state) {
-        buffer_release(read.query.body);
-        read.query.body = NULL;
-        read.query.query = (struct json_span){0};
     }
     if (read.adopts && needs_adoption(submission)) {
         return adopt_state(submission, (struct api_write){0}, read, out_problem);

@@ -39,8 +39,7 @@ struct api_write {
 struct api_read {
     /* Without a body, `done` reads the state itself. Without a span, the body is the query. `wait` is the submission's. */
     struct node_query query;
-    const struct machine_keys *keys; /* The keys that are read without a query; may be NULL. */
-    bool reads_state;                /* The query serves only to check permissions, and `done` reads the state itself. */
+    const struct machine_keys *keys; /* Read without a query; may be NULL. Their bytes must outlive the read. */
     bool adopts;                     /* As in struct api_write. A state that was never written needs no adoption. */
     enum submission_metrics metrics;
     node_query_done done;

@@ -252,6 +252,9 @@ void audit_write(struct audit *audit, const struct audit_write *write) {
     if (write->error.size > 0) {
         json_write_member_value(line, "error", write->error);
     }
+    if (write->change.size > 0) {
+        json_write_member_value(line, "change", write->change);
+    }
     if (write->keys.size > 0) {
         json_write_member_value(line, "keys", write->keys);
     }

@@ -59,10 +59,11 @@ struct audit_write {
     const char *who;
     const char *role;
     const char *address;
-    uint64_t index;         /* 0: the command is not known to be applied. */
-    const char *outcome;    /* NULL: the result does not show it. */
-    struct json_span error; /* A JSON string; may be empty. */
-    struct json_span keys;  /* A JSON array; empty if the state machine does not report them. */
+    uint64_t index;          /* 0: the command is not known to be applied. */
+    const char *outcome;     /* NULL: the result does not show it. */
+    struct json_span error;  /* A JSON string; may be empty. */
+    struct json_span change; /* A command that changes etcd's users, without its secret; may be empty. */
+    struct json_span keys;   /* A JSON array; empty if the state machine does not report them. */
 };
 
 /* "-" is standard output. NULL: it cannot be opened, `out_message` says why. */

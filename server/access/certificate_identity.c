@@ -83,16 +83,20 @@ static void read_sans(struct certificate_identity *identity, gnutls_x509_crt_t c
 
 /* -- Matching, by etcd's rules -- */
 
-bool certificate_has_common_name(gnutls_x509_crt_t certificate, const char *name) {
+static size_t read_last_common_name(gnutls_x509_crt_t certificate, char out_name[COMMON_NAME_SIZE]) {
     unsigned last = 0;
     for (size_t size = 0; gnutls_x509_crt_get_dn_by_oid(certificate, GNUTLS_OID_X520_COMMON_NAME, last + 1, 1, NULL,
                                                         &size) == GNUTLS_E_SHORT_MEMORY_BUFFER;
          size = 0) {
         last++;
     }
-    char found[COMMON_NAME_SIZE];
     char escaped[COMMON_NAME_SIZE];
-    size_t size = read_common_name(certificate, last, found, escaped);
+    return read_common_name(certificate, last, out_name, escaped);
+}
+
+bool certificate_has_common_name(gnutls_x509_crt_t certificate, const char *name) {
+    char found[COMMON_NAME_SIZE];
+    size_t size = read_last_common_name(certificate, found);
     return size > 0 && size == strlen(name) && memcmp(found, name, size) == 0;
 }
 
@@ -139,6 +143,7 @@ void certificate_read_host(const char *url, char *out_host, size_t capacity) {
 
 void certificate_identity_clear(struct certificate_identity *identity) {
     free(identity->names);
+    free(identity->user);
     free(identity->escaped_name);
     free(identity->valid_host);
     if (identity->certificate != NULL) {
@@ -167,6 +172,9 @@ void certificate_identity_verify(struct certificate_identity *identity, const st
     add_common_name(identity, certificate);
     read_sans(identity, certificate);
     if (identity->verified && tls_files(tls)->by_host) {
+        char user[COMMON_NAME_SIZE];
+        size_t size = read_last_common_name(certificate, user);
+        identity->user = size <= TOKENS_TOKEN_MAX ? memory_text(user, size) : NULL;
         identity->certificate = certificate;
     } else {
         gnutls_x509_crt_deinit(certificate);

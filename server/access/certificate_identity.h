@@ -22,6 +22,7 @@ struct certificate_identity {
     uint64_t node;   /* The node that a verified certificate names; 0: none. */
     char *names;     /* Owned; the common name and the SANs, each followed by a NUL. */
     size_t names_size;
+    char *user;                    /* Owned; the last common name of a verified certificate. May be NULL. */
     char *escaped_name;            /* Owned; the common name as RFC 4514 escapes it. NULL: it needs no escapes. */
     gnutls_x509_crt_t certificate; /* Owned; kept only if it is verified and certificates name hosts. */
     char *valid_host;              /* Owned; the last host for which the certificate was found valid. May be NULL. */

@@ -330,6 +330,14 @@ uint64_t node_query(struct node *node, const struct node_query *query, node_quer
 uint64_t node_postpone_query(struct node *node, struct account_client *client, size_t bytes);
 /* Calls `done` like an empty stale query, once the node is no longer busy, but ahead of other queries. Returns a ticket. */
 uint64_t node_notify_when_idle(struct node *node, struct node_wait wait, node_query_done done, void *context);
+/* Calls `done` like an empty linearizable query. Returns a ticket. */
+static inline uint64_t node_notify_when_current(struct node *node, uint32_t timeout_ms, node_query_done done,
+                                                void *context) {
+    return node_query(node, &(struct node_query){.wait = {timeout_ms, true}}, done, context);
+}
+/* Has `on_state` called in each turn, after entries were applied and before any client sees the new state. It may be NULL.
+ */
+void node_observe_state(struct node *node, void (*on_state)(void *context), void *context);
 
 struct node_log_answer {
     struct problem problem;

@@ -63,9 +63,11 @@ struct node {
     struct node_io io;
     struct storage_identity identity;
     uint64_t now_ms;
-    uint64_t *wake_ms;    /* The time of the next turn: the earliest that any part requested in the last turn. */
-    uint64_t next_number; /* The next ticket or token. Numbers are unique within this run, and never 0. */
-    bool work;            /* There is work that node_turn has not processed yet. */
+    uint64_t *wake_ms;               /* The time of the next turn: the earliest that any part requested in the last turn. */
+    uint64_t next_number;            /* The next ticket or token. Numbers are unique within this run, and never 0. */
+    void (*on_state)(void *context); /* See node_observe_state. */
+    void *state_context;
+    bool work; /* There is work that node_turn has not processed yet. */
     bool shutting_down;
     bool disk_ended; /* The disk threads have ended and accept no more jobs. */
     uint64_t shut_down_deadline_ms;

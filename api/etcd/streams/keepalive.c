@@ -60,7 +60,7 @@ static void fail_with_problem(struct gateway_call *call, const struct problem *p
     const struct renewals *renewals = call->state;
     api_record_limit_of_problem(call->api, problem);
     if (renewals->lines.size > 0 || !gateway_disconnect(call, problem)) {
-        fail_call(call, gateway_error_of(problem, &call->principal, true));
+        fail_call(call, gateway_error_of(problem, call->pending.principal, true));
     }
 }
 
@@ -134,7 +134,6 @@ void gateway_keepalive_message(struct grpc_call *rpc, const char *bytes, size_t 
         api_record_limit(rpc->api, LIMIT_RENEWED_LEASES);
         fail_call(call, (struct gateway_error){.code = GRPC_RESOURCE_EXHAUSTED, .text = "etcdserver: too many requests"});
     } else {
-        call->principal = rpc->principal; /* It follows the token file. */
         call->pending.begun_us = propose_latency_now_us();
         renew_leases(call, (struct api_write){.body = gateway_encode_request(&request)});
     }

@@ -1,5 +1,6 @@
 #include "api/etcd/streams/watch.h"
 
+#include "api/grpc/grpc.h"
 #include "api/permission/permission.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
@@ -241,6 +242,48 @@ static void send_progress(struct gateway_stream *stream) {
     }
 }
 
+/* -- Permissions -- */
+
+/* Returns true if the stream's client may read the keys of the watch. */
+static bool check_access(const struct gateway_stream *stream, const struct etcd_watch_create *create,
+                         struct problem *out_problem) {
+    const struct machine_keys keys = etcd_keys_of_range(create->key, create->range_end, false);
+    return permission_check_keys(stream->gateway->api, stream->principal, &keys, out_problem);
+}
+
+/* Audits the denial of one watch. Returns the watch's cancel_reason, which the caller frees. It begins
+ * with etcd's, which clients search for. */
+static char *deny_watch(const struct gateway_stream *stream, const struct problem *problem) {
+    char reason[2 * PROBLEM_DETAIL_SIZE];
+    const struct gateway_error error = gateway_error_of(problem, stream->principal, stream->has_token);
+    (void)snprintf(reason, sizeof reason, "rpc error: code = %s desc = %s", grpc_code_name((enum grpc_code)error.code),
+                   error.text);
+    if (stream->call->rpc != NULL) {
+        gateway_rpc_audit_denial(stream->call->rpc, problem);
+    } else {
+        auditing_record_revocation(stream->call->request, problem);
+    }
+    return memory_text(reason, strlen(reason));
+}
+
+/* Decides on the new watch of one of etcd's users, by the state in which the watch begins. */
+static void check_new_watch(struct gateway_watch *watch) {
+    struct gateway_stream *stream = watch->stream;
+    struct problem problem;
+    if (check_access(stream, &watch->create, &problem)) {
+        return;
+    }
+    if (watch->rejection == NULL && !watch->cancelled) {
+        table_remove(&stream->ids, watch, table_by_id);
+        stream->next_id -= watch->create.watch_id == 0 && watch->id == stream->next_id - 1 ? 1 : 0;
+    }
+    const size_t other_bytes = stream->charge.bytes - watch_bytes(&watch->create, watch->rejection);
+    free(watch->rejection);
+    watch->rejection = deny_watch(stream, &problem);
+    watch->from = 0;
+    charge_set(&stream->charge, other_bytes + watch_bytes(&watch->create, watch->rejection));
+}
+
 /* -- Reading events -- */
 
 static void send_created(struct gateway_watch *watch, uint64_t revision) {
@@ -322,6 +365,9 @@ static void serve_watch(struct gateway_stream *stream, const struct store *store
     struct etcd_arena arena = {0};
     bool cancelled = watch->cancelled;
     bool active;
+    if (!watch->begun && stream->principal->is_user) {
+        check_new_watch(watch);
+    }
     if (stream->large != NULL) {
         active = send_large_revision(watch);
     } else {
@@ -359,7 +405,7 @@ static void continue_stream(struct gateway_stream *stream) {
     }
     struct problem problem;
     bool has_new = stream->covered < stream->requested;
-    const struct node_query query = {.consistency = NODE_STALE,
+    const struct node_query query = {.consistency = stream->covered < stream->last_denied ? NODE_LINEARIZABLE : NODE_STALE,
                                      .catch_up = has_new ? NODE_CATCH_UP_REQUIRED : NODE_CATCH_UP_NONE};
     const struct api_read read = {.query = query, .adopts = has_new, .done = on_readable, .context = stream};
     stream->covered = stream->requested;
@@ -386,25 +432,6 @@ static void on_readable(void *context, const struct node_query_answer *result) {
         serve_watch(stream, store);
     }
     continue_stream(stream);
-}
-
-/* -- Permissions -- */
-
-/* Returns true if the stream's client may read the keys of the watch. */
-static bool check_access(const struct gateway_stream *stream, const struct etcd_watch_create *create,
-                         struct problem *out_problem) {
-    const struct machine_keys keys = etcd_keys_of_range(create->key, create->range_end, false);
-    return permission_check_keys(stream->principal, &keys, out_problem);
-}
-
-/* Audits a denial on a stream that has other watches. Returns the watch's cancel_reason, which the caller frees. It begins
- * with etcd's, which clients search for. */
-static char *deny_watch(const struct gateway_stream *stream, const struct problem *problem) {
-    char reason[2 * PROBLEM_DETAIL_SIZE];
-    (void)snprintf(reason, sizeof reason, "rpc error: code = PermissionDenied desc = %s",
-                   gateway_error_of(problem, stream->principal, stream->has_token).text);
-    gateway_rpc_audit_denial(stream->call->rpc, problem); /* A JSON stream has only one watch. */
-    return memory_text(reason, strlen(reason));
 }
 
 /* -- Streams -- */
@@ -479,6 +506,10 @@ static void add_watch(struct gateway_stream *stream, const struct etcd_watch_cre
 void gateway_stream_create_watch(struct gateway_stream *stream, const struct etcd_watch_create *create) {
     struct problem problem;
     bool allowed = check_access(stream, create, &problem);
+    if (!allowed && stream->principal->is_user) { /* This node may lag, so check_new_watch decides after a read index. */
+        stream->last_denied = stream->requested + 1;
+        allowed = true;
+    }
     if (!allowed && stream->count == 0) { /* With other watches, the stream goes on, as in etcd. */
         fail_stream(stream, &problem);
         return;
@@ -544,7 +575,7 @@ struct gateway_stream *gateway_stream_create(struct gateway_call *call, const st
     *stream = (struct gateway_stream){.gateway = call->api->extension_state,
                                       .call = call,
                                       .transport = transport,
-                                      .principal = call->rpc != NULL ? &call->rpc->principal : &call->request->who,
+                                      .principal = call->pending.principal,
                                       .has_token = call->rpc != NULL ? call->rpc->has_token
                                                                      : call->request->head.authorization.count > 0,
                                       .large_bytes = EVENTS_LARGE_BYTES,
@@ -614,7 +645,8 @@ static void end_old_streams(struct gateway *gateway, const struct gateway_ending
 
 /* Returns true if the client may still read the keys of all watches in the queue. */
 static bool check_queue(const struct gateway_watch *watch, struct problem *out_problem) {
-    while (watch != NULL && (watch->rejection != NULL || check_access(watch->stream, &watch->create, out_problem))) {
+    while (watch != NULL && (watch->rejection != NULL || (!watch->begun && watch->stream->principal->is_user) ||
+                             check_access(watch->stream, &watch->create, out_problem))) {
         watch = watch->next;
     }
     return watch == NULL;

@@ -69,6 +69,7 @@ struct gateway_stream {
     struct charge charge;           /* The memory of the watches. */
     size_t count;                   /* The number of watches. */
     uint64_t requested;             /* The number of create requests so far. */
+    uint64_t last_denied;           /* The number of the last watch that the local copy of the users has denied. */
     uint64_t covered;               /* The value of `requested` when the last read began. */
     uint64_t begun_ms;              /* When the stream got its first watch. */
     int64_t next_id;

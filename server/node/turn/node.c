@@ -317,6 +317,9 @@ void node_turn(struct node *node, uint64_t now_ms) {
         snapshot_sends_turn(node);
     }
     node_status_turn(node);
+    if (node->on_state != NULL) {
+        node->on_state(node->state_context);
+    }
     log_reads_turn(node); /* From here on the cache has what the module has. */
     watches_turn(node);
     node_recharge_holds(node); /* Before key_streams_turn, which releases a view that is too large. */
@@ -386,6 +389,11 @@ void node_entries_read(struct node *node, uint64_t token, struct raft_entry *ent
 }
 
 /* -- From clients -- */
+
+void node_observe_state(struct node *node, void (*on_state)(void *context), void *context) {
+    node->on_state = on_state;
+    node->state_context = context;
+}
 
 bool node_check(const struct node *node, struct json_span command, bool *out_may_ignore, struct problem *out_problem) {
     *out_may_ignore = true;

@@ -466,6 +466,16 @@ uint64_t node_notify_when_idle(struct node *node, struct node_wait wait, node_qu
     return node_query(node, &(struct node_query){.consistency = NODE_STALE, .wait = wait}, done, context);
 }
 
+void node_observe_state(struct node *node, void (*on_state)(void *context), void *context) {
+    (void)node;
+    (void)on_state;
+    (void)context;
+}
+
+void node_store_commit_index(struct node *node) {
+    (void)node;
+}
+
 bool node_is_behind(const struct node *node) {
     return node->behind;
 }

@@ -1,0 +1,57 @@
+/* Admits requests by etcd's users, on a node without a token file (docs/etcd-users.md).
+ *
+ * The local copy of the users may be old, so it does not decide alone:
+ * - A command or query carries its user, and the state machine checks it (api/permission).
+ * - A read of the state itself is checked once that state is as new as the read requires (api/submit).
+ * - Before a denial, and before a route for `root`, the request waits here for a read index:
+ *
+ *       user_access_begin -> [node_notify_when_current -> user_access_conclude] -> user_access_recheck*
+ */
+#ifndef RAFTD_API_USER_ACCESS_H
+#define RAFTD_API_USER_ACCESS_H
+
+#include "api/http/access.h"
+#include "api/http/internal.h"
+#include "server/machine/etcd/users.h"
+
+enum { USER_ACCESS_WAIT_MS = 3000, USER_ACCESS_SHORT_WAIT_MS = 1000 };
+
+/* Returns the local copy of the users. Needs `options.has_users`. */
+static inline const struct users *user_access_users(const struct api *api) {
+    return users_of(node_machine_state(api->node));
+}
+
+static inline bool user_access_is_on(const struct api *api) {
+    return api->options.has_users && user_access_users(api)->enabled;
+}
+
+/* Returns true if a client's certificate may decide on its access, by the token file or as a user. */
+static inline bool user_access_needs_certificate(const struct api *api) {
+    return api->options.tokens != NULL || (api->options.certificates_name_users && user_access_is_on(api));
+}
+
+/* A request, as the functions below see it. */
+struct user_request {
+    const struct api *api;
+    const struct route *route;
+    const struct certificate_identity *certificate; /* May be NULL. */
+    struct access_principal *principal;
+};
+
+/* Identifies the user of a request that access_check has accepted. Returns 0 if the request may proceed. Otherwise returns
+ * how many milliseconds it must wait at most for a read index. `own_timeout_ms` is that of a request that may go to the
+ * leader, or 0. Needs `options.has_users`. */
+uint32_t user_access_begin(const struct user_request *request, const struct head *head, uint32_t own_timeout_ms);
+/* Returns true if the request may proceed after that wait, which has ended with `outcome`. */
+bool user_access_conclude(const struct user_request *request, const struct problem *outcome, struct problem *out_problem);
+/* Updates the principal of an open request after a change of the users. Returns true if the route is still allowed. */
+bool user_access_recheck(const struct user_request *request, struct problem *out_problem);
+
+/* Sets `is_user`, `role` and `prefixes` from the principal's name and token. */
+void user_access_identify(const struct api *api, struct access_principal *principal);
+/* Returns false and sets `out_problem` to `unauthorized` if Auth is enabled, and the principal has not logged in. */
+bool user_access_check_login(const struct access_principal *principal, struct problem *out_problem);
+/* Returns the prefixes of a token or the present ranges of a user, or NULL for all keys. Borrowed until the next call. */
+const struct prefixes *user_access_ranges(const struct api *api, const struct access_principal *principal);
+
+#endif
