@@ -19,13 +19,8 @@ struct prefixes *prefixes_copy(const struct prefixes *prefixes) {
     return copy;
 }
 
-struct prefixes *prefixes_retain(struct prefixes *prefixes) {
-    prefixes->retained++;
-    return prefixes;
-}
-
 void prefixes_destroy(struct prefixes *prefixes) {
-    if (prefixes == NULL || prefixes->retained-- > 0) {
+    if (prefixes == NULL) {
         return;
     }
     for (size_t i = 0; i < prefixes->count; i++) {

@@ -19,7 +19,6 @@ struct prefixes {
     struct prefix *list; /* Owned. */
     size_t count;
     size_t capacity;
-    size_t retained; /* The references besides the first. */
     bool are_ranges; /* The list comes from prefixes_merge_ranges. It cannot be copied, compared or extended. */
 };
 
@@ -30,9 +29,7 @@ struct prefixes *prefixes_copy_sorted(const struct prefixes *prefixes);
 /* Returns the union of the ranges: first those for reading, then those for writing, each sorted and with gaps between them.
  * Sorts `ranges`, and copies the bytes that they borrow. */
 struct prefixes *prefixes_merge_ranges(struct prefix *ranges, size_t count);
-/* Adds a reference. */
-struct prefixes *prefixes_retain(struct prefixes *prefixes);
-/* Drops a reference. Accepts NULL. */
+/* Accepts NULL. */
 void prefixes_destroy(struct prefixes *prefixes);
 /* Appends a copy of `bytes`, which must not be empty. */
 void prefixes_add(struct prefixes *prefixes, struct json_span bytes, bool writable);

@@ -43,11 +43,18 @@ static bool is_root(struct json_span name) {
     return key_compare(name, json_span_of("root")) == 0;
 }
 
-/* Returns a copy of the list's items, with space for one more. */
-static void *extend_list(struct etcd_list *list, size_t item_size, struct etcd_arena *arena) {
-    void *items = etcd_arena_alloc(arena, (list->count + 1) * item_size);
-    memory_put(items, list->items, list->count * item_size);
-    return list->items = items;
+/* Inserts an item into a sorted list, behind all equal ones. Each item has its sort key at `key_offset`. */
+static void insert_sorted(struct etcd_list *list, const void *item, size_t size, size_t key_offset,
+                          struct etcd_arena *arena) {
+    char *items = etcd_arena_alloc(arena, (list->count + 1) * size);
+    char *at = items + (list->count * size);
+    const struct json_span *key = (const void *)((const char *)item + key_offset);
+    memory_put(items, list->items, list->count * size);
+    for (; at > items && key_compare(*(struct json_span *)(void *)(at - size + key_offset), *key) > 0; at -= size) {
+        memcpy(at, at - size, size);
+    }
+    memcpy(at, item, size);
+    *list = (struct etcd_list){items, list->count + 1};
 }
 
 /* -- Users -- */
@@ -96,12 +103,7 @@ static const struct etcd_error *grant_role(struct users *users, struct call *cal
         return call->has_user ? &role_not_found : &etcd_error_user_not_found;
     }
     if (!users_has_role(&call->user, role)) {
-        struct json_span *roles = extend_list(&call->user.roles, sizeof *roles, &call->arena);
-        size_t at = call->user.roles.count++;
-        for (; at > 0 && key_compare(roles[at - 1], role) > 0; at--) {
-            roles[at] = roles[at - 1];
-        }
-        roles[at] = role;
+        insert_sorted(&call->user.roles, &role, sizeof role, 0, &call->arena);
         users_put(users, USERS_USER, &call->user);
         users->revision++;
     }
@@ -193,12 +195,8 @@ static const struct etcd_error *grant_permission(struct users *users, struct cal
         return &invalid_change;
     }
     if (!replace_type(&call->role, granted)) {
-        struct etcd_permission *permissions = extend_list(&call->role.permissions, sizeof *permissions, &call->arena);
-        size_t at = call->role.permissions.count++;
-        for (; at > 0 && key_compare(permissions[at - 1].key, granted->key) > 0; at--) {
-            permissions[at] = permissions[at - 1];
-        }
-        permissions[at] = *granted;
+        insert_sorted(&call->role.permissions, granted, sizeof *granted, offsetof(struct etcd_permission, key),
+                      &call->arena);
     }
     return call->has_role ? store_role(users, call) : &role_not_found;
 }

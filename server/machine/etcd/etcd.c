@@ -52,6 +52,10 @@ static enum machine_verdict check(const char *command, size_t size, struct machi
     return verdict;
 }
 
+static bool has_member(struct json_span object, const char *name) {
+    return json_member(object, name, &(struct json_span){0});
+}
+
 /* -- Leases -- */
 
 static uint64_t expiry_time(const struct store *store, int64_t ttl_s) {
@@ -307,9 +311,7 @@ static void release(void *state, void *frozen) {
 static bool may_have_changed(const void *state, const char *text, size_t size, uint64_t since) {
     const struct store *store = state;
     struct json_span query = {.data = text, .size = size};
-    struct json_span ignored;
-    bool leases = json_type(query) == JSON_OBJECT &&
-                  (json_member(query, "leases", &ignored) || json_member(query, "timetolive", &ignored));
+    bool leases = json_type(query) == JSON_OBJECT && (has_member(query, "leases") || has_member(query, "timetolive"));
     return leases || store->changed_at == 0 || store->changed_at > since;
 }
 
@@ -355,11 +357,6 @@ static void raise_level(void *state, uint32_t level, uint64_t index) {
 }
 
 /* -- Outcomes, for the audit log. A result omits members that are false or 0. -- */
-
-static bool has_member(struct json_span object, const char *name) {
-    struct json_span value;
-    return json_member(object, name, &value);
-}
 
 static bool has_write(const struct etcd_list *branch) {
     const struct etcd_operation *operations = branch->items;

@@ -300,13 +300,12 @@ static bool has_unknown_sort_target(const struct etcd_range *range) {
     return range->sort_target < 0 || range->sort_target >= ETCD_SORT_TARGETS;
 }
 
-static bool any_has_unknown_sort_target(const struct etcd_list *list) {
-    const struct etcd_operation *operations = list->items;
+static bool any_has_unknown_sort_target(const struct etcd_txn *txn) {
+    const struct etcd_operation *operation;
     bool found = false;
-    for (size_t i = 0; i < list->count && !found; i++) {
-        const struct etcd_txn *txn = operations[i].txn;
-        found = (operations[i].range != NULL && has_unknown_sort_target(operations[i].range)) ||
-                (txn != NULL && (any_has_unknown_sort_target(&txn->success) || any_has_unknown_sort_target(&txn->failure)));
+    for (size_t i = 0; !found && (operation = etcd_txn_operation(txn, i)) != NULL; i++) {
+        found = (operation->range != NULL && has_unknown_sort_target(operation->range)) ||
+                (operation->txn != NULL && any_has_unknown_sort_target(operation->txn));
     }
     return found;
 }
@@ -346,10 +345,8 @@ static const char *validate_leniently(const struct etcd_request *request, uint32
 
 const char *etcd_request_validate(const struct etcd_request *request) {
     const char *error = validate_leniently(request, MACHINE_TXN_OPERATIONS_MAX, true);
-    bool unsortable = request->call == ETCD_CALL_RANGE
-                          ? has_unknown_sort_target(&request->range)
-                          : request->call == ETCD_CALL_TXN && (any_has_unknown_sort_target(&request->txn.success) ||
-                                                               any_has_unknown_sort_target(&request->txn.failure));
+    bool unsortable = (request->call == ETCD_CALL_RANGE && has_unknown_sort_target(&request->range)) ||
+                      (request->call == ETCD_CALL_TXN && any_has_unknown_sort_target(&request->txn));
     return error == NULL && unsortable ? "etcdserver: invalid sort option" : error;
 }
 
@@ -368,44 +365,25 @@ static bool check_single_call(struct json_cursor *cursor, enum etcd_call first, 
     return true;
 }
 
-/* Reads the member "within" if it is the next one. Returns false if it is malformed. */
-static bool read_scope(struct json_cursor *cursor, struct etcd_request *out_request, struct etcd_arena *arena,
-                       struct etcd_why *out_why) {
-    struct json_span name;
-    struct json_span body;
-    if (!peek_name(*cursor, &name) || !json_string_is(name, "within")) {
-        return true;
-    }
-    (void)json_index_next_member(arena->index, cursor, &name, &body);
-    out_request->scope = etcd_arena_alloc(arena, sizeof *out_request->scope);
-    return etcd_message_read(&scope_message, body, out_request->scope, arena, out_why);
-}
-
-static bool read_request(const char *text, size_t size, uint32_t level, struct etcd_request *out_request,
-                         struct etcd_arena *arena, struct etcd_why *out_why) {
+static bool read_request(struct json_span text, uint32_t level, struct etcd_request *out_request, struct etcd_arena *arena,
+                         struct etcd_why *out_why) {
     const bool lenient = level < MACHINE_LEVEL_EVENTS;
-    struct json_span object = {.data = text, .size = size};
     struct json_span name;
     struct json_span body;
-    struct json_cursor cursor = {0};
-    if (json_type(object) == JSON_OBJECT) {
-        cursor = json_open(object);
-    }
-    out_request->scope = NULL;
-    out_request->caller = NULL;
+    struct json_cursor cursor = json_open(json_type(text) == JSON_OBJECT ? text : json_span_of("{}"));
+    bool has_member = json_index_next_member(arena->index, &cursor, &name, &body);
+    bool has_caller = level >= MACHINE_LEVEL_USERS && etcd_has_caller(text);
+    bool has_scope = has_member && !lenient && json_string_is(name, "within");
+    out_request->caller = has_caller ? etcd_arena_alloc(arena, sizeof *out_request->caller) : NULL;
+    out_request->scope = has_scope ? etcd_arena_alloc(arena, sizeof *out_request->scope) : NULL;
     out_request->call = ETCD_CALL_RANGE;
     out_why->cause = (struct cause){0};
-    if (level >= MACHINE_LEVEL_USERS && etcd_has_caller(object)) {
-        (void)json_index_next_member(arena->index, &cursor, &name, &body);
-        out_request->caller = etcd_arena_alloc(arena, sizeof *out_request->caller);
-        if (!etcd_message_read(&etcd_caller_schema, body, out_request->caller, arena, out_why)) {
-            return false;
-        }
-    } else if (cursor.at != NULL && !lenient && !read_scope(&cursor, out_request, arena, out_why)) {
+    if ((has_caller && !etcd_message_read(&etcd_caller_schema, body, out_request->caller, arena, out_why)) ||
+        (has_scope && !etcd_message_read(&scope_message, body, out_request->scope, arena, out_why))) {
         return false;
     }
-    if (cursor.at == NULL || !json_index_next_member(arena->index, &cursor, &name, &body) ||
-        !find_call(name, &out_request->call) || level < calls[out_request->call].level) {
+    has_member = has_caller || has_scope ? json_index_next_member(arena->index, &cursor, &name, &body) : has_member;
+    if (!has_member || !find_call(name, &out_request->call) || level < calls[out_request->call].level) {
         out_request->call = ETCD_CALLS;
         return fail(out_why, ETCD_REQUEST_USAGE);
     }
@@ -430,7 +408,7 @@ bool etcd_request_read_at(uint32_t level, const char *text, size_t size, struct 
                           struct etcd_arena *arena, struct etcd_why *out_why) {
     struct json_index index = json_index_build((struct json_span){text, size}, JSON_INDEX_LEVELS_MAX);
     arena->index = &index;
-    bool read = read_request(text, size, level, out_request, arena, out_why);
+    bool read = read_request((struct json_span){text, size}, level, out_request, arena, out_why);
     arena->index = NULL;
     json_index_clear(&index);
     return read;

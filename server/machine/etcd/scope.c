@@ -5,6 +5,7 @@
 #include "server/machine/btree/cow_cursor.h"
 #include "server/machine/etcd/auth_calls.h"
 #include "server/machine/etcd/lease_id.h"
+#include "server/machine/etcd/txn_check.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -42,6 +43,11 @@ static void visit_range(const struct visitor *visitor, struct json_span key, str
     visit_keys(visitor, etcd_keys_of_range(key, range_end, written));
 }
 
+static void visit_prefix(const struct visitor *visitor, struct json_span prefix, bool written) {
+    visit_keys(visitor, (struct machine_keys){
+                            .extent = MACHINE_PREFIX, .written = written, .key = prefix.data, .key_size = prefix.size});
+}
+
 static void visit_write(const struct visitor *visitor, struct json_span key, struct json_span range_end, bool prev_kv) {
     visit_range(visitor, key, range_end, true);
     if (prev_kv && visitor->reads_prev_kv) {
@@ -57,12 +63,13 @@ static void visit_put(const struct visitor *visitor, const struct etcd_put *put)
     }
 }
 
-static void visit_txn(const struct visitor *visitor, const struct etcd_txn *txn);
-
-static void visit_branch(const struct visitor *visitor, const struct etcd_list *branch) {
-    const struct etcd_operation *operations = branch->items;
-    for (size_t i = 0; i < branch->count; i++) {
-        const struct etcd_operation *operation = &operations[i];
+static void visit_txn(const struct visitor *visitor, const struct etcd_txn *txn) {
+    const struct etcd_compare *compares = txn->compare.items;
+    for (size_t i = 0; i < txn->compare.count; i++) {
+        visit_range(visitor, compares[i].key, compares[i].range_end, false);
+    }
+    const struct etcd_operation *operation;
+    for (size_t i = 0; (operation = etcd_txn_operation(txn, i)) != NULL; i++) {
         if (operation->range != NULL) {
             visit_range(visitor, operation->range->key, operation->range->range_end, false);
         }
@@ -77,15 +84,6 @@ static void visit_branch(const struct visitor *visitor, const struct etcd_list *
             visit_txn(visitor, operation->txn);
         }
     }
-}
-
-static void visit_txn(const struct visitor *visitor, const struct etcd_txn *txn) {
-    const struct etcd_compare *compares = txn->compare.items;
-    for (size_t i = 0; i < txn->compare.count; i++) {
-        visit_range(visitor, compares[i].key, compares[i].range_end, false);
-    }
-    visit_branch(visitor, &txn->success);
-    visit_branch(visitor, &txn->failure);
 }
 
 /* Returns false if the request concerns the whole state. */
@@ -105,10 +103,7 @@ static bool visit_request(const struct visitor *visitor, const struct etcd_reque
         visit_range(visitor, request->expiring_put.key, (struct json_span){0}, true);
         return true;
     case ETCD_CALL_DELETE_PREFIX:
-        visit_keys(visitor, (struct machine_keys){.extent = MACHINE_PREFIX,
-                                                  .written = true,
-                                                  .key = request->prefix_deletion.prefix.data,
-                                                  .key_size = request->prefix_deletion.prefix.size});
+        visit_prefix(visitor, request->prefix_deletion.prefix, true);
         return true;
     case ETCD_CALL_GRANT: /* A lease with a chosen ID takes over the orphans that name it (store_attach_orphans). */
     case ETCD_CALL_REVOKE:
@@ -129,9 +124,7 @@ static bool visit_request(const struct visitor *visitor, const struct etcd_reque
         visit_range(visitor, request->watch.create_request->key, request->watch.create_request->range_end, false);
         return true;
     case ETCD_CALL_BROWSE:
-        visit_keys(visitor, (struct machine_keys){.extent = MACHINE_PREFIX,
-                                                  .key = request->browse.prefix.data,
-                                                  .key_size = request->browse.prefix.size});
+        visit_prefix(visitor, request->browse.prefix, false);
         return true;
     default: /* Also the list of leases: with its ID, any client could take over a lease that has no key yet. */
         return false;
@@ -184,8 +177,7 @@ bool etcd_needs_scope(struct json_span text) {
 bool etcd_read_needs_scope(const void *state, struct json_span text) {
     const struct store *store = state;
     struct json_span body;
-    return etcd_needs_scope(text) ||
-           (store->level >= MACHINE_LEVEL_LEASES && json_member(text, etcd_call_name(ETCD_CALL_TIMETOLIVE), &body));
+    return etcd_needs_scope(text) || (store->level >= MACHINE_LEVEL_LEASES && json_member(text, "timetolive", &body));
 }
 
 static void write_prefixes(const struct prefixes *prefixes, bool writable, struct json_writer *writer) {
@@ -252,6 +244,7 @@ uint32_t etcd_level(const char *command, size_t size) {
 struct scope_check {
     const struct store *store;
     struct prefixes *prefixes;
+    struct cow_tree leases; /* The IDs that a user has passed. A txn may repeat a lease whose keys lie in many ranges. */
     bool grants;
     bool denied;
     struct etcd_why *why;
@@ -329,6 +322,14 @@ static void check_keys(void *context, const struct machine_keys *keys) {
     check->denied = check->denied || !prefixes_cover(check->prefixes, keys);
 }
 
+static void check_lease_once(void *context, int64_t id, bool written) {
+    struct scope_check *check = context;
+    if (cow_tree_get(&check->leases, (const char *)&id, sizeof id) == NULL) {
+        (void)cow_tree_put(&check->leases, pair_create((const char *)&id, sizeof id, json_span_of("")));
+        check_lease(context, id, written);
+    }
+}
+
 static void check_listed_lease(void *context, int64_t id) {
     check_lease(context, id, false);
 }
@@ -351,10 +352,11 @@ static const struct etcd_error *check_user(struct scope_check check, const struc
     if (request->call == ETCD_CALL_LEASES) {
         leases_each(&check.store->leases, check_listed_lease, &check);
     } else if (!hide_lease(&check, request) &&
-               !visit_request(&(struct visitor){check_keys, check_lease, &check, true}, request) &&
+               !visit_request(&(struct visitor){check_keys, check_lease_once, &check, true}, request) &&
                !reads_own_record(&check.store->users, request)) {
         return user != NULL ? &permission_denied : &etcd_error_user_not_found;
     }
+    cow_tree_clear(&check.leases);
     return check.denied ? &permission_denied : NULL;
 }
 

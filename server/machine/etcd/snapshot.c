@@ -24,46 +24,28 @@ enum {
     FLAG_AUTH = 2
 };
 
+/* A shallow copy of a store. Of its pointers, only those that etcd_snapshot_freeze shares may be followed. */
 struct etcd_frozen {
-    struct cow_tree keys;
-    struct history history;
-    struct cow_tree leases;
-    int64_t revision;
-    int64_t compacted;
-    bool compacted_lossy;
-    uint32_t level;
-    size_t cluster_size;
-    char cluster[STORE_CLUSTER_SIZE_MAX];
-    bool has_secret;
-    char secret[STORE_SECRET_SIZE];
-    struct users users;
+    struct store store;
 };
 
 void *etcd_snapshot_freeze(void *state) {
     struct store *store = state;
-    struct etcd_frozen *frozen = memory_alloc(sizeof *frozen);
-    frozen->keys = cow_tree_share(&store->keys);
-    frozen->history = history_share(&store->history);
-    frozen->leases = cow_tree_share(&store->leases.all);
-    frozen->revision = store->revision;
-    frozen->compacted = store->compacted;
-    frozen->compacted_lossy = store->compacted_lossy;
-    frozen->level = store->level;
-    frozen->cluster_size = store->cluster_size;
-    memcpy(frozen->cluster, store->cluster, sizeof frozen->cluster);
-    frozen->has_secret = store->has_secret;
-    memcpy(frozen->secret, store->secret, sizeof frozen->secret);
-    frozen->users = users_share(&store->users);
     assert(store->level >= MACHINE_LEVEL_USERS || !users_are_used(&store->users));
+    struct etcd_frozen *frozen = memory_copy(store, sizeof *store);
+    frozen->store.keys = cow_tree_share(&store->keys);
+    frozen->store.history = history_share(&store->history);
+    frozen->store.leases.all = cow_tree_share(&store->leases.all);
+    frozen->store.users = users_share(&store->users);
     return frozen;
 }
 
 void etcd_snapshot_release(struct etcd_frozen *frozen) {
     if (frozen != NULL) {
-        cow_tree_clear(&frozen->keys);
-        history_clear(&frozen->history);
-        cow_tree_clear(&frozen->leases);
-        users_clear(&frozen->users);
+        cow_tree_clear(&frozen->store.keys);
+        history_clear(&frozen->store.history);
+        cow_tree_clear(&frozen->store.leases.all);
+        users_clear(&frozen->store.users);
         free(frozen);
     }
 }
@@ -91,12 +73,14 @@ static void write_pair(struct snapshot_writer *writer, const struct pair *pair) 
     snapshot_write_bytes(writer, kv.value.data, kv.value.size);
 }
 
-static void write_keys(struct snapshot_writer *writer, const struct cow_tree *keys) {
-    snapshot_write_number(writer, cow_tree_count(keys), WIDTH);
-    struct cow_cursor cursor = cow_cursor_seek(keys, "", 0, false);
+/* Writes the number of pairs, and a record for each. */
+static void write_tree(struct snapshot_writer *writer, const struct cow_tree *tree,
+                       void (*write_record)(struct snapshot_writer *writer, const struct pair *pair)) {
+    snapshot_write_number(writer, cow_tree_count(tree), WIDTH);
+    struct cow_cursor cursor = cow_cursor_seek(tree, "", 0, false);
     const struct pair *pair;
     while (snapshot_writer_is_good(writer) && (pair = cow_cursor_next(&cursor)) != NULL) {
-        write_pair(writer, pair);
+        write_record(writer, pair);
     }
 }
 
@@ -116,16 +100,19 @@ static void write_changes(struct snapshot_writer *writer, const struct history *
     }
 }
 
-static void write_leases(struct snapshot_writer *writer, const struct cow_tree *leases) {
-    snapshot_write_number(writer, cow_tree_count(leases), WIDTH);
-    struct cow_cursor cursor = cow_cursor_seek(leases, "", 0, false);
-    const struct pair *pair;
-    while (snapshot_writer_is_good(writer) && (pair = cow_cursor_next(&cursor)) != NULL) {
-        struct lease lease;
-        write_number(writer, lease_of_pair(pair, &lease));
-        write_number(writer, lease.ttl_s);
-        snapshot_write_number(writer, lease.ends_ms, WIDTH);
-    }
+static void write_lease(struct snapshot_writer *writer, const struct pair *pair) {
+    struct lease lease;
+    write_number(writer, lease_of_pair(pair, &lease));
+    write_number(writer, lease.ttl_s);
+    snapshot_write_number(writer, lease.ends_ms, WIDTH);
+}
+
+static void write_user_or_role(struct snapshot_writer *writer, const struct pair *pair) {
+    const struct users_revisions *revisions = pair_head(pair);
+    snapshot_write_number(writer, revisions->created, WIDTH);
+    snapshot_write_number(writer, revisions->changed, WIDTH);
+    snapshot_write_number(writer, pair->value_size, WIDTH);
+    snapshot_write_bytes(writer, pair_value(pair).data, pair->value_size);
 }
 
 static void write_steps(struct snapshot_writer *writer, const struct history *history) {
@@ -142,21 +129,12 @@ static void write_auth(struct snapshot_writer *writer, const struct users *users
     snapshot_write_number(writer, users->disabled_revision, WIDTH);
     snapshot_write_number(writer, users->has_token_key, 1);
     snapshot_write_bytes(writer, users->token_key, users->has_token_key ? sizeof users->token_key : 0);
-    for (enum users_kind kind = 0; kind < USERS_KINDS; kind++) {
-        snapshot_write_number(writer, cow_tree_count(&users->records[kind]), WIDTH);
-        struct cow_cursor cursor = cow_cursor_seek(&users->records[kind], "", 0, false);
-        for (const struct pair *pair; (pair = cow_cursor_next(&cursor)) != NULL;) {
-            const struct users_revisions *revisions = pair_head(pair);
-            snapshot_write_number(writer, revisions->created, WIDTH);
-            snapshot_write_number(writer, revisions->changed, WIDTH);
-            snapshot_write_number(writer, pair->value_size, WIDTH);
-            snapshot_write_bytes(writer, pair_value(pair).data, pair->value_size);
-        }
-    }
+    write_tree(writer, &users->records[USERS_USER], write_user_or_role);
+    write_tree(writer, &users->records[USERS_ROLE], write_user_or_role);
 }
 
 bool etcd_snapshot_write(const void *view, struct machine_output snapshot) {
-    const struct etcd_frozen *frozen = view;
+    const struct store *frozen = &((const struct etcd_frozen *)view)->store;
     const bool has_auth = users_are_used(&frozen->users);
     struct snapshot_writer *writer = snapshot_writer_create(snapshot);
     snapshot_write_head(writer, format_name, frozen->level >= STORE_LEVEL ? frozen->level : VERSION_OLDEST);
@@ -174,101 +152,98 @@ bool etcd_snapshot_write(const void *view, struct machine_output snapshot) {
     if (has_auth) {
         write_auth(writer, &frozen->users);
     }
-    write_keys(writer, &frozen->keys);
+    write_tree(writer, &frozen->keys, write_pair);
     write_changes(writer, &frozen->history);
-    write_leases(writer, &frozen->leases);
+    write_tree(writer, &frozen->leases.all, write_lease);
     if (frozen->level >= STORE_LEVEL) {
         write_steps(writer, &frozen->history);
     }
     return snapshot_writer_finish(writer);
 }
 
-/* -- Reading. A function that returns a string returns the error message, or NULL on success. -- */
+/* -- Reading. After the first error, all numbers read as 0, and all loops end. -- */
 
 static const char too_short[] = "the snapshot ends too early";
+static const char bad_revisions[] = "its revisions are inconsistent";
+static const char bad_users[] = "its users or roles are invalid";
 
 struct loader {
     struct store *store;
     struct snapshot_reader *reader;
+    const char *error; /* The first one, or NULL. */
     char key[PAIR_KEY_SIZE_MAX];
 };
 
-static bool read_number(struct loader *loader, int64_t *out_number) {
-    uint64_t number;
-    bool read = snapshot_read_number(loader->reader, WIDTH, &number);
-    *out_number = read ? (int64_t)number : 0;
-    return read;
+/* Records the error unless the condition holds. Returns true if there has been no error so far. */
+static bool require(struct loader *loader, bool condition, const char *error) {
+    if (!condition && loader->error == NULL) {
+        loader->error = error;
+    }
+    return loader->error == NULL;
 }
 
-static const char *read_key_bytes(struct loader *loader, uint64_t size, struct json_span *out_key) {
-    if (size == 0 || size > ETCD_KEY_SIZE_MAX) {
-        return "a key is empty or too long";
-    }
-    *out_key = (struct json_span){.data = loader->key, .size = (size_t)size};
-    return snapshot_read_bytes(loader->reader, loader->key, (size_t)size) ? NULL : too_short;
+static uint64_t read_unsigned(struct loader *loader, unsigned width) {
+    uint64_t number = 0;
+    return require(loader, snapshot_read_number(loader->reader, width, &number), too_short) ? number : 0;
 }
 
-static const char *read_pair(struct loader *loader, struct pair **out_pair) {
-    uint64_t key_size;
-    uint64_t value_size;
-    struct kv kv;
-    if (!snapshot_read_number(loader->reader, KEY_SIZE_WIDTH, &key_size) ||
-        !snapshot_read_number(loader->reader, WIDTH, &value_size) || !read_number(loader, &kv.create_revision) ||
-        !read_number(loader, &kv.mod_revision) || !read_number(loader, &kv.version) || !read_number(loader, &kv.lease)) {
-        return too_short;
-    }
-    if (kv.create_revision < 1 || kv.mod_revision < kv.create_revision || kv.mod_revision > loader->store->revision ||
-        kv.version < 1) {
-        return "a key has inconsistent revisions";
-    }
-    const char *error = read_key_bytes(loader, key_size, &kv.key);
-    if (error == NULL && !snapshot_read_span(loader->reader, value_size, &kv.value)) {
-        error = too_short;
-    }
-    *out_pair = error == NULL ? kv_pair(&kv) : NULL;
-    return error;
+static int64_t read_number(struct loader *loader) {
+    return (int64_t)read_unsigned(loader, WIDTH);
 }
 
-static const char *read_keys(struct loader *loader) {
-    uint64_t count;
-    if (!snapshot_read_number(loader->reader, WIDTH, &count)) {
-        return too_short;
-    }
-    const struct pair *last = NULL;
-    for (uint64_t i = 0; i < count; i++) {
-        struct pair *pair;
-        const char *error = read_pair(loader, &pair);
-        if (error != NULL) {
-            return error;
-        }
-        if (last != NULL && pair_compare(pair->bytes, pair->key_size, last) <= 0) {
+static size_t read_byte(struct loader *loader, size_t max, const char *error) {
+    size_t number = read_unsigned(loader, 1);
+    return require(loader, number <= max, error) ? number : 0;
+}
+
+static void read_bytes(struct loader *loader, char *out_bytes, size_t size) {
+    require(loader, snapshot_read_bytes(loader->reader, out_bytes, size), too_short);
+}
+
+static bool read_span(struct loader *loader, uint64_t size, struct json_span *out_span) {
+    return loader->error == NULL && require(loader, snapshot_read_span(loader->reader, size, out_span), too_short);
+}
+
+static struct json_span read_key(struct loader *loader, size_t size) {
+    size = require(loader, size > 0 && size <= ETCD_KEY_SIZE_MAX, "a key is empty or too long") ? size : 0;
+    read_bytes(loader, loader->key, size);
+    return (struct json_span){loader->key, size};
+}
+
+/* Returns NULL after an error. */
+static struct pair *read_pair(struct loader *loader) {
+    size_t key_size = read_unsigned(loader, KEY_SIZE_WIDTH);
+    uint64_t value_size = read_unsigned(loader, WIDTH);
+    struct kv kv = {.create_revision = read_number(loader)};
+    kv.mod_revision = read_number(loader);
+    kv.version = read_number(loader);
+    kv.lease = read_number(loader);
+    bool is_ordered = kv.create_revision <= kv.mod_revision && kv.mod_revision <= loader->store->revision;
+    require(loader, is_ordered && kv.create_revision >= 1 && kv.version >= 1, "a key has inconsistent revisions");
+    kv.key = read_key(loader, key_size);
+    return read_span(loader, value_size, &kv.value) ? kv_pair(&kv) : NULL;
+}
+
+static void read_keys(struct loader *loader) {
+    struct json_span last = {0};
+    struct pair *pair;
+    for (uint64_t left = read_unsigned(loader, WIDTH); left > 0 && (pair = read_pair(loader)) != NULL; left--) {
+        if (!require(loader, key_compare(last, kv_key(pair)) < 0, "the keys are not in order")) {
             pair_release(pair);
-            return "the keys are not in order";
+            return;
         }
         cow_tree_append(&loader->store->keys, pair);
         loader->store->key_bytes += store_pair_bytes(pair);
-        last = pair;
+        last = kv_key(pair);
     }
-    return NULL;
 }
 
-/* Reads the pair that a key had before a change. Sets `*out_pair` to NULL if the change created the key. */
-static const char *read_undo(struct loader *loader, struct json_span *out_key, struct pair **out_pair) {
-    uint64_t kind;
-    uint64_t size;
-    *out_pair = NULL;
-    if (!snapshot_read_number(loader->reader, 1, &kind) || kind > KIND_REPLACED) {
-        return "a change in the history has an unknown type";
-    }
-    if (kind == KIND_CREATED) {
-        return snapshot_read_number(loader->reader, KEY_SIZE_WIDTH, &size) ? read_key_bytes(loader, size, out_key)
-                                                                           : too_short;
-    }
-    const char *error = read_pair(loader, out_pair);
-    if (error == NULL) {
-        *out_key = kv_key(*out_pair);
-    }
-    return error;
+/* Returns the pair that a key had before a change. Returns NULL if the change created the key, and after an error. */
+static struct pair *read_undo(struct loader *loader, struct json_span *out_key) {
+    size_t kind = read_byte(loader, KIND_REPLACED, "a change in the history has an unknown type");
+    struct pair *pair = kind == KIND_REPLACED ? read_pair(loader) : NULL;
+    *out_key = pair != NULL ? kv_key(pair) : read_key(loader, read_unsigned(loader, KEY_SIZE_WIDTH));
+    return pair;
 }
 
 /* Undoes a change in `keys`, and sets its `pair`. Returns false if the key that it created is missing. */
@@ -289,191 +264,123 @@ static bool undo_change(struct cow_tree *keys, struct json_span key, bool lossy,
     return true;
 }
 
-/* Reads the changes and undoes them one by one in `keys`, a copy of the tree. The pair that each undo displaces is the pair
+/* Reads the changes and undoes them one by one in a copy of the tree. The pair that each undo displaces is the pair
  * that the change wrote. */
-static const char *undo_changes(struct loader *loader, uint64_t count, struct cow_tree *keys,
-                                struct history *newest_first) {
-    int64_t revision = loader->store->revision;
-    uint64_t undone = 0;
-    for (uint64_t i = 0; i < count; i++) {
+static void read_changes(struct loader *loader) {
+    struct store *store = loader->store;
+    struct cow_tree keys = cow_tree_share(&store->keys);
+    struct history newest_first = {0};
+    int64_t revision = store->revision;
+    size_t undone = 0;
+    for (uint64_t left = read_unsigned(loader, WIDTH); left > 0; left--) {
         struct json_span key;
-        struct etcd_change change;
-        if (!read_number(loader, &change.revision)) {
-            return too_short;
-        }
-        if (change.revision > revision || change.revision < loader->store->compacted) {
-            return "the changes are not in order";
+        struct etcd_change change = {.revision = read_number(loader)};
+        require(loader, change.revision <= revision && change.revision >= store->compacted, "the changes are not in order");
+        change.previous = read_undo(loader, &key);
+        if (loader->error != NULL) {
+            break;
         }
         if (change.revision < revision) { /* All later revisions are undone. */
-            checkpoints_record_undo(&loader->store->checkpoints, i - undone, change.revision, keys);
-            undone = i;
+            checkpoints_record_undo(&store->checkpoints, newest_first.count - undone, change.revision, &keys);
+            undone = newest_first.count;
         }
         revision = change.revision;
-        const char *error = read_undo(loader, &key, &change.previous);
-        if (error != NULL) {
-            return error;
+        if (require(loader, undo_change(&keys, key, revision < store_first_watchable(store), &change),
+                    "the history records the creation of a key that is missing")) {
+            history_add(&newest_first, change);
         }
-        if (!undo_change(keys, key, revision < store_first_watchable(loader->store), &change)) {
-            return "the history records the creation of a key that is missing";
-        }
-        history_add(newest_first, change);
     }
-    return NULL;
-}
-
-static const char *read_changes(struct loader *loader) {
-    uint64_t count;
-    if (!snapshot_read_number(loader->reader, WIDTH, &count)) {
-        return too_short;
-    }
-    struct cow_tree keys = cow_tree_share(&loader->store->keys);
-    struct history newest_first = {0};
-    const char *error = undo_changes(loader, count, &keys, &newest_first);
     while (newest_first.count > 0) {
-        history_add(&loader->store->history, history_pop(&newest_first));
+        history_add(&store->history, history_pop(&newest_first));
     }
     history_clear(&newest_first);
     cow_tree_clear(&keys);
-    return error;
 }
 
-static const char *read_leases(struct loader *loader) {
-    struct store *store = loader->store;
-    uint64_t count;
-    if (!snapshot_read_number(loader->reader, WIDTH, &count)) {
-        return too_short;
-    }
+static void read_leases(struct loader *loader, const struct etcd_snapshot_visitor *visitor) {
     uint64_t last = 0;
-    for (uint64_t i = 0; i < count; i++) {
-        int64_t id;
-        int64_t ttl_s;
-        uint64_t ends_ms;
-        if (!read_number(loader, &id) || !read_number(loader, &ttl_s) ||
-            !snapshot_read_number(loader->reader, WIDTH, &ends_ms)) {
-            return too_short;
+    for (uint64_t left = read_unsigned(loader, WIDTH); left > 0 && loader->error == NULL; left--) {
+        uint64_t id = read_unsigned(loader, WIDTH);
+        int64_t ttl_s = read_number(loader);
+        uint64_t ends_ms = read_unsigned(loader, WIDTH);
+        if (require(loader, id > last, "the leases are not in order")) {
+            visitor->on_lease(visitor->context, (int64_t)id, ttl_s, ends_ms);
         }
-        if ((uint64_t)id <= last) {
-            return "the leases are not in order";
+        last = id;
+    }
+}
+
+static void restore_lease(void *leases, int64_t id, int64_t ttl_s, uint64_t ends_ms) {
+    leases_set(leases, id, ttl_s, ends_ms);
+}
+
+static void read_steps(struct loader *loader, struct history *history) {
+    history->step_count = read_byte(loader, HISTORY_STEPS_MAX, "the history has too many timestamps");
+    for (size_t i = 0; i < history->step_count; i++) {
+        history->steps[i].time_ms = read_unsigned(loader, WIDTH);
+        history->steps[i].revision = read_number(loader);
+    }
+}
+
+static void read_auth(struct loader *loader, struct users *users) {
+    users->enabled = read_byte(loader, 1, bad_users);
+    users->revision = read_unsigned(loader, WIDTH);
+    users->disabled_revision = read_unsigned(loader, WIDTH);
+    users->has_token_key = read_byte(loader, 1, bad_users);
+    read_bytes(loader, users->token_key, users->has_token_key ? sizeof users->token_key : 0);
+    for (enum users_kind kind = 0; kind < USERS_KINDS; kind++) {
+        for (uint64_t i = 0, count = read_unsigned(loader, WIDTH); i < count && loader->error == NULL; i++) {
+            struct users_revisions revisions = {.created = read_unsigned(loader, WIDTH)};
+            revisions.changed = read_unsigned(loader, WIDTH);
+            struct json_span bytes;
+            bool is_read = read_span(loader, read_unsigned(loader, WIDTH), &bytes) && revisions.changed > 0;
+            const struct pair *pair = is_read ? users_put_encoded(users, kind, bytes, revisions) : NULL;
+            require(loader, pair != NULL && cow_tree_count_below(&users->records[kind], pair->bytes, pair->key_size) == i,
+                    bad_users);
         }
-        last = (uint64_t)id;
-        leases_set(&store->leases, id, ttl_s, ends_ms);
     }
-    store_attach_keys(store);
-    return NULL;
+    require(loader, users_are_used(users), bad_users);
 }
 
-static const char *read_steps(struct loader *loader) {
-    struct history *history = &loader->store->history;
-    uint64_t count;
-    if (!snapshot_read_number(loader->reader, 1, &count)) {
-        return too_short;
-    }
-    if (count > HISTORY_STEPS_MAX) {
-        return "the history has too many timestamps";
-    }
-    for (; history->step_count < count; history->step_count++) {
-        struct history_step *step = &history->steps[history->step_count];
-        if (!snapshot_read_number(loader->reader, WIDTH, &step->time_ms) || !read_number(loader, &step->revision)) {
-            return too_short;
-        }
-    }
-    return NULL;
-}
-
-static const char *read_lossy_flag(struct loader *loader) {
+static void read_head(struct loader *loader) {
     struct store *store = loader->store;
-    uint64_t lossy = store->compacted > 0; /* Older formats do not record it. */
-    if (store->level >= MACHINE_LEVEL_EVENTS && !snapshot_read_number(loader->reader, 1, &lossy)) {
-        return too_short;
-    }
-    store->compacted_lossy = lossy == 1;
-    return lossy > (uint64_t)(store->compacted > 0) ? "its revisions are inconsistent" : NULL;
-}
-
-static bool read_records(struct snapshot_reader *reader, struct users *users, enum users_kind kind) {
-    uint64_t count;
-    bool ok = snapshot_read_number(reader, WIDTH, &count);
-    for (uint64_t i = 0; ok && i < count; i++) {
-        struct users_revisions revisions;
-        uint64_t size;
-        struct json_span bytes;
-        ok = snapshot_read_number(reader, WIDTH, &revisions.created) &&
-             snapshot_read_number(reader, WIDTH, &revisions.changed) && revisions.changed > 0 &&
-             snapshot_read_number(reader, WIDTH, &size) && snapshot_read_span(reader, size, &bytes) &&
-             users_put_encoded(users, kind, bytes, revisions);
-    }
-    return ok && cow_tree_count(&users->records[kind]) == count;
-}
-
-static bool read_bool(struct snapshot_reader *reader, bool *out_value) {
-    uint64_t number = 0;
-    bool ok = snapshot_read_number(reader, 1, &number) && number <= 1;
-    *out_value = number == 1;
-    return ok;
-}
-
-static bool read_auth(struct snapshot_reader *reader, struct users *users) {
-    return read_bool(reader, &users->enabled) && snapshot_read_number(reader, WIDTH, &users->revision) &&
-           snapshot_read_number(reader, WIDTH, &users->disabled_revision) && read_bool(reader, &users->has_token_key) &&
-           (!users->has_token_key || snapshot_read_bytes(reader, users->token_key, sizeof users->token_key)) &&
-           read_records(reader, users, USERS_USER) && read_records(reader, users, USERS_ROLE) && users_are_used(users);
-}
-
-static const char *read_optional_parts(struct loader *loader) {
-    struct store *store = loader->store;
-    uint64_t flags = 0;
-    if (store->level >= MACHINE_LEVEL_LEASES && !snapshot_read_number(loader->reader, 1, &flags)) {
-        return too_short;
-    }
-    if (flags > (store->level >= MACHINE_LEVEL_USERS ? FLAG_SECRET | FLAG_AUTH : FLAG_SECRET)) {
-        return "the flag of the secret is invalid";
-    }
-    store->has_secret = (flags & FLAG_SECRET) != 0;
-    if (store->has_secret && !snapshot_read_bytes(loader->reader, store->secret, sizeof store->secret)) {
-        return too_short;
-    }
-    return (flags & FLAG_AUTH) == 0 || read_auth(loader->reader, &store->users) ? NULL : "its users or roles are invalid";
-}
-
-static const char *read_head(struct loader *loader) {
-    struct store *store = loader->store;
-    uint64_t cluster_size;
-    uint32_t version;
-    const char *error = snapshot_read_version(loader->reader, format_name, VERSION_NEWEST, &version);
-    if (error != NULL) {
-        return error;
-    }
+    uint32_t version = 0;
+    loader->error = snapshot_read_version(loader->reader, format_name, VERSION_NEWEST, &version);
     store_raise(store, version);
-    if (!read_number(loader, &store->revision) || !read_number(loader, &store->compacted) ||
-        !snapshot_read_number(loader->reader, 1, &cluster_size)) {
-        return too_short;
+    store->revision = read_number(loader);
+    store->compacted = read_number(loader);
+    store->cluster_size = read_byte(loader, STORE_CLUSTER_SIZE_MAX, bad_revisions);
+    require(loader, store->revision >= 1 && store->compacted >= -1 && store->compacted <= store->revision, bad_revisions);
+    read_bytes(loader, store->cluster, store->cluster_size);
+    bool may_be_lossy = store->compacted > 0; /* Older formats do not record it. */
+    store->compacted_lossy =
+        version >= MACHINE_LEVEL_EVENTS ? read_byte(loader, may_be_lossy, bad_revisions) : may_be_lossy;
+    size_t known_flags = version >= MACHINE_LEVEL_USERS ? FLAG_SECRET | FLAG_AUTH : FLAG_SECRET;
+    size_t flags = version >= MACHINE_LEVEL_LEASES ? read_byte(loader, known_flags, "its flags are invalid") : 0;
+    store->has_secret = (flags & FLAG_SECRET) != 0;
+    read_bytes(loader, store->secret, store->has_secret ? sizeof store->secret : 0);
+    if ((flags & FLAG_AUTH) != 0) {
+        read_auth(loader, &store->users);
     }
-    if (store->revision < 1 || store->compacted < -1 || store->compacted > store->revision ||
-        cluster_size > STORE_CLUSTER_SIZE_MAX) {
-        return "its revisions are inconsistent";
-    }
-    store->cluster_size = (size_t)cluster_size;
-    error = snapshot_read_bytes(loader->reader, store->cluster, store->cluster_size) ? read_lossy_flag(loader) : too_short;
-    return error != NULL ? error : read_optional_parts(loader);
 }
 
 bool etcd_snapshot_read(void *state, struct machine_input snapshot, struct machine_output why) {
     struct store *store = state;
     struct loader loader = {.store = store, .reader = snapshot_reader_create(snapshot)};
-    const char *error = read_head(&loader);
-    error = error != NULL ? error : read_keys(&loader);
-    error = error != NULL ? error : read_changes(&loader);
-    error = error != NULL ? error : read_leases(&loader);
-    error = error != NULL || store->level < STORE_LEVEL ? error : read_steps(&loader);
-    if (error == NULL && !snapshot_reader_is_at_end(loader.reader)) {
-        error = "the snapshot has trailing bytes";
+    read_head(&loader);
+    read_keys(&loader);
+    read_changes(&loader);
+    read_leases(&loader, &(struct etcd_snapshot_visitor){.context = &store->leases, .on_lease = restore_lease});
+    store_attach_keys(store);
+    if (store->level >= STORE_LEVEL) {
+        read_steps(&loader, &store->history);
     }
-    if (error != NULL) {
-        operation_say(why, error);
+    if (!require(&loader, snapshot_reader_is_at_end(loader.reader), "the snapshot has trailing bytes")) {
+        operation_say(why, loader.error);
     }
     store->txn_start = store->history.count;
     snapshot_reader_destroy(loader.reader);
-    return error == NULL;
+    return loader.error == NULL;
 }
 
 /* -- Scanning -- */
@@ -488,70 +395,46 @@ static void report_key(struct loader *loader, const struct pair *pair, bool is_d
 }
 
 /* Reports the keys. Adds those of the newest revision to the loader's store, without their values. */
-static bool scan_keys(struct loader *loader, const struct etcd_snapshot_visitor *visitor) {
-    int64_t count;
-    bool ok = read_number(loader, &count);
-    for (; ok && count > 0; count--) {
-        struct pair *pair = NULL;
-        ok = read_pair(loader, &pair) == NULL;
-        if (ok) {
-            report_key(loader, pair, false, visitor);
-        }
-        if (ok && kv_of(pair).mod_revision == loader->store->revision) {
+static void scan_keys(struct loader *loader, const struct etcd_snapshot_visitor *visitor) {
+    struct pair *pair;
+    for (uint64_t left = read_unsigned(loader, WIDTH); left > 0 && (pair = read_pair(loader)) != NULL; left--) {
+        report_key(loader, pair, false, visitor);
+        if (kv_of(pair).mod_revision == loader->store->revision) {
             pair_release(cow_tree_put(&loader->store->keys, pair_create(pair->bytes, pair->key_size, json_span_of(""))));
         }
         pair_release(pair);
     }
-    return ok;
 }
 
 /* Reads the history, and reports the deletions of `revision`. */
-static bool scan_changes(struct loader *loader, int64_t revision, const struct etcd_snapshot_visitor *visitor) {
-    int64_t count;
-    bool ok = read_number(loader, &count);
-    for (; ok && count > 0; count--) {
-        struct etcd_change change = {0};
+static void scan_changes(struct loader *loader, int64_t revision, const struct etcd_snapshot_visitor *visitor) {
+    for (uint64_t left = read_unsigned(loader, WIDTH); left > 0 && loader->error == NULL; left--) {
+        bool is_newest = read_number(loader) == revision;
         struct json_span key;
-        ok = read_number(loader, &change.revision) && read_undo(loader, &key, &change.previous) == NULL;
-        if (ok && change.revision == revision && change.previous != NULL && store_get(loader->store, key) == NULL) {
-            report_key(loader, change.previous, true, visitor);
+        struct pair *previous = read_undo(loader, &key);
+        if (is_newest && previous != NULL && store_get(loader->store, key) == NULL) {
+            report_key(loader, previous, true, visitor);
         }
-        pair_release(change.previous);
+        pair_release(previous);
     }
-    return ok;
-}
-
-static bool scan_leases(struct loader *loader, const struct etcd_snapshot_visitor *visitor) {
-    int64_t count;
-    bool ok = read_number(loader, &count);
-    for (; ok && count > 0; count--) {
-        int64_t id;
-        int64_t ttl_s;
-        uint64_t ends_ms;
-        ok = read_number(loader, &id) && read_number(loader, &ttl_s) &&
-             snapshot_read_number(loader->reader, WIDTH, &ends_ms);
-        if (ok) {
-            visitor->on_lease(visitor->context, id, ttl_s, ends_ms);
-        }
-    }
-    return ok;
 }
 
 bool etcd_snapshot_scan(struct machine_input snapshot, const char *cluster, const struct etcd_snapshot_visitor *visitor,
                         int64_t *out_revision) {
     struct loader loader = {.store = store_create(), .reader = snapshot_reader_create(snapshot)};
-    bool ok = read_head(&loader) == NULL;
+    read_head(&loader);
     struct json_span owner = {loader.store->cluster, loader.store->cluster_size};
     bool jumps = owner.size > 0 && key_compare(owner, json_span_of(cluster)) != 0; /* See store_adopt. */
-    *out_revision = loader.store->revision + (ok && jumps ? STORE_REVISION_JUMP : 0);
-    ok =
-        ok && scan_keys(&loader, visitor) && scan_changes(&loader, *out_revision, visitor) && scan_leases(&loader, visitor);
-    if (ok && visitor->on_users != NULL) {
+    *out_revision = loader.store->revision + (loader.error == NULL && jumps ? STORE_REVISION_JUMP : 0);
+    scan_keys(&loader, visitor);
+    scan_changes(&loader, *out_revision, visitor);
+    read_leases(&loader, visitor);
+    if (loader.error == NULL && visitor->on_users != NULL) {
         visitor->on_users(visitor->context, &loader.store->users);
     }
     snapshot_reader_destroy(loader.reader);
     store_destroy(loader.store);
-    return ok;
+    return loader.error == NULL;
 }
 
 static uint64_t take_number(const char **io_at, unsigned width) {

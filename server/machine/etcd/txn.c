@@ -395,10 +395,9 @@ void etcd_prefix_deletion_run(struct store *store, struct json_span prefix, stru
 
 /* -- Queries -- */
 
-static bool are_read_only(const struct etcd_list *list) {
-    const struct etcd_operation *operations = list->items;
-    for (size_t i = 0; i < list->count; i++) {
-        const struct etcd_operation *operation = &operations[i];
+bool etcd_txn_is_read_only(const struct etcd_txn *txn) {
+    const struct etcd_operation *operation;
+    for (size_t i = 0; (operation = etcd_txn_operation(txn, i)) != NULL; i++) {
         if (operation->put != NULL || operation->delete_range != NULL ||
             (operation->txn != NULL && !etcd_txn_is_read_only(operation->txn))) {
             return false;
@@ -407,23 +406,14 @@ static bool are_read_only(const struct etcd_list *list) {
     return true;
 }
 
-bool etcd_txn_is_read_only(const struct etcd_txn *txn) {
-    return are_read_only(&txn->success) && are_read_only(&txn->failure);
-}
-
-static bool are_serializable(const struct etcd_list *list) {
-    const struct etcd_operation *operations = list->items;
-    for (size_t i = 0; i < list->count; i++) {
-        if (operations[i].range == NULL || !operations[i].range->serializable) {
+bool etcd_txn_is_serializable(const struct etcd_txn *txn) {
+    const struct etcd_operation *operation;
+    for (size_t i = 0; (operation = etcd_txn_operation(txn, i)) != NULL; i++) {
+        if (operation->range == NULL || !operation->range->serializable) {
             return false;
         }
     }
-    return true;
-}
-
-bool etcd_txn_is_serializable(const struct etcd_txn *txn) {
-    return txn->success.count + txn->failure.count > 0 && are_serializable(&txn->success) &&
-           are_serializable(&txn->failure);
+    return txn->success.count + txn->failure.count > 0;
 }
 
 const struct etcd_error *etcd_txn_query(const struct store *store, struct etcd_txn *txn, struct json_writer *writer) {

@@ -43,13 +43,17 @@ const char *etcd_put_validate(const struct etcd_put *put) {
 
 /* -- Operations -- */
 
-static const char *check_txn(const struct etcd_txn *txn, size_t budget, bool long_keys);
-
-static const char *check_operations(const struct etcd_list *list, size_t budget, bool long_keys) {
-    const struct etcd_operation *operations = list->items;
-    const char *error = NULL;
-    for (size_t i = 0; i < list->count && error == NULL; i++) {
-        const struct etcd_operation *operation = &operations[i];
+/* Validates a transaction. Its longest list may have `budget` items, and each nested transaction gets the remainder. */
+static const char *check_txn(const struct etcd_txn *txn, size_t budget, bool long_keys) {
+    size_t count = MAX(txn->success.count, txn->failure.count);
+    count = MAX(count, txn->compare.count);
+    const char *error = count > budget ? too_many_operations : NULL;
+    const struct etcd_compare *compares = txn->compare.items;
+    for (size_t i = 0; error == NULL && i < txn->compare.count; i++) {
+        error = etcd_key_validate(compares[i].key, long_keys);
+    }
+    const struct etcd_operation *operation;
+    for (size_t i = 0; error == NULL && (operation = etcd_txn_operation(txn, i)) != NULL; i++) {
         if (operation->range != NULL) {
             error = etcd_key_validate(operation->range->key, long_keys);
         } else if (operation->put != NULL) {
@@ -57,31 +61,12 @@ static const char *check_operations(const struct etcd_list *list, size_t budget,
         } else if (operation->delete_range != NULL) {
             error = etcd_key_validate(operation->delete_range->key, long_keys);
         } else if (operation->txn != NULL) {
-            error = check_txn(operation->txn, budget, long_keys);
+            error = check_txn(operation->txn, budget - count, long_keys);
         } else {
             error = "etcdserver: key not found";
         }
     }
     return error;
-}
-
-/* Validates a transaction. Its longest list may have `budget` items, and each nested transaction gets the remainder. */
-static const char *check_txn(const struct etcd_txn *txn, size_t budget, bool long_keys) {
-    size_t count = txn->compare.count;
-    count = MAX(count, txn->success.count);
-    count = MAX(count, txn->failure.count);
-    if (count > budget) {
-        return too_many_operations;
-    }
-    const struct etcd_compare *compares = txn->compare.items;
-    for (size_t i = 0; i < txn->compare.count; i++) {
-        const char *error = etcd_key_validate(compares[i].key, long_keys);
-        if (error != NULL) {
-            return error;
-        }
-    }
-    const char *error = check_operations(&txn->success, budget - count, long_keys);
-    return error != NULL ? error : check_operations(&txn->failure, budget - count, long_keys);
 }
 
 /* -- Duplicate keys, by etcd's rules. The deletes of a list conflict with all its puts. The deletes of a nested transaction
@@ -259,20 +244,16 @@ static bool has_no_duplicates(const struct etcd_list *list) {
     return good;
 }
 
-static size_t count_nested(const struct etcd_list *list) {
-    const struct etcd_operation *operations = list->items;
+size_t etcd_txn_count_nested(const struct etcd_txn *txn) {
     size_t count = 0;
-    for (size_t i = 0; i < list->count; i++) {
-        const struct etcd_txn *txn = operations[i].txn;
-        if (txn != NULL) {
-            count += txn->compare.count + txn->success.count + txn->failure.count + etcd_txn_count_nested(txn);
+    const struct etcd_operation *operation;
+    for (size_t i = 0; (operation = etcd_txn_operation(txn, i)) != NULL; i++) {
+        const struct etcd_txn *nested = operation->txn;
+        if (nested != NULL) {
+            count += nested->compare.count + nested->success.count + nested->failure.count + etcd_txn_count_nested(nested);
         }
     }
     return count;
-}
-
-size_t etcd_txn_count_nested(const struct etcd_txn *txn) {
-    return count_nested(&txn->success) + count_nested(&txn->failure);
 }
 
 const char *etcd_txn_check_count(const struct etcd_txn *txn, uint32_t limit) {

@@ -22,4 +22,11 @@ const char *etcd_txn_validate(const struct etcd_txn *txn, uint32_t limit, bool l
 /* Returns the limit that an error of these functions reports. Errors are constants, and are compared by address. */
 enum limit etcd_limit_of_invalid(const char *error);
 
+/* Returns an operation by its position in both branches, or NULL beyond the last one. */
+static inline const struct etcd_operation *etcd_txn_operation(const struct etcd_txn *txn, size_t i) {
+    const struct etcd_list *branch = i < txn->success.count ? &txn->success : &txn->failure;
+    i -= branch == &txn->failure ? txn->success.count : 0;
+    return i < branch->count ? (const struct etcd_operation *)branch->items + i : NULL;
+}
+
 #endif

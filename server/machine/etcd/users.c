@@ -7,7 +7,6 @@
 #include "server/machine/etcd/codec/protobuf.h"
 #include "server/machine/etcd/store.h"
 
-#include <assert.h>
 #include <stdlib.h>
 
 /* Each cached user has a copy of the ranges of its roles, which many users may share. */
@@ -16,7 +15,7 @@ enum { CACHE_BYTES_MAX = 16 * 1024 * 1024 };
 struct cached_user {
     struct user user;
     uint64_t revision; /* The auth revision at which `user` was last known to be current. */
-    uint64_t bytes;    /* An upper bound for the memory of the ranges. */
+    uint64_t bytes;    /* An estimate of its memory; never 0. */
 };
 
 struct users_cache {
@@ -47,9 +46,11 @@ static void evict_user(struct users_cache *cache, struct json_span name) {
     }
 }
 
-static void evict_first_user(struct users_cache *cache) {
-    struct cow_cursor cursor = cow_cursor_seek(&cache->users, "", 0, false);
-    evict_user(cache, kv_key(cow_cursor_next(&cursor)));
+static void trim_cache(struct users_cache *cache, uint64_t bytes_max) {
+    while (cache != NULL && cache->bytes > bytes_max) {
+        struct cow_cursor cursor = cow_cursor_seek(&cache->users, "", 0, false);
+        evict_user(cache, kv_key(cow_cursor_next(&cursor)));
+    }
 }
 
 void users_init(struct users *users) {
@@ -57,9 +58,7 @@ void users_init(struct users *users) {
 }
 
 void users_clear(struct users *users) {
-    while (users->cache != NULL && users->cache->users.root != NULL) {
-        evict_first_user(users->cache);
-    }
+    trim_cache(users->cache, 0);
     free(users->cache);
     cow_tree_clear(&users->records[USERS_USER]);
     cow_tree_clear(&users->records[USERS_ROLE]);
@@ -107,30 +106,31 @@ void users_remove(struct users *users, enum users_kind kind, struct json_span na
     pair_release(pair);
 }
 
-bool users_put_encoded(struct users *users, enum users_kind kind, struct json_span bytes,
-                       struct users_revisions revisions) {
+static const struct pair *store_record(struct users *users, enum users_kind kind, const struct users_record *record,
+                                       struct json_span bytes) {
+    struct pair *pair =
+        pair_create_headed(record->name.data, record->name.size, bytes, &record->revisions, sizeof record->revisions);
+    users_remove(users, kind, kv_key(pair));
+    users->bytes += count_bytes(pair);
+    (void)cow_tree_put(&users->records[kind], pair);
+    return pair;
+}
+
+const struct pair *users_put_encoded(struct users *users, enum users_kind kind, struct json_span bytes,
+                                     struct users_revisions revisions) {
     struct etcd_arena arena = {0};
     struct users_record record;
-    bool valid = protobuf_read(&schemas[kind], bytes, &record, &arena, &(struct etcd_why){0}) && record.name.size > 0 &&
-                 record.name.size <= PAIR_KEY_SIZE_MAX;
-    if (valid) {
-        struct pair *pair = pair_create_headed(record.name.data, record.name.size, bytes, &revisions, sizeof revisions);
-        users_remove(users, kind, record.name);
-        users->bytes += count_bytes(pair);
-        (void)cow_tree_put(&users->records[kind], pair);
-    }
-    etcd_arena_free(&arena);
-    return valid;
+    bool valid = protobuf_read(&schemas[kind], bytes, &record, &arena, &(struct etcd_why){0}) && record.name.size > 0;
+    etcd_arena_free(&arena); /* The name borrows from `bytes`. */
+    record.revisions = revisions;
+    return valid && record.name.size <= PAIR_KEY_SIZE_MAX ? store_record(users, kind, &record, bytes) : NULL;
 }
 
 void users_put(struct users *users, enum users_kind kind, const struct users_record *record) {
     struct protobuf_writer writer = {0};
-    size_t size;
     protobuf_write(&schemas[kind], record, &writer);
-    char *bytes = protobuf_take(&writer, &size);
-    bool valid = users_put_encoded(users, kind, (struct json_span){bytes, size}, record->revisions);
-    assert(valid);
-    free(bytes);
+    store_record(users, kind, record, (struct json_span){writer.data + writer.capacity - writer.size, writer.size});
+    free(writer.data);
 }
 
 bool users_has_role(const struct users_record *user, struct json_span role) {
@@ -199,13 +199,12 @@ static bool has_changed_role(const struct users *users, const struct etcd_list *
 static struct cached_user *cache_user(const struct users *users, const struct users_record *record,
                                       struct etcd_arena *arena) {
     evict_user(users->cache, record->name);
-    while (users->cache->bytes > CACHE_BYTES_MAX) {
-        evict_first_user(users->cache);
-    }
+    trim_cache(users->cache, CACHE_BYTES_MAX);
     struct cached_user cached = {.user = {.hash = record->hash,
                                           .no_password = record->options != NULL && record->options->no_password,
                                           .is_root = users_has_role(record, json_span_of("root")),
-                                          .created_revision = record->revisions.created}};
+                                          .created_revision = record->revisions.created},
+                                 .bytes = sizeof cached + record->name.size};
     cached.user.ranges = merge_roles(users, &record->roles, arena, &cached.bytes);
     users->cache->bytes += cached.bytes;
     struct pair *pair = pair_create_headed(record->name.data, record->name.size, json_span_of(""), &cached, sizeof cached);

@@ -55,15 +55,17 @@ const struct users *users_of(const void *state);
 /* Returns false if nothing has changed since users_init. Otherwise the store must be at MACHINE_LEVEL_USERS. */
 bool users_are_used(const struct users *users);
 
-/* Returns the user, or NULL. It is valid until the next call or change; prefixes_retain keeps its ranges longer. */
+/* Returns the user, or NULL. It is valid until the next call or change. */
 const struct user *users_find(const struct users *users, struct json_span name);
 
 /* Decodes a record, which borrows from the arena and from the stored bytes. Returns false if there is none. */
 bool users_get(const struct users *users, enum users_kind kind, struct json_span name, struct etcd_arena *arena,
                struct users_record *out_record);
 void users_put(struct users *users, enum users_kind kind, const struct users_record *record);
-/* Stores an encoded record under the name in it. Returns false if it is malformed, or the name is empty or too long. */
-bool users_put_encoded(struct users *users, enum users_kind kind, struct json_span bytes, struct users_revisions revisions);
+/* Stores an encoded record under the name in it, and returns its pair. Returns NULL if it is malformed, or if the name is
+ * empty or too long. */
+const struct pair *users_put_encoded(struct users *users, enum users_kind kind, struct json_span bytes,
+                                     struct users_revisions revisions);
 void users_remove(struct users *users, enum users_kind kind, struct json_span name);
 bool users_has_role(const struct users_record *user, struct json_span role);
 

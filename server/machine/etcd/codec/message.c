@@ -201,40 +201,23 @@ static bool read_text(struct json_span value, struct json_span *out_text, struct
     return true;
 }
 
-/* Reads an array of strings, as text or as base64. */
-static bool read_spans(bool as_text, struct json_span value, struct etcd_list *out_list, struct etcd_arena *arena,
-                       struct etcd_why *out_why) {
-    if (json_type(value) != JSON_ARRAY) {
-        return reject_type(value, "[]json.RawMessage", out_why);
-    }
-    struct json_span *items = etcd_arena_alloc(arena, count_elements(arena->index, value) * sizeof *items);
-    *out_list = (struct etcd_list){.items = items};
-    struct json_span item;
-    for (struct json_cursor cursor = json_open(value); json_next_element(&cursor, &item); out_list->count++) {
-        struct json_span *place = &items[out_list->count];
-        if (!(as_text ? read_text(item, place, arena, out_why) : read_bytes(item, place, arena, out_why))) {
-            return false;
-        }
-    }
-    return true;
-}
-
-static bool read_list(const struct etcd_message *schema, struct json_span value, struct etcd_list *out_list,
+/* Reads an array of messages, or of strings as text or base64. */
+static bool read_list(const struct etcd_field *field, struct json_span value, struct etcd_list *out_list,
                       struct etcd_arena *arena, struct etcd_why *out_why) {
     if (json_type(value) != JSON_ARRAY) {
         return reject_type(value, "[]json.RawMessage", out_why);
     }
+    size_t size = field->kind == ETCD_LIST ? field->schema->size : sizeof(struct json_span);
+    *out_list = (struct etcd_list){.items = etcd_arena_alloc(arena, count_elements(arena->index, value) * size)};
     struct json_span item;
-    size_t count = count_elements(arena->index, value);
-    char *items = etcd_arena_alloc(arena, count * schema->size);
-    *out_list = (struct etcd_list){.items = items, .count = count};
-    for (struct json_cursor cursor = json_open(value); json_index_next_element(arena->index, &cursor, &item);
-         items += schema->size) {
-        if (!etcd_message_read_lenient(schema, item, items, arena, out_why)) {
-            return false;
-        }
+    bool good = true;
+    for (struct json_cursor cursor = json_open(value); good && json_index_next_element(arena->index, &cursor, &item);) {
+        void *place = (char *)out_list->items + (size * out_list->count++);
+        good = field->kind == ETCD_LIST        ? etcd_message_read_lenient(field->schema, item, place, arena, out_why)
+               : field->kind == ETCD_TEXT_LIST ? read_text(item, place, arena, out_why)
+                                               : read_bytes(item, place, arena, out_why);
     }
-    return true;
+    return good;
 }
 
 static bool read_enums(const struct etcd_enum *names, struct json_span value, uint32_t *out_bits,
@@ -289,10 +272,9 @@ static bool read_field(const struct etcd_field *field, struct json_span value, c
         return etcd_message_read_lenient(field->schema, value, message, arena, out_why);
     }
     case ETCD_LIST:
-        return read_list(field->schema, value, (struct etcd_list *)(void *)place, arena, out_why);
     case ETCD_BYTES_LIST:
     case ETCD_TEXT_LIST:
-        return read_spans(field->kind == ETCD_TEXT_LIST, value, (struct etcd_list *)(void *)place, arena, out_why);
+        return read_list(field, value, (struct etcd_list *)(void *)place, arena, out_why);
     }
     return false;
 }
