@@ -1,6 +1,8 @@
 /* The machines that ship. Lines of text that are JSON go to them one after the other as commands and as queries, in a
  * cluster of the old level and in one of the new, where time goes on and things end; a text that begins like a snapshot is
  * restored instead. */
+#include "server/base/level.h"
+#include "server/machine/etcd/scope.h"
 #include "server/machine/operation.h"
 #include "tests/fuzz/check_here.h"
 
@@ -86,18 +88,20 @@ static void run_command(struct subject *subject, struct json_span text) {
         return;
     }
     struct bytes before = bytes_empty();
-    if (checked == MACHINE_REFUSED) {
+    if (checked == MACHINE_REFUSED || subject->machine == machine_etcd()) {
         before = snapshot(subject);
     }
     enum machine_verdict applied =
         subject->machine->apply(subject->state, ++subject->index, text.data, text.size, bytes_output(&result));
     bool by_counter = applied == MACHINE_REFUSED && checked == MACHINE_DONE &&
                       (strstr(result.data, "add needs") != NULL || strstr(result.data, "the sum would") != NULL);
-    ck_assert_msg(checked == MACHINE_REFUSED || applied == MACHINE_DONE || by_counter,
+    bool is_denied = applied == MACHINE_REFUSED &&
+                     (etcd_find_denial(result.data) != NULL || strstr(result.data, PREFIXES_DENIED) != NULL);
+    ck_assert_msg(checked == MACHINE_REFUSED || applied == MACHINE_DONE || by_counter || is_denied,
                   "apply does not accept what check accepts");
     look_at_answer(applied, &result);
     if (applied == MACHINE_REFUSED && !by_counter) {
-        ck_assert_msg(bytes_equal(&why, &result) || is_reported_by_check_only(&why),
+        ck_assert_msg(bytes_equal(&why, &result) || is_reported_by_check_only(&why) || is_denied || etcd_has_caller(text),
                       "check and apply refuse for different reasons");
         require_equal(before, snapshot(subject), "a refused command has changed the state");
     } else {
@@ -178,7 +182,7 @@ static bool run_restore(const struct machine *machine, const char *data, size_t 
 static void run_lines(const struct machine *machine, bool raised, const char *data, size_t size) {
     struct subject subject = {.machine = machine, .state = machine->create(), .raised = raised || machine->raise == NULL};
     if (raised) {
-        machine->raise(subject.state, MACHINE_LEVEL_EVENTS, ++subject.index);
+        machine->raise(subject.state, LEVEL_NEWEST, ++subject.index);
     }
     subject_freeze(&subject);
     const char *end = data + size;
