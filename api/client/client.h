@@ -35,11 +35,11 @@ static inline const struct verdict_problem *client_problem_of(const struct raftc
     return &((const struct raftclient *)((const char *)answer - offsetof(struct raftclient, answer)))->problem;
 }
 
-/* Takes index, term, result, duplicate and result_omitted out of `answer->body` into the answer; the result points into the
- * body. False: it is no answer to a proposal or query, and nothing has changed. */
+/* Parses the body of a response to a command or query, and sets its members. The result points into the body. Returns
+ * false, and changes nothing, if the body is invalid. */
 bool reading_result(struct raftclient_answer *answer);
 
-/* The id of a session that was opened; 0: the body is no such answer. */
+/* Returns the ID of the session that a response has opened, or 0 if the body is invalid. */
 uint64_t reading_session(const char *body, size_t size);
 
 /* Returns true if `key` is valid as an idempotency key. */

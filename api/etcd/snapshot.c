@@ -65,7 +65,7 @@ static void produce_chunk(void *context) {
         backup->export = etcd_export_create(backup->file);
         backup->left = backup->export != NULL ? etcd_export_size(backup->export) : 0;
     }
-    backup->length = backup->left < CHUNK_BYTES ? (size_t)backup->left : CHUNK_BYTES;
+    backup->length = (size_t)MIN(backup->left, CHUNK_BYTES);
     backup->left -= backup->length;
     backup->failed = backup->export == NULL || !etcd_export_read(backup->export, backup->chunk, backup->length);
     if (!backup->failed) {

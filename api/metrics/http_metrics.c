@@ -1,5 +1,6 @@
 #include "api/metrics/http_metrics.h"
 
+#include "server/base/min_max.h"
 #include "server/base/now.h"
 
 #include <assert.h>
@@ -66,7 +67,7 @@ uint64_t propose_latency_now_us(void) {
 void propose_latency_add(struct propose_latency *latency, uint64_t now_ms, uint64_t taken_us) {
     uint64_t slot = latency->count++ % LATENCY_KEPT;
     latency->at_ms[slot] = now_ms;
-    latency->taken_us[slot] = taken_us < UINT32_MAX ? (uint32_t)taken_us : UINT32_MAX;
+    latency->taken_us[slot] = (uint32_t)MIN(taken_us, UINT32_MAX);
 }
 
 static int compare_uint32(const void *left, const void *right) {

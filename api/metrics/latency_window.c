@@ -1,12 +1,14 @@
 #include "api/metrics/latency_window.h"
 
+#include "server/base/min_max.h"
+
 #include <stddef.h>
 
 enum { STEPS = 1 << LATENCY_WINDOW_BITS };
 
 /* The bucket is a floating-point number: the exponent, followed by the leading bits of the value. */
 void latency_window_add(struct latency_window *window, uint64_t taken_us) {
-    const uint32_t value = taken_us < UINT32_MAX ? (uint32_t)taken_us : UINT32_MAX;
+    const uint32_t value = (uint32_t)MIN(taken_us, UINT32_MAX);
     const unsigned shift = 31 - LATENCY_WINDOW_BITS - (unsigned)__builtin_clz(value | STEPS);
     window->buckets[(shift * STEPS) + (value >> shift)]++;
     window->count++;

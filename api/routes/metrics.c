@@ -340,8 +340,8 @@ static void write_states(struct exposition *text, const struct node_status *stat
     }
 }
 
-/* Of members that were asked something of the kind. */
-static bool is_told(const struct node_status *status, const struct node_metrics_peer *peer, size_t rpc) {
+/* Returns true if the peer is a member, and was sent a request of this kind. */
+static bool has_requests(const struct node_status *status, const struct node_metrics_peer *peer, size_t rpc) {
     return members_find(&status->members, peer->id) != NULL &&
            (peer->failed[rpc] > 0 || histogram_count(&peer->round_trips[rpc]) > 0);
 }
@@ -359,7 +359,7 @@ static void write_round_trips(struct exposition *text, const struct node_metrics
                      "event loop; append_entries also includes the peer's disk write.");
     for (size_t i = 0; i < measures->peer_count; i++) {
         for (size_t rpc = 0; rpc < NODE_METRICS_RPC_COUNT; rpc++) {
-            if (is_told(status, measures->peers[i], rpc)) {
+            if (has_requests(status, measures->peers[i], rpc)) {
                 rpc_labels(labels, measures->peers[i]->id, rpc);
                 exposition_histogram(text, labels, &measures->peers[i]->round_trips[rpc], FIRST_OF_PEERS);
             }
@@ -370,7 +370,7 @@ static void write_round_trips(struct exposition *text, const struct node_metrics
                      "Requests of this node that other nodes did not answer.");
     for (size_t i = 0; i < measures->peer_count; i++) {
         for (size_t rpc = 0; rpc < NODE_METRICS_RPC_COUNT; rpc++) {
-            if (is_told(status, measures->peers[i], rpc)) {
+            if (has_requests(status, measures->peers[i], rpc)) {
                 rpc_labels(labels, measures->peers[i]->id, rpc);
                 exposition_number(text, labels, measures->peers[i]->failed[rpc]);
             }

@@ -27,8 +27,7 @@ static raft_node_id read_member(const struct members *members, struct json_span 
     return json_number_uint64(value, RAFT_NUMBER_MAX, &id) ? id : 0;
 }
 
-/* `out_to` is kept when nobody is named. A member that nobody knows is refused: whoever sent it wants something that would
- * not be done. */
+/* Sets `out_to` if the body names a node. Returns false for any unknown member, which would otherwise have no effect. */
 static bool read_wish(const struct members *members, struct json_span wish, raft_node_id *out_to) {
     if (json_type(wish) != JSON_OBJECT) {
         return false;

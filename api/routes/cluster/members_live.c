@@ -5,6 +5,7 @@
 #include "api/routes/status.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -237,7 +238,7 @@ void members_live_turn(struct api *api) {
         }
     }
     size_t asked = others > 3 * MEMBERS_LIVE_POLLED ? (others + 2) / 3 : MEMBERS_LIVE_POLLED;
-    for (asked = asked < others ? asked : others; asked > 0; live->turn = (live->turn + 1) % (RAFT_MEMBERS_MAX + 1)) {
+    for (asked = MIN(asked, others); asked > 0; live->turn = (live->turn + 1) % (RAFT_MEMBERS_MAX + 1)) {
         if (is_other(live, live->turn)) {
             asked--;
             if (live->places[live->turn].ticket == 0) {
