@@ -78,7 +78,8 @@ bool gateway_needs_cluster(const struct api *api, const struct gateway_method *m
         return ((const struct etcd_member_list_request *)message)->linearizable || node_is_new(api->node);
     }
     if (method->needs == GATEWAY_NEEDS_USERS) {
-        return gateway_allows_users(api) && users_are_used(users_of(node_machine_state(api->node)));
+        return gateway_allows_users(api) &&
+               (!api->has_replayed || node_is_new(api->node) || users_are_used(users_of(node_machine_state(api->node))));
     }
     bool is_serializable = method->machine_call == ETCD_CALL_RANGE
                                ? ((const struct etcd_range *)message)->serializable

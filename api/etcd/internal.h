@@ -35,7 +35,7 @@ struct gateway_error {
 enum gateway_needs {
     GATEWAY_NEEDS_LEADER,  /* The leader or the log, unless the request is a serializable read. */
     GATEWAY_NEEDS_MEMBERS, /* This node's configuration, unless the request is linearizable. */
-    GATEWAY_NEEDS_USERS,   /* The leader, if the cluster has ever had users. */
+    GATEWAY_NEEDS_USERS,   /* The leader, unless the cluster has never had users. */
     GATEWAY_NEEDS_STATE,   /* Only this node's state. */
     GATEWAY_NEEDS_NOTHING
 };

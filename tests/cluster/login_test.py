@@ -1,6 +1,6 @@
 """Passwords of etcd's users: logins, the queue for bcrypt, and the places that a password must not reach."""
 
-import base64
+import contextlib
 import json
 import pathlib
 import re
@@ -72,6 +72,18 @@ class LoginTest(KubeadmTest):
             follower.thaw()
             self.assertEqual(log_in(follower, "app", str(number)), FAILED)
 
+    def test_login_needs_a_majority_only_after_the_first_user(self):
+        node, other = self.start(2)
+        other.kill()
+        wait_for(lambda: "authentication is not enabled" in log_in(node, "root", ""), "the member responds alone")
+        self.manage("status")
+        self.start_cluster([other], initial_cluster=other.flags["initial-cluster"])
+        wait_for(lambda: "header" in post(node, "kv/put", key=encode("a")), "the cluster serves")
+        self.enable()
+        other.kill()
+        with contextlib.suppress(ConnectionError):
+            self.assertEqual(post(node, "auth/authenticate", name="root", password="secret-of-root").get("code"), 14)
+
     def test_edges_of_passwords(self):
         node, = self.start()
         self.enable()
@@ -104,11 +116,12 @@ class LoginTest(KubeadmTest):
         seen = [log, log_in(node, "a", "secret-wrong"), log_in(node, "b", "secret-unused"), log_in(node, "a", ["secret-list"]),
                 node.ask("POST", "/v1/propose", {"useradd": {"name": "c", "password": "secret-plain"}}, headers).body, node.probe("/metrics").body]
         self.assertEqual(node.ask("GET", "/v1/log?from=1", None, headers).json()["entries"], log)
-        hashes = set(re.findall(r'"hashedPassword": "(.*?)"', json.dumps(log)))
-        self.assertEqual([base64.b64decode(text)[:7] for text in hashes], [b"$2a$05$"] * 3)
+        self.assertEqual(node.ask("POST", "/v1/snapshot", None, headers).status, 200)
         node.stop()
         seen += [path.read_bytes() for path in pathlib.Path(self.directory).rglob("*") if path.is_file()]
         self.assertEqual(re.findall(r"secret-\w+", str(seen)), [])
+        hashes = set(re.findall(r"\$2a\$05\$[./\w]{53}", str(seen)))
+        self.assertEqual(len(hashes), 2)
 
     def test_concurrent_logins_get_their_own_results(self):
         self.start(cost=8)
