@@ -412,6 +412,11 @@ void gateway_reject_login(struct gateway_call *call);
 static inline bool gateway_allows_users(const struct api *api) {
     return api->options.tokens == NULL && api->options.listener_count > 0;
 }
+/* Like gateway_request_schema, but a node that allows no users ignores the fields of the calls that manage them. */
+static inline const struct etcd_message *gateway_choose_schema(const struct api *api, const struct gateway_method *method) {
+    const bool ignores = method->machine_call >= ETCD_CALL_AUTH_STATUS && !gateway_allows_users(api);
+    return ignores ? etcd_request_schema(ETCD_CALL_AUTH_STATUS) : gateway_request_schema(method);
+}
 void gateway_authenticate(struct gateway_call *call, const void *message);
 /* Handles all other Auth calls. */
 void gateway_manage_users(struct gateway_call *call, const void *message);

@@ -117,7 +117,7 @@ bool gateway_json_read(const struct etcd_message *schema, struct json_span *io_t
 void gateway_json_handle(struct request *request) {
     struct buffer *body = request_take_body(request);
     struct gateway_call *call = gateway_json_create_call(request);
-    const struct etcd_message *schema = gateway_request_schema(call->method);
+    const struct etcd_message *schema = gateway_choose_schema(call->api, call->method);
     struct etcd_arena arena = {0};
     struct etcd_why why;
     why.cause.limit = LIMIT_NONE;

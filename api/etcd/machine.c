@@ -67,9 +67,6 @@ static void on_applied(void *context, const struct message_outcome *outcomes, si
     if (outcomes[0].problem.code == PROBLEM_STORAGE_FULL && call->method->machine_call == ETCD_CALL_TIMETOLIVE) {
         /* Reads continue on a full disk. The time of the last entry must do. */
         query_machine(call, buffer_retain(call->state), NODE_LINEARIZABLE);
-    } else if (outcomes[0].problem.code == PROBLEM_LEVEL_TOO_LOW && call->method->needs == GATEWAY_NEEDS_USERS &&
-               call->method->rejection.code != GRPC_UNIMPLEMENTED) {
-        gateway_respond_without_users(call); /* Only adding a user or a role needs the upgrade. */
     } else if (outcomes[0].problem.code != PROBLEM_NONE) {
         gateway_fail_problem(call, &outcomes[0].problem);
     } else if (outcomes[0].omitted) {
@@ -95,6 +92,29 @@ static void release_body(void *state) {
     buffer_release(state);
 }
 
+static void propose_body(struct gateway_call *call) {
+    gateway_propose(call, (struct api_write){.body = buffer_retain(call->state),
+                                             .size_max = call->api->options.limits.ndjson_bytes_max + ENCODING_MARGIN_BYTES,
+                                             .is_query = call->method->machine_call == ETCD_CALL_TIMETOLIVE,
+                                             .done = on_applied,
+                                             .context = call});
+}
+
+/* An Auth command finishes an upgrade for good, but only one that adds a user or a role can have an effect before that. */
+static bool would_raise_level_in_vain(const struct gateway_call *call) {
+    const enum etcd_call command = call->method->machine_call;
+    return command >= ETCD_CALL_AUTH_ENABLE && command != ETCD_CALL_USER_ADD && command != ETCD_CALL_ROLE_ADD &&
+           ((const struct store *)node_machine_state(call->api->node))->level < MACHINE_LEVEL_USERS;
+}
+
+static void on_level_current(struct gateway_call *call) {
+    if (would_raise_level_in_vain(call)) {
+        gateway_respond_without_users(call);
+    } else {
+        propose_body(call);
+    }
+}
+
 void gateway_call_machine(struct gateway_call *call, const void *message) {
     const struct gateway_method *method = call->method;
     const struct etcd_message *schema = etcd_request_schema(method->machine_call);
@@ -116,11 +136,11 @@ void gateway_call_machine(struct gateway_call *call, const void *message) {
                                                                                               : NODE_LINEARIZABLE);
         return;
     }
-    call->state = buffer_retain(body);
+    call->state = body;
     call->release = release_body;
-    gateway_propose(call, (struct api_write){.body = body,
-                                             .size_max = call->api->options.limits.ndjson_bytes_max + ENCODING_MARGIN_BYTES,
-                                             .is_query = request.call == ETCD_CALL_TIMETOLIVE,
-                                             .done = on_applied,
-                                             .context = call});
+    if (would_raise_level_in_vain(call)) {
+        gateway_read(call, (struct api_read){.metrics = SUBMISSION_UNCOUNTED}, on_level_current);
+    } else {
+        propose_body(call);
+    }
 }

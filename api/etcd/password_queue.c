@@ -121,8 +121,10 @@ void password_queue_destroy(struct password_queue *queue) {
     free(queue);
 }
 
-static bool is_overdue(const struct gateway_call *call) {
-    return call->api->stopping || call->api->now_ms >= call->begun_ms + call->pending.wait.timeout_ms;
+/* A job does not start in the last quarter of its time. In a full queue, every result would come too late otherwise. */
+static bool is_overdue(const struct gateway_call *call, bool would_start) {
+    const uint64_t timeout_ms = call->pending.wait.timeout_ms;
+    return call->api->stopping || call->api->now_ms >= call->begun_ms + (would_start ? timeout_ms / 4 * 3 : timeout_ms);
 }
 
 void password_queue_turn(struct password_queue *queue) {
@@ -134,7 +136,7 @@ void password_queue_turn(struct password_queue *queue) {
         queue->thread = NULL;
     }
     for (size_t kind = 0; kind < PASSWORD_JOB_KINDS; kind++) {
-        while (queue->first[kind] != NULL && is_overdue(queue->first[kind]->call)) {
+        while (queue->first[kind] != NULL && is_overdue(queue->first[kind]->call, queue->thread == NULL)) {
             reject(queue->first[kind]->call);
         }
         if (queue->first[kind] != NULL && queue->thread == NULL) {

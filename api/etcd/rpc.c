@@ -186,7 +186,7 @@ void gateway_rpc_message(struct grpc_call *rpc, const char *bytes, size_t size) 
     }
     struct etcd_arena arena = {0};
     struct etcd_why why;
-    const struct etcd_message *schema = gateway_request_schema(method);
+    const struct etcd_message *schema = gateway_choose_schema(rpc->api, method);
     struct etcd_request request = {0}; /* Its union holds any request to the state machine. */
     void *message = method->request == NULL ? &request.range : etcd_arena_alloc(&arena, schema->size);
     if (!protobuf_read(schema, (struct json_span){bytes, size}, message, &arena, &why)) {

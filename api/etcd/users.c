@@ -41,7 +41,7 @@ void gateway_manage_users(struct gateway_call *call, const void *message) {
     struct etcd_auth_request request = *(const struct etcd_auth_request *)message;
     const bool needs_hash = call->method->machine_call == ETCD_CALL_USER_ADD
                                 ? request.options == NULL || !request.options->no_password
-                                : request.password.size > 0 && request.hashed_password.size == 0;
+                                : request.password.size > 0;
     call->request_json = (struct json_span){0}; /* Any member of it may hold a password. */
     if (lacks_users(call)) {
         gateway_respond_without_users(call);

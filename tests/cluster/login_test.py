@@ -7,7 +7,7 @@ import re
 import select
 import unittest
 
-from harness import Client, ClusterTest, wait_for
+from harness import DEADLINE, Client, ClusterTest, wait_for
 from kubeadm import KubeadmTest, encode
 
 FAILED = "etcdserver: authentication failed, invalid user ID or password"
@@ -68,13 +68,14 @@ class LoginTest(KubeadmTest):
         for number in range(5):
             self.check_login(follower, "app", str(number))
             follower.freeze()
-            self.manage("user/changepw", name="app", password=str(number + 1))
+            self.manage("user/changepw", name="app", password=str(number + 1), hashedPassword="ignored")
             follower.thaw()
             self.assertEqual(log_in(follower, "app", str(number)), FAILED)
 
     def test_login_needs_a_majority_only_after_the_first_user(self):
         node, other = self.start(2)
         other.kill()
+        wait_for(lambda: not node.ready(), "the member misses its majority")
         wait_for(lambda: "authentication is not enabled" in log_in(node, "root", ""), "the member responds alone")
         self.manage("status")
         self.start_cluster([other], initial_cluster=other.flags["initial-cluster"])
@@ -140,9 +141,16 @@ class LoginTest(KubeadmTest):
         node.stop()
         self.start_cluster([node], bcrypt_cost=31)
         self.check_login(node, "root", "secret-of-root")
-        logins = self.begin_logins("slow", [str(number) for number in range(QUEUE_MAX + 1)])
-        rejected, = wait_for(lambda: select.select(logins, [], [], 0)[0], "one login is rejected")
-        self.assertIn(b"too many requests", logins.pop(rejected).getresponse().read())
+        logins = {}
+
+        def overflow():
+            """Returns the response that overtakes the queue. On a slow machine, the first login may time out before."""
+            while logins:
+                logins.popitem()[1].close()
+            logins.update(self.begin_logins("slow", [str(number) for number in range(QUEUE_MAX + 1)]))
+            ready = select.select(logins, [], [], DEADLINE)[0]
+            return len(ready) == 1 and list(logins).index(ready[0]) > QUEUE_MAX // 2 and logins.pop(ready[0]).getresponse().read()
+        self.assertIn(b"too many requests", wait_for(overflow, "one login is rejected"))
         self.check_login(node, "root", "secret-of-root")
         self.assertIn("header", post(node, "kv/put", self.root, key=encode("a")))
         logins.pop(next(iter(logins))).close()
@@ -155,7 +163,7 @@ class OwnOptionsTest(ClusterTest):
         cluster = self.cluster(1, extra=["--machine", "etcd"])
         cluster.start()
         node = cluster.leader()
-        self.assertEqual(post(node, "auth/user/add", name="root")["code"], 12)
+        self.assertEqual(node.ask("POST", "/v3/auth/user/add", '{"name":"root","options":"not parsed"}').status, 501)
         for command in ('{"useradd":{"name":"root"}}', ' { "role\\u0061dd":{"name":"root"}}', '{"within":{},"useradd":{"name":"root"}}'):
             for kind in ("application/json", "application/x-ndjson"):
                 node.ask("POST", "/v1/propose", command, {"Content-Type": kind})

@@ -87,9 +87,10 @@ static uint32_t find_level(const struct node *node, const struct proposal *propo
     }
     uint32_t implied = machine->stamp != NULL ? MACHINE_LEVEL_STAMPS : machine->advance != NULL ? CLUSTER_LEVEL_TIME : 0;
     uint32_t highest = 0;
-    /* No command of a built-in state machine needs a later level than MACHINE_LEVEL_EVENTS. */
+    /* Among the built-in state machines, only `etcd` has commands of a later level than MACHINE_LEVEL_EVENTS. */
     if (node->applier.level >= CLUSTER_LEVEL_NEWEST ||
-        (node->applier.level >= MACHINE_LEVEL_EVENTS && machine_by_name(machine->name) != NULL)) {
+        (node->applier.level >= MACHINE_LEVEL_EVENTS && machine != etcd_traits.machine &&
+         machine_by_name(machine->name) != NULL)) {
         return 0;
     }
     for (size_t i = 0; proposal->origins != NULL && i < proposal->count; i++) {

@@ -9,6 +9,7 @@ import unittest
 
 from first_level_test import PREVIOUS, level
 from harness import LIBRARIES, RAFTD, ClusterTest, wait_for
+from kubeadm import KubeadmTest, run
 from quota_test import findings
 from restore_test import all_vote, download, restoring
 
@@ -166,6 +167,23 @@ class PromisesTest(ClusterTest):
             self.assertEqual(pipeline(node), {200})
         change_program(node, RAFTD)
         self.assertEqual(pipeline(node), {200})
+
+
+class UsersTest(KubeadmTest):
+    def test_only_an_auth_call_with_an_effect_finishes_the_upgrade(self):
+        node = self.create_member(1)
+        node.program = PREVIOUS
+        if "0.4.0" not in run(PREVIOUS, "--version").stdout:
+            self.skipTest("needs the last release without users")
+        self.start_cluster([node])
+
+        def call(*paths):
+            return [node.ask("POST", f"/v3/auth/{path}", {"name": "a"}).json().get("error") for path in paths]
+        paths = ("status", "authenticate", "disable", "enable", "user/list", "user/delete", "role/grant")
+        before = call(*paths), level(node)[0]
+        change_program(node, RAFTD)
+        self.assertEqual((call(*paths), level(node)[0]), before)
+        self.assertEqual((call("user/add", "user/delete"), level(node)[0]), ([None, None], 5))
 
 
 if __name__ == "__main__":
