@@ -1,5 +1,7 @@
 #include "storage/failure.h"
 
+#include "server/base/text.h"
+
 #include <errno.h>
 #include <locale.h>
 #include <stdarg.h>
@@ -27,8 +29,8 @@ void failure_name(struct storage_message *message, const char *directory) {
         return;
     }
     char text[sizeof message->text];
-    int size = snprintf(text, sizeof text, "%.200s: ", directory);
-    snprintf(text + size, sizeof text - (size_t)size, "%.*s", (int)(sizeof text - (size_t)size - 1), message->text);
+    snprintf(text, sizeof text, "%.200s: ", directory);
+    text_append(text, sizeof text, "%s", message->text);
     memcpy(message->text, text, sizeof text);
 }
 

@@ -1,5 +1,6 @@
 #include "storage/space.h"
 
+#include "server/base/min_max.h"
 #include "storage/directory.h"
 #include "storage/file.h"
 
@@ -46,15 +47,11 @@ struct limits {
     uint64_t slack;
 };
 
-static uint64_t at_most(uint64_t bytes, uint64_t most) {
-    return bytes < most ? bytes : most;
-}
-
 static struct limits limits_of(uint64_t total_bytes) {
     return (struct limits){
-        .ballast = at_most(SPACE_BALLAST_BYTES, total_bytes / 8),
-        .kept = at_most(SPACE_KEPT_BYTES, total_bytes / 2),
-        .slack = at_most(SPACE_SLACK_BYTES, total_bytes / 16),
+        .ballast = MIN(SPACE_BALLAST_BYTES, total_bytes / 8),
+        .kept = MIN(SPACE_KEPT_BYTES, total_bytes / 2),
+        .slack = MIN(SPACE_SLACK_BYTES, total_bytes / 16),
     };
 }
 
@@ -195,7 +192,7 @@ static uint64_t bytes_of_database(int directory, uint64_t most) {
     struct sum sum = {.most = most};
     bool is_whole = descriptor >= 0 && file_each_name(descriptor, add_size, &sum);
     file_close(descriptor);
-    return is_whole ? at_most(sum.bytes, most) : most;
+    return is_whole ? MIN(sum.bytes, most) : most;
 }
 
 bool space_take_for_file(int directory, space_measure measure, uint64_t bytes) {

@@ -1,5 +1,7 @@
 #include "storage/store.h"
 
+#include "server/base/min_max.h"
+
 #include <assert.h>
 #include <string.h>
 
@@ -64,10 +66,6 @@ static enum storage_error find_base(struct storage *storage, const struct storag
     return id_at(storage, through, &after->base, out_message);
 }
 
-static raft_index later(raft_index a, raft_index b) {
-    return a > b ? a : b;
-}
-
 enum storage_error store_state_after(struct storage *storage, const struct storage_write *write,
                                      struct storage_state *out_after, struct storage_message *out_message) {
     const struct storage_state *state = &storage->state;
@@ -86,7 +84,7 @@ enum storage_error store_state_after(struct storage *storage, const struct stora
     }
     assert(after.base.index <= after.snapshot.id.index && after.snapshot.id.index <= after.last.index);
     assert(write->commit_index <= after.last.index);
-    after.commit_index = later(after.commit_index, later(write->commit_index, after.snapshot.id.index));
+    after.commit_index = MAX(after.commit_index, MAX(write->commit_index, after.snapshot.id.index));
     assert(after.commit_index <= after.last.index);
     if (write->hard_state_changed) {
         assert(write->hard_state.term >= state->hard_state.term);

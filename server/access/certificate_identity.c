@@ -1,6 +1,7 @@
 #include "server/access/certificate_identity.h"
 
 #include "server/base/memory.h"
+#include "server/base/text.h"
 
 #include <arpa/inet.h>
 #include <assert.h>
@@ -241,21 +242,19 @@ enum tokens_role certificate_identity_role(const struct certificate_identity *id
 void certificate_identity_format_names(const struct certificate_identity *identity, char *out_text, size_t capacity) {
     enum { STEP_MAX = sizeof "\\xFF..." };
     assert(capacity > STEP_MAX);
-    size_t size = (size_t)snprintf(out_text, capacity, "%s", identity->names_size > 0 ? "\"" : "none");
+    snprintf(out_text, capacity, "%s", identity->names_size > 0 ? "\"" : "none");
     for (size_t i = 0; i < identity->names_size; i++) {
         unsigned char byte = (unsigned char)identity->names[i];
-        char *end = out_text + size;
-        size_t left = capacity - size;
-        if (left < STEP_MAX) {
-            snprintf(end, left, "...");
+        if (capacity - strlen(out_text) < STEP_MAX) {
+            text_append(out_text, capacity, "...");
             return;
         }
         if (byte == '\0') {
-            size += (size_t)snprintf(end, left, "%s", i + 1 < identity->names_size ? "\", \"" : "\"");
+            text_append(out_text, capacity, "%s", i + 1 < identity->names_size ? "\", \"" : "\"");
         } else if (byte < ' ' || byte > '~' || byte == '"' || byte == '\\') {
-            size += (size_t)snprintf(end, left, "\\x%02X", byte);
+            text_append(out_text, capacity, "\\x%02X", byte);
         } else {
-            size += (size_t)snprintf(end, left, "%c", byte);
+            text_append(out_text, capacity, "%c", byte);
         }
     }
 }

@@ -3,6 +3,7 @@
 #include "server/access/certificate_identity.h"
 #include "server/base/fail.h"
 #include "server/base/now.h"
+#include "server/base/text.h"
 
 #include <netdb.h>
 #include <stdio.h>
@@ -77,11 +78,6 @@ bool tls_policy_set_suites(struct tls_policy *policy, const char *const *names, 
     return policy->suite_count > 0 || policy->version_max != 12 || fail(out_message, "the list has no suite of TLS 1.2");
 }
 
-static void append_priority(char text[PRIORITIES_SIZE], const char *name) {
-    size_t size = strlen(text);
-    snprintf(text + size, PRIORITIES_SIZE - size, ":+%s", name);
-}
-
 /* GnuTLS takes the parts of suites, and combines them freely. Suites for another kind of key are left out, so that their
  * parts do not widen the choice. TLS 1.3 shares the ciphers, so it is offered only if one of them is an AEAD. */
 static void format_priorities(const struct tls_policy *policy, bool has_rsa_key, char out_text[PRIORITIES_SIZE]) {
@@ -92,17 +88,17 @@ static void format_priorities(const struct tls_policy *policy, bool has_rsa_key,
     for (size_t i = 0; is_limited && i < policy->suite_count; i++) {
         const struct tls_suite *suite = &policy->suites[i];
         if (has_rsa_key != (suite->key_exchange == GNUTLS_KX_ECDHE_ECDSA)) {
-            append_priority(out_text, gnutls_kx_get_name(suite->key_exchange));
-            append_priority(out_text, gnutls_cipher_get_name(suite->cipher));
-            append_priority(out_text, gnutls_mac_get_name(suite->mac));
+            text_append(out_text, PRIORITIES_SIZE, ":+%s", gnutls_kx_get_name(suite->key_exchange));
+            text_append(out_text, PRIORITIES_SIZE, ":+%s", gnutls_cipher_get_name(suite->cipher));
+            text_append(out_text, PRIORITIES_SIZE, ":+%s", gnutls_mac_get_name(suite->mac));
             has_aead = has_aead || suite->mac == GNUTLS_MAC_AEAD;
         }
     }
     if (policy->version_max != 12 && has_aead) {
-        append_priority(out_text, "VERS-TLS1.3");
+        text_append(out_text, PRIORITIES_SIZE, ":+VERS-TLS1.3");
     }
     if (policy->version_min != 13) {
-        append_priority(out_text, "VERS-TLS1.2");
+        text_append(out_text, PRIORITIES_SIZE, ":+VERS-TLS1.2");
     }
 }
 

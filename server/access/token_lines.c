@@ -498,13 +498,11 @@ struct token_warning token_warning_find(const struct token_lines *lines, enum to
 
 void token_warning_format_lines(const struct token_warning *warning, char out_text[TOKEN_WARNING_TEXT_SIZE]) {
     _Static_assert(sizeof "lines" + TOKEN_WARNING_LINES_MAX * sizeof ", 4294967295" < TOKEN_WARNING_TEXT_SIZE, "all fit");
-    size_t size = (size_t)snprintf(out_text, TOKEN_WARNING_TEXT_SIZE, "%s", warning->count == 1 ? "line" : "lines");
+    snprintf(out_text, TOKEN_WARNING_TEXT_SIZE, "%s", warning->count == 1 ? "line" : "lines");
     for (size_t i = 0; i < warning->count && i < TOKEN_WARNING_LINES_MAX; i++) {
-        size +=
-            (size_t)snprintf(out_text + size, TOKEN_WARNING_TEXT_SIZE - size, "%s %u", i > 0 ? "," : "", warning->lines[i]);
+        text_append(out_text, TOKEN_WARNING_TEXT_SIZE, "%s %u", i > 0 ? "," : "", warning->lines[i]);
     }
     if (warning->count > TOKEN_WARNING_LINES_MAX) {
-        snprintf(out_text + size, TOKEN_WARNING_TEXT_SIZE - size, " and %zu more",
-                 warning->count - TOKEN_WARNING_LINES_MAX);
+        text_append(out_text, TOKEN_WARNING_TEXT_SIZE, " and %zu more", warning->count - TOKEN_WARNING_LINES_MAX);
     }
 }

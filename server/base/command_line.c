@@ -100,10 +100,6 @@ void command_line_print(FILE *file, const char *format, ...) {
     free(text);
 }
 
-static size_t min_size(size_t left, size_t right) {
-    return MIN(left, right);
-}
-
 /* Returns the number of insertions, deletions, replacements and swaps of neighbours that turn `word` into `name`. */
 static size_t count_edits(const char *word, size_t word_size, const char *name, size_t name_size) {
     size_t edits[COMMAND_LINE_VARIABLE_SIZE + 1][COMMAND_LINE_VARIABLE_SIZE + 1];
@@ -114,9 +110,9 @@ static size_t count_edits(const char *word, size_t word_size, const char *name, 
                 continue;
             }
             bool is_same = tolower((unsigned char)word[i - 1]) == tolower((unsigned char)name[j - 1]);
-            edits[i][j] = min_size(edits[i - 1][j - 1] + !is_same, min_size(edits[i - 1][j], edits[i][j - 1]) + 1);
+            edits[i][j] = MIN(edits[i - 1][j - 1] + !is_same, MIN(edits[i - 1][j], edits[i][j - 1]) + 1);
             if (i > 1 && j > 1 && word[i - 1] == name[j - 2] && word[i - 2] == name[j - 1]) {
-                edits[i][j] = min_size(edits[i][j], edits[i - 2][j - 2] + 1);
+                edits[i][j] = MIN(edits[i][j], edits[i - 2][j - 2] + 1);
             }
         }
     }
@@ -129,8 +125,8 @@ const char *command_line_nearest(const char *word, size_t size, const char *cons
     for (size_t i = 0; size > 1 && size <= COMMAND_LINE_VARIABLE_SIZE && i < count; i++) {
         bool is_abbreviation = size >= 3 && strncmp(word, names[i], size) == 0;
         size_t edits = count_edits(word, size, names[i], strnlen(names[i], COMMAND_LINE_VARIABLE_SIZE));
-        edits = is_abbreviation ? min_size(edits, 1) : edits;
-        edits = memmem(word, size, names[i], strlen(names[i])) != NULL ? min_size(edits, 3) : edits;
+        edits = is_abbreviation ? MIN(edits, 1) : edits;
+        edits = memmem(word, size, names[i], strlen(names[i])) != NULL ? MIN(edits, 3) : edits;
         if (edits < fewest) {
             nearest = names[i];
             fewest = edits;

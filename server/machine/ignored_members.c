@@ -1,5 +1,6 @@
 #include "server/machine/ignored_members.h"
 
+#include "server/base/text.h"
 #include "server/machine/operation.h"
 
 #include <stdio.h>
@@ -41,8 +42,7 @@ void ignored_members_add_name(struct ignored_members *ignored, const char *mark,
     }
     size_t size = strlen(ignored->text);
     bool fits = name[0] != '\0' && size + strlen(name) + (2 * strlen(separator)) + sizeof others <= sizeof ignored->text;
-    (void)snprintf(ignored->text + size, sizeof ignored->text - size, "%s%s", size > 0 ? separator : "",
-                   fits ? name : others);
+    text_append(ignored->text, sizeof ignored->text, "%s%s", size > 0 ? separator : "", fits ? name : others);
 }
 
 void ignored_members_add(struct ignored_members *ignored, const struct operation *operation, uint32_t used) {

@@ -1,6 +1,7 @@
 #include "server/node/disk_watch.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/node/node_state.h"
 
 #include <assert.h>
@@ -28,8 +29,7 @@ uint64_t disk_watch_oldest_ms(const struct node *node) {
 
 /* Returns the time since which the disk has made no progress. There must be an unfinished write. */
 static uint64_t no_progress_since_ms(const struct disk_watch *watch) {
-    uint64_t begun_ms = watch->writes[watch->first].begun_ms;
-    return begun_ms > watch->moved_ms ? begun_ms : watch->moved_ms;
+    return MAX(watch->writes[watch->first].begun_ms, watch->moved_ms);
 }
 
 static uint64_t no_progress_ms(const struct node *node) {

@@ -1,6 +1,7 @@
 #include "server/node/entry_cache.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -46,9 +47,7 @@ void entry_cache_truncate(struct entry_cache *cache, raft_index index) {
         cache->bytes -= cost(entry);
         buffer_release(entry->buffer);
     }
-    if (index < cache->next) {
-        cache->next = index;
-    }
+    cache->next = MIN(cache->next, index);
 }
 
 void entry_cache_restart(struct entry_cache *cache, raft_index next) {

@@ -21,8 +21,7 @@ enum {
 };
 
 static uint64_t get_tick_ms(const struct node *node) {
-    uint32_t half_ms = node->options.election_timeout_ms / 2;
-    return MAX(half_ms, TICK_MIN_MS);
+    return MAX(node->options.election_timeout_ms / 2, TICK_MIN_MS);
 }
 
 static struct contact_link *get_link(struct node *node, raft_node_id id) {

@@ -12,9 +12,7 @@
 
 uint64_t node_write(struct node *node, const struct storage_write *write) {
     uint64_t number = ++node->writes_begun;
-    if (write->commit_index > node->served.stored_commit_index) {
-        node->served.stored_commit_index = write->commit_index;
-    }
+    node->served.stored_commit_index = MAX(node->served.stored_commit_index, write->commit_index);
     disk_watch_begun(node, number, disk_space_bytes(write->entries, write->entry_count));
     node->io.disk.write(node->io.disk.context, number, write);
     return number;

@@ -1,5 +1,6 @@
 #include "server/node/state_differs.h"
 
+#include "server/base/min_max.h"
 #include "server/node/node_state.h"
 
 #include <assert.h>
@@ -90,9 +91,7 @@ void state_differs_complete_answer(struct node *node, struct message_answer *res
 }
 
 void state_differs_step_back(struct node *node) {
-    if (node->applier.applied.index > node->state_differs->reached) {
-        node->state_differs->reached = node->applier.applied.index;
-    }
+    node->state_differs->reached = MAX(node->state_differs->reached, node->applier.applied.index);
 }
 
 bool state_differs_is_news(const struct node *node, raft_index index) {

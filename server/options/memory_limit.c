@@ -80,10 +80,6 @@ uint64_t memory_limit_state_bytes(uint64_t limit_bytes, uint64_t machine_bytes) 
     return (memory > 2 * program_bytes ? memory - program_bytes : memory / 2) / 5 * 2;
 }
 
-static uint64_t larger_of(uint64_t a, uint64_t b) {
-    return MAX(a, b);
-}
-
 /* The account gets the fifth that the state leaves, or a third of the memory up to `ample_bytes` if that is more.
  * That amount holds 256 MiB of large bodies beside 256 MiB of responses, and keeps the sum in docs/limits.md
  * below 2 GiB. */
@@ -92,13 +88,13 @@ uint64_t memory_limit_account_bytes(uint64_t limit_bytes, uint64_t machine_bytes
     const uint64_t ample_bytes = UINT64_C(560) << 20;
     uint64_t memory = MIN(limit_bytes, machine_bytes);
     uint64_t fifth = memory_limit_state_bytes(limit_bytes, machine_bytes) / 2;
-    uint64_t third = (larger_of(memory, base_bytes) - base_bytes) / 3;
-    return larger_of(larger_of(fifth, MIN(third, ample_bytes)), request_bytes + request_bytes / 4);
+    uint64_t third = (MAX(memory, base_bytes) - base_bytes) / 3;
+    return MAX(MAX(fifth, MIN(third, ample_bytes)), request_bytes + request_bytes / 4);
 }
 
 uint64_t memory_limit_spare_bytes(uint64_t limit_bytes, uint64_t machine_bytes, uint64_t account_bytes) {
     const uint64_t taken = (UINT64_C(24) << 20) + account_bytes;
-    return larger_of(MIN(limit_bytes, machine_bytes), taken) - taken;
+    return MAX(MIN(limit_bytes, machine_bytes), taken) - taken;
 }
 
 /* An idle gRPC connection takes only part of its share, also with TLS and a watch. */
@@ -113,5 +109,5 @@ uint64_t memory_limit_retry_bytes(uint64_t limit_bytes, uint64_t machine_bytes) 
     enum { SMALL_MIB = 512, AMPLE_MIB = 2048 };
     uint64_t mib = MIN(limit_bytes, machine_bytes) >> 20;
     uint64_t share_mib = mib <= SMALL_MIB ? mib / 8 : (SMALL_MIB / 8) + ((mib - SMALL_MIB) / 4);
-    return mib < AMPLE_MIB ? larger_of(share_mib, 1) << 20 : 0;
+    return mib < AMPLE_MIB ? MAX(share_mib, 1) << 20 : 0;
 }

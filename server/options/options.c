@@ -4,6 +4,7 @@
 #include "server/base/duration.h"
 #include "server/base/fail.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/machine/registry.h"
 #include "server/members/urls.h"
 #include "server/options/memory_limit.h"
@@ -334,10 +335,9 @@ static bool settle_tls(const struct options *options, struct options_message *ou
 
 static void settle_command_bytes(const struct given *given, struct options *options) {
     const uint64_t wanted = options->machine != NULL ? machine_traits_of(options->machine)->command_bytes_default : 0;
-    uint64_t room = options->limits.ndjson_bytes_max < options->limits.queued_bytes_max ? options->limits.ndjson_bytes_max
-                                                                                        : options->limits.queued_bytes_max;
+    uint64_t room = MIN(options->limits.ndjson_bytes_max, options->limits.queued_bytes_max);
     if (wanted > 0 && given_for(given, "max-command-bytes")->text == NULL && options->limits.command_bytes_max < room) {
-        options->limits.command_bytes_max = wanted < room ? wanted : room;
+        options->limits.command_bytes_max = MIN(wanted, room);
     }
     options->limits.rpc_write_bytes_max =
         given_for(given, "max-command-bytes")->text != NULL ? options->limits.command_bytes_max : 0;
@@ -346,8 +346,9 @@ static void settle_command_bytes(const struct given *given, struct options *opti
 /* With the defaults, all that is sent and not yet answered takes up to 2 GiB (docs/limits.md). Where there is less memory,
  * the system would end the process first. */
 static void settle_memory(const struct given *given, struct options *options) {
-    const uint64_t part = memory_limit_bytes("") / 16;
-    const uint64_t queued = part > options->limits.command_bytes_max ? part : options->limits.command_bytes_max;
+    const uint64_t limit = memory_limit_bytes("");
+    const uint64_t machine = memory_limit_machine_bytes();
+    const uint64_t queued = MAX(limit / 16, options->limits.command_bytes_max);
     const uint64_t body = 2 * queued;
     if (given_for(given, "max-queued-bytes")->text == NULL && options->limits.queued_bytes_max > queued) {
         options->limits.queued_bytes_max = queued;
@@ -357,18 +358,15 @@ static void settle_memory(const struct given *given, struct options *options) {
     }
     options->limits.has_default_quota = given_for(given, "max-state-bytes")->text == NULL;
     if (options->limits.has_default_quota) {
-        options->limits.state_bytes_max = memory_limit_state_bytes(memory_limit_bytes(""), memory_limit_machine_bytes());
+        options->limits.state_bytes_max = memory_limit_state_bytes(limit, machine);
     }
     if (options->machine != NULL && machine_traits_of(options->machine)->has_many_clients &&
         given_for(given, "max-connections")->text == NULL) {
-        options->limits.connections_max =
-            memory_limit_etcd_connections(memory_limit_bytes(""), memory_limit_machine_bytes());
+        options->limits.connections_max = memory_limit_etcd_connections(limit, machine);
     }
-    options->limits.retry_bytes = memory_limit_retry_bytes(memory_limit_bytes(""), memory_limit_machine_bytes());
-    options->limits.account_bytes =
-        memory_limit_account_bytes(memory_limit_bytes(""), memory_limit_machine_bytes(), options->limits.ndjson_bytes_max);
-    options->limits.spare_bytes =
-        memory_limit_spare_bytes(memory_limit_bytes(""), memory_limit_machine_bytes(), options->limits.account_bytes);
+    options->limits.retry_bytes = memory_limit_retry_bytes(limit, machine);
+    options->limits.account_bytes = memory_limit_account_bytes(limit, machine, options->limits.ndjson_bytes_max);
+    options->limits.spare_bytes = memory_limit_spare_bytes(limit, machine, options->limits.account_bytes);
 }
 
 static bool settle(const struct given *given, struct options *options, struct options_message *out_message) {

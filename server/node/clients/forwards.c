@@ -1,6 +1,7 @@
 #include "server/node/clients/forwards.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/node/membership/admission.h"
 #include "server/node/node_state.h"
 #include "server/node/pending.h"
@@ -65,9 +66,7 @@ static struct forward *fill(struct node *node, size_t *out_count, uint64_t *out_
         uint64_t piece_bytes;
         forward->piece = goes_in_pieces(node, proposal) ? proposal_piece(node, proposal, &piece_bytes) : 0;
         *out_count += forward->piece > 0 ? forward->piece : proposal->count - proposal->resolved;
-        if (proposal->deadline_ms > *out_deadline_ms) {
-            *out_deadline_ms = proposal->deadline_ms;
-        }
+        *out_deadline_ms = MAX(*out_deadline_ms, proposal->deadline_ms);
         proposal_list_push(&forward->proposals, proposal);
     }
     forward->next = node->forwards->list;

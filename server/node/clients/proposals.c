@@ -234,9 +234,7 @@ static void drop_withdrawn(struct node *node) {
 
 /* Records the deadline of a proposal in `appended`. Call it after adding the proposal, or lowering its deadline. */
 static void note_deadline(struct proposals *proposals, const struct proposal *proposal) {
-    if (proposal->deadline_ms < proposals->appended_due_ms) {
-        proposals->appended_due_ms = proposal->deadline_ms;
-    }
+    proposals->appended_due_ms = MIN(proposals->appended_due_ms, proposal->deadline_ms);
 }
 
 /* Returns true if the entry gets a stamp. The level in the log counts, because a new leader may not have applied it yet. */

@@ -10,10 +10,6 @@
 
 #include <assert.h>
 
-static uint64_t smaller_of(uint64_t a, uint64_t b) {
-    return MIN(a, b);
-}
-
 /* Returns `limit / parts`, but at least `minimum` and at most `limit`. */
 static uint64_t fraction_of(uint64_t limit, unsigned parts, uint64_t minimum) {
     uint64_t window = MAX(limit / parts, minimum);
@@ -32,14 +28,9 @@ uint64_t proposals_piece_bytes(const struct node *node) {
     return fraction_of(node->options.limits.queued_bytes_max, PROPOSALS_PIECE_PART, PROPOSALS_PIECE_BYTES_MIN);
 }
 
-static uint64_t grow_window(uint64_t window, uint64_t more, uint64_t limit) {
-    return more < limit - window ? window + more : limit;
-}
-
 void proposals_init(struct node *node) {
     uint64_t deliverable = node->options.limits.account_bytes / 4 * 3; /* More would not fit into the responses. */
-    node->proposals->results_max =
-        smaller_of(deliverable != 0 ? deliverable : UINT64_MAX, 3 * (uint64_t)PROPOSALS_RESULTS_MAX);
+    node->proposals->results_max = MIN(deliverable != 0 ? deliverable : UINT64_MAX, 3 * (uint64_t)PROPOSALS_RESULTS_MAX);
     node->proposals->free_memory_bytes = node->io.free_memory_bytes;
     node->proposals->commands_window = node->options.limits.queued_commands_max;
 }
@@ -53,7 +44,7 @@ static bool is_stuck(const struct node *node) {
 
 /* Returns true if the request fits the window. At most one chunk of it counts, and an empty queue admits any request. */
 static bool fits_window(uint64_t ahead, uint64_t more, uint64_t chunk, uint64_t window) {
-    return ahead == 0 || ahead + smaller_of(more, chunk) <= window;
+    return ahead == 0 || ahead + MIN(more, chunk) <= window;
 }
 
 /* Returns true if the request fits the queue's hard limit. A single request may exceed the limit if at most a chunk is
@@ -80,8 +71,8 @@ void proposals_count_in(struct node *node, const struct proposal *proposal) {
     struct proposals *proposals = node->proposals;
     proposals->commands_waiting += proposal->count;
     proposals->bytes_waiting += proposal->bytes;
-    proposals->commands_ahead += smaller_of(proposal->count, proposals_piece_commands(node));
-    proposals->bytes_ahead += smaller_of(proposal->bytes, proposals_piece_bytes(node));
+    proposals->commands_ahead += MIN(proposal->count, proposals_piece_commands(node));
+    proposals->bytes_ahead += MIN(proposal->bytes, proposals_piece_bytes(node));
 }
 
 void proposals_count_out(struct node *node, const struct proposal *proposal) {
@@ -89,8 +80,8 @@ void proposals_count_out(struct node *node, const struct proposal *proposal) {
     assert(proposals->commands_waiting >= proposal->count);
     proposals->commands_waiting -= proposal->count;
     proposals->bytes_waiting -= proposal->bytes;
-    proposals->commands_ahead -= smaller_of(proposal->count, proposals_piece_commands(node));
-    proposals->bytes_ahead -= smaller_of(proposal->bytes, proposals_piece_bytes(node));
+    proposals->commands_ahead -= MIN(proposal->count, proposals_piece_commands(node));
+    proposals->bytes_ahead -= MIN(proposal->bytes, proposals_piece_bytes(node));
 }
 
 void proposals_learn(struct node *node, const struct proposal *proposal) {
@@ -103,8 +94,8 @@ void proposals_learn(struct node *node, const struct proposal *proposal) {
     if (rejected || took_ms > PROPOSALS_SLOW_MS) {
         proposals->commands_window = min_commands_window(node);
     } else if (took_ms <= PROPOSALS_QUICK_MS) {
-        proposals->commands_window =
-            grow_window(proposals->commands_window, proposal->count, node->options.limits.queued_commands_max);
+        proposals->commands_window +=
+            MIN(proposal->count, node->options.limits.queued_commands_max - proposals->commands_window);
     }
 }
 

@@ -1,5 +1,6 @@
 #include "server/node/membership/discovery.h"
 
+#include "server/base/min_max.h"
 #include "server/machine/registry.h"
 #include "server/node/contacts.h"
 #include "server/node/membership/formation.h"
@@ -120,9 +121,7 @@ static void make_list(const struct node *node, struct members *out_list) {
         }
         members_add(out_list, &member);
     }
-    if (out_list->count > node->options.expect) {
-        out_list->count = node->options.expect;
-    }
+    out_list->count = MIN(out_list->count, node->options.expect);
 }
 
 static void choose_list(struct node *node) {

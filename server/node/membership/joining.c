@@ -1,5 +1,6 @@
 #include "server/node/membership/joining.h"
 
+#include "server/base/min_max.h"
 #include "server/members/urls.h"
 #include "server/node/contacts.h"
 #include "server/node/membership/admission.h"
@@ -57,10 +58,7 @@ bool joining_is_wanted(const struct node *node) {
 
 static void back_off(struct node *node) {
     struct joining *joining = node->joining;
-    joining->pause_ms = joining->pause_ms == 0 ? JOINING_PAUSE_MS : 2 * joining->pause_ms;
-    if (joining->pause_ms > JOINING_PAUSE_MAX_MS) {
-        joining->pause_ms = JOINING_PAUSE_MAX_MS;
-    }
+    joining->pause_ms = joining->pause_ms == 0 ? JOINING_PAUSE_MS : MIN(2 * joining->pause_ms, JOINING_PAUSE_MAX_MS);
     joining->next_ms = node->now_ms + joining->pause_ms;
     joining->turn = joining->turn >= node->contacts->known.count ? 0 : joining->turn + 1;
     node->work = true;

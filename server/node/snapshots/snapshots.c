@@ -62,8 +62,7 @@ static uint64_t log_bytes_max(const struct node *node, uint64_t state_bytes) {
 
 /* How many entries there may be between two snapshots, if they are as large as they were. */
 static uint64_t entries_max(const struct node *node) {
-    uint64_t entries = node->options.snapshot_entries;
-    return node->snapshots->fitting < entries ? node->snapshots->fitting : entries;
+    return MIN(node->snapshots->fitting, node->options.snapshot_entries);
 }
 
 /* All members apply the same entries. If all took their snapshots at the same index, there would be no majority of quick

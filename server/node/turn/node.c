@@ -1,5 +1,6 @@
 #include "server/node/node.h"
 
+#include "server/base/min_max.h"
 #include "server/machine/registry.h"
 #include "server/machine/operation.h"
 #include "server/node/snapshots/restoring.h"
@@ -152,16 +153,13 @@ static raft_index first_wanted(const struct node *node) {
 
 /* What a machine far behind has still to apply goes last, but it goes: it is read from the disk then. */
 static void evict(struct node *node) {
-    raft_index persisted = raft_persisted_index(node->core);
-    raft_index committed = raft_commit_index(node->core);
     if (entry_cache_is_full(&node->cache)) {
-        raft_index unapplied = node->applier.applied.index + 1;
-        raft_index wanted = first_wanted(node);
+        raft_index stable = MIN(raft_persisted_index(node->core), raft_commit_index(node->core));
+        raft_index wanted = MIN(first_wanted(node), node->applier.applied.index + 1);
         uint64_t queued = node->proposals->bytes_waiting;
         uint64_t unused =
             queued < node->options.limits.queued_bytes_max ? node->options.limits.queued_bytes_max - queued : 0;
-        entry_cache_evict(&node->cache, persisted < committed ? persisted : committed,
-                          wanted < unapplied ? wanted : unapplied, entry_cache_wanted_bytes_max(&node->cache, unused));
+        entry_cache_evict(&node->cache, stable, wanted, entry_cache_wanted_bytes_max(&node->cache, unused));
     }
 }
 
@@ -340,13 +338,9 @@ bool node_has_work(const struct node *node) {
     return node->work;
 }
 
-static uint64_t sooner(uint64_t left, uint64_t right) {
-    return left < right ? left : right;
-}
-
 uint64_t node_next_deadline_ms(const struct node *node) {
-    uint64_t of_parts_ms = sooner(*node->wake_ms, node_is_busy(node) ? UINT64_MAX : cluster_time_deadline_ms(node));
-    return node->core == NULL ? of_parts_ms : sooner(of_parts_ms, raft_next_deadline_ms(node->core));
+    uint64_t of_parts_ms = MIN(*node->wake_ms, node_is_busy(node) ? UINT64_MAX : cluster_time_deadline_ms(node));
+    return node->core == NULL ? of_parts_ms : MIN(of_parts_ms, raft_next_deadline_ms(node->core));
 }
 
 void node_written(struct node *node, uint64_t number) {

@@ -1,6 +1,8 @@
 /* Reports the node's condition: its status, whether it is ready, and its outages (server/node/outage.h). */
 #include "server/node/turn/node_parts.h"
 
+#include "server/base/text.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -189,26 +191,28 @@ static bool not_ready_waiting(const struct node *node, char *out_why, size_t why
     struct node_status status;
     node_status(node, &status);
     bool joins = node->options.join_url != NULL || joining_is_wanted(node);
-    int written = snprintf(out_why, why_size, "%s",
-                           joins                                 ? "waiting to join"
-                           : node->formation->own_why[0] != '\0' ? "kept out of the cluster"
-                                                                 : "waiting for the cluster to form");
-    for (size_t i = 0; i < status.waiting_count && written > 0 && (size_t)written < why_size; i++) {
+    snprintf(out_why, why_size, "%s",
+             joins                                 ? "waiting to join"
+             : node->formation->own_why[0] != '\0' ? "kept out of the cluster"
+                                                   : "waiting for the cluster to form");
+    for (size_t i = 0; i < status.waiting_count; i++) {
         char name[sizeof "node  " + sizeof(struct members_label)] = "";
         if (status.waiting[i].id != 0) {
             snprintf(name, sizeof name, "node %s ", node_label(node, status.waiting[i].id).text);
         }
-        int more = snprintf(out_why + written, why_size - (size_t)written, "; %s(%s): %s", name, status.waiting[i].url,
-                            status.waiting[i].why);
-        if (i == 0 && (size_t)written + (size_t)more >= why_size) { /* The reason matters more than the URL. */
-            more = snprintf(out_why + written, why_size - (size_t)written, "; %s- %s", name, status.waiting[i].why);
+        const size_t size = strlen(out_why);
+        if (text_append(out_why, why_size, "; %s(%s): %s", name, status.waiting[i].url, status.waiting[i].why)) {
+            continue;
         }
-        if ((size_t)written + (size_t)more >= why_size) { /* The first reason stands alone, and later ones are omitted. */
-            const size_t kept = i == 0 ? 0 : (size_t)written;
-            snprintf(out_why + kept, why_size - kept, "%s", i == 0 ? status.waiting[i].why : "");
+        out_why[size] = '\0';
+        if (i > 0) {
             break;
         }
-        written += more;
+        /* The first reason must fit: without its URL, or else alone. */
+        if (!text_append(out_why, why_size, "; %s- %s", name, status.waiting[i].why)) {
+            snprintf(out_why, why_size, "%s", status.waiting[i].why);
+            break;
+        }
     }
     return false;
 }
@@ -299,10 +303,7 @@ static enum node_outage_cause find_cause(const struct node *node) {
 
 static uint64_t outage_delay_ms(const struct node *node) {
     uint64_t elections_ms = NODE_OUTAGE_ELECTIONS * (uint64_t)node->options.election_timeout_ms;
-    if (own_membership_is_removed(node)) {
-        return 0;
-    }
-    return elections_ms > NODE_OUTAGE_MS ? elections_ms : NODE_OUTAGE_MS;
+    return own_membership_is_removed(node) ? 0 : MAX(elections_ms, NODE_OUTAGE_MS);
 }
 
 static void end_outage(struct node *node) {

@@ -1,19 +1,16 @@
 #include "storage/leveldb/internals/log_file.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "storage/bytes.h"
 #include "storage/crc32c.h"
 #include "storage/start_progress.h"
 
 #include <string.h>
 
-static size_t smaller(size_t a, size_t b) {
-    return a < b ? a : b;
-}
-
 /* Where the block of `offset` ends, the end of the file included. */
 static size_t end_of_block(size_t offset, size_t size) {
-    return smaller(offset - offset % LOG_FILE_BLOCK_BYTES + LOG_FILE_BLOCK_BYTES, size);
+    return MIN(offset - offset % LOG_FILE_BLOCK_BYTES + LOG_FILE_BLOCK_BYTES, size);
 }
 
 static uint32_t masked(uint32_t crc) {
@@ -154,7 +151,7 @@ bool log_file_find_end(const uint8_t *file, size_t size, size_t *inout_end) {
     size_t end = *inout_end;
     size_t offset = after_trailer(end);
     size_t last = size; /* Its newest fragment; none yet. */
-    while (size - smaller(offset, size) >= LOG_FILE_HEADER_BYTES && file[offset + 6] != 0) {
+    while (size - MIN(offset, size) >= LOG_FILE_HEADER_BYTES && file[offset + 6] != 0) {
         last = offset;
         end = offset + LOG_FILE_HEADER_BYTES + ((size_t)file[offset + 4] | (size_t)file[offset + 5] << 8);
         offset = after_trailer(end);
@@ -173,7 +170,7 @@ uint8_t *log_file_append(uint8_t *file, size_t *inout_size, const uint8_t *recor
     size_t done = 0;
     for (bool is_first = true; is_first || done < record_size; is_first = false) {
         size_t offset = after_trailer(*inout_size);
-        size_t length = smaller(record_size - done, end_of_block(offset, SIZE_MAX) - offset - LOG_FILE_HEADER_BYTES);
+        size_t length = MIN(record_size - done, end_of_block(offset, SIZE_MAX) - offset - LOG_FILE_HEADER_BYTES);
         bool is_last = done + length == record_size;
         file = memory_realloc(file, offset + LOG_FILE_HEADER_BYTES + length);
         memset(file + *inout_size, 0, offset - *inout_size);
