@@ -7,7 +7,6 @@
 #include "storage/log_store.h"
 #include "storage/record.h"
 #include "storage/store.h"
-#include "storage/store_reading.h"
 
 #include "server/base/memory.h"
 
@@ -177,32 +176,20 @@ static bool is_there(void *context, const struct raft_entry *entry) {
 }
 
 /* Beside writes: touches no field that they change, and reads once, since they may remove records between two readings. */
-static enum storage_error custom_store_read(struct storage *storage, raft_index first, raft_index last, size_t max_bytes,
-                                            struct raft_entry **out_entries, size_t *out_count, struct buffer **out_buffer,
+static enum storage_error custom_store_read(struct storage *storage, struct store_range *range,
                                             struct storage_message *out_message) {
-    struct store_reading reading = {.max_bytes = max_bytes};
-    struct taking taking = {
-        .first = first, .may_begin_later = true, .visit = add_to_reading, .context = &reading, .message = out_message};
-    if (first >= 1 && first <= last) {
-        enum storage_error error = take_records(self(storage), &taking, last);
-        if (error != STORAGE_OK) {
-            store_reading_drop(&reading);
-            return error;
-        }
-    }
-    store_reading_finish(&reading, out_entries, out_count, out_buffer);
-    return STORAGE_OK;
-}
-
-static bool take_term(void *context, const struct raft_entry *entry) {
-    *(raft_term *)context = entry->id.term;
-    return false;
+    struct taking taking = {.first = range->first,
+                            .may_begin_later = true,
+                            .visit = add_to_reading,
+                            .context = &range->reading,
+                            .message = out_message};
+    return take_records(self(storage), &taking, range->last);
 }
 
 static enum storage_error custom_store_term_of(struct storage *storage, raft_index index, raft_term *out_term,
                                                struct storage_message *out_message) {
     *out_term = 0;
-    enum storage_error error = visit_records(self(storage), index, index, take_term, out_term, out_message);
+    enum storage_error error = visit_records(self(storage), index, index, store_take_term, out_term, out_message);
     if (error == STORAGE_OK && *out_term == 0) {
         return failure_tell(out_message, STORAGE_DAMAGED, "entry %" PRIu64 " is missing from the log" FAILURE_CURE, index);
     }
@@ -289,10 +276,6 @@ static bool custom_store_compact(struct storage *storage) {
     return true;
 }
 
-static const char *custom_store_directory(const struct storage *storage) {
-    return ((const struct custom_store *)storage)->directory->path;
-}
-
 static uint64_t custom_store_size_bytes(const struct storage *storage) {
     return directory_size_bytes(((const struct custom_store *)storage)->directory);
 }
@@ -303,8 +286,7 @@ static void save_commit_index(const struct custom_store *store) {
     const struct storage_state *state = &store->storage.state;
     const struct floor floor = {.newest = {.number = store->number, .last = state->last},
                                 .commit_index = state->commit_index};
-    int descriptor = floor_create(store->directory->descriptor, &floor);
-    file_close(descriptor);
+    file_close(floor_create(store->directory->descriptor, &floor));
 }
 
 /* Trusts the file only if the log is exactly as it was then: an older raftd leaves the file behind. */
@@ -341,7 +323,6 @@ static const struct store_operations operations = {.close = custom_store_close,
                                                    .room = custom_store_room,
                                                    .term_of = custom_store_term_of,
                                                    .compact = custom_store_compact,
-                                                   .directory = custom_store_directory,
                                                    .size_bytes = custom_store_size_bytes};
 
 /* -- Opening -- */
@@ -437,6 +418,7 @@ enum storage_error storage_open_custom(const struct log_store *log, void *contex
     pthread_mutex_init(&store->reading, NULL);
     enum storage_error error = directory_open(directory, &store->directory, out_message);
     if (error == STORAGE_OK) {
+        store->storage.directory = store->directory->path;
         error = check_directory(store->directory, out_message);
     }
     if (error == STORAGE_OK && (store->log = log->open(context, directory, why, sizeof why)) == NULL) {

@@ -39,10 +39,15 @@ enum storage_error storage_write(struct storage *storage, const struct storage_w
 enum storage_error storage_read(struct storage *storage, raft_index first, raft_index last, size_t max_bytes,
                                 struct raft_entry **out_entries, size_t *out_count, struct buffer **out_buffer,
                                 struct storage_message *out_message) {
-    return tell_where(
-        storage,
-        storage->operations->read(storage, first, last, max_bytes, out_entries, out_count, out_buffer, out_message),
-        out_message);
+    struct store_range range = {.reading = {.max_bytes = max_bytes}, .first = first, .last = last};
+    enum storage_error error =
+        first >= 1 && first <= last ? storage->operations->read(storage, &range, out_message) : STORAGE_OK;
+    if (error == STORAGE_OK) {
+        store_reading_finish(&range.reading, out_entries, out_count, out_buffer);
+    } else {
+        store_reading_drop(&range.reading);
+    }
+    return tell_where(storage, error, out_message);
 }
 
 void storage_room(struct storage *storage, struct storage_room *out_room) {
@@ -54,7 +59,7 @@ bool storage_compact(struct storage *storage) {
 }
 
 const char *storage_directory(const struct storage *storage) {
-    return storage->operations->directory(storage);
+    return storage->directory;
 }
 
 uint64_t storage_size_bytes(const struct storage *storage) {

@@ -1,13 +1,12 @@
 #include "storage/store.h"
 
+#include "server/base/buffer.h"
+#include "server/base/memory.h"
 #include "server/base/min_max.h"
 
 #include <assert.h>
+#include <stdlib.h>
 #include <string.h>
-
-static bool is_none(struct raft_entry_id id) {
-    return id.index == 0;
-}
 
 /* The whole id of the entry of the log, or its base, at `index`. */
 static enum storage_error id_at(struct storage *storage, raft_index index, struct raft_entry_id *out_id,
@@ -26,7 +25,7 @@ static enum storage_error id_at(struct storage *storage, raft_index index, struc
 static enum storage_error find_end(struct storage *storage, const struct storage_write *write, struct storage_state *after,
                                    struct storage_message *out_message) {
     const struct storage_state *state = &storage->state;
-    if (!is_none(write->replaced_by)) {
+    if (write->replaced_by.index != 0) {
         assert(write->truncate_from == 0 && write->compact_through == 0);
         assert(write->snapshot_changed && write->snapshot.id.index == write->replaced_by.index &&
                write->snapshot.id.term == write->replaced_by.term);
@@ -101,4 +100,57 @@ enum storage_error store_state_after(struct storage *storage, const struct stora
     after.sequential = state->sequential || write->sequential;
     *out_after = after;
     return STORAGE_OK;
+}
+
+bool store_reading_add(struct store_reading *reading, const struct raft_entry *entry) {
+    bool is_first = reading->count == 0;
+    size_t size = (size_t)entry->size + entry->key_size;
+    if (!is_first && (reading->size > reading->max_bytes || size > reading->max_bytes - reading->size)) {
+        return false;
+    }
+    reading->entries =
+        memory_grow(reading->entries, &reading->entry_capacity, reading->count + 1, sizeof *reading->entries);
+    reading->entries[reading->count++] = *entry;
+    if (size > 0) {
+        reading->bytes = memory_grow(reading->bytes, &reading->byte_capacity, reading->size + size, 1);
+        memory_put(reading->bytes + reading->size, entry->data, entry->size);
+        memory_put(reading->bytes + reading->size + entry->size, entry->key, entry->key_size);
+        reading->size += size;
+    }
+    return true;
+}
+
+void store_reading_finish(struct store_reading *reading, struct raft_entry **out_entries, size_t *out_count,
+                          struct buffer **out_buffer) {
+    struct buffer *buffer = reading->count == 0 ? NULL : buffer_take(reading->bytes, reading->size);
+    /* The block no longer moves, so entries can now point into it. */
+    size_t offset = 0;
+    for (size_t i = 0; i < reading->count; i++) {
+        struct raft_entry *entry = &reading->entries[i];
+        entry->data = entry->size == 0 ? NULL : buffer->data + offset;
+        entry->key = entry->key_size == 0 ? NULL : buffer->data + offset + entry->size;
+        entry->buffer = entry->size + entry->key_size == 0 ? NULL : buffer;
+        offset += (size_t)entry->size + entry->key_size;
+    }
+    *out_entries = reading->entries;
+    *out_count = reading->count;
+    *out_buffer = buffer;
+}
+
+void store_reading_drop(struct store_reading *reading) {
+    free(reading->entries);
+    free(reading->bytes);
+}
+
+bool store_range_add(void *context, const struct raft_entry *entry) {
+    struct store_range *range = context;
+    if (range->reading.count == 0 && entry->id.index != range->first) {
+        return false;
+    }
+    return entry->id.index <= range->last && store_reading_add(&range->reading, entry) && entry->id.index < range->last;
+}
+
+bool store_take_term(void *out_term, const struct raft_entry *entry) {
+    *(raft_term *)out_term = entry->id.term;
+    return false;
 }

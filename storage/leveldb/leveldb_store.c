@@ -1,7 +1,7 @@
 /* The store on disk, in LevelDB. */
+#include "server/base/buffer.h"
 #include "storage/leveldb/batch.h"
 #include "storage/leveldb/creation.h"
-#include "storage/leveldb/cut_record.h"
 #include "storage/leveldb/internals/database.h"
 #include "storage/directory.h"
 #include "storage/leveldb/entries.h"
@@ -15,7 +15,6 @@
 #include "storage/log_window.h"
 #include "storage/space.h"
 #include "storage/store.h"
-#include "storage/store_reading.h"
 #include "storage/leveldb/verify.h"
 
 #include "server/base/memory.h"
@@ -142,35 +141,21 @@ static enum storage_error leveldb_store_visit(struct storage *storage, raft_inde
 }
 
 /* Touches no field of the store that a write beside it changes. */
-static enum storage_error leveldb_store_read(struct storage *storage, raft_index first, raft_index last, size_t max_bytes,
-                                             struct raft_entry **out_entries, size_t *out_count, struct buffer **out_buffer,
+static enum storage_error leveldb_store_read(struct storage *storage, struct store_range *range,
                                              struct storage_message *out_message) {
-    struct store_range range = {.reading = {.max_bytes = max_bytes}, .first = first, .last = last};
-    if (first >= 1 && first <= last) {
-        enum storage_error error = visit_entries(self(storage), first, store_range_add, &range, out_message);
-        if (error != STORAGE_OK) {
-            store_reading_drop(&range.reading);
-            return error;
-        }
-    }
     struct leveldb_store *store = self(storage);
-    store->read_bytes += range.reading.size;
+    enum storage_error error = visit_entries(store, range->first, store_range_add, range, out_message);
+    store->read_bytes += range->reading.size;
     if (store->read_bytes >= RELEASE_AFTER_BYTES) {
         store->read_bytes = 0;
         release_memory(store);
     }
-    store_reading_finish(&range.reading, out_entries, out_count, out_buffer);
-    return STORAGE_OK;
-}
-
-static bool take_term(void *context, const struct raft_entry *entry) {
-    *(raft_term *)context = entry->id.term;
-    return false;
+    return error;
 }
 
 static enum storage_error leveldb_store_term_of(struct storage *storage, raft_index index, raft_term *out_term,
                                                 struct storage_message *out_message) {
-    return visit_entries(self(storage), index, take_term, out_term, out_message);
+    return visit_entries(self(storage), index, store_take_term, out_term, out_message);
 }
 
 static bool lacks_room(enum storage_error error, const struct storage_message *message) {
@@ -322,6 +307,45 @@ static enum storage_error put_with_reserve(struct leveldb_store *store, const st
     return error;
 }
 
+/* A write whose truncation point may lie inside a record. That record is deleted with the rest of the old tail, so its
+ * surviving entries are written again, before the new entries. */
+struct cut_record {
+    struct storage_write write; /* The write to perform. */
+    struct raft_entry *entries; /* Owned; NULL: `write` has the caller's entries. */
+    struct buffer *buffer;      /* Owned; holds the data of the surviving entries. */
+};
+
+/* Sets `cut->write` to `write` with any surviving entries prepended. `before` is the state before the write. Borrows the
+ * entries of `write`. */
+static enum storage_error cut_record_join(struct cut_record *cut, const struct database *database,
+                                          const struct storage_state *before, const struct storage_write *write,
+                                          struct storage_message *out_message) {
+    *cut = (struct cut_record){.write = *write};
+    raft_index base = before->base.index;
+    /* No entry above the base survives, or none is removed. */
+    if (write->truncate_from <= base + 1 || write->truncate_from > before->last.index) {
+        return STORAGE_OK;
+    }
+    struct store_range surviving = {.reading = {.max_bytes = SIZE_MAX}, .last = write->truncate_from - 1};
+    enum storage_error error = entries_shared(database, surviving.last, &surviving.first, out_message);
+    if (error != STORAGE_OK || surviving.first == 0) {
+        return error;
+    }
+    surviving.first = surviving.first > base ? surviving.first : base + 1;
+    error = entries_visit(database, surviving.first, store_range_add, &surviving, out_message);
+    if (error != STORAGE_OK) {
+        store_reading_drop(&surviving.reading);
+        return error;
+    }
+    size_t count = 0;
+    store_reading_finish(&surviving.reading, &cut->entries, &count, &cut->buffer);
+    cut->entries = memory_realloc(cut->entries, (count + write->entry_count) * sizeof *cut->entries);
+    memory_put(cut->entries + count, write->entries, write->entry_count * sizeof *cut->entries);
+    cut->write.entries = cut->entries;
+    cut->write.entry_count += count;
+    return STORAGE_OK;
+}
+
 static enum storage_error write_all(struct leveldb_store *store, const struct storage_write *write,
                                     struct storage_message *out_message) {
     struct storage *storage = &store->storage;
@@ -338,7 +362,8 @@ static enum storage_error write_all(struct leveldb_store *store, const struct st
                           .hard_state = after.hard_state,
                           .commit_index = after.commit_index};
     batch_fill(store->batch, &cut.write, &storage->state, &after, floor.newest);
-    cut_record_end(&cut);
+    free(cut.entries);
+    buffer_release(cut.buffer);
     if (space_is_ample(&store->space) && store->batch->batch_bytes <= ZEROS_AHEAD_BATCH_BYTES) {
         database_reserve(store->database);
     }
@@ -421,10 +446,6 @@ static bool leveldb_store_compact(struct storage *storage) {
     return done;
 }
 
-static const char *leveldb_store_directory(const struct storage *storage) {
-    return ((const struct leveldb_store *)storage)->directory->path;
-}
-
 static uint64_t leveldb_store_size_bytes(const struct storage *storage) {
     return directory_size_bytes(((const struct leveldb_store *)storage)->directory);
 }
@@ -436,7 +457,6 @@ static const struct store_operations operations = {.close = leveldb_store_close,
                                                    .room = leveldb_store_room,
                                                    .term_of = leveldb_store_term_of,
                                                    .compact = leveldb_store_compact,
-                                                   .directory = leveldb_store_directory,
                                                    .size_bytes = leveldb_store_size_bytes};
 
 /* What LevelDB holds against the two files beside it; of `floor` the commit index is taken over. */
@@ -508,6 +528,7 @@ enum storage_error storage_open(const char *path, raft_node_id node_id, void (*l
     }
     struct leveldb_store *store = memory_zalloc(sizeof *store);
     store->storage.operations = &operations;
+    store->storage.directory = directory->path;
     store->directory = directory;
     store->node_id = node_id;
     store->log = log;

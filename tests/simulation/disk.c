@@ -4,7 +4,6 @@
 #include "storage/leveldb/batch.h"
 #include "storage/record.h"
 #include "storage/store.h"
-#include "storage/store_reading.h"
 #include "tests/simulation/check/check.h"
 
 #include <stdlib.h>
@@ -147,20 +146,17 @@ static enum storage_error disk_term_of(struct storage *storage, raft_index index
     return STORAGE_OK;
 }
 
-static enum storage_error disk_read(struct storage *storage, raft_index first, raft_index last, size_t max_bytes,
-                                    struct raft_entry **out_entries, size_t *out_count, struct buffer **out_buffer,
+static enum storage_error disk_read(struct storage *storage, struct store_range *range,
                                     struct storage_message *out_message) {
     (void)out_message;
     const struct disk *disk = self(storage);
-    struct store_reading reading = {.max_bytes = max_bytes};
-    bool there = disk->count > 0 && first >= disk->first;
-    for (raft_index index = first; there && index <= last && index < disk->first + disk->count; index++) {
+    bool there = disk->count > 0 && range->first >= disk->first;
+    for (raft_index index = range->first; there && index <= range->last && index < disk->first + disk->count; index++) {
         struct raft_entry entry = entry_at(disk, index);
-        if (!store_reading_add(&reading, &entry)) {
+        if (!store_reading_add(&range->reading, &entry)) {
             break;
         }
     }
-    store_reading_finish(&reading, out_entries, out_count, out_buffer);
     return STORAGE_OK;
 }
 
@@ -181,11 +177,6 @@ static enum storage_error disk_visit(struct storage *storage, raft_index first,
 static bool disk_compact(struct storage *storage) {
     (void)storage;
     return true;
-}
-
-static const char *disk_directory(const struct storage *storage) {
-    (void)storage;
-    return NULL;
 }
 
 static uint64_t disk_size_bytes(const struct storage *storage) {
@@ -216,7 +207,6 @@ static const struct store_operations operations = {.close = disk_close,
                                                    .room = disk_room,
                                                    .term_of = disk_term_of,
                                                    .compact = disk_compact,
-                                                   .directory = disk_directory,
                                                    .size_bytes = disk_size_bytes};
 
 struct storage *disk_create(raft_node_id node_id, const char *incarnation) {

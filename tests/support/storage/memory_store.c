@@ -3,7 +3,6 @@
 
 #include "server/base/memory.h"
 #include "storage/store.h"
-#include "storage/store_reading.h"
 
 #include <assert.h>
 #include <pthread.h>
@@ -87,21 +86,18 @@ static enum storage_error memory_store_term_of(struct storage *storage, raft_ind
     return STORAGE_OK;
 }
 
-static enum storage_error memory_store_read(struct storage *storage, raft_index first, raft_index last, size_t max_bytes,
-                                            struct raft_entry **out_entries, size_t *out_count, struct buffer **out_buffer,
+static enum storage_error memory_store_read(struct storage *storage, struct store_range *range,
                                             struct storage_message *out_message) {
     (void)out_message;
     struct memory_store *store = self(storage);
-    struct store_reading reading = {.max_bytes = max_bytes};
     pthread_mutex_lock(&store->lock);
     raft_index base = storage->state.base.index;
-    for (raft_index index = first; index > base && index <= last && index - base <= store->count; index++) {
-        if (!store_reading_add(&reading, &store->entries[index - base - 1])) {
+    for (raft_index index = range->first; index > base && index <= range->last && index - base <= store->count; index++) {
+        if (!store_reading_add(&range->reading, &store->entries[index - base - 1])) {
             break;
         }
     }
     pthread_mutex_unlock(&store->lock);
-    store_reading_finish(&reading, out_entries, out_count, out_buffer);
     return STORAGE_OK;
 }
 
@@ -122,11 +118,6 @@ static enum storage_error memory_store_visit(struct storage *storage, raft_index
 static bool memory_store_compact(struct storage *storage) {
     (void)storage; /* What was removed is gone already. */
     return true;
-}
-
-static const char *memory_store_directory(const struct storage *storage) {
-    (void)storage;
-    return NULL;
 }
 
 static uint64_t memory_store_size_bytes(const struct storage *storage) {
@@ -157,7 +148,6 @@ static const struct store_operations operations = {.close = memory_store_close,
                                                    .room = memory_store_room,
                                                    .term_of = memory_store_term_of,
                                                    .compact = memory_store_compact,
-                                                   .directory = memory_store_directory,
                                                    .size_bytes = memory_store_size_bytes};
 
 struct storage *storage_memory_create(raft_node_id node_id, const char *incarnation) {

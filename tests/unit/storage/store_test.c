@@ -1,5 +1,4 @@
 #include "storage/store.h"
-#include "storage/store_reading.h"
 
 #include "tests/support/check_main.h"
 
