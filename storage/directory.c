@@ -123,9 +123,7 @@ void directory_close(struct directory *directory) {
         flock(directory->lock, LOCK_UN); /* A child of the program that embeds us may have it open as well. */
         close(directory->lock);
     }
-    if (directory->descriptor >= 0) {
-        close(directory->descriptor);
-    }
+    file_close(directory->descriptor);
     free(directory->database_path);
     free(directory->path);
     free(directory);
@@ -253,11 +251,5 @@ int directory_open_database(const struct directory *directory) {
 }
 
 bool directory_sync_database(const struct directory *directory) {
-    int database = directory_open_database(directory);
-    if (database < 0) {
-        return false;
-    }
-    bool ok = fsync(database) == 0;
-    file_close(database);
-    return ok;
+    return file_sync(directory->descriptor, DIRECTORY_DATABASE, O_RDONLY | O_DIRECTORY);
 }

@@ -63,13 +63,17 @@ bool file_exists(const char *directory, const char *name) {
     return snprintf(path, sizeof path, "%s/%s", directory, name) < (int)sizeof path && stat(path, &status) == 0;
 }
 
-bool file_sync_parent(const char *path) {
-    char copy[PATH_MAX];
-    snprintf(copy, sizeof copy, "%s", path);
-    int descriptor = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+bool file_sync(int directory, const char *name, int flags) {
+    int descriptor = openat(directory, name, flags | O_CLOEXEC, 0600);
     bool synced = descriptor >= 0 && fsync(descriptor) == 0;
     file_close(descriptor);
     return synced;
+}
+
+bool file_sync_parent(const char *path) {
+    char copy[PATH_MAX];
+    snprintf(copy, sizeof copy, "%s", path);
+    return file_sync(AT_FDCWD, dirname(copy), O_RDONLY | O_DIRECTORY);
 }
 
 bool file_each_name(int directory, void (*each)(void *context, int directory, const char *name), void *context) {

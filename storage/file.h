@@ -20,6 +20,8 @@ bool file_read(int directory, const char *name, size_t max_bytes, char **out_byt
  * one, name included, once this has answered true. */
 bool file_replace(int directory, const char *name, const char *temporary, const void *bytes, size_t size);
 
+/* Syncs `name`, which it opens with `flags`. A new file gets the mode 0600. */
+bool file_sync(int directory, const char *name, int flags);
 /* Syncs the directory that contains `path`. */
 bool file_sync_parent(const char *path);
 /* Returns true if `directory` has the entry `name`. A failed lookup sets errno. */

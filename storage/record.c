@@ -56,12 +56,13 @@ bool record_key_is_sequential(const char *key, size_t size) {
     return size == 9 && key[0] == KEY_SEQUENTIAL_ENTRY;
 }
 
+static const char letters[RECORD_UNKNOWN] = {[RECORD_HARD_STATE] = KEY_HARD_STATE,
+                                             [RECORD_IDENTITY] = KEY_IDENTITY,
+                                             [RECORD_NEWEST_WRITE] = KEY_NEWEST_WRITE,
+                                             [RECORD_BASE] = KEY_BASE,
+                                             [RECORD_SNAPSHOT] = KEY_SNAPSHOT};
+
 struct record_key record_key(enum record_kind kind) {
-    static const char letters[] = {[RECORD_HARD_STATE] = KEY_HARD_STATE,
-                                   [RECORD_IDENTITY] = KEY_IDENTITY,
-                                   [RECORD_NEWEST_WRITE] = KEY_NEWEST_WRITE,
-                                   [RECORD_BASE] = KEY_BASE,
-                                   [RECORD_SNAPSHOT] = KEY_SNAPSHOT};
     assert(kind != RECORD_ENTRY && kind < RECORD_UNKNOWN);
     return (struct record_key){.bytes = {letters[kind]}, .size = 1};
 }
@@ -71,23 +72,12 @@ enum record_kind record_key_kind(const char *key, size_t size, raft_index *out_i
         *out_index = bytes_get_u64(key + 1);
         return RECORD_ENTRY;
     }
-    if (size != 1) {
-        return RECORD_UNKNOWN;
+    for (enum record_kind kind = 0; size == 1 && kind < RECORD_UNKNOWN; kind++) {
+        if (kind != RECORD_ENTRY && key[0] == letters[kind]) {
+            return kind;
+        }
     }
-    switch (key[0]) {
-    case KEY_HARD_STATE:
-        return RECORD_HARD_STATE;
-    case KEY_IDENTITY:
-        return RECORD_IDENTITY;
-    case KEY_NEWEST_WRITE:
-        return RECORD_NEWEST_WRITE;
-    case KEY_BASE:
-        return RECORD_BASE;
-    case KEY_SNAPSHOT:
-        return RECORD_SNAPSHOT;
-    default:
-        return RECORD_UNKNOWN;
-    }
+    return RECORD_UNKNOWN;
 }
 
 static uint32_t checksum(const struct record_key *key, const char *bytes, size_t size) {

@@ -1,5 +1,6 @@
 #include "storage/leveldb/creation.h"
 
+#include "storage/file.h"
 #include "storage/leveldb/batch.h"
 #include "storage/leveldb/internals/database.h"
 #include "storage/failure.h"
@@ -19,13 +20,7 @@ static enum storage_error failed(const struct directory *directory, const char *
 }
 
 static bool mark(const struct directory *directory) {
-    int marker = openat(directory->descriptor, DIRECTORY_CREATING, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    if (marker < 0) {
-        return false;
-    }
-    bool ok = fsync(marker) == 0;
-    close(marker);
-    return ok && fsync(directory->descriptor) == 0;
+    return file_sync(directory->descriptor, DIRECTORY_CREATING, O_WRONLY | O_CREAT) && fsync(directory->descriptor) == 0;
 }
 
 static enum storage_error write_first_batch(const struct directory *directory, const struct storage_state *state,

@@ -5,7 +5,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 enum storage_error entries_bad_record(const char *name, enum record_error error, struct storage_message *out_message) {
     return error == RECORD_VERSION
@@ -19,15 +18,24 @@ enum storage_error entries_unknown_key(struct storage_message *out_message) {
                         "the log holds a record under a key that raftd does not write" FAILURE_CURE);
 }
 
+enum record_kind entries_key_kind(const leveldb_iterator_t *iterator, raft_index *out_last) {
+    size_t size = 0;
+    const char *key = leveldb_iter_key(iterator, &size);
+    return record_key_kind(key, size, out_last);
+}
+
+bool entries_seek_fact(leveldb_iterator_t *iterator, enum record_kind kind) {
+    struct record_key key = record_key(kind);
+    leveldb_iter_seek(iterator, key.bytes, key.size);
+    return leveldb_iter_valid(iterator) && entries_key_kind(iterator, &(raft_index){0}) == kind;
+}
+
 /* What the log begins after, {0,0} when it is whole. Moves the iterator. */
 static enum storage_error find_base(leveldb_iterator_t *iterator, struct raft_entry_id *out_base,
                                     struct storage_message *out_message) {
-    struct record_key key = record_key(RECORD_BASE);
     *out_base = (struct raft_entry_id){.index = 0};
-    leveldb_iter_seek(iterator, key.bytes, key.size);
     size_t size = 0;
-    const char *found = leveldb_iter_valid(iterator) ? leveldb_iter_key(iterator, &size) : NULL;
-    if (found == NULL || size != key.size || memcmp(found, key.bytes, size) != 0) {
+    if (!entries_seek_fact(iterator, RECORD_BASE)) {
         return database_end_of_loop(iterator, out_message);
     }
     const char *value = leveldb_iter_value(iterator, &size);
@@ -37,10 +45,7 @@ static enum storage_error find_base(leveldb_iterator_t *iterator, struct raft_en
 
 /* Returns true if the iterator is at a record that sorts between the entries of the two layouts. */
 static bool is_between_layouts(const leveldb_iterator_t *iterator) {
-    size_t size = 0;
-    raft_index index = 0;
-    const char *key = leveldb_iter_key(iterator, &size);
-    enum record_kind kind = record_key_kind(key, size, &index);
+    enum record_kind kind = entries_key_kind(iterator, &(raft_index){0});
     return kind != RECORD_ENTRY && kind != RECORD_UNKNOWN;
 }
 
@@ -131,8 +136,7 @@ static enum storage_error visit(leveldb_iterator_t *iterator, struct passing *pa
     for (entries_seek(iterator, passing->first); leveldb_iter_valid(iterator); entries_next(iterator, passing->expected)) {
         size_t size = 0;
         raft_index last = 0;
-        const char *key = leveldb_iter_key(iterator, &size);
-        if (record_key_kind(key, size, &last) != RECORD_ENTRY) {
+        if (entries_key_kind(iterator, &last) != RECORD_ENTRY) {
             return entries_unknown_key(passing->message);
         }
         const char *value = leveldb_iter_value(iterator, &size);
@@ -179,9 +183,8 @@ enum storage_error entries_shared(const struct database *database, raft_index in
     *out_first = 0;
     size_t size = 0;
     raft_index last = 0;
-    const char *found = leveldb_iter_valid(iterator) ? leveldb_iter_key(iterator, &size) : NULL;
     enum record_error record = RECORD_OK;
-    if (found != NULL && record_key_kind(found, size, &last) == RECORD_ENTRY && last > index) {
+    if (leveldb_iter_valid(iterator) && entries_key_kind(iterator, &last) == RECORD_ENTRY && last > index) {
         struct record_entries entries = {.unpacked = NULL};
         const char *value = leveldb_iter_value(iterator, &size);
         record = record_decode_entries(last, value, size, &entries);

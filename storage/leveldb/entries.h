@@ -16,6 +16,11 @@ enum storage_error entries_visit(const struct database *database, raft_index fir
 enum storage_error entries_shared(const struct database *database, raft_index index, raft_index *out_first,
                                   struct storage_message *out_message);
 
+/* Returns the kind of the record at the iterator. For a record of entries, sets `out_last` to the index in its key. */
+enum record_kind entries_key_kind(const leveldb_iterator_t *iterator, raft_index *out_last);
+/* Moves the iterator to the only record of `kind`. Returns false if there is none. */
+bool entries_seek_fact(leveldb_iterator_t *iterator, enum record_kind kind);
+
 /* Moves the iterator to the first record of entries whose key has at least `index`, in either layout. If there is none,
  * the iterator is invalid or at an unknown key. */
 void entries_seek(leveldb_iterator_t *iterator, raft_index index);

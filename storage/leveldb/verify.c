@@ -5,7 +5,6 @@
 #include "storage/log_order.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 struct verification {
     struct storage_state state;
@@ -21,12 +20,10 @@ static enum storage_error verify_record(struct verification *verification, const
                                         [RECORD_BASE] = "the base of the log",
                                         [RECORD_SNAPSHOT] = "the name of the snapshot"};
     struct storage_state *state = &verification->state;
-    size_t key_size = 0;
     size_t size = 0;
-    const char *key = leveldb_iter_key(iterator, &key_size);
     const char *value = leveldb_iter_value(iterator, &size);
     raft_index index = 0;
-    enum record_kind kind = record_key_kind(key, key_size, &index);
+    enum record_kind kind = entries_key_kind(iterator, &index);
     if (kind == RECORD_ENTRY) {
         return failure_tell(verification->message, STORAGE_DAMAGED,
                             "the log goes on with entry %" PRIu64 ", but the newest write left entry %" PRIu64
@@ -81,28 +78,13 @@ static enum storage_error verify_agreement(const struct verification *verificati
 
 /* The log ends where the newest write left it, and the other records begin there. */
 static enum storage_error find_end(struct verification *verification, leveldb_iterator_t *iterator) {
-    struct record_key key = record_key(RECORD_NEWEST_WRITE);
-    size_t size = 0;
-    leveldb_iter_seek(iterator, key.bytes, key.size);
-    const char *found = leveldb_iter_valid(iterator) ? leveldb_iter_key(iterator, &size) : NULL;
-    bool there = found != NULL && size == key.size && memcmp(found, key.bytes, size) == 0;
-    return there ? verify_record(verification, iterator) : STORAGE_OK;
-}
-
-static bool is_entry(const leveldb_iterator_t *iterator) {
-    size_t size = 0;
-    raft_index index = 0;
-    const char *key = leveldb_iter_key(iterator, &size);
-    return record_key_kind(key, size, &index) == RECORD_ENTRY;
+    return entries_seek_fact(iterator, RECORD_NEWEST_WRITE) ? verify_record(verification, iterator) : STORAGE_OK;
 }
 
 /* Returns true if only sequential entries follow. A step to the first of them would read all that were deleted but still
  * take space, which may be gigabytes. */
 static bool precedes_sequential(const struct verification *verification, const leveldb_iterator_t *iterator) {
-    size_t size = 0;
-    raft_index index = 0;
-    const char *key = leveldb_iter_key(iterator, &size);
-    return verification->newest.sequential && record_key_kind(key, size, &index) == RECORD_NEWEST_WRITE;
+    return verification->newest.sequential && entries_key_kind(iterator, &(raft_index){0}) == RECORD_NEWEST_WRITE;
 }
 
 /* Advances the newest write over the batches that only appended entries, and so stored no number. */
@@ -115,10 +97,8 @@ static enum storage_error find_appended(struct verification *verification, level
     if (!leveldb_iter_valid(iterator)) {
         return STORAGE_OK;
     }
-    size_t size = 0;
     struct raft_entry_id last = {.index = 0};
-    const char *key = leveldb_iter_key(iterator, &size);
-    if (record_key_kind(key, size, &last.index) != RECORD_ENTRY || last.index <= verification->newest.last.index) {
+    if (entries_key_kind(iterator, &last.index) != RECORD_ENTRY || last.index <= verification->newest.last.index) {
         return entries_unknown_key(verification->message);
     }
     enum storage_error error = entries_last_id(iterator, last.index, &last, verification->message);
@@ -132,7 +112,8 @@ static enum storage_error find_appended(struct verification *verification, level
 static enum storage_error verify_around(struct verification *verification, leveldb_iterator_t *iterator) {
     enum storage_error error = STORAGE_OK;
     leveldb_iter_seek_to_first(iterator);
-    while (error == STORAGE_OK && leveldb_iter_valid(iterator) && !is_entry(iterator)) {
+    while (error == STORAGE_OK && leveldb_iter_valid(iterator) &&
+           entries_key_kind(iterator, &(raft_index){0}) != RECORD_ENTRY) {
         if (precedes_sequential(verification, iterator)) {
             return find_appended(verification, iterator);
         }

@@ -95,16 +95,8 @@ void snapshot_directory_remove(struct snapshot_directory *directory,
 /* At the start: nobody writes any more, and what was being received is only of use when it is newer. */
 static bool is_left_over(void *context, enum snapshot_name kind, const struct storage_snapshot *snapshot) {
     const struct storage_snapshot *keep = context;
-    switch (kind) {
-    case SNAPSHOT_WHOLE:
-        return !snapshot_same(snapshot, keep);
-    case SNAPSHOT_INCOMING:
-        return snapshot->id.index <= keep->id.index;
-    case SNAPSHOT_WRITING:
-    case SNAPSHOT_FOREIGN:
-        break;
-    }
-    return kind == SNAPSHOT_WRITING;
+    return kind == SNAPSHOT_WRITING || (kind == SNAPSHOT_WHOLE && !snapshot_same(snapshot, keep)) ||
+           (kind == SNAPSHOT_INCOMING && snapshot->id.index <= keep->id.index);
 }
 
 static bool is_superseded(void *context, enum snapshot_name kind, const struct storage_snapshot *snapshot) {

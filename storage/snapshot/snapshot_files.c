@@ -177,21 +177,9 @@ static bool files_append(struct snapshot_blob *blob, const void *bytes, size_t s
 }
 
 static bool files_read(struct snapshot_blob *blob, uint64_t offset, void *bytes, size_t size) {
-    char *at = bytes;
-    while (size > 0) {
-        ssize_t count = pread(((struct file_blob *)blob)->descriptor, at, size, (off_t)offset);
-        if (count < 0 && errno == EINTR) {
-            continue;
-        }
-        if (count <= 0) {
-            errno = count == 0 ? EIO : errno; /* Shorter than it was. */
-            return false;
-        }
-        at += count;
-        size -= (size_t)count;
-        offset += (uint64_t)count;
-    }
-    return true;
+    bool ok = file_read_at(((struct file_blob *)blob)->descriptor, bytes, size, (size_t)offset);
+    errno = !ok && errno == EBADMSG ? EIO : errno; /* The file has become shorter. */
+    return ok;
 }
 
 static bool files_sync(struct snapshot_blob *blob) {

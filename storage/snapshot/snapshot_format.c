@@ -1,5 +1,6 @@
 #include "storage/snapshot/snapshot_format.h"
 
+#include "server/base/memory.h"
 #include "storage/bytes.h"
 
 #include <assert.h>
@@ -42,12 +43,7 @@ void snapshot_format_head(const struct snapshot_head *head, char out_bytes[SNAPS
 /* A text that ends within `size` bytes and has only zeros behind its end; `limit` is the longest. */
 static bool is_text(const char *bytes, size_t size, size_t limit) {
     size_t length = strnlen(bytes, size);
-    for (size_t i = length; i < size; i++) {
-        if (bytes[i] != '\0') {
-            return false;
-        }
-    }
-    return length <= limit;
+    return length <= limit && memory_rest_is_zero(bytes, length, size);
 }
 
 enum snapshot_format_error snapshot_format_parse_head(const char bytes[SNAPSHOT_FORMAT_HEAD],

@@ -156,10 +156,8 @@ enum storage_error snapshot_incoming_finish(struct snapshot_directory *directory
     error = snapshot_check(directory->incoming, incoming_name, snapshot, &layout, out_message);
     if (error == STORAGE_DAMAGED || error == STORAGE_UNUSABLE) {
         remove_incoming(directory, snapshot);
-        return error;
-    }
-    if (error == STORAGE_OK && (!directory->incoming->operations->sync(directory->incoming) ||
-                                !directory->medium->operations->rename(directory->medium, incoming_name, name))) {
+    } else if (error == STORAGE_OK && (!directory->incoming->operations->sync(directory->incoming) ||
+                                       !directory->medium->operations->rename(directory->medium, incoming_name, name))) {
         error = failure_tell(out_message, STORAGE_FAILED, "cannot store a snapshot: %s", strerror(errno));
         /* Linux tells of bytes that it could not write once: the next sync of this file would end well without them. */
         remove_incoming(directory, snapshot);

@@ -78,11 +78,7 @@ enum storage_error database_files_cut(const struct database_files *files, const 
 }
 
 enum storage_error database_files_sync(const struct database_files *files, const char *name) {
-    int descriptor = openat(files->descriptor, name, O_RDONLY | O_CLOEXEC);
-    bool ok = descriptor >= 0 && fsync(descriptor) == 0;
-    enum storage_error error = ok ? STORAGE_OK : database_files_failed(files, "sync", name);
-    file_close(descriptor);
-    return error;
+    return file_sync(files->descriptor, name, O_RDONLY) ? STORAGE_OK : database_files_failed(files, "sync", name);
 }
 
 static void note_log(void *context, int directory, const char *name) {

@@ -1,5 +1,6 @@
 #include "storage/leveldb/internals/manifest_choice.h"
 
+#include "server/base/table.h"
 #include "storage/file.h"
 #include "storage/leveldb/internals/log_file.h"
 
@@ -92,10 +93,8 @@ static enum storage_error leave_last_out(const struct database_files *files, con
 static enum storage_error judge(const struct database_files *files, const uint8_t *bytes, struct candidate *candidate) {
     struct log_file_verdict verdict = log_file_check(bytes, candidate->size);
     candidate->end = verdict.state == LOG_FILE_TORN ? verdict.whole_bytes : candidate->size;
-    if (verdict.state == LOG_FILE_DAMAGED || !manifest_parse(bytes, candidate->end, &candidate->manifest)) {
-        return database_files_damaged(files, candidate->name, "is damaged");
-    }
-    if (candidate->manifest.log == 0) {
+    if (verdict.state == LOG_FILE_DAMAGED || !manifest_parse(bytes, candidate->end, &candidate->manifest) ||
+        candidate->manifest.log == 0) {
         return database_files_damaged(files, candidate->name, "is damaged");
     }
     enum storage_error error = look_for_files(files, &candidate->manifest, &candidate->complete);
@@ -144,12 +143,6 @@ static void note_newer(void *context, int directory, const char *name) {
         newer->numbers = memory_grow(newer->numbers, &newer->capacity, newer->count + 1, sizeof *newer->numbers);
         newer->numbers[newer->count++] = number;
     }
-}
-
-static int compare_newest_first(const void *a, const void *b) {
-    uint64_t left = *(const uint64_t *)a;
-    uint64_t right = *(const uint64_t *)b;
-    return left > right ? -1 : left < right;
 }
 
 /* A newer one that cannot be read for what is in it is incomplete; one that the system does not give is an error. */
@@ -203,19 +196,11 @@ static enum storage_error remove_all_but(const struct database_files *files, con
 
 /* Takes the newest complete one of those that are newer; *candidate as it was when there is none. */
 static enum storage_error take_newer(const struct database_files *files, const struct newer *newer,
-                                     struct candidate *candidate, bool *out_taken) {
+                                     struct candidate *candidate) {
     enum storage_error error = STORAGE_OK;
-    *out_taken = false;
-    for (size_t i = 0; error == STORAGE_OK && !*out_taken && i < newer->count; i++) {
-        struct candidate found;
-        error = read_newer(files, newer->numbers[i], &found);
-        if (error == STORAGE_OK && found.complete) {
-            struct candidate other = *candidate;
-            *candidate = found;
-            found = other;
-            *out_taken = true;
-        }
-        manifest_free(&found.manifest);
+    for (size_t i = newer->count; error == STORAGE_OK && !candidate->complete && i > 0; i--) {
+        manifest_free(&candidate->manifest);
+        error = read_newer(files, newer->numbers[i - 1], candidate);
     }
     return error;
 }
@@ -224,16 +209,17 @@ enum storage_error manifest_choose(const struct database_files *files, struct ma
                                    char out_name[DATABASE_FILES_NAME_MAX]) {
     struct newer newer = {.count = 0};
     struct candidate candidate = {.complete = false};
-    bool taken = false;
     enum storage_error error = read_current(files, &newer.than);
     if (error == STORAGE_OK) {
         error = database_files_for_each(files, note_newer, &newer);
     }
     if (error == STORAGE_OK && newer.count > 0) {
-        qsort(newer.numbers, newer.count, sizeof *newer.numbers, compare_newest_first);
-        error = take_newer(files, &newer, &candidate, &taken);
+        qsort(newer.numbers, newer.count, sizeof *newer.numbers, table_by_id);
+        error = take_newer(files, &newer, &candidate);
     }
+    const bool taken = candidate.complete;
     if (error == STORAGE_OK && !taken) {
+        manifest_free(&candidate.manifest);
         error = read_candidate(files, newer.than, &candidate);
     }
     if (error == STORAGE_OK) {

@@ -1,5 +1,6 @@
 #include "storage/leveldb/internals/recovery.h"
 
+#include "server/base/table.h"
 #include "storage/leveldb/internals/database_files.h"
 #include "storage/failure.h"
 #include "storage/leveldb/internals/log_file.h"
@@ -46,12 +47,6 @@ static void note_log(void *context, int directory, const char *name) {
     }
 }
 
-static int compare_numbers(const void *a, const void *b) {
-    uint64_t left = *(const uint64_t *)a;
-    uint64_t right = *(const uint64_t *)b;
-    return left < right ? -1 : left > right;
-}
-
 static enum storage_error find_logs(const struct database_files *files, struct logs *logs) {
     enum storage_error error = database_files_for_each(files, note_log, logs);
     if (error != STORAGE_OK) {
@@ -66,7 +61,7 @@ static enum storage_error find_logs(const struct database_files *files, struct l
         name_log(logs->manifest->log, name);
         return database_files_damaged(files, name, "is missing");
     }
-    qsort(logs->numbers, logs->count, sizeof *logs->numbers, compare_numbers);
+    qsort(logs->numbers, logs->count, sizeof *logs->numbers, table_by_id);
     return STORAGE_OK;
 }
 
