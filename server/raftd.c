@@ -1,6 +1,7 @@
 #include "server/raftd.h"
 
 #include "server/backup/backups.h"
+#include "server/machine/plugin/machine_library.h"
 #include "server/subcommands/local_node.h"
 #include "server/base/memory.h"
 #include "server/base/plain_locale.h"
@@ -8,7 +9,6 @@
 #include "server/common/diagnostics.h"
 #include "server/common/heap.h"
 #include "server/machine/plugin/machine_exec.h"
-#include "server/machine/plugin/shipped.h"
 #include "server/bootstrap/audit_path.h"
 #include "server/bootstrap/marks.h"
 #include "server/node/node.h"

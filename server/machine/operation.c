@@ -1,5 +1,7 @@
 #include "server/machine/operation.h"
 
+#include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 
 /* The names have at most eight letters, and "op" comes first in most texts: comparing them one after the other is quicker
@@ -84,10 +86,7 @@ bool operation_is(const struct operation *operation, const char *name) {
 
 /* Says `"name" rest`. */
 static bool blame(struct machine_output why, enum operation_member member, const char *rest) {
-    operation_say(why, "\"");
-    operation_say(why, member_names[member]);
-    operation_say(why, "\" ");
-    operation_say(why, rest);
+    operation_format(why, "\"%s\" %s", member_names[member], rest);
     return false;
 }
 
@@ -163,6 +162,21 @@ void operation_say_value(struct machine_output output, struct json_span value) {
     output.append(output.context, value.data, value.size);
 }
 
+void operation_write_last(struct machine_output output, const char *head, struct json_span value) {
+    operation_say(output, head);
+    operation_say_value(output, value);
+    operation_say(output, "}");
+}
+
+void operation_format(struct machine_output output, const char *format, ...) {
+    char text[256];
+    va_list arguments;
+    va_start(arguments, format);
+    int size = vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    output.append(output.context, text, size < (int)sizeof text ? (size_t)size : sizeof text - 1);
+}
+
 enum machine_verdict operation_refuse(struct machine_output why, const char *sentence) {
     operation_say(why, sentence);
     return MACHINE_REFUSED;
@@ -200,8 +214,7 @@ static enum machine_verdict check_member(const struct form *form, struct json_sp
     if (meaning == SPELLING_NOTE) {
         return MACHINE_DONE;
     }
-    operation_say(why, form->name);
-    operation_say(why, " has no ");
+    operation_format(why, "%s has no ", form->name);
     operation_say_value(why, literal);
     operation_say(why, ". ");
     return operation_refuse(why, choose_hint(form, meaning));

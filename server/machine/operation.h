@@ -93,6 +93,10 @@ struct machine_output operation_nowhere(void);
 void operation_say(struct machine_output output, const char *text);
 /* Appends a value's bytes. */
 void operation_say_value(struct machine_output output, struct json_span value);
+/* Appends `head`, such as {"value":, then `value` and a closing brace. */
+void operation_write_last(struct machine_output output, const char *head, struct json_span value);
+/* Appends formatted text, cut to 255 bytes. */
+__attribute__((format(printf, 2, 3))) void operation_format(struct machine_output output, const char *format, ...);
 /* Appends the writer's text, and resets the writer. An empty reply takes over the buffer of a large text. */
 void operation_move(struct machine_output output, struct json_writer *writer);
 /* Says why and answers MACHINE_REFUSED. */

@@ -17,15 +17,6 @@ struct state {
     uint64_t changes;     /* Counts writes, for machine_query. Not part of a snapshot. */
 };
 
-enum command_kind { COMMAND_WRITE, COMMAND_CAS };
-
-struct command {
-    struct operation operation;
-    enum command_kind kind;
-    struct json_span value;
-    struct json_span expected; /* Of cas; `data` NULL when the value is to be absent. */
-};
-
 static const char command_usage[] = "A register is one value without key or TTL. Use {\"op\":\"write\",\"value\":1}, or "
                                     "with a condition {\"op\":\"cas\",\"expected\":1,\"value\":2}";
 static const struct form write_form = {
@@ -51,32 +42,27 @@ static void destroy(void *opaque) {
     }
 }
 
-static enum machine_verdict read_command(const char *text, size_t size, struct command *out_command,
+static enum machine_verdict read_command(const char *text, size_t size, struct operation *out_command,
                                          struct machine_output why) {
-    struct operation operation;
-    if (!operation_read(text, size, &operation)) {
+    if (!operation_read(text, size, out_command)) {
         return operation_refuse(why, "a command must be an object like {\"op\":\"write\",\"value\":1}");
     }
-    if (!operation_is(&operation, "write") && !operation_is(&operation, "cas")) {
+    if (!operation_is(out_command, "write") && !operation_is(out_command, "cas")) {
         return operation_refuse(why, "\"op\" of a command must be \"write\" or \"cas\"");
     }
-    if (!operation_has(&operation, OPERATION_VALUE)) {
+    if (!operation_has(out_command, OPERATION_VALUE)) {
         return operation_refuse(why, "\"value\" is missing: write and cas need one (it may be null)");
     }
-    out_command->operation = operation;
-    out_command->kind = operation_is(&operation, "cas") ? COMMAND_CAS : COMMAND_WRITE;
-    out_command->value = operation.members[OPERATION_VALUE];
-    out_command->expected = operation.members[OPERATION_EXPECTED];
     return MACHINE_DONE;
 }
 
 static enum machine_verdict check(const char *command, size_t size, struct machine_output why) {
-    struct command parsed;
+    struct operation parsed;
     if (read_command(command, size, &parsed, operation_nowhere()) == MACHINE_REFUSED) {
-        bool is_query = operation_read(command, size, &parsed.operation) && operation_is(&parsed.operation, "read");
+        bool is_query = operation_read(command, size, &parsed) && operation_is(&parsed, "read");
         return is_query ? operation_refuse(why, OPERATION_IS_QUERY) : read_command(command, size, &parsed, why);
     }
-    return form_check(parsed.kind == COMMAND_CAS ? &cas_form : &write_form, &parsed.operation, why);
+    return form_check(operation_is(&parsed, "cas") ? &cas_form : &write_form, &parsed, why);
 }
 
 static void list_ignored(const struct operation *request, struct ignored_members *ignored) {
@@ -96,30 +82,26 @@ static void store(struct state *state, struct json_span value) {
     state->changes++;
 }
 
-static void write_value(struct state *state, const struct command *command, struct machine_output result) {
+static void write_value(struct state *state, const struct operation *command, struct machine_output result) {
     if (state->value == NULL) {
         operation_say(result, "{}");
     } else {
-        operation_say(result, "{\"previous\":");
-        operation_say_value(result, value_of(state));
-        operation_say(result, "}");
+        operation_write_last(result, "{\"previous\":", value_of(state));
     }
-    store(state, command->value);
+    store(state, command->members[OPERATION_VALUE]);
 }
 
-static void compare_and_swap(struct state *state, const struct command *command, struct machine_output result) {
-    bool expects_absent = command->expected.data == NULL;
-    bool as_expected =
-        state->value == NULL ? expects_absent : !expects_absent && json_equal(command->expected, value_of(state));
+static void compare_and_swap(struct state *state, const struct operation *command, struct machine_output result) {
+    const struct json_span expected = command->members[OPERATION_EXPECTED];
+    bool expects_absent = expected.data == NULL;
+    bool as_expected = state->value == NULL ? expects_absent : !expects_absent && json_equal(expected, value_of(state));
     if (as_expected) {
-        store(state, command->value);
+        store(state, command->members[OPERATION_VALUE]);
         operation_say(result, "{\"swapped\":true}");
     } else if (state->value == NULL) {
         operation_say(result, "{\"swapped\":false}");
     } else {
-        operation_say(result, "{\"swapped\":false,\"current\":");
-        operation_say_value(result, value_of(state));
-        operation_say(result, "}");
+        operation_write_last(result, "{\"swapped\":false,\"current\":", value_of(state));
     }
 }
 
@@ -127,17 +109,14 @@ static enum machine_verdict apply(void *opaque, uint64_t index, const char *text
                                   struct machine_output result) {
     (void)index; /* What a command does depends on the commands before it, never on their numbers. */
     struct state *state = opaque;
-    struct command command;
+    struct operation command;
     if (read_command(text, size, &command, result) == MACHINE_REFUSED) {
         return MACHINE_REFUSED;
     }
-    switch (command.kind) {
-    case COMMAND_WRITE:
-        write_value(state, &command, result);
-        break;
-    case COMMAND_CAS:
+    if (operation_is(&command, "cas")) {
         compare_and_swap(state, &command, result);
-        break;
+    } else {
+        write_value(state, &command, result);
     }
     return MACHINE_DONE;
 }
@@ -155,9 +134,7 @@ static enum machine_verdict query(const void *opaque, const char *text, size_t s
     if (form_check(&read_form, &operation, result) == MACHINE_REFUSED) {
         return MACHINE_REFUSED;
     }
-    operation_say(result, "{\"value\":");
-    operation_say_value(result, state->value == NULL ? (struct json_span){"null", 4} : value_of(state));
-    operation_say(result, "}");
+    operation_write_last(result, "{\"value\":", state->value == NULL ? (struct json_span){"null", 4} : value_of(state));
     return MACHINE_DONE;
 }
 

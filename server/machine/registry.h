@@ -46,7 +46,7 @@ const struct machine *machine_by_name(const char *name);
 
 /* Returns true if a single call may take long: the state machine is a library or a program. */
 bool machine_may_block(const struct machine *machine);
-/* Returns true if `--machine NAME` selects a library that is installed with raftd (plugin/shipped.h). */
+/* Returns true if `--machine NAME` selects a library that is installed with raftd (plugin/machine_library.h). */
 bool machine_is_shipped_library(const char *name);
 /* Returns the name by which users know the state machine that reports `name`: "sqlite" for "sqlite-2". */
 const char *machine_find_argument(const char *name);

@@ -18,14 +18,8 @@ struct snapshot_reader {
 };
 
 struct snapshot_reader *snapshot_reader_create(struct machine_input input) {
-    struct snapshot_reader *reader = memory_alloc(sizeof *reader);
+    struct snapshot_reader *reader = memory_zalloc(sizeof *reader);
     reader->input = input;
-    reader->ended = false;
-    reader->at = 0;
-    reader->size = 0;
-    reader->block_offset = 0;
-    reader->span = NULL;
-    reader->span_capacity = 0;
     return reader;
 }
 

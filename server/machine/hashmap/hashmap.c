@@ -64,11 +64,6 @@ static enum machine_verdict apply(void *state, uint64_t index, const char *comma
     return MACHINE_DONE;
 }
 
-static enum machine_verdict query(const void *state, const char *text, size_t size, struct machine_output result) {
-    const struct hashmap *map = state;
-    return hashmap_query(&map->now, text, size, result);
-}
-
 /* A frozen view of the map is one more reference to the root: nodes are copied when they are changed. */
 static void *freeze(void *state) {
     struct hashmap *map = state;
@@ -77,24 +72,12 @@ static void *freeze(void *state) {
     return view;
 }
 
-static bool write(const void *frozen, struct machine_output snapshot) {
-    return hashmap_write(frozen, snapshot);
-}
-
 static void release(void *state, void *frozen) {
     struct hashmap *map = state;
     struct hashmap_view *view = frozen;
     cow_garbage_add(&map->garbage, &view->tree); /* The view may be the last holder of a million keys. */
     cow_garbage_collect(&map->garbage, RELEASED_NODES);
     free(view);
-}
-
-static bool restore(void *state, struct machine_input snapshot, struct machine_output why) {
-    return hashmap_restore(state, snapshot, why);
-}
-
-static bool may_have_changed(const void *state, const char *text, size_t size, uint64_t since) {
-    return hashmap_may_have_changed(state, text, size, since);
 }
 
 static void advance(void *state, uint64_t time_ms) {
@@ -137,12 +120,12 @@ static const struct machine table = {
     .destroy = destroy,
     .check = hashmap_check,
     .apply = apply,
-    .query = query,
+    .query = hashmap_query,
     .freeze = freeze,
-    .write = write,
+    .write = hashmap_write,
     .release = release,
-    .restore = restore,
-    .may_have_changed = may_have_changed,
+    .restore = hashmap_restore,
+    .may_have_changed = hashmap_may_have_changed,
     .advance = advance,
     .due = due,
     .expire = expire,

@@ -192,14 +192,13 @@ bool hashmap_keys(const char *request, size_t size, bool is_query, struct machin
 
 /* Returns the form of the query that "op" names, or NULL. */
 const struct form *hashmap_find_query(const struct operation *operation);
-enum machine_verdict hashmap_query(const struct hashmap_view *view, const char *query, size_t size,
-                                   struct machine_output result);
-bool hashmap_may_have_changed(const struct hashmap *map, const char *query, size_t size, uint64_t since);
+enum machine_verdict hashmap_query(const void *state, const char *query, size_t size, struct machine_output result);
+bool hashmap_may_have_changed(const void *state, const char *query, size_t size, uint64_t since);
 
 /* -- hashmap_snapshot.c; the format stands in the README here -- */
 
-bool hashmap_write(const struct hashmap_view *view, struct machine_output snapshot);
-bool hashmap_restore(struct hashmap *map, struct machine_input snapshot, struct machine_output why);
+bool hashmap_write(const void *frozen, struct machine_output snapshot);
+bool hashmap_restore(void *state, struct machine_input snapshot, struct machine_output why);
 
 /* The implementations of traits (server/machine/traits.h). */
 struct ignored_members;

@@ -48,9 +48,7 @@ static void put_value(struct hashmap *map, const struct hashmap_command *command
         operation_say(result, "{}");
         return;
     }
-    operation_say(result, "{\"previous\":");
-    operation_say_value(result, pair_value(previous));
-    operation_say(result, "}");
+    operation_write_last(result, "{\"previous\":", pair_value(previous));
     pair_release(previous);
 }
 
@@ -64,9 +62,7 @@ static void compare_and_swap(struct hashmap *map, const struct hashmap_command *
     } else if (current == NULL) {
         operation_say(result, "{\"swapped\":false}");
     } else {
-        operation_say(result, "{\"swapped\":false,\"current\":");
-        operation_say_value(result, pair_value(current));
-        operation_say(result, "}");
+        operation_write_last(result, "{\"swapped\":false,\"current\":", pair_value(current));
     }
 }
 
@@ -86,10 +82,8 @@ static void remove_key(struct hashmap *map, const struct hashmap_command *comman
 }
 
 static void remove_prefix(struct hashmap *map, const struct hashmap_command *command, struct machine_output result) {
-    char text[sizeof "{\"deleted\":18446744073709551615}"];
     uint64_t count = hashmap_take_prefix(map, (struct json_span){command->key.bytes, command->key.size});
-    snprintf(text, sizeof text, "{\"deleted\":%" PRIu64 "}", count);
-    operation_say(result, text);
+    operation_format(result, "{\"deleted\":%" PRIu64 "}", count);
 }
 
 static void set_value(struct hashmap *map, const struct hashmap_command *command, struct machine_output result) {
@@ -102,11 +96,9 @@ static void set_value(struct hashmap *map, const struct hashmap_command *command
     } else if (current == NULL) {
         operation_say(result, "{\"done\":false}");
     } else {
-        char modified[sizeof ",\"modified\":18446744073709551615}"];
-        snprintf(modified, sizeof modified, ",\"modified\":%" PRIu64 "}", hashmap_modified(&map->now, current));
         operation_say(result, "{\"done\":false,\"current\":");
         operation_say_value(result, pair_value(current));
-        operation_say(result, modified);
+        operation_format(result, ",\"modified\":%" PRIu64 "}", hashmap_modified(&map->now, current));
     }
 }
 
@@ -182,9 +174,7 @@ static void add_to_counter(struct hashmap *map, const struct hashmap_command *co
         expires_ms = map->now.time_ms + command->ttl_ms;
     }
     pair_release(hashmap_put(map, hashmap_pair_of(command->key.bytes, command->key.size, value, map->index, expires_ms)));
-    operation_say(result, "{\"value\":");
-    operation_say_value(result, value);
-    operation_say(result, "}");
+    operation_write_last(result, "{\"value\":", value);
 }
 
 /* -- The table -- */

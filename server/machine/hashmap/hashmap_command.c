@@ -3,8 +3,6 @@
 
 #include "server/machine/ignored_members.h"
 
-#include <stdio.h>
-
 /* Returns the row of a command, or NULL. A "key" wins over a "prefix", which earlier versions ignored in their logs. */
 static const struct hashmap_kind *find_kind(const struct hashmap_kind *kinds, const struct operation *operation) {
     bool by_prefix = operation_is_set(operation, OPERATION_PREFIX) && !operation_is_set(operation, OPERATION_KEY);
@@ -161,17 +159,14 @@ static enum machine_verdict look_at_elements(struct json_span array, const char 
         return MACHINE_DONE;
     }
     if (json_type(array) != JSON_ARRAY) {
-        operation_say(why, "\"");
-        operation_say(why, member);
-        return operation_refuse(why, "\" of a txn must be an array");
+        operation_format(why, "\"%s\" of a txn must be an array", member);
+        return MACHINE_REFUSED;
     }
     struct json_cursor cursor = json_open(array);
     size_t number = 1;
     for (struct json_span element; json_next_element(&cursor, &element); number++) {
         if (look(element, operation_nowhere()) == MACHINE_REFUSED) { /* The element's number precedes its error. */
-            char place[48];
-            snprintf(place, sizeof place, "number %zu of \"%s\": ", number, member);
-            operation_say(why, place);
+            operation_format(why, "number %zu of \"%s\": ", number, member);
             return look(element, why);
         }
     }

@@ -60,9 +60,7 @@ static enum machine_verdict get(const struct hashmap_view *view, const struct op
         operation_say_value(result, (struct json_span){text.bytes, text.size});
     }
     if (meta) {
-        char now[sizeof ",\"now_ms\":18446744073709551615"];
-        snprintf(now, sizeof now, ",\"now_ms\":%" PRIu64, view->time_ms);
-        operation_say(result, now);
+        operation_format(result, ",\"now_ms\":%" PRIu64, view->time_ms);
     }
     operation_say(result, "}");
     return MACHINE_DONE;
@@ -75,10 +73,8 @@ static enum machine_verdict count(const struct hashmap_view *view, const struct 
     if (operation_is_set(query, OPERATION_PREFIX) && !operation_text(query, OPERATION_PREFIX, &prefix, result)) {
         return MACHINE_REFUSED;
     }
-    char text[sizeof "{\"count\":18446744073709551615}"];
-    snprintf(text, sizeof text, "{\"count\":%" PRIu64 "}",
-             key_walk_count(&view->tree, (struct json_span){prefix.bytes, prefix.size}));
-    operation_say(result, text);
+    operation_format(result, "{\"count\":%" PRIu64 "}",
+                     key_walk_count(&view->tree, (struct json_span){prefix.bytes, prefix.size}));
     return MACHINE_DONE;
 }
 
@@ -249,8 +245,8 @@ const struct form *hashmap_find_query(const struct operation *operation) {
     return NULL;
 }
 
-enum machine_verdict hashmap_query(const struct hashmap_view *view, const char *text, size_t size,
-                                   struct machine_output result) {
+enum machine_verdict hashmap_query(const void *state, const char *text, size_t size, struct machine_output result) {
+    const struct hashmap_view *view = &((const struct hashmap *)state)->now;
     struct operation query;
     if (!operation_read(text, size, &query)) {
         return operation_refuse(result, "a query must be an object like {\"op\":\"get\",\"key\":\"k\"}");
@@ -282,7 +278,8 @@ static bool page_may_have_changed(const struct hashmap *map, const struct operat
 }
 
 /* That time goes on ("now_ms") is no change. */
-bool hashmap_may_have_changed(const struct hashmap *map, const char *text, size_t size, uint64_t since) {
+bool hashmap_may_have_changed(const void *state, const char *text, size_t size, uint64_t since) {
+    const struct hashmap *map = state;
     struct operation query;
     if (!operation_read(text, size, &query)) {
         return true;

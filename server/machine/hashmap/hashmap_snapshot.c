@@ -7,7 +7,6 @@
 #include "server/machine/snapshot_stream.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 static const char format_name[] = "raftdmap";
@@ -17,7 +16,8 @@ enum { FORMAT_VERSION_PLAIN = 1, FORMAT_VERSION_RAISED = 2, FORMAT_VERSION_EXTEN
 enum { KEY_SIZE_WIDTH = 2, VALUE_SIZE_WIDTH = 8, NUMBER_WIDTH = 8 };
 #define TIME_MS_MAX (UINT64_MAX / 2) /* With a time to live it is still a number. */
 
-bool hashmap_write(const struct hashmap_view *view, struct machine_output snapshot) {
+bool hashmap_write(const void *frozen, struct machine_output snapshot) {
+    const struct hashmap_view *view = frozen;
     struct snapshot_writer *writer = snapshot_writer_create(snapshot);
     snapshot_write_head(writer, format_name,
                         view->extended ? FORMAT_VERSION_EXTENDED
@@ -137,10 +137,7 @@ static bool restore_pairs(struct restore *restore, struct machine_output why) {
     for (uint64_t i = 0; i < count; i++) {
         fault = restore_pair(restore);
         if (fault != NULL) {
-            char place[sizeof "pair 18446744073709551615 of 18446744073709551615: "];
-            snprintf(place, sizeof place, "pair %" PRIu64 " of %" PRIu64 ": ", i + 1, count);
-            operation_say(why, place);
-            operation_say(why, fault);
+            operation_format(why, "pair %" PRIu64 " of %" PRIu64 ": %s", i + 1, count, fault);
             return false;
         }
     }
@@ -151,8 +148,8 @@ static bool restore_pairs(struct restore *restore, struct machine_output why) {
     return true;
 }
 
-bool hashmap_restore(struct hashmap *map, struct machine_input snapshot, struct machine_output why) {
-    struct restore restore = {.map = map, .reader = snapshot_reader_create(snapshot)};
+bool hashmap_restore(void *state, struct machine_input snapshot, struct machine_output why) {
+    struct restore restore = {.map = state, .reader = snapshot_reader_create(snapshot)};
     bool good = restore_pairs(&restore, why);
     json_writer_discard(&restore.writer);
     snapshot_reader_destroy(restore.reader);

@@ -11,11 +11,6 @@ struct txn {
     const char *obstacle; /* The reason why a command was rejected; NULL if none was. */
 };
 
-static bool append_result(void *context, const void *bytes, size_t size) {
-    json_write_bytes(context, bytes, size);
-    return true;
-}
-
 static bool exceeds_limit(const struct txn *txn) {
     return txn->results.size + (txn->map->read_bytes - txn->read_before) > HASHMAP_TXN_BYTES_MAX;
 }
@@ -58,7 +53,8 @@ enum machine_verdict hashmap_run_txn(struct hashmap *map, const struct hashmap_c
     _Static_assert(HASHMAP_TXN_BYTES_MAX == 16000000, "the sentence below names the limit");
     struct hashmap_undo undo = {0};
     struct txn txn = {.map = map, .read_before = map->read_bytes};
-    txn.output = (struct machine_output){.append = append_result, .context = &txn.results};
+    struct operation_reply reply = {.writer = &txn.results};
+    txn.output = operation_output(&reply);
     map->undo = &undo;
     run_branch(&txn, command);
     map->undo = NULL;

@@ -1,5 +1,6 @@
 #include "server/machine/plugin/machine_exec.h"
 
+#include "server/base/buffer.h"
 #include "server/base/fatal_message.h"
 #include "server/base/fail.h"
 #include "server/base/memory.h"
@@ -299,21 +300,17 @@ static void *freeze(void *opaque) {
     if (!json_member(answer, "snapshot", &value)) {
         end_node(state->program, doing, "answers without a snapshot");
     }
-    struct json_span *frozen = memory_alloc(sizeof *frozen);
-    *frozen = (struct json_span){memory_copy(value.data, value.size), value.size};
-    return frozen;
+    return buffer_copy(value.data, value.size);
 }
 
 static bool write_frozen(const void *frozen, struct machine_output snapshot) {
-    const struct json_span *value = frozen;
+    const struct buffer *value = frozen;
     return snapshot.append(snapshot.context, value->data, value->size);
 }
 
 static void release(void *state, void *frozen) {
-    struct json_span *value = frozen;
     (void)state;
-    free((char *)(uintptr_t)value->data);
-    free(value);
+    buffer_release(frozen);
 }
 
 /* Only a refusal is a verdict on the snapshot: a program that failed says nothing about it. */

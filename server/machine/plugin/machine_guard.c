@@ -7,8 +7,6 @@
 #include "server/machine/operation.h"
 
 #include <assert.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -44,16 +42,6 @@ static bool append(void *context, const void *bytes, size_t size) {
     return true;
 }
 
-static void pass_text(struct machine_output output, const char *format, ...) __attribute__((format(printf, 2, 3)));
-static void pass_text(struct machine_output output, const char *format, ...) {
-    char text[256];
-    va_list arguments;
-    va_start(arguments, format);
-    int size = vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
-    output.append(output.context, text, size < (int)sizeof text ? (size_t)size : sizeof text - 1);
-}
-
 /* What is wrong with a result; NULL: it is one. */
 static const char *fault_of(const struct said *said) {
     struct json_span value;
@@ -65,25 +53,12 @@ static const char *fault_of(const struct said *said) {
 _Static_assert(MACHINE_RESULT_BYTES_MAX == 16777216, "fault_of says so");
 
 static bool is_text(const struct said *said) {
-    if (said->too_much || said->size == 0) {
-        return false;
-    }
-    const char *end = said->bytes + said->size;
-    for (const char *at = said->bytes; at < end;) {
-        if ((unsigned char)*at < 0x80) {
-            if ((unsigned char)*at < 0x20) {
-                return false;
-            }
-            at++;
-            continue;
-        }
-        struct json_utf8 sequence = json_utf8_look(at, end);
-        if (sequence.needed == 0 || sequence.good < sequence.needed) {
+    for (size_t i = 0; i < said->size; i++) {
+        if ((unsigned char)said->bytes[i] < 0x20) {
             return false;
         }
-        at += sequence.needed;
     }
-    return true;
+    return !said->too_much && said->size > 0 && json_is_utf8((struct json_span){said->bytes, said->size});
 }
 
 static enum machine_verdict refuse(const struct said *said, struct machine_output why) {
@@ -91,7 +66,7 @@ static enum machine_verdict refuse(const struct said *said, struct machine_outpu
     if (is_text(said)) {
         why.append(why.context, said->bytes, said->size);
     } else {
-        pass_text(why, "the machine %s does not say why", inner->name);
+        operation_format(why, "the machine %s does not say why", inner->name);
     }
     return MACHINE_REFUSED;
 }
@@ -113,7 +88,7 @@ static void pass_result(const struct said *said, struct machine_output result) {
         result.append(result.context, said->bytes, said->size);
     } else {
         operation_set_cause(result, (struct cause){.limit = said->too_much ? LIMIT_RESULT_BYTES : LIMIT_NONE});
-        pass_text(result, "{\"raftd_error\":\"the machine %s answered %s\"}", inner->name, fault);
+        operation_format(result, "{\"raftd_error\":\"the machine %s answered %s\"}", inner->name, fault);
     }
 }
 
@@ -124,8 +99,8 @@ static enum machine_verdict apply(void *state, uint64_t index, const char *comma
     if (verdict == MACHINE_REFUSED) {
         refuse(&said, result);
     } else if (verdict != MACHINE_DONE) {
-        pass_text(result, "{\"raftd_error\":\"the machine %s answered with the verdict %d, which is none\"}", inner->name,
-                  (int)verdict);
+        operation_format(result, "{\"raftd_error\":\"the machine %s answered with the verdict %d, which is none\"}",
+                         inner->name, (int)verdict);
         verdict = MACHINE_DONE;
     } else {
         pass_result(&said, result);
@@ -143,7 +118,7 @@ static enum machine_verdict query(const void *state, const char *text, size_t si
         result.append(result.context, said.bytes, said.size);
     } else {
         operation_set_cause(result, (struct cause){.limit = said.too_much ? LIMIT_RESULT_BYTES : LIMIT_NONE});
-        pass_text(result, "the machine %s answered %s", inner->name, fault_of(&said));
+        operation_format(result, "the machine %s answered %s", inner->name, fault_of(&said));
         verdict = MACHINE_REFUSED;
     }
     free(said.bytes);

@@ -25,4 +25,8 @@ const struct machine *machine_library_open(const char *path, struct machine_libr
  * answer. */
 const struct machine *machine_library_take(const struct machine *machine, struct machine_library_message *out_message);
 
+/* Like machine_library_open, for NAME.so, a library that ships with raftd. Searches the folders of the running program's
+ * build or installation, and then the usual prefixes, which matter if the node is embedded in another program. */
+const struct machine *machine_shipped_open(const char *name, struct machine_library_message *out_message);
+
 #endif
