@@ -101,9 +101,7 @@ static void note_room(struct disk_threads *threads, const struct storage_room *r
 
 /* Waits for a write, and looks at the disk now and then meanwhile. */
 static void await_write(struct disk_threads *threads) {
-    struct timespec next;
-    clock_gettime(CLOCK_MONOTONIC, &next);
-    next.tv_sec += DISK_LOOK_SECONDS;
+    struct timespec next = now_and(DISK_LOOK_SECONDS * 1000);
     while (threads->writes == NULL && !threads->stopping) {
         if (pthread_cond_timedwait(&threads->write_wanted, &threads->mutex, &next) == ETIMEDOUT) {
             struct storage_room room;

@@ -1,6 +1,7 @@
 #include "server/json/json.h"
 
 #include "server/json/utf8.h"
+#include "server/json/word.h"
 
 #include <string.h>
 #include <strings.h>
@@ -28,10 +29,8 @@ static bool has_text_at(const char *data, size_t size, size_t offset, const char
 static bool is_sql(const char *data, size_t size, size_t offset) {
     static const char *const words[] = {"select", "insert", "update", "delete",  "create", "replace", "drop",
                                         "alter",  "with",   "values", "explain", "begin",  "pragma"};
-    for (size_t i = 0; i < offset; i++) {
-        if (data[i] != ' ' && data[i] != '\t' && data[i] != '\r' && data[i] != '\n') {
-            return false;
-        }
+    if (json_skip_white(data, data + offset) != data + offset) {
+        return false;
     }
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
         size_t length = strlen(words[i]);
@@ -43,16 +42,13 @@ static bool is_sql(const char *data, size_t size, size_t offset) {
     return false;
 }
 
-static bool is_digit(char byte) {
-    return byte >= '0' && byte <= '9';
-}
-
 bool json_has_second_value(const char *data, size_t size, size_t offset) {
     if (offset == 0 || offset == size) {
         return false;
     }
     char first = data[offset];
-    bool is_number = (is_digit(first) || first == '-') && !is_digit(data[offset - 1]); /* 01 is one malformed number. */
+    bool is_number =
+        (json_is_digit(first) || first == '-') && !json_is_digit(data[offset - 1]); /* 01 is one malformed number. */
     bool begins_value = first == '{' || first == '[' || first == '"' || is_number ||
                         has_text_at(data, size, offset, "true") || has_text_at(data, size, offset, "false") ||
                         has_text_at(data, size, offset, "null");

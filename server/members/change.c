@@ -4,8 +4,6 @@
 
 #include <assert.h>
 #include <inttypes.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 static const char *const names[] = {"add",  "promote", "remove", "put",      "replace",
@@ -143,15 +141,7 @@ void change_destination(const struct members *members, struct members *out_membe
     *out_members = found;
 }
 
-static bool refuse(struct problem *out_problem, const char *format, ...) __attribute__((format(printf, 2, 3)));
-static bool refuse(struct problem *out_problem, const char *format, ...) {
-    char detail[PROBLEM_DETAIL_SIZE];
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(detail, sizeof detail, format, arguments);
-    va_end(arguments);
-    return problem_reject(out_problem, PROBLEM_CONFLICT, "%s", detail);
-}
+#define refuse(out_problem, ...) problem_reject(out_problem, PROBLEM_CONFLICT, __VA_ARGS__)
 
 static struct members_member *find(struct members *members, raft_node_id id) {
     return (struct members_member *)members_find(members, id);
@@ -259,8 +249,9 @@ static bool put(const struct members *wanted, const struct members *from, struct
             member.voter = wanted->list[i].voter;
             member.wants_vote = member.wants_vote && !member.voter;
         } else if (!members_add(&all, &member)) {
-            refuse(out_problem, "during the change there would be more than %d members: make it in smaller steps",
-                   RAFT_MEMBERS_MAX);
+            problem_set(out_problem, PROBLEM_CONFLICT, false,
+                        "during the change there would be more than %d members: make it in smaller steps",
+                        RAFT_MEMBERS_MAX);
             out_problem->cause.limit = LIMIT_MEMBERS;
             return false;
         }
@@ -355,41 +346,39 @@ static bool edit_member(const struct change *change, struct members *members, st
     return true;
 }
 
+/* Applies `change` to `target`, a copy of `from`. */
+static bool apply_change(const struct change *change, const struct members *from, struct members *target,
+                         struct problem *out_problem) {
+    switch (change->kind) {
+    case CHANGE_ADD:
+        return add(change_subject(change), change->own, target, out_problem);
+    case CHANGE_PROMOTE:
+        return promote(change_subject(change)->id, target, out_problem);
+    case CHANGE_REMOVE:
+        return take_away(change_subject(change)->id, target, out_problem);
+    case CHANGE_PUT:
+        return put(&change->members, from, target, out_problem);
+    case CHANGE_REPLACE:
+        return replace(change_subject(change), target, out_problem);
+    case CHANGE_MOVE:
+        return move(change, target, out_problem);
+    case CHANGE_RESERVE:
+        return reserve_member(change_subject(change), target, out_problem);
+    case CHANGE_CLAIM:
+    case CHANGE_DESCRIBE:
+    case CHANGE_RELOCATE:
+        return edit_member(change, target, out_problem);
+    case CHANGE_KIND_COUNT:
+        assert(false);
+    }
+    return false;
+}
+
 bool change_target(const struct change *change, const struct members *from, struct members *out_target,
                    struct problem *out_problem) {
     assert(change_is_settled(from));
     struct members target = *from;
-    bool good = false;
-    switch (change->kind) {
-    case CHANGE_ADD:
-        good = add(change_subject(change), change->own, &target, out_problem);
-        break;
-    case CHANGE_PROMOTE:
-        good = promote(change_subject(change)->id, &target, out_problem);
-        break;
-    case CHANGE_REMOVE:
-        good = take_away(change_subject(change)->id, &target, out_problem);
-        break;
-    case CHANGE_PUT:
-        good = put(&change->members, from, &target, out_problem);
-        break;
-    case CHANGE_REPLACE:
-        good = replace(change_subject(change), &target, out_problem);
-        break;
-    case CHANGE_MOVE:
-        good = move(change, &target, out_problem);
-        break;
-    case CHANGE_RESERVE:
-        good = reserve_member(change_subject(change), &target, out_problem);
-        break;
-    case CHANGE_CLAIM:
-    case CHANGE_DESCRIBE:
-    case CHANGE_RELOCATE:
-        good = edit_member(change, &target, out_problem);
-        break;
-    case CHANGE_KIND_COUNT:
-        assert(false);
-    }
+    bool good = apply_change(change, from, &target, out_problem);
     if (good) {
         *out_target = target;
     }

@@ -1,6 +1,7 @@
 #include "server/members/members_profile.h"
 
 #include "server/base/min_max.h"
+#include "server/base/text.h"
 #include "server/json/span.h"
 #include "server/json/utf8.h"
 #include "server/members/message_field.h"
@@ -36,12 +37,7 @@ bool members_urls_has(const char *urls, struct json_span url) {
 }
 
 static bool is_list_item(struct json_span url) {
-    for (size_t i = 0; i < url.size; i++) {
-        if (url.data[i] <= ' ' || url.data[i] > '~' || url.data[i] == ',') {
-            return false;
-        }
-    }
-    return url.size > 0;
+    return url.size > 0 && text_is_visible(url.data, url.size) && memchr(url.data, ',', url.size) == NULL;
 }
 
 bool members_urls_add(char urls[MEMBERS_URLS_SIZE], struct json_span url) {

@@ -1,50 +1,27 @@
 #include "server/options/option_value.h"
 
 #include "server/base/memory.h"
+#include "server/json/json.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 
-struct unit {
-    const char *name;
-    uint64_t factor;
-};
+bool option_value_number(const char *text, uint64_t maximum, uint64_t *out_number) {
+    return json_number_uint64(json_span_of(text), maximum, out_number);
+}
 
-/* Digits, then the name of one of the units. */
-static bool parse_with_unit(const char *text, const struct unit *units, size_t unit_count, uint64_t maximum,
-                            uint64_t *out_number) {
-    size_t digits = strspn(text, "0123456789");
-    uint64_t number = 0;
-    for (size_t i = 0; i < digits; i++) {
-        uint64_t digit = (uint64_t)(text[i] - '0');
-        if (digit > maximum || number > (maximum - digit) / 10) {
-            return false;
-        }
-        number = number * 10 + digit;
-    }
-    for (size_t i = 0; digits > 0 && i < unit_count; i++) {
-        if (strcmp(text + digits, units[i].name) == 0) {
-            if (number > maximum / units[i].factor) {
-                return false;
-            }
-            *out_number = number * units[i].factor;
+bool option_value_size(const char *text, uint64_t maximum, uint64_t *out_bytes) {
+    static const char *const units[] = {"", "KiB", "MiB", "GiB"};
+    const struct json_span digits = {text, strspn(text, "0123456789")};
+    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++) {
+        if (strcmp(text + digits.size, units[i]) == 0 && json_number_uint64(digits, maximum >> (10 * i), out_bytes)) {
+            *out_bytes <<= 10 * i;
             return true;
         }
     }
     return false;
-}
-
-bool option_value_number(const char *text, uint64_t maximum, uint64_t *out_number) {
-    const struct unit units[] = {{"", 1}};
-    return parse_with_unit(text, units, 1, maximum, out_number);
-}
-
-bool option_value_size(const char *text, uint64_t maximum, uint64_t *out_bytes) {
-    const struct unit units[] = {
-        {"", 1}, {"KiB", UINT64_C(1) << 10}, {"MiB", UINT64_C(1) << 20}, {"GiB", UINT64_C(1) << 30}};
-    return parse_with_unit(text, units, sizeof units / sizeof units[0], maximum, out_bytes);
 }
 
 bool option_value_switch(const char *text, bool *out_on) {

@@ -15,18 +15,12 @@ enum { ENTRY_FRAME_BYTES = 128 }; /* The usual size of an entry's object without
 static const char cluster_type[] = "cluster";
 
 const char *message_entry_type_name(enum raft_entry_type type) {
-    switch (type) {
-    case RAFT_COMMAND:
-        return "command";
-    case RAFT_NOOP:
-        return "noop";
-    case RAFT_CONFIGURATION:
-        return "configuration";
-    case RAFT_SESSION:
-        return "session";
-    }
-    assert(false);
-    return "";
+    static const char *const names[] = {[RAFT_COMMAND] = "command",
+                                        [RAFT_NOOP] = "noop",
+                                        [RAFT_CONFIGURATION] = "configuration",
+                                        [RAFT_SESSION] = "session"};
+    assert(type >= RAFT_COMMAND && type <= RAFT_SESSION);
+    return names[type];
 }
 
 /* The members from "term" to "time_ms" of an entry that is already written. The commands of one turn repeat them. */

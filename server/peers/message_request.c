@@ -600,26 +600,14 @@ bool message_request_read(enum message_kind kind, struct json_span value, struct
 }
 
 void message_request_clear(struct message_request *request) {
-    switch (request->kind) {
-    case MESSAGE_APPEND_ENTRIES:
+    if (request->kind == MESSAGE_APPEND_ENTRIES) {
         message_entries_free(request->raft.append_entries.entries, request->raft.append_entries.entry_count);
         request->raft.append_entries.entries = NULL;
         request->raft.append_entries.entry_count = 0;
-        break;
-    case MESSAGE_PROPOSE:
+    } else if (request->kind == MESSAGE_PROPOSE) {
         free_propose(&request->propose);
-        break;
-    case MESSAGE_PROBE:
+    } else if (request->kind == MESSAGE_PROBE) {
         free((void *)request->probe.machine);
         request->probe.machine = NULL;
-        break;
-    case MESSAGE_REQUEST_VOTE:
-    case MESSAGE_READ_INDEX:
-    case MESSAGE_TIMEOUT_NOW:
-    case MESSAGE_TRANSFER:
-    case MESSAGE_INSTALL_SNAPSHOT:
-    case MESSAGE_CHANGE:
-    case MESSAGE_KIND_COUNT:
-        break;
     }
 }

@@ -228,12 +228,15 @@ static void check_port(void *context, const char *url, uint32_t timeout_ms, uint
     start_port_check(context, url, timeout_ms)->token = token;
 }
 
-uint64_t peers_connect(struct peers *peers, const char *url, uint32_t timeout_ms, peers_got got, void *context) {
-    struct peers_exchange *exchange = start_port_check(peers, url, timeout_ms);
+static uint64_t issue_ticket(struct peers *peers, struct peers_exchange *exchange, peers_got got, void *context) {
     exchange->ticket = ++peers->last_ticket;
     exchange->got = got;
     exchange->got_context = context;
     return exchange->ticket;
+}
+
+uint64_t peers_connect(struct peers *peers, const char *url, uint32_t timeout_ms, peers_got got, void *context) {
+    return issue_ticket(peers, start_port_check(peers, url, timeout_ms), got, context);
 }
 
 struct transport peers_transport(struct peers *peers) {
@@ -246,23 +249,17 @@ struct peer_traffic *peers_traffic(struct peers *peers) {
 
 uint64_t peers_get(struct peers *peers, const char *url, uint32_t timeout_ms, peers_got got, void *context) {
     struct peers_exchange *exchange = take_exchange(peers);
-    exchange->ticket = ++peers->last_ticket;
-    exchange->got = got;
-    exchange->got_context = context;
     peers_exchange_get(exchange, url, timeout_ms);
     start(peers, exchange);
-    return exchange->ticket;
+    return issue_ticket(peers, exchange, got, context);
 }
 
 uint64_t peers_post_empty(struct peers *peers, const char *url, uint32_t timeout_ms, peers_got got, void *context) {
     struct peers_exchange *exchange = take_exchange(peers);
     struct buffer *body = buffer_copy("{}", 2);
-    exchange->ticket = ++peers->last_ticket;
-    exchange->got = got;
-    exchange->got_context = context;
     peers_exchange_post(exchange, url, peers->json_headers, body, body->data, body->size, true, timeout_ms);
     start(peers, exchange);
-    return exchange->ticket;
+    return issue_ticket(peers, exchange, got, context);
 }
 
 void peers_cancel(struct peers *peers, uint64_t ticket) {

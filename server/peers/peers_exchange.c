@@ -291,9 +291,8 @@ static const char *why_not_trusted(const struct peers_exchange *exchange) {
 /* A URL from before the cluster had TLS, or from when it had; or an answer in a version of HTTP that is none. */
 static const char *why_not_spoken(const struct peers_exchange *exchange) {
     long asked = 0;
-    const char *url = NULL;
+    const char *url = peers_exchange_url(exchange);
     check(curl_easy_getinfo(exchange->handle, CURLINFO_REQUEST_SIZE, &asked));
-    check(curl_easy_getinfo(exchange->handle, CURLINFO_EFFECTIVE_URL, &url));
     if (asked > 0 || url == NULL) {
         return "answer not understood";
     }
@@ -307,10 +306,9 @@ static const char no_tls[] = "no TLS connection: do both nodes have --tls-cert?"
 static const char *why_broken(const struct peers_exchange *exchange, CURLcode result) {
     long begun = 0;
     curl_off_t shaken_us = 0;
-    const char *url = NULL;
+    const char *url = peers_exchange_url(exchange);
     check(curl_easy_getinfo(exchange->handle, CURLINFO_NUM_CONNECTS, &begun));
     check(curl_easy_getinfo(exchange->handle, CURLINFO_APPCONNECT_TIME_T, &shaken_us));
-    check(curl_easy_getinfo(exchange->handle, CURLINFO_EFFECTIVE_URL, &url));
     if (begun > 0 && url != NULL && strncmp(url, "https:", 6) == 0) {
         return shaken_us == 0 && exchange->body_taken == 0 ? no_tls : "connection broken";
     }
