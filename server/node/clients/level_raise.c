@@ -55,15 +55,11 @@ static void finish_raise(struct node *node, struct proposal *proposal) {
     proposals_finish(node, proposal);
 }
 
-static void release_reached(struct node *node) {
-    struct proposal_list reached = proposal_list_take_if(&node->proposals->held, is_reached, node);
-    struct proposal *proposal;
-    while ((proposal = proposal_list_pop(&reached)) != NULL) {
-        if (proposal_raises(proposal)) {
-            finish_raise(node, proposal);
-        } else {
-            proposals_requeue(node, proposal);
-        }
+static void release_reached(struct node *node, struct proposal *proposal) {
+    if (proposal_raises(proposal)) {
+        finish_raise(node, proposal);
+    } else {
+        proposals_requeue(node, proposal);
     }
 }
 
@@ -265,12 +261,9 @@ static void on_raise_done(void *context, const struct message_outcome *outcomes,
 
 static void raise_as_follower(struct node *node) {
     struct level_raise *raise = node->level_raise;
-    struct proposal_list others = proposal_list_take_if(&node->proposals->held, must_leave_held_list, node);
-    struct proposal *proposal;
     raise->probed_level = 0;
-    while ((proposal = proposal_list_pop(&others)) != NULL) {
-        proposals_requeue(node, proposal); /* To be forwarded or rejected. */
-    }
+    /* To be forwarded or rejected. */
+    proposal_list_take_if(node, &node->proposals->held, must_leave_held_list, proposals_requeue);
     uint32_t wanted = lowest_needed_level(node);
     if (wanted > cluster_level_known(node)) {
         reject_unsupported(node, wanted);
@@ -319,7 +312,7 @@ static void raise_first_level(struct node *node) {
 void level_raise_turn(struct node *node) {
     raise_first_level(node);
     if (node->proposals->held.head != NULL || node->level_raise->probed_level != 0) {
-        release_reached(node);
+        proposal_list_take_if(node, &node->proposals->held, is_reached, release_reached);
         if (node_is_leader(node)) {
             raise_as_leader(node);
         } else {

@@ -186,9 +186,9 @@ void proposal_list_clear(struct proposal_list *list) {
     }
 }
 
-struct proposal_list proposal_list_take_if(struct proposal_list *from,
-                                           bool (*wanted)(const struct node *, const struct proposal *),
-                                           const struct node *node) {
+void proposal_list_take_if(struct node *node, struct proposal_list *from,
+                           bool (*wanted)(const struct node *, const struct proposal *),
+                           void (*handle)(struct node *, struct proposal *)) {
     struct proposal_list taken = {0};
     struct proposal_list kept = {0};
     struct proposal *proposal;
@@ -196,5 +196,7 @@ struct proposal_list proposal_list_take_if(struct proposal_list *from,
         proposal_list_push(wanted(node, proposal) ? &taken : &kept, proposal);
     }
     *from = kept;
-    return taken;
+    while ((proposal = proposal_list_pop(&taken)) != NULL) {
+        handle(node, proposal);
+    }
 }

@@ -221,15 +221,6 @@ bool proposals_withdraw(struct node *node, uint64_t ticket, bool *out_dropped) {
     return true;
 }
 
-static void drop_withdrawn(struct node *node) {
-    struct proposal *proposal;
-    struct proposal_list queued = proposal_list_take_if(&node->proposals->queued, is_withdrawn, node);
-    struct proposal_list held = proposal_list_take_if(&node->proposals->held, is_withdrawn, node);
-    while ((proposal = proposal_list_pop(&queued)) != NULL || (proposal = proposal_list_pop(&held)) != NULL) {
-        drop_proposal(node, proposal);
-    }
-}
-
 /* -- The turn: the leader appends the queued proposals, or rejects them for lack of space -- */
 
 /* Records the deadline of a proposal in `appended`. Call it after adding the proposal, or lowering its deadline. */
@@ -370,31 +361,27 @@ static bool must_not_be_forwarded(const struct node *node, const struct proposal
     return !proposal->forward;
 }
 
-static void reject_unforwardable(struct node *node, struct proposal_list *list) {
-    struct proposal_list rejected = proposal_list_take_if(list, must_not_be_forwarded, node);
-    raft_node_id leader = node_leader(node);
-    struct proposal *proposal;
-    while ((proposal = proposal_list_pop(&rejected)) != NULL) {
-        struct problem problem;
-        if (leader != 0) {
-            waiting_not_leader_problem(node, &problem);
-        } else {
-            proposals_time_out_problem(node, proposal, false, &problem);
-        }
-        proposals_fail(node, proposal, &problem);
+static void reject_unforwardable(struct node *node, struct proposal *proposal) {
+    struct problem problem;
+    if (node_leader(node) != 0) {
+        waiting_not_leader_problem(node, &problem);
+    } else {
+        proposals_time_out_problem(node, proposal, false, &problem);
     }
+    proposals_fail(node, proposal, &problem);
 }
 
 void proposals_turn(struct node *node) {
     if (node->proposals->has_withdrawn) {
         node->proposals->has_withdrawn = false;
-        drop_withdrawn(node);
+        proposal_list_take_if(node, &node->proposals->queued, is_withdrawn, drop_proposal);
+        proposal_list_take_if(node, &node->proposals->held, is_withdrawn, drop_proposal);
     }
     bool has_queued = node->proposals->queued.head != NULL;
     if ((has_queued || node->proposals->held.head != NULL) && !node_is_leader(node)) {
         /* Also while the node is busy: followers rely on it that no forwarded command waits for a later term. */
-        reject_unforwardable(node, &node->proposals->queued);
-        reject_unforwardable(node, &node->proposals->held);
+        proposal_list_take_if(node, &node->proposals->queued, must_not_be_forwarded, reject_unforwardable);
+        proposal_list_take_if(node, &node->proposals->held, must_not_be_forwarded, reject_unforwardable);
     } else if (has_queued && raft_accepts(node->core) && !node_is_busy(node)) {
         /* Otherwise they stay queued: during a leadership transfer (§3.10), and while this leader leaves the cluster
          * (§4.2.2). They soon go to the next leader, or into this log after all. */
@@ -455,14 +442,6 @@ static void continue_proposal(struct node *node, struct proposal *proposal) {
     }
 }
 
-static void continue_resolved(struct node *node) {
-    struct proposal_list resolved = proposal_list_take_if(&node->proposals->appended, is_resolved, node);
-    struct proposal *proposal;
-    while ((proposal = proposal_list_pop(&resolved)) != NULL) {
-        continue_proposal(node, proposal);
-    }
-}
-
 void proposals_applied(struct node *node, const struct raft_entry *entry, const struct message_outcome *outcome) {
     struct proposals *proposals = node->proposals;
     size_t done = 0;
@@ -479,7 +458,7 @@ void proposals_applied(struct node *node, const struct raft_entry *entry, const 
     }
     if (done > 0) {
         /* Lost proposals of an earlier term may be ahead in the list, waiting for higher indexes. */
-        continue_resolved(node);
+        proposal_list_take_if(node, &node->proposals->appended, is_resolved, continue_proposal);
     }
 }
 
@@ -494,7 +473,7 @@ void proposals_passed_over(struct node *node, raft_index through) {
             resolve_in_log(node->proposals, proposal, &outcome);
         }
     }
-    continue_resolved(node);
+    proposal_list_take_if(node, &node->proposals->appended, is_resolved, continue_proposal);
 }
 
 /* -- Timeouts and loss of leadership -- */
@@ -530,15 +509,6 @@ static void end_overdue(struct node *node, struct proposal *proposal) {
     }
     proposals_time_out_problem(node, proposal, false, &outcome.problem);
     proposals_fail(node, proposal, &outcome.problem);
-}
-
-/* Fails the overdue proposals of a list whose proposals are not in any log. */
-static void end_waiting(struct node *node, struct proposal_list *list) {
-    struct proposal_list over = proposal_list_take_if(list, proposals_is_overdue, node);
-    struct proposal *proposal;
-    while ((proposal = proposal_list_pop(&over)) != NULL) {
-        end_overdue(node, proposal);
-    }
 }
 
 /* Returns a placeholder for the unapplied entries of a proposal whose client no longer waits. */
@@ -578,18 +548,16 @@ static void end_appended(struct node *node) {
 }
 
 void proposals_end_overdue(struct node *node) {
-    end_waiting(node, &node->proposals->queued);
-    end_waiting(node, &node->proposals->held);
+    proposal_list_take_if(node, &node->proposals->queued, proposals_is_overdue, end_overdue);
+    proposal_list_take_if(node, &node->proposals->held, proposals_is_overdue, end_overdue);
     if (!node_is_busy(node)) { /* The client of a long command gets its result, however late. */
         end_appended(node);
     }
 }
 
 void proposals_shut_down(struct node *node) {
-    struct proposal_list fresh = proposal_list_take_if(&node->proposals->queued, is_fresh, node);
-    struct proposal *proposal;
-    while ((proposal = proposal_list_pop(&fresh)) != NULL ||
-           (proposal = proposal_list_pop(&node->proposals->held)) != NULL) {
-        reject_shutting_down(node, proposal);
+    proposal_list_take_if(node, &node->proposals->queued, is_fresh, reject_shutting_down);
+    while (node->proposals->held.head != NULL) {
+        reject_shutting_down(node, proposal_list_pop(&node->proposals->held));
     }
 }

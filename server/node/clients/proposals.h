@@ -144,10 +144,10 @@ bool proposal_raises(const struct proposal *proposal);
 void proposal_list_push(struct proposal_list *list, struct proposal *proposal);
 struct proposal *proposal_list_pop(struct proposal_list *list); /* NULL: it is empty. */
 void proposal_list_clear(struct proposal_list *list);
-/* Moves all out of `from` that `wanted` names, in order; the others stay. */
-struct proposal_list proposal_list_take_if(struct proposal_list *from,
-                                           bool (*wanted)(const struct node *, const struct proposal *),
-                                           const struct node *node);
+/* Removes the proposals that `wanted` selects, and then passes each to `handle`, in order. `handle` may add to `from`. */
+void proposal_list_take_if(struct node *node, struct proposal_list *from,
+                           bool (*wanted)(const struct node *, const struct proposal *),
+                           void (*handle)(struct node *, struct proposal *));
 
 /* -- For forwards.c and level_raise.c -- */
 
