@@ -36,11 +36,7 @@ bool disk_space_is_full(const struct node *node) {
     return node->disk_space->room.for_commands == 0;
 }
 
-static void say(const struct node *node, enum diagnostics_level level, const char *what) {
-    diagnostics_write(node->io.diagnostics, level, "disk", what, node->disk_space->room.free_bytes);
-}
-
-void disk_space_told(struct node *node, const struct storage_room *room) {
+void node_room(struct node *node, const struct storage_room *room) {
     struct disk_space *space = node->disk_space;
     if (room->files_deleted && !space->room.files_deleted) {
         diagnostics_write(node->io.diagnostics, DIAGNOSTICS_ERROR, "disk",
@@ -48,14 +44,16 @@ void disk_space_told(struct node *node, const struct storage_room *room) {
                           "do NOT restart it before \"raftctl snapshot save FILE\" has saved the state");
     }
     space->room = *room;
+    node->work = true;
     bool full = disk_space_is_full(node);
     if (full != space->full) {
         space->full = full;
-        say(node, full ? DIAGNOSTICS_WARNING : DIAGNOSTICS_INFO,
-            full ? "the disk is full (%" PRIu64
-                   " bytes are free): commands are refused, reads continue; a snapshot may free space, "
-                   "otherwise the data directory needs more"
-                 : "the disk has room again (%" PRIu64 " bytes are free)");
+        diagnostics_write(node->io.diagnostics, full ? DIAGNOSTICS_WARNING : DIAGNOSTICS_INFO, "disk",
+                          full ? "the disk is full (%" PRIu64
+                                 " bytes are free): commands are refused, reads continue; a snapshot may free space, "
+                                 "otherwise the data directory needs more"
+                               : "the disk has room again (%" PRIu64 " bytes are free)",
+                          room->free_bytes);
     }
 }
 

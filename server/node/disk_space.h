@@ -34,7 +34,6 @@ struct disk_space {
 void disk_space_init(struct disk_space *space);
 void disk_space_clear(struct disk_space *space);
 
-void disk_space_told(struct node *node, const struct storage_room *room);
 /* What was let in is handed to the disk (server/node/disk_watch.h counts it from here on). */
 void disk_space_handed_over(struct disk_space *space);
 

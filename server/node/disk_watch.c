@@ -44,9 +44,10 @@ static void record_if_slow(struct node *node) {
     }
 }
 
-void disk_watch_moved(struct node *node) {
+void node_disk_moves(struct node *node) {
     record_if_slow(node);
     node->disk_watch->moved_ms = node->now_ms;
+    node->work = true;
 }
 
 /* Schedules a turn for when the disk would count as stalled or, if it is stalled, as recovered. Recovery needs no timer
@@ -76,7 +77,7 @@ void disk_watch_begun(struct node *node, uint64_t number, uint64_t bytes) {
 
 void disk_watch_written(struct node *node, uint64_t number) {
     struct disk_watch *watch = node->disk_watch;
-    disk_watch_moved(node);
+    node_disk_moves(node);
     while (watch->count > 0 && watch->writes[watch->first].number <= number) {
         assert(watch->bytes >= watch->writes[watch->first].bytes);
         watch->bytes -= watch->writes[watch->first].bytes;
@@ -89,10 +90,6 @@ void disk_watch_written(struct node *node, uint64_t number) {
 }
 
 /* -- Stall detection -- */
-
-static void log_duration(const struct node *node, enum diagnostics_level level, const char *format, uint64_t ms) {
-    diagnostics_write(node->io.diagnostics, level, "disk", format, ms);
-}
 
 /* While a write is unfinished, the node turns at least four times in an election timeout. If a turn comes after half a
  * timeout, the process was not running (SIGSTOP, a paused host). That time does not count against the disk. */
@@ -110,13 +107,14 @@ void disk_watch_turn(struct node *node) {
     record_if_slow(node);
     if (!watch->stalled && no_progress_ms(node) >= limit_ms(node)) {
         watch->stalled = true;
-        log_duration(node, DIAGNOSTICS_WARNING,
-                     "no write has completed for %" PRIu64 " ms: the disk stalls, and this node leads only if no other can",
-                     no_progress_ms(node));
+        diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "disk",
+                          "no write has completed for %" PRIu64
+                          " ms: the disk stalls, and this node leads only if no other can",
+                          no_progress_ms(node));
     } else if (watch->stalled && node->now_ms >= watch->slow_ms + limit_ms(node)) {
         watch->stalled = false;
-        log_duration(node, DIAGNOSTICS_INFO, "all writes were fast for %" PRIu64 " ms: the disk has recovered",
-                     node->now_ms - watch->slow_ms);
+        diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "disk",
+                          "all writes were fast for %" PRIu64 " ms: the disk has recovered", node->now_ms - watch->slow_ms);
     }
     wait_for_disk(node);
 }

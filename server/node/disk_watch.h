@@ -32,8 +32,6 @@ void disk_watch_clear(struct disk_watch *watch);
 
 /* The write goes to the disk now. */
 void disk_watch_begun(struct node *node, uint64_t number, uint64_t bytes);
-/* Part of the oldest one is done. */
-void disk_watch_moved(struct node *node);
 /* It is done, and all before it. */
 void disk_watch_written(struct node *node, uint64_t number);
 /* Judges anew. */

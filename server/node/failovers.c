@@ -2,6 +2,8 @@
 
 #include "server/node/node_state.h"
 
+#include <string.h>
+
 const char *failover_step_name(enum failover_step_kind kind) {
     static const char *const names[] = {
         [FAILOVER_CONTACT] = "last_contact", [FAILOVER_LED] = "led",         [FAILOVER_ASKS] = "asks_for_votes",
@@ -15,10 +17,8 @@ const char *failover_step_name(enum failover_step_kind kind) {
 static void append_step(struct failover *failover, struct failover_step step) {
     if (failover->count == FAILOVER_STEPS_MAX) {
         const size_t half = FAILOVER_STEPS_MAX / 2;
-        for (size_t i = half; i + 1 < FAILOVER_STEPS_MAX; i++) {
-            failover->steps[i] = failover->steps[i + 1];
-        }
         failover->count--;
+        memmove(failover->steps + half, failover->steps + half + 1, (failover->count - half) * sizeof step);
     }
     failover->steps[failover->count++] = step;
 }

@@ -38,12 +38,10 @@ bool log_reads_cancel(struct log_reads *reads, uint64_t ticket) {
 static struct node_log_answer bounds(const struct node *node) {
     struct node_log_answer answer = {.first_index = 1};
     if (node->core != NULL) {
-        struct raft_status status;
-        raft_status(node->core, &status);
-        answer.first_index = status.first_index;
+        answer.first_index = raft_base(node->core).index + 1;
         /* At the end of a turn the next configuration may have been appended, which the cache gets in the next one. */
         answer.last_index = node->cache.next - 1;
-        answer.commit_index = status.commit_index;
+        answer.commit_index = raft_commit_index(node->core);
     }
     return answer;
 }

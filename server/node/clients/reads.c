@@ -1,6 +1,8 @@
 #include "server/node/clients/reads.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
+#include "server/base/table.h"
 #include "server/base/work.h"
 #include "server/common/account.h"
 #include "server/machine/registry.h"
@@ -28,9 +30,8 @@ static void wait_for_served(const struct node *node, const struct node_query *qu
     if (query->catch_up == NODE_CATCH_UP_REQUIRED) {
         read->index = served > read->index ? served : read->index;
     } else if (query->catch_up == NODE_CATCH_UP_BEST_EFFORT) {
-        uint32_t half_ms = query->wait.timeout_ms / 2;
         read->served = served;
-        read->give_up_ms = node->now_ms + (half_ms < READS_MARK_MS ? half_ms : READS_MARK_MS);
+        read->give_up_ms = node->now_ms + MIN(query->wait.timeout_ms / 2, READS_MARK_MS);
     }
 }
 
@@ -71,21 +72,14 @@ uint64_t node_notify_when_idle(struct node *node, struct node_wait wait, node_qu
 }
 
 uint64_t reads_catch_up(struct node *node, uint32_t timeout_ms) {
-    uint32_t most_ms = timeout_ms < READS_MARK_MS ? timeout_ms : READS_MARK_MS;
-    struct reads_query *mark = add(node, &(struct node_query){.wait = {most_ms, true}}, NULL, NULL);
+    struct reads_query *mark = add(node, &(struct node_query){.wait = {MIN(timeout_ms, READS_MARK_MS), true}}, NULL, NULL);
     mark->mark = true;
     return mark->ticket;
 }
 
-static int compare_ticket(const void *ticket, const void *query) {
-    uint64_t left = *(const uint64_t *)ticket;
-    uint64_t right = ((const struct reads_query *)query)->ticket;
-    return (left > right) - (left < right);
-}
-
 static struct reads_query *find_query(const struct reads *reads, uint64_t ticket) {
     struct reads_query *query =
-        reads->count > 0 ? bsearch(&ticket, reads->list, reads->count, sizeof *reads->list, compare_ticket) : NULL;
+        reads->count > 0 ? bsearch(&ticket, reads->list, reads->count, sizeof *reads->list, table_by_id) : NULL;
     return query != NULL && query->state != READS_ENDED ? query : NULL;
 }
 

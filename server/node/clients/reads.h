@@ -24,7 +24,7 @@ enum reads_state {
 };
 
 struct reads_query {
-    uint64_t ticket;
+    uint64_t ticket; /* Must be first, for table_by_id. */
     enum reads_state state;
     bool lease; /* The leader's lease will do (§6.4.1). */
     bool forward;

@@ -116,36 +116,27 @@ static void feed(struct node *node, size_t at) {
 }
 
 static raft_index first_index(const struct node *node) {
-    struct raft_status status;
-    raft_status(node->core, &status);
-    return status.first_index;
+    return raft_base(node->core).index + 1;
 }
 
 /* Why this one cannot be served, or not any longer. */
 static bool must_end(struct node *node, size_t at, raft_index first, struct problem *out_problem) {
+    const struct node_outage *outage = node_outage(node);
+    raft_index next = watch_at(node, at)->next;
     if (node->shutting_down) {
         waiting_shutting_down_problem(node, false, out_problem);
-        return true;
-    }
-    if (node->core == NULL) {
+    } else if (node->core == NULL) {
         problem_set(out_problem, PROBLEM_NOT_READY, false, "node %" PRIu64 " is not in a cluster yet", node->options.id);
-        return true;
-    }
-    if (own_membership_is_removed(node)) { /* Nothing would follow, and nobody would know. */
+    } else if (own_membership_is_removed(node)) { /* Nothing would follow, and nobody would know. */
         own_membership_removed_problem(node, out_problem);
-        return true;
-    }
-    const struct node_outage *outage = node_outage(node);
-    if (node_is_new(node) && outage != NULL) { /* A watch has no timeout of its own. */
+    } else if (node_is_new(node) && outage != NULL) { /* A watch has no timeout of its own. */
         *out_problem = outage->problem;
-        return true;
-    }
-    raft_index next = watch_at(node, at)->next;
-    if (next != 0 && next < first) {
+    } else if (next != 0 && next < first) {
         problem_set(out_problem, PROBLEM_COMPACTED, false, "the log begins at index %" PRIu64, first);
-        return true;
+    } else {
+        return false;
     }
-    return false;
+    return true;
 }
 
 /* Ends a watch that has received every applied command, if the node has an outage. It would otherwise stay silent. */

@@ -378,8 +378,7 @@ void formation_receive_probe(struct node *node, const struct message_request *re
     response.probe.members.count = response.probe.members.removed_count = 0;
     if (response.probe.state != MESSAGE_BLANK) {
         memcpy(response.probe.cluster_id, node->identity.cluster_id, sizeof response.probe.cluster_id);
-        response.probe.members =
-            formed ? members_history_current(&node->members_history)->members : node->formation->founding;
+        response.probe.members = formed ? *node_members(node) : node->formation->founding;
     }
     response.probe.members_index = formed ? members_history_current(&node->members_history)->index : 0;
     response.probe.members_committed = formed && members_history_is_committed(&node->members_history, node->core);

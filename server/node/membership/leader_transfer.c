@@ -53,8 +53,7 @@ static void start_transfer(struct node *node, struct leader_transfer_request *wa
         complete_request(waiter, waiter->to, raft_current_term(node->core));
         return;
     }
-    const struct members_member *target =
-        members_find(&members_history_current(&node->members_history)->members, waiter->to);
+    const struct members_member *target = members_find(node_members(node), waiter->to);
     if (waiter->to != 0 && (target == NULL || !target->voter)) {
         problem_set(&problem, PROBLEM_CONFLICT, false, "node %s is not a voter of this cluster",
                     node_label(node, waiter->to).text);

@@ -60,12 +60,10 @@ static bool choose_target(struct node *node) {
         size_t at = check->turn++ % all;
         if (at < listed) {
             check->target = at < members->count ? members->list[at] : hints->list[at - members->count];
-        } else if (at < found) {
-            check->target = (struct members_member){.id = 0};
-            memcpy(check->target.url, node->discovery->urls[at - listed], sizeof check->target.url);
         } else {
+            const char *url = at < found ? node->discovery->urls[at - listed] : node->options.join_url;
             check->target = (struct members_member){.id = 0};
-            snprintf(check->target.url, sizeof check->target.url, "%s", node->options.join_url);
+            snprintf(check->target.url, sizeof check->target.url, "%s", url);
         }
         if (check->target.id != node->options.id && !is_plain_hint(node, check->target.url)) {
             return true;
@@ -102,12 +100,9 @@ static void remember_recipient(struct node *node, const struct members_member *m
     } else if (check->turn - check->notified_turn > 2 * all) {
         check->notified_count = 0;
     }
-    for (size_t i = 0; i < check->notified_count; i++) {
-        if (check->notified[i] == met->id) {
-            return;
-        }
+    if (!members_has_id(check->notified, check->notified_count, met->id)) {
+        check->met = *met;
     }
-    check->met = *met;
 }
 
 static void send_own_change(struct node *node, const struct members_member *to, enum change_kind kind) {

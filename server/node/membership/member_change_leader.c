@@ -356,10 +356,6 @@ static void begin_change(struct node *node) {
 
 /* -- Probing new nodes -- */
 
-static void set_conflict(struct problem *out_problem, const char *url, const char *what) {
-    problem_set(out_problem, PROBLEM_CONFLICT, false, "%.128s: %s", url, what);
-}
-
 /* Returns advice for a node that requested to join, and so runs, but not at its URL. Most often that is 127.0.0.1. */
 static const char *url_advice(const struct node *node) {
     if (node->member_change_leader->change.kind == CHANGE_CLAIM) {
@@ -392,8 +388,7 @@ static bool is_suitable(const struct node *node, const struct members_member *me
     } else {
         return true;
     }
-    set_conflict(out_problem, member->url, text);
-    return false;
+    return problem_reject(out_problem, PROBLEM_CONFLICT, "%.128s: %s", member->url, text);
 }
 
 static void fail_silent(struct node *node, const struct peer *peer) {
@@ -504,11 +499,9 @@ static void begin_probing(struct node *node) {
 /* Returns false for a member that still responds, because it has its disk. */
 static bool may_be_replaced(const struct node *node, const struct members_member *lost, struct problem *out_problem) {
     bool silent = lost->id != node->options.id && !member_change_leader_progress(node, lost->id).is_responding;
-    if (!silent) {
-        problem_set(out_problem, PROBLEM_CONFLICT, false, "node %s responded a moment ago with its old data directory",
-                    node_label(node, lost->id).text);
-    }
-    return silent;
+    return silent ||
+           problem_reject(out_problem, PROBLEM_CONFLICT, "node %s responded a moment ago with its old data directory",
+                          node_label(node, lost->id).text);
 }
 
 /* Returns true if a node that requests to join was a member with this disk before, and has been removed. It may not have

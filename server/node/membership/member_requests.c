@@ -3,6 +3,7 @@
 #include "server/node/contacts.h"
 #include "server/node/membership/rules.h"
 #include "server/node/node_state.h"
+#include "server/raft/quorum.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -113,13 +114,6 @@ void member_requests_deliver(struct node *node) {
 
 /* -- The leader -- */
 
-/* Returns true if node `id` is a voter. Uses the core's configuration, because the history lacks entries that were appended
- * in this turn. */
-static bool is_voter(const struct node *node, raft_node_id id) {
-    const struct raft_configuration *now = raft_current_configuration(node->core, NULL);
-    return members_has_id(now->voters, now->voter_count, id);
-}
-
 /* Lets a client's request to add a node as a learner override that node's own join request, as long as it is not a voter.
  * Either nothing is in the log yet, or the node is a learner that is catching up and then stays one. Returns true if the
  * client's change has replaced the running one. */
@@ -129,7 +123,8 @@ static bool override_role(struct node *node, const struct change *change) {
         return false;
     }
     raft_node_id id = change_subject(change)->id;
-    if (is_voter(node, id)) {
+    /* The history lacks entries that were appended in this turn, so use the core's configuration. */
+    if (quorum_has_voter(raft_current_configuration(node->core, NULL), id)) {
         return false;
     }
     struct members_member *member = (struct members_member *)members_find(&lead->target, id);

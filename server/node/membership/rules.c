@@ -22,13 +22,9 @@ static void set_reason(char out_why[PROBLEM_DETAIL_SIZE], const char *text) {
 /* Returns true if a peer's first configuration is valid: all founders vote, none is joining or leaving, and this node
  * supports the level. An invalid one would stay on this node's disk forever. */
 static bool is_valid_founding(const struct rules_own *own, const struct message_probe_answer *response) {
-    for (size_t i = 0; i < response->members.count; i++) {
-        const struct members_member *member = &response->members.list[i];
-        if (!member->voter || member->outgoing || member->joining || member->next != MEMBERS_NEXT_NONE) {
-            return false;
-        }
-    }
-    return response->members.count > 0 && response->founding_level <= own->level;
+    const struct members *members = &response->members;
+    return members->count > 0 && members_count_voters(members) == members->count && change_is_settled(members) &&
+           response->founding_level <= own->level;
 }
 
 bool rules_may_hold(const struct rules_own *own, const struct message_probe_answer *response) {

@@ -238,11 +238,8 @@ struct storing {
 static void store(void *context) {
     struct storing *storing = context;
     const struct message_install *install = &storing->piece.install;
-    storing->error = snapshot_incoming_begin(storing->directory, &install->snapshot, &storing->stored, &storing->message);
-    if (storing->error == STORAGE_OK && install->size > 0 && install->offset == storing->stored) {
-        storing->error = snapshot_incoming_append(storing->directory, &install->snapshot, install->offset, install->bytes,
-                                                  install->size, &storing->stored, &storing->message);
-    }
+    storing->error = snapshot_incoming_append(storing->directory, &install->snapshot, install->offset, install->bytes,
+                                              install->size, &storing->stored, &storing->message);
 }
 
 static void answer_piece(struct node *node, const struct snapshot_receipt_piece *piece, uint64_t stored, bool installed) {

@@ -109,28 +109,21 @@ static void begin_opening(struct node *node, struct snapshot_request *request) {
 static bool must_end(const struct node *node, const struct snapshot_request *request, struct problem *out_problem) {
     if (node->shutting_down) {
         waiting_shutting_down_problem(node, request->index != 0, out_problem);
-        return true;
-    }
-    if (request->open && own_membership_is_removed(node)) { /* A removed node's state is out of date. */
+    } else if (request->open && own_membership_is_removed(node)) { /* A removed node's state is out of date. */
         own_membership_removed_problem(node, out_problem);
-        return true;
-    }
-    if (state_differs_differs(node)) {
+    } else if (state_differs_differs(node)) {
         state_differs_problem(node, out_problem);
-        return true;
-    }
-    if (node->core == NULL || node->applier.applied.index == 0) {
+    } else if (node->core == NULL || node->applier.applied.index == 0) {
         problem_set(out_problem, PROBLEM_NOT_READY, false, "node %" PRIu64 " has no state yet: it %s", node->options.id,
                     node->core == NULL ? "is not in a cluster" : "has applied nothing");
-        return true;
-    }
-    if (node_is_due(node, request->pending.deadline_ms)) {
+    } else if (node_is_due(node, request->pending.deadline_ms)) {
         problem_set(out_problem, PROBLEM_TIMEOUT, request->index != 0,
                     "the snapshot is not written yet; the node continues to write it");
         out_problem->cause.limit = LIMIT_SNAPSHOT_TIME;
-        return true;
+    } else {
+        return false;
     }
-    return false;
+    return true;
 }
 
 static void advance_request(struct node *node, struct snapshot_request *request) {

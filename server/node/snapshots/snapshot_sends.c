@@ -20,7 +20,7 @@ void snapshot_sends_clear(struct snapshot_sends *sends) {
 
 /* -- The list -- */
 
-static struct snapshot_send *find(struct node *node, raft_node_id to) {
+static struct snapshot_send *find(const struct node *node, raft_node_id to) {
     for (size_t i = 0; i < node->snapshot_sends->count; i++) {
         if (node->snapshot_sends->list[i].to == to) {
             return &node->snapshot_sends->list[i];
@@ -331,12 +331,6 @@ static bool is_over(const struct node *node, const struct snapshot_send *send, c
     return waits && node_is_due(node, patient_until_ms(node, send));
 }
 
-static void drop(struct node *node, size_t at) {
-    struct snapshot_sends *sends = node->snapshot_sends;
-    let_go(node, &sends->list[at]);
-    sends->list[at] = sends->list[--sends->count];
-}
-
 /* Only who leads sends, in the term in which it was asked for. */
 static void drop_those_over(struct node *node) {
     struct snapshot_sends *sends = node->snapshot_sends;
@@ -345,7 +339,8 @@ static void drop_those_over(struct node *node) {
     for (size_t i = sends->count; i > 0; i--) {
         struct snapshot_send *send = &sends->list[i - 1];
         if (send->term != status.hard_state.term || status.role != RAFT_LEADER || is_over(node, send, &status)) {
-            drop(node, i - 1);
+            let_go(node, send);
+            *send = sends->list[--sends->count];
         }
     }
 }
@@ -382,11 +377,6 @@ raft_index snapshot_sends_keep_after(const struct node *node) {
 }
 
 int snapshot_sends_percent(const struct node *node, raft_node_id to) {
-    for (size_t i = 0; i < node->snapshot_sends->count; i++) {
-        const struct snapshot_send *send = &node->snapshot_sends->list[i];
-        if (send->to == to && send->file != NULL) {
-            return (int)(send->stored * 100 / send->file->snapshot.length);
-        }
-    }
-    return -1;
+    const struct snapshot_send *send = find(node, to);
+    return send != NULL && send->file != NULL ? (int)(send->stored * 100 / send->file->snapshot.length) : -1;
 }

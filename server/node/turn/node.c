@@ -1,5 +1,6 @@
 #include "server/node/node.h"
 
+#include "server/base/memory.h"
 #include "server/base/min_max.h"
 #include "server/machine/registry.h"
 #include "server/machine/operation.h"
@@ -11,6 +12,46 @@
 #include <string.h>
 
 /* -- Life -- */
+
+struct node *node_parts_create(void) {
+    struct node_parts *parts = memory_zalloc(sizeof *parts);
+    struct node *node = &parts->node;
+    node->wake_ms = &parts->wake_ms;
+#define LINK_PART(name) node->name = &parts->name;
+    NODE_PARTS(LINK_PART)
+    return node;
+}
+
+void node_destroy(struct node *node) {
+    if (node == NULL) {
+        return;
+    }
+    raft_destroy(node->core);
+    members_history_clear(&node->members_history);
+    entry_cache_clear(&node->cache);
+    outbox_clear(node->outbox);
+    requests_in_flight_clear(node->requests_in_flight);
+    contacts_clear(node->contacts);
+    peer_table_clear(node->peer_table);
+    proposals_clear(node->proposals);
+    forwards_clear(node->forwards);
+    node->disk_ended = true; /* A replaced state that only a stream still holds is freed on this thread. */
+    key_streams_clear(node->key_streams);
+    reads_clear(node->reads);
+    log_reads_clear(node->log_reads);
+    watches_clear(node->watches);
+    query_watches_clear(node->query_watches);
+    pending_clear(&node->leader_transfer->requests);
+    snapshot_sends_clear(node->snapshot_sends);
+    snapshot_receipt_clear(node->snapshot_receipt);
+    disk_watch_clear(node->disk_watch);
+    disk_space_clear(node->disk_space);
+    pending_clear(&node->member_requests->requests);
+    snapshot_requests_clear(node->snapshot_requests);
+    node_metrics_clear(node->node_metrics);
+    applier_clear(&node->applier, node->options.machine);
+    free(node);
+}
 
 static void applied(struct node *node, const struct raft_entry *entry, struct message_outcome *outcome) {
     snapshots_applied(node, entry);
@@ -43,7 +84,7 @@ struct node *node_create(const struct node_options *options, const struct node_i
     lineage_init(node);
     struct raft *core = restoring_start(node, storage, &state, out_message);
     if (core == NULL) {
-        node_parts_destroy(node);
+        node_destroy(node);
         return NULL;
     }
     node->served.index = raft_commit_index(core); /* A long log is not fully applied yet. */
@@ -60,12 +101,6 @@ struct node *node_create(const struct node_options *options, const struct node_i
         formation_start(node, holding ? &members_history_current(&node->members_history)->members : NULL);
     }
     return node;
-}
-
-void node_destroy(struct node *node) {
-    if (node != NULL) {
-        node_parts_destroy(node);
-    }
 }
 
 /* -- The life of a batch -- */
@@ -356,16 +391,6 @@ void node_written(struct node *node, uint64_t number) {
     snapshots_written(node);
     snapshot_receipt_written(node);
     outbox_written(node);
-    node->work = true;
-}
-
-void node_disk_moves(struct node *node) {
-    disk_watch_moved(node);
-    node->work = true;
-}
-
-void node_room(struct node *node, const struct storage_room *room) {
-    disk_space_told(node, room);
     node->work = true;
 }
 

@@ -51,7 +51,6 @@ struct node_parts {
 
 /* Returns a node whose parts are zeroed and linked to it. */
 struct node *node_parts_create(void);
-void node_parts_destroy(struct node *node);
 
 /* Begins, updates or ends the outage. Call it after the turn has applied entries, and before it responds to clients. */
 void node_status_turn(struct node *node);

@@ -166,7 +166,7 @@ void node_status(const struct node *node, struct node_status *out_status) {
     out_status->snapshots_failed = node->snapshots->failed;
     out_status->snapshots_installed = node->snapshot_receipt->installed;
     out_status->snapshot_duration_ms = node->snapshots->duration_ms;
-    out_status->members = members_history_current(&node->members_history)->members;
+    out_status->members = *node_members(node);
     out_status->members_index = members_history_current(&node->members_history)->index;
 }
 
@@ -224,7 +224,7 @@ bool node_is_taking_in(const struct node *node) {
 /* A node that founds alone (--expect 1), or still admits the nodes of its list, ignores no option. */
 const char *node_ignored_option(const struct node *node) {
     const struct node_options *options = &node->options;
-    bool alone = members_history_current(&node->members_history)->members.count == 1 &&
+    bool alone = node_members(node)->count == 1 &&
                  members_history_self(&node->members_history, options->id, node->identity.incarnation) != NULL;
     if (node->core == NULL || !alone || node_is_taking_in(node) || options->profile.name[0] != '\0') {
         return NULL;

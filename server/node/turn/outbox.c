@@ -195,9 +195,7 @@ static void send_loaded(struct node *node, const struct raft_message *message, c
         return;
     }
     struct raft_entry *whole = memory_alloc(wanted * sizeof *whole);
-    if (count > 0) {
-        memcpy(whole, entries, count * sizeof *whole);
-    }
+    memory_put(whole, entries, count * sizeof *whole);
     if (count < wanted) {
         memcpy(whole + count, entry_cache_range(&node->cache, next, wanted - count), (wanted - count) * sizeof *whole);
     }

@@ -102,12 +102,6 @@ static bool refuse_absurd_term(struct node *node, const struct message_request *
     return true;
 }
 
-static void receive_piece(struct node *node, const struct message_request *request, uint64_t ticket) {
-    if (!refuse_absurd_term(node, request, request->install.term, ticket)) {
-        snapshot_receipt_receive(node, request, ticket);
-    }
-}
-
 static void receive_raft(struct node *node, const struct message_request *request, uint64_t ticket) {
     struct raft_message message = request->raft;
     if (refuse_absurd_term(node, request, message.term, ticket)) {
@@ -200,7 +194,9 @@ void node_receive(struct node *node, const struct message_request *request, stru
         member_requests_receive(node, request, ticket);
         break;
     case MESSAGE_INSTALL_SNAPSHOT:
-        receive_piece(node, request, ticket);
+        if (!refuse_absurd_term(node, request, request->install.term, ticket)) {
+            snapshot_receipt_receive(node, request, ticket);
+        }
         break;
     case MESSAGE_PROBE:
     case MESSAGE_KIND_COUNT:
