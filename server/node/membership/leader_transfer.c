@@ -57,22 +57,20 @@ static void start_transfer(struct node *node, struct leader_transfer_request *wa
     if (waiter->to != 0 && (target == NULL || !target->voter)) {
         problem_set(&problem, PROBLEM_CONFLICT, false, "node %s is not a voter of this cluster",
                     node_label(node, waiter->to).text);
-        pending_fail(&waiter->pending, &problem);
     } else if (raft_transferring(node->core) != 0) {
         problem_set(&problem, PROBLEM_CONFLICT, false, "leadership is being handed over to node %s already",
                     node_label(node, raft_transferring(node->core)).text);
-        pending_fail(&waiter->pending, &problem);
     } else if (disk_space_refuses(node, waiter->to)) { /* It cannot catch up, and the attempt would delay all writes. */
         problem_set(&problem, PROBLEM_CONFLICT, false, "the disk of node %s is full", node_label(node, waiter->to).text);
-        pending_fail(&waiter->pending, &problem);
     } else if (raft_transfer(node->core, waiter->to != 0 ? waiter->to : disk_space_choose_successor(node))) {
         waiter->pending.state = PENDING_STARTED;
         waiter->term = raft_current_term(node->core);
         node->work = true; /* The consensus core has new actions. */
+        return;
     } else {
         problem_set(&problem, PROBLEM_CONFLICT, false, "no other voter has responded recently");
-        pending_fail(&waiter->pending, &problem);
     }
+    pending_fail(&waiter->pending, &problem);
 }
 
 static void settle_started(struct node *node, struct leader_transfer_request *waiter) {

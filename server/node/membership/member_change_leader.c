@@ -14,6 +14,7 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -38,6 +39,16 @@ static void reset_change(struct node *node) {
 static void end_change(struct node *node, const struct problem *problem) {
     reset_change(node);
     node->member_change_leader->ended(node, problem);
+}
+
+__attribute__((format(printf, 3, 4))) static void fail_change(struct node *node, enum problem_code code, const char *format,
+                                                              ...) {
+    struct problem problem;
+    va_list arguments;
+    va_start(arguments, format);
+    problem_set_va(&problem, code, false, format, arguments);
+    va_end(arguments);
+    end_change(node, &problem);
 }
 
 static bool is_settled_and_committed(const struct node *node) {
@@ -171,18 +182,16 @@ static struct majority_check_result poll_majority(struct node *node, struct majo
 }
 
 /* Sets the conflict that names the silent voters. */
-static void set_silent_problem(const struct node *node, const raft_node_id *silent, size_t count,
-                               struct problem *out_problem) {
+static void fail_silent(struct node *node, const raft_node_id *silent, size_t count) {
     char list[PROBLEM_DETAIL_SIZE] = "";
     for (size_t i = 0; i < count; i++) {
         text_append(list, sizeof list, "%s%s", i == 0 ? "" : ", ", node_label(node, silent[i]).text);
     }
-    problem_set(out_problem, PROBLEM_CONFLICT, false,
-                "after the change, no majority of the voters would respond; silent: %s", list);
+    fail_change(node, PROBLEM_CONFLICT, "after the change, no majority of the voters would respond; silent: %s", list);
 }
 
-static void set_unwritable_problem(const struct node *node, raft_node_id id, struct problem *out_problem) {
-    problem_set(out_problem, PROBLEM_CONFLICT, false,
+static void fail_unwritable(struct node *node, raft_node_id id) {
+    fail_change(node, PROBLEM_CONFLICT,
                 "the change needs a majority that can write, but the disk of node %s is full or too slow",
                 node_label(node, id).text);
 }
@@ -285,14 +294,10 @@ static bool check_majority(struct node *node, const struct raft_configuration *t
         result =
             poll_majority(node, &lead->majority, current); /* An uncommitted first step would block all other changes. */
     }
-    if (result.verdict == MAJORITY_CHECK_FAILED) {
-        struct problem problem;
-        if (result.unwritable != 0) {
-            set_unwritable_problem(node, result.unwritable, &problem);
-        } else {
-            set_silent_problem(node, result.silent, result.silent_count, &problem);
-        }
-        end_change(node, &problem);
+    if (result.verdict == MAJORITY_CHECK_FAILED && result.unwritable != 0) {
+        fail_unwritable(node, result.unwritable);
+    } else if (result.verdict == MAJORITY_CHECK_FAILED) {
+        fail_silent(node, result.silent, result.silent_count);
     }
     if (result.verdict != MAJORITY_CHECK_PASSED) {
         return false;
@@ -338,8 +343,7 @@ static void begin_change(struct node *node) {
         }
         break;
     case RAFT_CHANGE_IN_PROGRESS:
-        problem_set(&problem, PROBLEM_CHANGE_IN_PROGRESS, false, "another change of the members is under way");
-        end_change(node, &problem);
+        fail_change(node, PROBLEM_CHANGE_IN_PROGRESS, "another change of the members is under way");
         break;
     case RAFT_CHANGE_TOO_MANY:
         problem_set(&problem, PROBLEM_CONFLICT, false, "during the change there would be more than %d members",
@@ -391,13 +395,6 @@ static bool is_suitable(const struct node *node, const struct members_member *me
     return problem_reject(out_problem, PROBLEM_CONFLICT, "%.128s: %s", member->url, text);
 }
 
-static void fail_silent(struct node *node, const struct peer *peer) {
-    struct problem problem;
-    problem_set(&problem, PROBLEM_CATCH_UP_FAILED, false, "%s does not respond: %.100s%s", peer->url, peer->why,
-                url_advice(node));
-    end_change(node, &problem);
-}
-
 /* Begins the promotion once the learner is in sync. Nothing is in the log before, so a rejection is final. */
 static void check_learner(struct node *node) {
     struct member_change_leader *lead = node->member_change_leader;
@@ -408,10 +405,7 @@ static void check_learner(struct node *node) {
         begin_change(node);
     } else if (!progress.is_responding ||
                node_is_due(node, lead->requested_ms + node->options.heartbeat_ms + MEMBER_CHANGE_LEADER_SYNC_MS)) {
-        struct problem problem;
-        problem_set(&problem, PROBLEM_CATCH_UP_FAILED, false, "node %s is not in sync with the leader",
-                    node_label(node, id).text);
-        end_change(node, &problem);
+        fail_change(node, PROBLEM_CATCH_UP_FAILED, "node %s is not in sync with the leader", node_label(node, id).text);
     }
 }
 
@@ -428,7 +422,8 @@ static void probe_new_members(struct node *node) {
         }
         const struct peer *peer = peer_table_probe(node, member->url, lead->since, MEMBER_CHANGE_LEADER_PROBE_MS);
         if (peer->response_number <= lead->since && node_is_due(node, lead->give_up_ms)) {
-            fail_silent(node, peer);
+            fail_change(node, PROBLEM_CATCH_UP_FAILED, "%s does not respond: %.100s%s", peer->url, peer->why,
+                        url_advice(node));
             return;
         }
         if (peer->response_number <= lead->since) {
@@ -458,11 +453,9 @@ static void probe_new_url(struct node *node) {
             return;
         }
         if (!peer_table_is_member(peer, member)) {
-            struct problem problem;
-            problem_set(&problem, PROBLEM_CATCH_UP_FAILED, false, "node %s cannot call node %s at %s: %s",
+            fail_change(node, PROBLEM_CATCH_UP_FAILED, "node %s cannot call node %s at %s: %s",
                         node_label(node, node->options.id).text, node_label(node, member->id).text, member->url,
                         peer->why[0] != '\0' ? peer->why : "another node responds");
-            end_change(node, &problem);
             return;
         }
     } else if (node->leaderless->url_problem[0] != '\0' && node_members(node)->count > 1) {
@@ -472,9 +465,7 @@ static void probe_new_url(struct node *node) {
             return;
         }
         if (peer_table_is_member(listed, member)) {
-            struct problem problem;
-            problem_set(&problem, PROBLEM_CATCH_UP_FAILED, false, "%s", node->leaderless->url_problem);
-            end_change(node, &problem);
+            fail_change(node, PROBLEM_CATCH_UP_FAILED, "%s", node->leaderless->url_problem);
             return;
         }
     }
@@ -592,17 +583,15 @@ static void release_change(struct node *node) {
 
 static void end_given_up(struct node *node) {
     struct member_change_leader *lead = node->member_change_leader;
-    struct problem problem;
     const struct members_member *member = members_history_find(&node->members_history, lead->given_up_on);
     if (lead->cannot_write) {
-        set_unwritable_problem(node, lead->given_up_on, &problem);
+        fail_unwritable(node, lead->given_up_on);
     } else if (member != NULL && member->voter) {
-        set_silent_problem(node, &member->id, 1, &problem);
+        fail_silent(node, &member->id, 1);
     } else {
-        problem_set(&problem, PROBLEM_CATCH_UP_FAILED, false, "%s made no progress; the members are as before",
+        fail_change(node, PROBLEM_CATCH_UP_FAILED, "%s made no progress; the members are as before",
                     member == NULL ? "a new member" : member->url);
     }
-    end_change(node, &problem);
 }
 
 void member_change_leader_settle(struct node *node) {
@@ -655,9 +644,7 @@ void member_change_leader_turn(struct node *node) {
     } else if (lead->state == MEMBER_CHANGE_LEADER_BEGINNING) {
         begin_change(node);
     } else if (lead->state == MEMBER_CHANGE_LEADER_HANDING_OVER && raft_transferring(node->core) == 0) {
-        struct problem problem;
-        problem_set(&problem, PROBLEM_CONFLICT, false, "no node took over from the leader, node %s",
+        fail_change(node, PROBLEM_CONFLICT, "no node took over from the leader, node %s",
                     node_label(node, node->options.id).text);
-        end_change(node, &problem);
     }
 }
