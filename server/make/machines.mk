@@ -10,11 +10,11 @@ $$(BUILD)/$(1)/%.so: $(2)/%.c $$(BUILD)/include/raftd/machine.h $$(BUILD)/flags
 endef
 $(eval $(call machine_library,machines,server/machine/examples))
 
-# The SQLite state machine ships as a library, so that raftd does not depend on SQLite.
-SQLITE_MACHINE := $(wildcard server/machine/sqlite/*.c)
-$(BUILD)/machines/sqlite.so: $(SQLITE_MACHINE) $(wildcard server/machine/sqlite/*.h) $(BUILD)/include/raftd/machine.h $(BUILD)/flags | $(SETUP)-build
+# The SQLite state machine ships as a library, so that raftd does not depend on SQLite. It links its own copy of the JSON reader.
+SQLITE_MACHINE := $(wildcard server/machine/sqlite/*.c) $(BUILD)/lib/libjson.a $(BUILD)/lib/libbase.a
+$(BUILD)/machines/sqlite.so: $(SQLITE_MACHINE) $(wildcard server/machine/sqlite/*.h server/json/*.h server/base/*.h) $(BUILD)/include/raftd/machine.h $(BUILD)/flags | $(SETUP)-build
 	@mkdir -p $(@D)
-	$(call say,link)$(CC) $(MACHINE_CFLAGS) $(filter -Wl$(comma)%,$(ALL_LDFLAGS)) -shared -o $@ $(SQLITE_MACHINE) -lsqlite3 -lgnutls -lm
+	$(call say,link)$(CC) $(MACHINE_CFLAGS) -I. $(filter -Wl$(comma)%,$(ALL_LDFLAGS)) -shared -o $@ $(SQLITE_MACHINE) -lsqlite3 -lgnutls -lm
 all: $(BUILD)/machines/sqlite.so
 EXAMPLE_MACHINES := $(patsubst server/machine/examples/%.c,$(BUILD)/machines/%.so,$(wildcard server/machine/examples/*.c)) $(BUILD)/machines/sqlite.so
 

@@ -1,5 +1,6 @@
 #include "budget.h"
 
+#include "server/base/now.h"
 #include "text.h"
 
 #include <sqlite3.h>
@@ -28,9 +29,7 @@ static _Thread_local struct budget {
 } budget;
 
 static time_t read_clock(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return now.tv_sec;
+    return (time_t)(now_us(CLOCK_MONOTONIC) / 1000000);
 }
 
 void budget_begin(enum budget_kind kind, uint64_t database_bytes) {

@@ -3,6 +3,7 @@
  * that follows no rules. Random numbers derive from the stamp. */
 #include "connection.h"
 
+#include "server/base/text.h"
 #include "text.h"
 
 #include <gnutls/crypto.h>
@@ -40,11 +41,11 @@ static bool prepare(struct wrapped *wrapped, int count) {
     /* As text, a bound blob is UTF-8. The result of a function has the database's encoding, as a stored blob does. */
     const char *argument = wrapped->connection->is_plain_utf16 ? "nullif(?,NULL)" : "?";
     char sql[40 + (100 * sizeof ",nullif(?,NULL)")];
-    int size = snprintf(sql, sizeof sql, "SELECT %s(", wrapped->function->name);
+    snprintf(sql, sizeof sql, "SELECT %s(", wrapped->function->name);
     for (int i = 0; i < count && i < 100; i++) {
-        size += snprintf(sql + size, sizeof sql - (size_t)size, "%s%s", i == 0 ? "" : ",", argument);
+        text_append(sql, sizeof sql, "%s%s", i == 0 ? "" : ",", argument);
     }
-    snprintf(sql + size, sizeof sql - (size_t)size, ")");
+    text_append(sql, sizeof sql, ")");
     sqlite3_finalize(wrapped->statement);
     wrapped->count = count;
     return went_well(sqlite3_prepare_v2(wrapped->connection->plain, sql, -1, &wrapped->statement, NULL));

@@ -1,6 +1,8 @@
 #include "image.h"
 
 #include "budget.h"
+#include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "text.h"
 
 #include <sqlite3.h>
@@ -61,16 +63,12 @@ static struct piece *own(struct image *image, size_t number) {
     if (number >= image->capacity) {
         size_t capacity = 2 * number + 64;
         struct piece **array = get_memory(capacity * sizeof(struct piece *));
-        if (pieces->count > 0) {
-            memcpy(array, pieces->array, pieces->count * sizeof(struct piece *));
-        }
+        memory_put(array, pieces->array, pieces->count * sizeof(struct piece *));
         free(pieces->array);
         pieces->array = array;
         image->capacity = capacity;
     }
-    if (number >= pieces->count) {
-        pieces->count = number + 1;
-    }
+    pieces->count = MAX(pieces->count, number + 1);
     struct piece **place = &pieces->array[number];
     if (*place == NULL || (*place)->references > 1) {
         struct piece *copy = get_memory(sizeof *copy);
@@ -94,9 +92,7 @@ static void put(struct image *image, size_t at, const unsigned char *bytes, size
         bytes += part;
         size -= part;
     }
-    if (at > image->pieces.size) {
-        image->pieces.size = at;
-    }
+    image->pieces.size = MAX(image->pieces.size, at);
 }
 
 void image_append(struct image *image, const void *bytes, size_t size) {

@@ -10,14 +10,14 @@ static const char ignored_commands[] = ".bail .changes .echo .header .headers .m
                                        ".timer .width";
 static const char byte_order_mark[] = "\xef\xbb\xbf";
 
-bool script_find(struct value command, struct value *out_script) {
-    struct value other;
+bool script_find(struct json_span command, struct json_span *out_script) {
+    struct json_span other;
     return value_member(command, "script", out_script) && !value_member(command, "sql", &other) &&
            !value_member(command, "batch", &other);
 }
 
 /* Returns the script's text, which the caller frees, or NULL. */
-static char *copy_text(struct value script, struct text *why) {
+static char *copy_text(struct json_span script, struct text *why) {
     size_t size = 0;
     char *text = script.data[0] == '"' ? value_text(script, &size) : NULL;
     if (text == NULL || strlen(text) != size) {
@@ -28,7 +28,7 @@ static char *copy_text(struct value script, struct text *why) {
     return text;
 }
 
-bool script_check(struct value script, struct text *why) {
+bool script_check(struct json_span script, struct text *why) {
     char *text = copy_text(script, why);
     bool is_valid = text != NULL;
     free(text);
@@ -63,7 +63,7 @@ static int find_line(const char *text, const char *at) {
     return line;
 }
 
-bool script_run(struct connection *connection, struct value script, struct text *result, struct text *why) {
+bool script_run(struct connection *connection, struct json_span script, struct text *result, struct text *why) {
     char *text = copy_text(script, why);
     if (text == NULL) {
         return false;

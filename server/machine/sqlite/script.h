@@ -6,10 +6,10 @@
 #include "text.h"
 
 /* Returns true if the command is a script. Earlier releases ignored `script` beside `sql` or `batch`. */
-bool script_find(struct value command, struct value *out_script);
+bool script_find(struct json_span command, struct json_span *out_script);
 /* Returns false, with the reason in `why`, if the script is not a text. */
-bool script_check(struct value script, struct text *why);
+bool script_check(struct json_span script, struct text *why);
 /* Runs all statements, and adds {"results":[...],"changes":...} to `result`. Returns false at the first error. */
-bool script_run(struct connection *connection, struct value script, struct text *result, struct text *why);
+bool script_run(struct connection *connection, struct json_span script, struct text *result, struct text *why);
 
 #endif

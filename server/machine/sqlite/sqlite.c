@@ -13,6 +13,7 @@
 #include "image.h"
 #include "restored.h"
 #include "script.h"
+#include "server/base/now.h"
 #include "statement.h"
 #include "text.h"
 
@@ -101,9 +102,9 @@ static enum machine_verdict answer(struct machine_output output, bool done, cons
 }
 
 /* Does `each` to every statement of a command; false: `why` begins with the statement's number in its batch. */
-static bool each_statement(struct value command, bool (*each)(void *, struct value, struct text *), void *context,
+static bool each_statement(struct json_span command, bool (*each)(void *, struct json_span, struct text *), void *context,
                            struct text *why) {
-    struct value batch, name, statement;
+    struct json_span batch, statement;
     int number = 0;
     if (!value_member(command, "batch", &batch)) {
         return each(context, command, why);
@@ -111,7 +112,7 @@ static bool each_statement(struct value command, bool (*each)(void *, struct val
     if (batch.data[0] != '[') {
         return text_fail(why, "batch is an array of statements");
     }
-    for (struct walk walk = {batch, 0}; walk_next(&walk, &name, &statement);) {
+    for (struct json_cursor cursor = json_open(batch); json_next_element(&cursor, &statement);) {
         struct text wrong = {0};
         bool done = ++number <= STATEMENTS_MAX;
         if (!done) {
@@ -130,26 +131,26 @@ static bool each_statement(struct value command, bool (*each)(void *, struct val
     return true;
 }
 
-static bool check_one(void *context, struct value statement, struct text *why) {
+static bool check_one(void *context, struct json_span statement, struct text *why) {
     (void)context;
     return statement_check(statement, why);
 }
 
 static enum machine_verdict check(const char *command, size_t size, struct machine_output output) {
     struct text why = {0};
-    struct value object = {command, size}, script;
+    struct json_span object = {command, size}, script;
     bool good = script_find(object, &script) ? script_check(script, &why) : each_statement(object, check_one, NULL, &why);
     return good ? MACHINE_DONE : answer(output, false, &(struct text){0}, &why);
 }
 
 static uint32_t find_level(const char *command, size_t size) {
-    struct value script;
-    return script_find((struct value){command, size}, &script) ? MACHINE_LEVEL_STAMPS : 0;
+    struct json_span script;
+    return script_find((struct json_span){command, size}, &script) ? MACHINE_LEVEL_STAMPS : 0;
 }
 
 /* Returns the statement's SQL, which the caller frees, or NULL. */
-static char *copy_sql(struct value statement) {
-    struct value sql;
+static char *copy_sql(struct json_span statement) {
+    struct json_span sql;
     size_t size;
     return value_member(statement, "sql", &sql) && sql.data[0] == '"' ? value_text(sql, &size) : NULL;
 }
@@ -174,7 +175,7 @@ struct run_record {
     bool is_small;
 };
 
-static bool record_run(void *context, struct value statement, struct text *why) {
+static bool record_run(void *context, struct json_span statement, struct text *why) {
     const struct run_record *record = context;
     char *sql = copy_sql(statement);
     uint8_t *runs = &record->state->small_runs[find_shape(sql)];
@@ -191,20 +192,20 @@ struct running {
     int number;
 };
 
-static bool run_one(void *context, struct value statement, struct text *why) {
+static bool run_one(void *context, struct json_span statement, struct text *why) {
     struct running *running = context;
     text_say(running->result, running->in_batch && running->number++ > 0 ? "," : "");
     return statement_run(running->connection, statement, running->result, why);
 }
 
 /* Returns true unless the member is missing or empty. Some clients send all members of a structure. */
-static bool has_text(struct value command, const char *name) {
-    struct value member;
+static bool has_text(struct json_span command, const char *name) {
+    struct json_span member;
     return value_member(command, name, &member) && member.data[0] == '"' && member.size > 2;
 }
 
-static bool run_command(struct connection *connection, struct value command, struct text *result, struct text *why) {
-    struct value member;
+static bool run_command(struct connection *connection, struct json_span command, struct text *result, struct text *why) {
+    struct json_span member;
     if (connection->runs_script && script_find(command, &member)) {
         connection->foreign_keys = false;
         sqlite3_db_config(connection->db, SQLITE_DBCONFIG_ENABLE_FKEY, 0, NULL);
@@ -237,7 +238,7 @@ static bool check_schema_size(const struct connection *connection, struct text *
                "the schema would take more than 64 MiB of memory: drop views or triggers, or move their lists into tables");
 }
 
-static bool run_transaction(struct connection *connection, const struct machine_stamp *stamp, struct value command,
+static bool run_transaction(struct connection *connection, const struct machine_stamp *stamp, struct json_span command,
                             struct text *result, struct text *why) {
     connection_begin(connection, stamp);
     /* Such a script runs its own transactions, and run_on_single reverts them. */
@@ -275,7 +276,7 @@ static bool check_schema(struct image *image, struct image_frozen *before, struc
     return added <= 0;
 }
 
-static bool run_on_single(struct state *state, struct value command, bool is_script, struct text *result,
+static bool run_on_single(struct state *state, struct json_span command, bool is_script, struct text *result,
                           struct text *why) {
     /* SQLite would not notice new statistics by itself. */
     static const char reload[] = "PRAGMA writable_schema=RESET; SELECT 1 FROM sqlite_schema LIMIT 1";
@@ -309,7 +310,8 @@ static void join_lines(struct text *why) {
     }
 }
 
-static bool run_stamped(struct state *state, struct value command, bool is_script, struct text *result, struct text *why) {
+static bool run_stamped(struct state *state, struct json_span command, bool is_script, struct text *result,
+                        struct text *why) {
     bool done = !is_script && run_transaction(&state->writer, &state->stamp, command, result, why);
     if (!done && (is_script || state->writer.needs_single)) {
         result->size = why->size = 0;
@@ -345,7 +347,7 @@ static void set_stamp(void *opaque, const struct machine_stamp *stamp) {
 static enum machine_verdict apply(void *opaque, uint64_t index, const char *command, size_t size,
                                   struct machine_output output) {
     struct state *state = opaque;
-    struct value object = {command, size}, script;
+    struct json_span object = {command, size}, script;
     struct text result = {0}, why = {0};
     const bool is_script = script_find(object, &script);
     const uint64_t small_bytes = image_used_bytes(state->image) + get_small_growth(size);
@@ -371,9 +373,7 @@ static void reload_schema(struct connection *reader) {
 }
 
 static struct machine_stamp make_local_stamp(void) {
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    struct machine_stamp stamp = {.utc_ms = ((uint64_t)now.tv_sec * 1000) + ((uint64_t)now.tv_nsec / 1000000)};
+    struct machine_stamp stamp = {.utc_ms = now_us(CLOCK_REALTIME) / 1000};
     if (getrandom(stamp.seed, sizeof stamp.seed, 0) != sizeof stamp.seed) {
         stop_process("the system provides no random numbers");
     }
@@ -384,7 +384,7 @@ static enum machine_verdict query(const void *opaque, const char *text, size_t s
     const struct state *state = opaque;
     struct connection *reader = state->reader;
     struct text result = {0}, why = {0};
-    struct value object = {text, size}, member;
+    struct json_span object = {text, size}, member;
     bool is_script = script_find(object, &member);
     if (is_script || (value_member(object, "batch", &member) && !value_member(object, "sql", &member))) {
         text_format(&why, "a query is one statement: propose a %s at /v1/propose", is_script ? "script" : "batch");
@@ -406,13 +406,13 @@ static enum machine_verdict query(const void *opaque, const char *text, size_t s
 enum { IS_FIRST = 1, IS_LAST = 2, IS_QUERY = 4 }; /* The place of a statement in its request. */
 
 /* Reports the members other than `kind` and its arguments, and SQL without effect. Of equal names, the last counts. */
-static void report_members(struct value object, const char *kind, int place, struct machine_output names) {
-    struct value used, arguments = {0}, name, value;
+static void report_members(struct json_span object, const char *kind, int place, struct machine_output names) {
+    struct json_span used, arguments = {0}, name, value;
     if (!value_member(object, kind, &used)) {
         return;
     }
     (void)value_member(object, strcmp(kind, "sql") == 0 ? "args" : kind, &arguments);
-    for (struct walk walk = {object, 0}; walk_next(&walk, &name, &value);) {
+    for (struct json_cursor cursor = json_open(object); json_next_member(&cursor, &name, &value);) {
         if (value.data != used.data && value.data != arguments.data) {
             names.append(names.context, name.data + 1, name.size - 2);
         }
@@ -429,7 +429,7 @@ static void report_members(struct value object, const char *kind, int place, str
 }
 
 static void report_ignored(const char *request, size_t size, bool is_query, struct machine_output names) {
-    struct value object = {request, size}, member, name, statement;
+    struct json_span object = {request, size}, member, statement;
     if (is_query || !value_member(object, "batch", &member) || member.data[0] != '[') {
         report_members(object, script_find(object, &member) ? "script" : "sql",
                        IS_FIRST | IS_LAST | (is_query ? IS_QUERY : 0), names);
@@ -437,9 +437,9 @@ static void report_ignored(const char *request, size_t size, bool is_query, stru
     }
     report_members(object, "batch", 0, names);
     int place = IS_FIRST;
-    for (struct walk walk = {member, 0}; walk_next(&walk, &name, &statement); place = 0) {
-        struct walk rest = walk;
-        report_members(statement, "sql", walk_next(&rest, &name, &member) ? place : place | IS_LAST, names);
+    for (struct json_cursor cursor = json_open(member); json_next_element(&cursor, &statement); place = 0) {
+        struct json_cursor rest = cursor;
+        report_members(statement, "sql", json_next_element(&rest, &member) ? place : place | IS_LAST, names);
     }
 }
 
@@ -523,7 +523,7 @@ struct estimate {
     uint64_t growth;
 };
 
-static bool add_growth(void *context, struct value statement, struct text *why) {
+static bool add_growth(void *context, struct json_span statement, struct text *why) {
     struct estimate *estimate = context;
     char *sql = copy_sql(statement);
     (void)why;
@@ -540,12 +540,12 @@ static bool add_growth(void *context, struct value statement, struct text *why) 
 static uint64_t estimate_growth(const void *opaque, const char *command, size_t size) {
     struct text why = {0};
     struct estimate estimate = {.state = opaque};
-    struct value script;
-    if (script_find((struct value){command, size}, &script)) {
+    struct json_span script;
+    if (script_find((struct json_span){command, size}, &script)) {
         return UINT64_MAX;
     }
     connection_begin(estimate.state->reader, NULL);
-    (void)each_statement((struct value){command, size}, add_growth, &estimate, &why);
+    (void)each_statement((struct json_span){command, size}, add_growth, &estimate, &why);
     free(why.bytes);
     return estimate.growth > BUDGET_BYTES && estimate.growth < UINT64_MAX ? BUDGET_BYTES : estimate.growth;
 }

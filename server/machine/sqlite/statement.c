@@ -1,5 +1,8 @@
 #include "statement.h"
 
+#include "server/base/text.h"
+#include "server/json/utf8.h"
+
 #include <errno.h>
 #include <inttypes.h>
 #include <math.h>
@@ -12,7 +15,7 @@ enum { EXPLAINS_QUERY_PLAN = 2 /* A result of sqlite3_stmt_isexplain. */ };
 /* -- Arguments -- */
 
 /* Digits without fraction and exponent are an INTEGER, if 64 bits hold them; any other number is a REAL. */
-static bool bind_number(sqlite3_stmt *statement, int place, struct value number, struct text *why) {
+static bool bind_number(sqlite3_stmt *statement, int place, struct json_span number, struct text *why) {
     if (number.size > 1000) {
         return text_fail(why, "an argument has more than 1000 digits");
     }
@@ -30,15 +33,15 @@ static bool bind_number(sqlite3_stmt *statement, int place, struct value number,
     return statement == NULL || went_well(sqlite3_bind_int64(statement, place, integer));
 }
 
-static bool bind_blob(sqlite3_stmt *statement, int place, struct value argument, struct text *why) {
-    struct value hex;
+static bool bind_blob(sqlite3_stmt *statement, int place, struct json_span argument, struct text *why) {
+    struct json_span hex;
     if (!value_member(argument, "blob", &hex) || hex.data[0] != '"' || hex.size % 2 != 0) {
         return text_fail(why, "an argument is null, true, false, a number, a string, or {\"blob\":\"hexadecimal digits\"}");
     }
     size_t size = (hex.size - 2) / 2;
     unsigned char *bytes = get_memory(size);
     for (size_t i = 0; i < size; i++) {
-        int high = hex_digit(hex.data[1 + 2 * i]), low = hex_digit(hex.data[2 + 2 * i]);
+        int high = text_hex_digit(hex.data[1 + 2 * i]), low = text_hex_digit(hex.data[2 + 2 * i]);
         if (high < 0 || low < 0) {
             free(bytes);
             return text_fail(why, "a blob is written in hexadecimal digits");
@@ -51,7 +54,7 @@ static bool bind_blob(sqlite3_stmt *statement, int place, struct value argument,
 }
 
 /* With `statement` NULL: could it be bound? */
-static bool bind(sqlite3_stmt *statement, int place, struct value argument, struct text *why) {
+static bool bind(sqlite3_stmt *statement, int place, struct json_span argument, struct text *why) {
     size_t size;
     char *text;
     bool bound;
@@ -77,8 +80,8 @@ static bool bind(sqlite3_stmt *statement, int place, struct value argument, stru
     }
 }
 
-static bool bind_all(sqlite3_stmt *statement, struct value object, int *out_count, struct text *why) {
-    struct value arguments, name, argument;
+static bool bind_all(sqlite3_stmt *statement, struct json_span object, int *out_count, struct text *why) {
+    struct json_span arguments, argument;
     *out_count = 0;
     if (!value_member(object, "args", &arguments)) {
         return true;
@@ -86,7 +89,7 @@ static bool bind_all(sqlite3_stmt *statement, struct value object, int *out_coun
     if (arguments.data[0] != '[') {
         return text_fail(why, "args is an array");
     }
-    for (struct walk walk = {arguments, 0}; walk_next(&walk, &name, &argument);) {
+    for (struct json_cursor cursor = json_open(arguments); json_next_element(&cursor, &argument);) {
         if (++*out_count > PARAMETERS_MAX) {
             return text_fail_at_limit(why, "more than 1000 arguments");
         }
@@ -97,8 +100,8 @@ static bool bind_all(sqlite3_stmt *statement, struct value object, int *out_coun
     return true;
 }
 
-bool statement_check(struct value statement, struct text *why) {
-    struct value sql;
+bool statement_check(struct json_span statement, struct text *why) {
+    struct json_span sql;
     size_t size;
     int count;
     if (!value_member(statement, "sql", &sql) || sql.data[0] != '"') {
@@ -153,7 +156,7 @@ static void add_value(struct text *result, sqlite3_stmt *statement, int column) 
         bytes = sqlite3_column_text(statement, column);
         size = (size_t)sqlite3_column_bytes(statement, column);
         went_well(bytes == NULL ? SQLITE_NOMEM : SQLITE_OK);
-        if (bytes != NULL && is_utf8(bytes, size)) {
+        if (bytes != NULL && json_is_utf8((struct json_span){bytes, size})) {
             text_add_string(result, bytes, size);
         } else {
             add_hex(result, bytes, bytes != NULL ? size : 0);
@@ -175,7 +178,7 @@ static void add_columns(struct text *result, sqlite3_stmt *statement) {
     for (int i = 0; i < sqlite3_column_count(statement); i++) {
         const char *name = sqlite3_column_name(statement, i);
         text_say(result, i == 0 ? "" : ",");
-        text_add_string(result, name, is_utf8((const unsigned char *)name, strlen(name)) ? strlen(name) : 0);
+        text_add_string(result, name, json_is_utf8(json_span_of(name)) ? strlen(name) : 0);
     }
     text_say(result, "],\"rows\":[");
 }
@@ -237,7 +240,7 @@ static bool is_skipped(const struct connection *connection, sqlite3_stmt *statem
     return connection->role != ROLE_UNSTAMPED && starts_with(sql, "VACUUM") && sqlite3_strlike("%INTO%", sql, 0) != 0;
 }
 
-static bool run(struct connection *connection, sqlite3_stmt *statement, struct value object, struct text *result,
+static bool run(struct connection *connection, sqlite3_stmt *statement, struct json_span object, struct text *result,
                 struct text *why) {
     int count;
     int explains = sqlite3_stmt_isexplain(statement);
@@ -274,8 +277,8 @@ static bool run(struct connection *connection, sqlite3_stmt *statement, struct v
     return true;
 }
 
-bool statement_run(struct connection *connection, struct value object, struct text *result, struct text *why) {
-    struct value sql;
+bool statement_run(struct connection *connection, struct json_span object, struct text *result, struct text *why) {
+    struct json_span sql;
     size_t size;
     if (!statement_check(object, why)) {
         return false;
@@ -309,7 +312,7 @@ bool statement_run_next(struct connection *connection, const char **sql, struct 
     }
     size_t size = result->size;
     text_say(result, result->bytes[size - 1] == '[' ? "" : ",");
-    bool done = statement == NULL || run(connection, statement, (struct value){"{}", 2}, result, why);
+    bool done = statement == NULL || run(connection, statement, (struct json_span){"{}", 2}, result, why);
     result->size = count_columns(connection, statement) > 0 ? result->size : size;
     sqlite3_finalize(statement);
     return done;

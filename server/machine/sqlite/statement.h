@@ -13,10 +13,10 @@ enum {
 };
 
 /* Whether it has the members that it needs, and no wrong arguments. False: `why` says what is wrong. */
-bool statement_check(struct value statement, struct text *why);
+bool statement_check(struct json_span statement, struct text *why);
 /* Runs it to its end and adds its result to `result`: {"changes":...} and {"columns":[...],"rows":[[...]]}. False: `why`
  * says what went wrong; what it changed stands. */
-bool statement_run(struct connection *connection, struct value statement, struct text *result, struct text *why);
+bool statement_run(struct connection *connection, struct json_span statement, struct text *result, struct text *why);
 /* Runs the first statement of the script at `*sql`, and moves `*sql` behind it. Adds a result only if it has columns. */
 bool statement_run_next(struct connection *connection, const char **sql, struct text *result, struct text *why);
 

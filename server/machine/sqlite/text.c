@@ -1,5 +1,8 @@
 #include "text.h"
 
+#include "server/json/span.h"
+#include "server/json/utf8.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,68 +28,15 @@ void *get_memory(size_t size) {
 
 /* -- Reading -- */
 
-static size_t skip_blank(struct value in, size_t at) {
-    while (at < in.size && strchr(" \t\r\n", in.data[at]) != NULL) {
-        at++;
-    }
-    return at;
-}
-
-static size_t skip_string(struct value in, size_t at) {
-    for (at++; in.data[at] != '"'; at++) {
-        at += in.data[at] == '\\';
-    }
-    return at + 1;
-}
-
-static size_t skip_value(struct value in, size_t at) {
-    size_t depth = 0;
-    do {
-        char first = in.data[at];
-        if (first == '"') {
-            at = skip_string(in, at);
-        } else if (first == '[' || first == '{') {
-            depth++;
-            at++;
-        } else if (first == ']' || first == '}') {
-            depth--;
-            at++;
-        } else if (depth > 0) {
-            at++;
-        } else {
-            while (at < in.size && strchr(" \t\r\n,]}", in.data[at]) == NULL) {
-                at++;
-            }
-        }
-    } while (depth > 0);
-    return at;
-}
-
-bool walk_next(struct walk *walk, struct value *out_name, struct value *out_value) {
-    struct value in = walk->over;
-    size_t at = skip_blank(in, walk->at == 0 ? 1 : walk->at);
-    if (in.data[at] == ',') {
-        at = skip_blank(in, at + 1);
-    }
-    if (in.data[at] == ']' || in.data[at] == '}') {
+bool value_member(struct json_span object, const char *name, struct json_span *out_value) {
+    if (json_type(object) != JSON_OBJECT) {
         return false;
     }
-    if (in.data[0] == '{') {
-        size_t end = skip_string(in, at);
-        *out_name = (struct value){in.data + at, end - at};
-        at = skip_blank(in, skip_blank(in, end) + 1);
-    }
-    walk->at = skip_value(in, at);
-    *out_value = (struct value){in.data + at, walk->at - at};
-    return true;
-}
-
-bool value_member(struct value object, const char *name, struct value *out_value) {
     bool found = false;
-    struct walk walk = {object, 0};
-    struct value each_name, each;
-    while (object.data[0] == '{' && walk_next(&walk, &each_name, &each)) {
-        if (each_name.size == strlen(name) + 2 && memcmp(each_name.data + 1, name, strlen(name)) == 0) {
+    struct json_cursor cursor = json_open(object);
+    for (struct json_span each_name, each; json_next_member(&cursor, &each_name, &each);) {
+        /* Unlike json_member, does not decode the name: old logs rely on that. */
+        if (json_span_is(json_string_inside(each_name), name)) {
             *out_value = each;
             found = true;
         }
@@ -94,60 +44,14 @@ bool value_member(struct value object, const char *name, struct value *out_value
     return found;
 }
 
-int hex_digit(char digit) {
-    const char *digits = "0123456789abcdef", *at;
-    char small = digit >= 'A' && digit <= 'F' ? (char)(digit - 'A' + 'a') : digit;
-    at = small == '\0' ? NULL : strchr(digits, small);
-    return at == NULL ? -1 : (int)(at - digits);
-}
-
-static unsigned unit(const char *digits) {
-    unsigned number = 0;
-    for (int i = 0; i < 4; i++) {
-        number = number << 4 | (unsigned)hex_digit(digits[i]);
+char *value_text(struct json_span string, size_t *out_size) {
+    char *text = get_memory(string.size);
+    *out_size = json_string_decode(string, text);
+    text[*out_size] = '\0';
+    if (!json_is_utf8((struct json_span){text, *out_size})) {
+        free(text);
+        return NULL;
     }
-    return number;
-}
-
-static char *put_point(char *to, unsigned point) {
-    static const unsigned char first_bits[] = {0, 0xc0, 0xe0, 0xf0};
-    int more = (point >= 0x80) + (point >= 0x800) + (point >= 0x10000);
-    *to++ = (char)(first_bits[more] | point >> (6 * more));
-    while (more-- > 0) {
-        *to++ = (char)(0x80 | (point >> (6 * more) & 0x3f));
-    }
-    return to;
-}
-
-char *value_text(struct value string, size_t *out_size) {
-    char *text = get_memory(string.size + 1), *to = text;
-    for (size_t at = 1; at < string.size - 1; at++) {
-        if (string.data[at] != '\\') {
-            *to++ = string.data[at];
-            continue;
-        }
-        char escape = string.data[++at];
-        if (escape != 'u') {
-            const char *from = "bfnrt", *means = "\b\f\n\r\t", *which = strchr(from, escape);
-            *to++ = which != NULL ? means[which - from] : escape;
-            continue;
-        }
-        unsigned point = unit(string.data + at + 1);
-        at += 4;
-        if (point >= 0xd800 && point < 0xe000) {
-            bool pair = point < 0xdc00 && at + 6 < string.size && string.data[at + 1] == '\\' && string.data[at + 2] == 'u';
-            unsigned low = pair ? unit(string.data + at + 3) : 0;
-            if (low < 0xdc00 || low >= 0xe000) {
-                free(text);
-                return NULL;
-            }
-            point = 0x10000 + ((point - 0xd800) << 10) + (low - 0xdc00);
-            at += 6;
-        }
-        to = put_point(to, point);
-    }
-    *to = '\0';
-    *out_size = (size_t)(to - text);
     return text;
 }
 
@@ -235,27 +139,4 @@ void text_add_string(struct text *text, const char *bytes, size_t size) {
     }
     text_add(text, bytes + plain, size - plain);
     text_say(text, "\"");
-}
-
-bool is_utf8(const unsigned char *bytes, size_t size) {
-    for (size_t i = 0; i < size;) {
-        unsigned char first = bytes[i++];
-        size_t more = first < 0x80 ? 0 : first < 0xc2 ? 9 : first < 0xe0 ? 1 : first < 0xf0 ? 2 : first < 0xf5 ? 3 : 9;
-        if (more == 9 || more > size - i) {
-            return false;
-        }
-        if (more >= 2) { /* Neither longer than it need be, nor a surrogate, nor above U+10FFFF. */
-            unsigned char second = bytes[i];
-            if ((first == 0xe0 && second < 0xa0) || (first == 0xed && second > 0x9f) || (first == 0xf0 && second < 0x90) ||
-                (first == 0xf4 && second > 0x8f)) {
-                return false;
-            }
-        }
-        for (; more > 0; more--) {
-            if ((bytes[i++] & 0xc0) != 0x80) {
-                return false;
-            }
-        }
-    }
-    return true;
 }

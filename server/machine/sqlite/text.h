@@ -1,27 +1,16 @@
-/* JSON for the SQLite machine: a reader of what the node has checked to be JSON already, and a text that grows. */
+/* Text for the SQLite machine: members and strings of valid JSON, words of SQL, and a text that grows. */
 #ifndef SQLITE_TEXT_H
 #define SQLITE_TEXT_H
+
+#include "server/json/json.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 
-/* The bytes of one JSON value, without white space around it. Borrowed. */
-struct value {
-    const char *data;
-    size_t size;
-};
-
-/* Walks the elements of an array or the members of an object: struct walk walk = {array}; while (walk_next(...)). */
-struct walk {
-    struct value over;
-    size_t at; /* 0: before the bracket. */
-};
-/* `out_name` is a string with its quotes; not touched in an array. */
-bool walk_next(struct walk *walk, struct value *out_name, struct value *out_value);
 /* The member of that name, which has no escapes; of several the last. False: none, or no object. */
-bool value_member(struct value object, const char *name, struct value *out_value);
+bool value_member(struct json_span object, const char *name, struct json_span *out_value);
 /* What a string says, in UTF-8, with a NUL behind it; the caller frees it. NULL: it has half a pair of surrogates. */
-char *value_text(struct value string, size_t *out_size);
+char *value_text(struct json_span string, size_t *out_size);
 
 struct text {
     char *bytes; /* Owned; free() it. */
@@ -38,7 +27,6 @@ void text_format(struct text *text, const char *format, ...) __attribute__((form
 /* As a JSON string; the bytes are UTF-8. */
 void text_add_string(struct text *text, const char *bytes, size_t size);
 
-bool is_utf8(const unsigned char *bytes, size_t size);
 /* Returns true if the first `size` bytes of `word` are in the list, in any case. Spaces separate the list's words. */
 bool has_word(const char *list, const char *word, size_t size);
 /* Returns the SQL after any white space and comments. */
@@ -46,7 +34,6 @@ const char *skip_comments(const char *sql);
 /* Returns true if the SQL begins with the keyword, in any case and after any comments. */
 bool starts_with(const char *sql, const char *keyword);
 /* -1: no hexadecimal digit. */
-int hex_digit(char digit);
 
 /* Never NULL: without memory a machine cannot do what the others do. */
 void *get_memory(size_t size);
