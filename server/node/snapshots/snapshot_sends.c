@@ -1,18 +1,151 @@
 #include "server/node/snapshots/snapshot_sends.h"
 
+#include "server/base/memory.h"
 #include "server/node/node_state.h"
 #include "server/node/requests_in_flight.h"
-#include "server/node/snapshots/snapshot_sends_file.h"
 #include "server/node/snapshots/snapshots.h"
 #include "server/node/state_differs.h"
 
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
+
+static void opened(struct node *node, const struct snapshot_sends_file *file, const char *why);
+static void piece_read(struct node *node, uint64_t serial, struct buffer *piece);
+
+/* -- Files. Each is opened once, which checks every byte, and is shared by all sends. -- */
+
+static struct snapshot_sends_file *use_file(struct snapshot_sends *sends, const struct storage_snapshot *snapshot) {
+    struct snapshot_sends_file *file = sends->files;
+    while (file != NULL && !snapshot_same(&file->snapshot, snapshot)) {
+        file = file->next;
+    }
+    if (file == NULL) {
+        file = memory_alloc(sizeof *file);
+        *file = (struct snapshot_sends_file){.next = sends->files, .snapshot = *snapshot};
+        sends->files = file;
+    }
+    file->uses++;
+    return file;
+}
+
+/* -- Closing -- */
+
+/* Closes the file after its last use: in a job, or at once if `node` is NULL. `file` may be NULL. */
+static void release_file(struct node *node, struct snapshot_sends *sends, struct snapshot_sends_file *file) {
+    if (file == NULL) {
+        return;
+    }
+    assert(file->uses > 0);
+    if (--file->uses > 0) {
+        return;
+    }
+    struct snapshot_sends_file **at = &sends->files;
+    while (*at != file) {
+        at = &(*at)->next;
+    }
+    *at = file->next;
+    if (node == NULL) {
+        snapshot_file_close(file->reader);
+    } else {
+        node_snapshot_close(node, file->reader);
+    }
+    free(file);
+}
+
+/* -- Opening -- */
+
+struct opening {
+    struct node *node;
+    struct snapshot_sends_file *file; /* A use. */
+    struct storage_snapshot snapshot;
+    struct snapshot_file *reader;
+    struct storage_message message;
+};
+
+static void open_reader(void *context) {
+    struct opening *opening = context;
+    (void)snapshot_file_open(opening->node->io.snapshots, &opening->snapshot, &opening->reader, &opening->message);
+}
+
+static void on_file_opened(void *context, bool ran) {
+    struct opening *opening = context;
+    struct node *node = opening->node;
+    struct snapshot_sends_file *file = opening->file;
+    file->opening = false;
+    file->reader = opening->reader;
+    if (ran) {
+        opened(node, file, opening->message.text);
+    }
+    release_file(node, node->snapshot_sends, file);
+    node->work = true;
+    free(opening);
+}
+
+static void open_file(struct node *node, struct snapshot_sends_file *file) {
+    assert(file->reader == NULL);
+    if (file->opening) {
+        return;
+    }
+    file->opening = true;
+    file->uses++;
+    struct opening *opening = memory_zalloc(sizeof *opening);
+    opening->node = node;
+    opening->file = file;
+    opening->snapshot = file->snapshot;
+    const struct disk_job job = {.context = opening, .work = open_reader, .done = on_file_opened};
+    node->io.disk.run(node->io.disk.context, DISK_LANE_LONG, &job);
+}
+
+/* -- Reading -- */
+
+struct reading {
+    struct node *node;
+    struct snapshot_sends_file *file; /* A use. */
+    uint64_t serial;
+    uint64_t offset;
+    size_t size;
+    char *bytes; /* Owned; NULL: they could not be read. */
+};
+
+static void read_piece(void *context) {
+    struct reading *reading = context;
+    reading->bytes = memory_alloc(reading->size);
+    if (!snapshot_file_raw(reading->file->reader, reading->offset, reading->bytes, reading->size)) {
+        free(reading->bytes);
+        reading->bytes = NULL;
+    }
+}
+
+static void on_piece_read(void *context, bool ran) {
+    struct reading *reading = context;
+    struct node *node = reading->node;
+    struct buffer *piece = reading->bytes == NULL ? NULL : buffer_take(reading->bytes, reading->size);
+    if (ran) {
+        piece_read(node, reading->serial, piece);
+    }
+    buffer_release(piece);
+    release_file(node, node->snapshot_sends, reading->file);
+    node->work = true;
+    free(reading);
+}
+
+/* A file's pieces are read one after the other, whoever they are for: the short lane is one thread. */
+static void read_file(struct node *node, struct snapshot_sends_file *file, uint64_t serial, uint64_t offset, size_t size) {
+    assert(file->reader != NULL && size > 0);
+    file->uses++;
+    struct reading *reading = memory_alloc(sizeof *reading);
+    *reading = (struct reading){.node = node, .file = file, .serial = serial, .offset = offset, .size = size};
+    const struct disk_job job = {.context = reading, .work = read_piece, .done = on_piece_read};
+    node->io.disk.run(node->io.disk.context, DISK_LANE_SHORT, &job);
+}
+
+/* -- Sends -- */
 
 void snapshot_sends_clear(struct snapshot_sends *sends) {
     for (size_t i = 0; i < sends->count; i++) {
-        snapshot_sends_file_release(NULL, sends, sends->list[i].file);
+        release_file(NULL, sends, sends->list[i].file);
     }
     assert(sends->files == NULL);
     *sends = (struct snapshot_sends){0};
@@ -39,7 +172,7 @@ static struct snapshot_send *find_serial(struct node *node, uint64_t serial) {
 }
 
 static void let_go(struct node *node, struct snapshot_send *send) {
-    snapshot_sends_file_release(node, node->snapshot_sends, send->file);
+    release_file(node, node->snapshot_sends, send->file);
     send->file = NULL;
 }
 
@@ -108,7 +241,7 @@ static bool choose(struct node *node, struct snapshot_send *send) {
         return false;
     }
     let_go(node, send);
-    send->file = snapshot_sends_file_use(node->snapshot_sends, current);
+    send->file = use_file(node->snapshot_sends, current);
     send->index = current->id.index;
     send->stored = 0;
     send->most = 0;
@@ -157,8 +290,6 @@ static void piece_read(struct node *node, uint64_t serial, struct buffer *piece)
     post(node, send, piece, piece->size);
 }
 
-static void opened(struct node *node, const struct snapshot_sends_file *file, const char *why);
-
 /* The follower has `stored` bytes: what comes after them? */
 static void go_on(struct node *node, struct snapshot_send *send) {
     const struct storage_snapshot *snapshot = &send->file->snapshot;
@@ -168,13 +299,12 @@ static void go_on(struct node *node, struct snapshot_send *send) {
         send->ask_ms = node->now_ms + (was_told ? node->options.heartbeat_ms : 0);
     } else if (send->file->reader == NULL) {
         send->state = SNAPSHOT_SEND_OPENING;
-        snapshot_sends_file_open(node, send->file, opened);
+        open_file(node, send->file);
     } else {
         uint64_t left = snapshot->length - send->stored;
         size_t most = node->options.piece_bytes != 0 ? node->options.piece_bytes : (size_t)MESSAGE_CHUNK_BYTES_MAX;
         send->state = SNAPSHOT_SEND_READING;
-        snapshot_sends_file_read(node, send->file, send->serial, send->stored, left < most ? (size_t)left : most,
-                                 piece_read);
+        read_file(node, send->file, send->serial, send->stored, left < most ? (size_t)left : most);
     }
 }
 
