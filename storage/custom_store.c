@@ -27,10 +27,8 @@ struct custom_store {
     struct directory *directory;
     const struct log_store *table;
     void *log;
-    pthread_mutex_t reading; /* Held during the table's `read`: a write that looks up a term reads, too. */
-    uint64_t number;         /* Of the newest batch. */
-    bool failed;             /* A write has. */
-    struct storage_message failure;
+    pthread_mutex_t reading;         /* Held during the table's `read`: a write that looks up a term reads, too. */
+    uint64_t number;                 /* Of the newest batch. */
     struct log_store_bytes *records; /* Of a batch; kept from batch to batch. */
     size_t record_capacity;
     char *bytes;
@@ -248,20 +246,15 @@ static enum storage_error custom_store_write(struct storage *storage, const stru
                                              struct storage_message *out_message) {
     struct custom_store *store = self(storage);
     struct storage_state after;
-    if (store->failed) {
-        return failure_tell(out_message, STORAGE_FAILED, "an earlier write has failed: %.400s", store->failure.text);
-    }
-    enum storage_error error = store_state_after(storage, write, &after, &store->failure);
+    enum storage_error error = store_state_after(storage, write, &after, out_message);
     if (error == STORAGE_OK) {
-        error = put(store, write, &after, &store->failure);
+        error = put(store, write, &after, out_message);
     }
     if (error == STORAGE_OK) {
         storage->state = after;
         store->number++;
-        return STORAGE_OK;
     }
-    store->failed = true;
-    return failure_tell(out_message, STORAGE_FAILED, "%s", store->failure.text);
+    return error;
 }
 
 /* -- The rest of the table -- */
@@ -303,7 +296,7 @@ static void load_commit_index(struct custom_store *store) {
 
 static void custom_store_close(struct storage *storage) {
     struct custom_store *store = self(storage);
-    if (storage->state.commit_index > 0 && !store->failed) {
+    if (storage->state.commit_index > 0 && !storage->failed) {
         save_commit_index(store);
     }
     if (store->log != NULL) {
@@ -373,7 +366,7 @@ static enum storage_error begin_anew(struct custom_store *store, raft_node_id no
         return failure_tell(out_message, error, "%s", ignored.text);
     }
     store->storage.state = (struct storage_state){.identity = identity_make(node_id)};
-    return custom_store_write(&store->storage, &(struct storage_write){.entry_count = 0}, out_message);
+    return store_write(&store->storage, &(struct storage_write){.entry_count = 0}, out_message);
 }
 
 static enum storage_error load(struct custom_store *store, raft_node_id node_id, struct storage_message *out_message) {

@@ -170,7 +170,7 @@ static void on_snapshot_file(void *out_found, int directory, const char *name) {
 static bool is_unused_folder(int directory, const char *name, void (*find)(void *, int, const char *)) {
     int descriptor = openat(directory, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     bool found = false;
-    bool is_read = descriptor >= 0 && file_each_name(descriptor, find, &found);
+    bool is_read = descriptor >= 0 && file_each_name(descriptor, ".", find, &found);
     file_close(descriptor);
     return is_read && !found;
 }
@@ -211,7 +211,7 @@ static void note_name(void *context, int directory, const char *name) {
 
 bool directory_look(const struct directory *directory, enum directory_contents *out_contents, char out_name[256]) {
     struct names names = {.identity = false};
-    if (!file_each_name(directory->descriptor, note_name, &names)) {
+    if (!file_each_name(directory->descriptor, ".", note_name, &names)) {
         return false;
     }
     const bool is_parent = names.nested[0] != '\0' && !has_entry(directory->descriptor, ".", DIRECTORY_ETCD);
@@ -234,15 +234,9 @@ static void add_size(void *context, int directory, const char *name) {
 
 uint64_t directory_size_bytes(const struct directory *directory) {
     uint64_t size_bytes = 0;
-    file_each_name(directory->descriptor, add_size, &size_bytes);
-    static const char *const inside[] = {DIRECTORY_DATABASE, DIRECTORY_SNAPSHOTS};
-    for (size_t i = 0; i < sizeof inside / sizeof *inside; i++) {
-        int descriptor = openat(directory->descriptor, inside[i], O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        if (descriptor >= 0) {
-            file_each_name(descriptor, add_size, &size_bytes);
-            close(descriptor);
-        }
-    }
+    file_each_name(directory->descriptor, ".", add_size, &size_bytes);
+    file_each_name(directory->descriptor, DIRECTORY_DATABASE, add_size, &size_bytes);
+    file_each_name(directory->descriptor, DIRECTORY_SNAPSHOTS, add_size, &size_bytes);
     return size_bytes;
 }
 

@@ -76,8 +76,9 @@ bool file_sync_parent(const char *path) {
     return file_sync(AT_FDCWD, dirname(copy), O_RDONLY | O_DIRECTORY);
 }
 
-bool file_each_name(int directory, void (*each)(void *context, int directory, const char *name), void *context) {
-    int descriptor = openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+bool file_each_name(int directory, const char *folder, void (*each)(void *context, int directory, const char *name),
+                    void *context) {
+    int descriptor = openat(directory, folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *stream = descriptor < 0 ? NULL : fdopendir(descriptor);
     if (stream == NULL) {
         file_close(descriptor);

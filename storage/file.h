@@ -27,8 +27,9 @@ bool file_sync_parent(const char *path);
 /* Returns true if `directory` has the entry `name`. A failed lookup sets errno. */
 bool file_exists(const char *directory, const char *name);
 
-/* Calls `each` with every name in an open directory. */
-bool file_each_name(int directory, void (*each)(void *context, int directory, const char *name), void *context);
+/* Calls `each` with every name in `folder`, which is relative to `directory`. */
+bool file_each_name(int directory, const char *folder, void (*each)(void *context, int directory, const char *name),
+                    void *context);
 
 /* Leaves errno as it is. -1 is a no-op. */
 void file_close(int descriptor);

@@ -188,11 +188,8 @@ static void add_size(void *context, int directory, const char *name) {
 /* What LevelDB may write anew before it removes the old: its files, up to `most` (which saves looking at all of a large
  * log). */
 static uint64_t bytes_of_database(int directory, uint64_t most) {
-    int descriptor = openat(directory, DIRECTORY_DATABASE, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     struct sum sum = {.most = most};
-    bool is_whole = descriptor >= 0 && file_each_name(descriptor, add_size, &sum);
-    file_close(descriptor);
-    return is_whole ? MIN(sum.bytes, most) : most;
+    return file_each_name(directory, DIRECTORY_DATABASE, add_size, &sum) ? MIN(sum.bytes, most) : most;
 }
 
 bool space_take_for_file(int directory, space_measure measure, uint64_t bytes) {

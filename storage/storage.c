@@ -33,7 +33,7 @@ enum storage_error storage_visit(struct storage *storage, raft_index first,
 
 enum storage_error storage_write(struct storage *storage, const struct storage_write *write,
                                  struct storage_message *out_message) {
-    return tell_where(storage, storage->operations->write(storage, write, out_message), out_message);
+    return tell_where(storage, store_write(storage, write, out_message), out_message);
 }
 
 enum storage_error storage_read(struct storage *storage, raft_index first, raft_index last, size_t max_bytes,

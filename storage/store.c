@@ -3,6 +3,7 @@
 #include "server/base/buffer.h"
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
+#include "storage/failure.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -100,6 +101,15 @@ enum storage_error store_state_after(struct storage *storage, const struct stora
     after.sequential = state->sequential || write->sequential;
     *out_after = after;
     return STORAGE_OK;
+}
+
+enum storage_error store_write(struct storage *storage, const struct storage_write *write,
+                               struct storage_message *out_message) {
+    if (storage->failed) {
+        return failure_tell(out_message, STORAGE_FAILED, "an earlier write has failed: %.400s", storage->failure.text);
+    }
+    storage->failed = storage->operations->write(storage, write, &storage->failure) != STORAGE_OK;
+    return storage->failed ? failure_tell(out_message, STORAGE_FAILED, "%s", storage->failure.text) : STORAGE_OK;
 }
 
 bool store_reading_add(struct store_reading *reading, const struct raft_entry *entry) {

@@ -58,7 +58,13 @@ struct storage {
     const struct store_operations *operations;
     const char *directory;      /* Borrowed; NULL: the store has no files. */
     struct storage_state state; /* Touched by the writing thread only. */
+    bool failed;                /* A write has failed, so all later ones fail. Only for the writing thread. */
+    struct storage_message failure;
 };
+
+/* Like storage_write, but does not add the directory to the message. */
+enum storage_error store_write(struct storage *storage, const struct storage_write *write,
+                               struct storage_message *out_message);
 
 /* The state after `write`; asserts the rules of storage_write. Fails only when a term cannot be looked up. */
 enum storage_error store_state_after(struct storage *storage, const struct storage_write *write,

@@ -45,16 +45,6 @@ static enum storage_error write_first_batch(const struct directory *directory, c
     return error;
 }
 
-static enum storage_error write_floor(const struct directory *directory, const struct floor *floor,
-                                      struct storage_message *out_message) {
-    int descriptor = floor_create(directory->descriptor, floor);
-    if (descriptor < 0) {
-        return failed(directory, "the file floor", out_message);
-    }
-    close(descriptor);
-    return STORAGE_OK;
-}
-
 /* Step 5, also for a store whose creation was interrupted just before it. */
 static enum storage_error creation_finish(const struct directory *directory, struct storage_message *out_message) {
     if (unlinkat(directory->descriptor, DIRECTORY_CREATING, 0) != 0) {
@@ -85,7 +75,9 @@ static enum storage_error creation_make(const struct directory *directory, raft_
         error = failed(directory, DIRECTORY_DATABASE, out_message);
     }
     if (error == STORAGE_OK) {
-        error = write_floor(directory, &floor, out_message);
+        int descriptor = floor_create(directory->descriptor, &floor);
+        error = descriptor >= 0 ? STORAGE_OK : failed(directory, "the file floor", out_message);
+        file_close(descriptor);
     }
     if (error == STORAGE_OK) {
         error = identity_write(directory->descriptor, &state.identity, out_message);

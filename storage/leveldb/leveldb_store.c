@@ -62,8 +62,6 @@ struct leveldb_store {
     uint64_t number;                 /* Of the newest write. */
     struct log_window recent;        /* Covers more entries than LevelDB's write buffer holds. */
     _Atomic raft_index base_on_disk; /* storage.state.base's, for storage_compact beside a write. */
-    bool failed;                     /* A write has failed: what LevelDB holds is unknown, so nothing more is written. */
-    struct storage_message failure;  /* Of that write. */
 };
 
 static struct leveldb_store *self(struct storage *storage) {
@@ -83,7 +81,7 @@ static void leveldb_store_close(struct storage *storage) {
 }
 
 __attribute__((format(printf, 2, 3))) static void log_line(const struct leveldb_store *store, const char *format, ...) {
-    char line[sizeof store->failure.text + 100];
+    char line[sizeof store->storage.failure.text + 100];
     va_list arguments;
     va_start(arguments, format);
     vsnprintf(line, sizeof line, format, arguments);
@@ -386,20 +384,13 @@ static enum storage_error write_all(struct leveldb_store *store, const struct st
 static enum storage_error leveldb_store_write(struct storage *storage, const struct storage_write *write,
                                               struct storage_message *out_message) {
     struct leveldb_store *store = self(storage);
-    if (store->failed) {
-        return failure_tell(out_message, STORAGE_FAILED, "an earlier write has failed: %.400s", store->failure.text);
-    }
     /* Not in storage_open, whose lines `raftd inspect` reports as repairs. */
     if (store->writes++ == 0 && !database_is_tested()) {
         log_line(store, "LevelDB %d.%d is untested: space is freed through its public API alone, which slows writes",
                  leveldb_major_version(), leveldb_minor_version());
     }
     space_make_way(&store->space);
-    if (write_all(store, write, &store->failure) == STORAGE_OK) {
-        return STORAGE_OK;
-    }
-    store->failed = true;
-    return failure_tell(out_message, STORAGE_FAILED, "%s", store->failure.text);
+    return write_all(store, write, out_message);
 }
 
 /* Once a second. What was written meanwhile stays lost, whatever LevelDB makes afterwards. */
@@ -418,9 +409,9 @@ static void look_for_files(struct leveldb_store *store) {
 static void resume_compaction(struct leveldb_store *store) {
     struct storage_message message;
     size_t tried = 0;
-    if (!store->failed && database_has_failed(store->database, &message) && lacks_room(STORAGE_FAILED, &message) &&
+    if (!store->storage.failed && database_has_failed(store->database, &message) && lacks_room(STORAGE_FAILED, &message) &&
         space_has_slack(store->directory->descriptor, space_measure_directory)) {
-        store->failed = open_anew(store, &tried, &store->failure) != STORAGE_OK;
+        store->storage.failed = open_anew(store, &tried, &store->storage.failure) != STORAGE_OK;
     }
 }
 
@@ -516,7 +507,7 @@ static enum storage_error drop_covered_log(struct leveldb_store *store, struct s
              state->last.index, state->snapshot.id.index);
     const struct storage_write write = {
         .replaced_by = state->snapshot.id, .snapshot_changed = true, .snapshot = state->snapshot};
-    return leveldb_store_write(&store->storage, &write, out_message);
+    return store_write(&store->storage, &write, out_message);
 }
 
 enum storage_error storage_open(const char *path, raft_node_id node_id, void (*log)(void *context, const char *line),
@@ -554,7 +545,9 @@ enum storage_error storage_open(const char *path, raft_node_id node_id, void (*l
         }
     }
     if (error == STORAGE_OK) {
-        recovery_log_repairs(&repairs, log, log_context);
+        for (size_t i = 0; i < repairs.count; i++) {
+            log_line(store, "%s", repairs.lines[i].text);
+        }
         error = drop_covered_log(store, out_message);
     }
     if (error != STORAGE_OK) {

@@ -128,7 +128,7 @@ static void visit_file(void *context, int directory, const char *name) {
 
 static bool files_for_each(struct snapshot_medium *medium, void (*each)(void *context, const char *name, uint64_t size),
                            void *context) {
-    return file_each_name(descriptor_of(medium), visit_file, &(struct visit){each, context});
+    return file_each_name(descriptor_of(medium), ".", visit_file, &(struct visit){each, context});
 }
 
 /* Begins to write the newest step and waits for the one before. */

@@ -52,7 +52,7 @@ enum storage_error database_files_read(const struct database_files *files, const
 
 enum storage_error database_files_for_each(const struct database_files *files,
                                            void (*each)(void *context, int directory, const char *name), void *context) {
-    return file_each_name(files->descriptor, each, context) ? STORAGE_OK : database_files_failed(files, "read", "");
+    return file_each_name(files->descriptor, ".", each, context) ? STORAGE_OK : database_files_failed(files, "read", "");
 }
 
 enum storage_error database_files_is_there(const struct database_files *files, const char *name, bool *out_is_there) {
@@ -93,14 +93,14 @@ static void note_log(void *context, int directory, const char *name) {
 
 uint64_t database_files_newest_log(int database) {
     uint64_t newest = 0;
-    return file_each_name(database, note_log, &newest) ? newest : 0;
+    return file_each_name(database, ".", note_log, &newest) ? newest : 0;
 }
 
 bool database_files_have_lost_log(int database) {
     uint64_t newest = 0;
     /* Twice: LevelDB may have gone on to another one during the first listing. */
     for (int time = 0; time < 2 && newest == 0; time++) {
-        if (!file_each_name(database, note_log, &newest)) {
+        if (!file_each_name(database, ".", note_log, &newest)) {
             return false;
         }
     }

@@ -318,9 +318,5 @@ static void delete_if_dropped(void *context, int directory, const char *name) {
 }
 
 void table_drop_delete_files(const struct directory *directory) {
-    int descriptor = directory_open_database(directory);
-    if (descriptor >= 0) {
-        (void)file_each_name(descriptor, delete_if_dropped, NULL);
-        close(descriptor);
-    }
+    (void)file_each_name(directory->descriptor, DIRECTORY_DATABASE, delete_if_dropped, NULL);
 }

@@ -142,10 +142,3 @@ void recovery_note_repair(void *context, const char *line) {
     assert(repairs->count < RECOVERY_REPAIRS_MAX);
     snprintf(repairs->lines[repairs->count++].text, sizeof repairs->lines->text, "%s", line);
 }
-
-void recovery_log_repairs(const struct recovery_repairs *repairs, void (*log)(void *context, const char *line),
-                          void *log_context) {
-    for (size_t i = 0; i < repairs->count && log != NULL; i++) {
-        log(log_context, repairs->lines[i].text);
-    }
-}

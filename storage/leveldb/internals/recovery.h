@@ -20,8 +20,5 @@ struct recovery_repairs {
 
 /* A `log` for recovery_prepare, whose context is a struct recovery_repairs. */
 void recovery_note_repair(void *context, const char *line);
-/* Passes the lines to `log`, unless that is NULL. */
-void recovery_log_repairs(const struct recovery_repairs *repairs, void (*log)(void *context, const char *line),
-                          void *log_context);
 
 #endif
