@@ -164,7 +164,7 @@ static void release(void *state, void *frozen) {
 
 /* Answers what is wrong with the snapshot; NULL: nothing, and the state holds its value. */
 static const char *read_snapshot(struct snapshot_reader *reader, struct state *state) {
-    const char *fault = snapshot_read_head(reader, format_name, FORMAT_VERSION);
+    const char *fault = snapshot_read_version(reader, format_name, FORMAT_VERSION, &(uint32_t){0});
     if (fault != NULL) {
         return fault;
     }

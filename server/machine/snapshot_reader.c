@@ -97,10 +97,6 @@ bool snapshot_read_span(struct snapshot_reader *reader, uint64_t size, struct js
     return true;
 }
 
-static const char *fault_of_version(bool known) {
-    return known ? NULL : "the snapshot's format version is not supported by this raftd";
-}
-
 const char *snapshot_read_version(struct snapshot_reader *reader, const char *name, uint32_t newest,
                                   uint32_t *out_version) {
     char found[SNAPSHOT_STREAM_NAME_SIZE];
@@ -112,11 +108,5 @@ const char *snapshot_read_version(struct snapshot_reader *reader, const char *na
         return "the snapshot's header is truncated";
     }
     *out_version = (uint32_t)version;
-    return fault_of_version(version >= 1 && version <= newest);
-}
-
-const char *snapshot_read_head(struct snapshot_reader *reader, const char *name, uint32_t version) {
-    uint32_t found;
-    const char *fault = snapshot_read_version(reader, name, version, &found);
-    return fault != NULL ? fault : fault_of_version(found == version);
+    return version >= 1 && version <= newest ? NULL : "the snapshot's format version is not supported by this raftd";
 }

@@ -36,9 +36,8 @@ struct snapshot_reader;
 struct snapshot_reader *snapshot_reader_create(struct machine_input input);
 void snapshot_reader_destroy(struct snapshot_reader *reader);
 
-/* What is wrong with the head, as a sentence; NULL: it is this name and version. */
-const char *snapshot_read_head(struct snapshot_reader *reader, const char *name, uint32_t version);
-/* The same for any version from 1 to `newest`. */
+/* Reads the head, which must have `name` and a version from 1 to `newest`. Returns NULL, or a static text with the error.
+ */
 const char *snapshot_read_version(struct snapshot_reader *reader, const char *name, uint32_t newest, uint32_t *out_version);
 /* Each false when the snapshot ends too early. */
 bool snapshot_read_number(struct snapshot_reader *reader, unsigned width, uint64_t *out_number);

@@ -133,12 +133,8 @@ const struct machine *machine_library_open(const char *path, struct machine_libr
         fail(out_message, "%s: this process already runs another state machine, and can run only one", path);
         return NULL;
     }
-    const struct machine *machine = load(path, out_message);
-    if (machine == NULL) {
-        return NULL;
-    }
-    loaded_path = memory_text(path, strlen(path));
-    loaded = machine;
+    loaded = load(path, out_message);
+    loaded_path = loaded != NULL ? memory_text(path, strlen(path)) : NULL;
     return loaded;
 }
 

@@ -3,6 +3,7 @@
  * that follows no rules. Random numbers derive from the stamp. */
 #include "connection.h"
 
+#include "server/base/memory.h"
 #include "server/base/text.h"
 #include "text.h"
 
@@ -255,7 +256,7 @@ bool functions_install(struct connection *connection) {
             (lacks_newer && has_word("jsonb_patch unhex", name, strlen(name)))) {
             continue;
         }
-        struct wrapped *wrapped = get_memory(sizeof *wrapped);
+        struct wrapped *wrapped = memory_zalloc(sizeof *wrapped);
         *wrapped = (struct wrapped){connection, &functions[i], NULL, 0};
         code = sqlite3_create_function_v2(connection->db, name, -1, SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS,
                                           wrapped, functions[i].call, NULL, NULL, destroy);

@@ -62,7 +62,7 @@ static struct piece *own(struct image *image, size_t number) {
     struct pieces *pieces = &image->pieces;
     if (number >= image->capacity) {
         size_t capacity = 2 * number + 64;
-        struct piece **array = get_memory(capacity * sizeof(struct piece *));
+        struct piece **array = memory_zalloc(capacity * sizeof(struct piece *));
         memory_put(array, pieces->array, pieces->count * sizeof(struct piece *));
         free(pieces->array);
         pieces->array = array;
@@ -71,7 +71,7 @@ static struct piece *own(struct image *image, size_t number) {
     pieces->count = MAX(pieces->count, number + 1);
     struct piece **place = &pieces->array[number];
     if (*place == NULL || (*place)->references > 1) {
-        struct piece *copy = get_memory(sizeof *copy);
+        struct piece *copy = memory_zalloc(sizeof *copy);
         if (*place != NULL) {
             memcpy(copy->bytes, (*place)->bytes, PIECE_BYTES);
             drop(*place);
@@ -224,7 +224,7 @@ static int vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int 
     (void)name;
     struct image_file *opened = (struct image_file *)(void *)file;
     opened->scratch = (flags & SQLITE_OPEN_MAIN_DB) == 0;
-    opened->image = opened->scratch ? get_memory(sizeof(struct image)) : vfs->pAppData;
+    opened->image = opened->scratch ? memory_zalloc(sizeof(struct image)) : vfs->pAppData;
     if (opened->scratch) {
         opened->image->limit = ((struct image *)vfs->pAppData)->julian_ms == 0 ? IMAGE_SCRATCH_BYTES_MAX : SIZE_MAX;
     }
@@ -273,7 +273,7 @@ void image_set_time(struct image *image, const struct machine_stamp *stamp) {
 }
 
 struct image *image_create(void) {
-    struct image *image = get_memory(sizeof *image);
+    struct image *image = memory_zalloc(sizeof *image);
     image->limit = SIZE_MAX;
     snprintf(image->name, sizeof image->name, "raftd-%p", (void *)image);
     image->vfs = (sqlite3_vfs){
@@ -349,9 +349,9 @@ uint64_t image_used_bytes(const struct image *image) {
 }
 
 struct image_frozen *image_freeze(const struct image *image) {
-    struct image_frozen *frozen = get_memory(sizeof *frozen);
+    struct image_frozen *frozen = memory_zalloc(sizeof *frozen);
     const struct pieces *from = &image->pieces;
-    frozen->pieces = (struct pieces){get_memory(from->count * sizeof(struct piece *)), from->count, from->size};
+    frozen->pieces = (struct pieces){memory_zalloc(from->count * sizeof(struct piece *)), from->count, from->size};
     for (size_t i = 0; i < from->count; i++) {
         frozen->pieces.array[i] = from->array[i];
         if (from->array[i] != NULL) {
@@ -361,9 +361,9 @@ struct image_frozen *image_freeze(const struct image *image) {
     return frozen;
 }
 
-bool image_frozen_write(const struct image_frozen *frozen, struct machine_output output) {
+bool image_frozen_write(const void *frozen, struct machine_output output) {
     static const unsigned char zeros[PIECE_BYTES];
-    const struct pieces *pieces = &frozen->pieces;
+    const struct pieces *pieces = &((const struct image_frozen *)frozen)->pieces;
     for (size_t at = 0; at < pieces->size; at += PIECE_BYTES) {
         const struct piece *piece = piece_at(pieces, at);
         size_t part = pieces->size - at < PIECE_BYTES ? pieces->size - at : PIECE_BYTES;

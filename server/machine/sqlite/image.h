@@ -37,7 +37,7 @@ int64_t image_allocated_bytes(const struct image *image);
 struct image_frozen;
 struct image_frozen *image_freeze(const struct image *image);
 /* The whole file, as SQLite would have it on a disk. False: output refused. */
-bool image_frozen_write(const struct image_frozen *frozen, struct machine_output output);
+bool image_frozen_write(const void *frozen, struct machine_output output);
 /* Exchanges the contents. No connection that has read the present contents may be used afterwards. */
 void image_swap(struct image *image, struct image_frozen *frozen);
 void image_release(struct image_frozen *frozen);

@@ -2,6 +2,8 @@
  * but the stamp's, no file, nothing that depends on the connection's past. Anything not listed below is rejected. */
 #include "connection.h"
 
+#include "server/base/memory.h"
+
 #include <ctype.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -319,7 +321,7 @@ static bool refuse_functions(struct connection *connection) {
         if (connection->role == ROLE_TRIAL && is_listed(counting_functions, name)) {
             code = sqlite3_create_function(connection->db, name, count, flags, connection, call_on_single, NULL, NULL);
         } else if (!may_call(connection->role, name)) {
-            struct rejection *rejection = get_memory(sizeof *rejection);
+            struct rejection *rejection = memory_zalloc(sizeof *rejection);
             rejection->connection = connection;
             (void)snprintf(rejection->name, sizeof rejection->name, "%s", name);
             code =

@@ -13,6 +13,7 @@
 #include "image.h"
 #include "restored.h"
 #include "script.h"
+#include "server/base/memory.h"
 #include "server/base/now.h"
 #include "statement.h"
 #include "text.h"
@@ -57,8 +58,8 @@ static void close_database(struct state *state) {
 }
 
 static void *create(void) {
-    struct state *state = get_memory(sizeof *state);
-    state->reader = get_memory(sizeof *state->reader);
+    struct state *state = memory_zalloc(sizeof *state);
+    state->reader = memory_zalloc(sizeof *state->reader);
     state->image = image_create();
     /* open_writer relies on the test of ROLE_UNSTAMPED. */
     if (!connection_open(&state->writer, state->image, ROLE_UNSTAMPED, false) || !open_both(state)) {
@@ -557,10 +558,6 @@ static void *freeze(void *opaque) {
     return image_freeze(state->image);
 }
 
-static bool write(const void *frozen, struct machine_output snapshot) {
-    return image_frozen_write(frozen, snapshot);
-}
-
 static void release(void *state, void *frozen) {
     (void)state;
     image_release(frozen);
@@ -605,7 +602,7 @@ const struct machine *raftd_machine(void) {
         .apply = apply,
         .query = query,
         .freeze = freeze,
-        .write = write,
+        .write = image_frozen_write,
         .release = release,
         .restore = restore,
         .level = find_level,

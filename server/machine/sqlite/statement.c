@@ -1,5 +1,6 @@
 #include "statement.h"
 
+#include "server/base/memory.h"
 #include "server/base/text.h"
 #include "server/json/utf8.h"
 
@@ -39,7 +40,7 @@ static bool bind_blob(sqlite3_stmt *statement, int place, struct json_span argum
         return text_fail(why, "an argument is null, true, false, a number, a string, or {\"blob\":\"hexadecimal digits\"}");
     }
     size_t size = (hex.size - 2) / 2;
-    unsigned char *bytes = get_memory(size);
+    unsigned char *bytes = memory_zalloc(size);
     for (size_t i = 0; i < size; i++) {
         int high = text_hex_digit(hex.data[1 + 2 * i]), low = text_hex_digit(hex.data[2 + 2 * i]);
         if (high < 0 || low < 0) {

@@ -1,5 +1,6 @@
 #include "text.h"
 
+#include "server/base/memory.h"
 #include "server/json/span.h"
 #include "server/json/utf8.h"
 
@@ -16,14 +17,6 @@ void stop_process(const char *why) {
 
 void stop_without_memory(void) {
     stop_process("out of memory");
-}
-
-void *get_memory(size_t size) {
-    void *memory = calloc(1, size > 0 ? size : 1);
-    if (memory == NULL) {
-        stop_without_memory();
-    }
-    return memory;
 }
 
 /* -- Reading -- */
@@ -45,7 +38,7 @@ bool value_member(struct json_span object, const char *name, struct json_span *o
 }
 
 char *value_text(struct json_span string, size_t *out_size) {
-    char *text = get_memory(string.size);
+    char *text = memory_zalloc(string.size);
     *out_size = json_string_decode(string, text);
     text[*out_size] = '\0';
     if (!json_is_utf8((struct json_span){text, *out_size})) {
@@ -87,10 +80,7 @@ bool starts_with(const char *sql, const char *keyword) {
 void text_add(struct text *text, const void *bytes, size_t size) {
     if (size > text->capacity - text->size) {
         text->capacity = 2 * text->capacity + size + 256;
-        text->bytes = realloc(text->bytes, text->capacity);
-        if (text->bytes == NULL) {
-            stop_without_memory();
-        }
+        text->bytes = memory_realloc(text->bytes, text->capacity);
     }
     if (size > 0) {
         memcpy(text->bytes + text->size, bytes, size);

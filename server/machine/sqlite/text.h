@@ -35,8 +35,6 @@ const char *skip_comments(const char *sql);
 bool starts_with(const char *sql, const char *keyword);
 /* -1: no hexadecimal digit. */
 
-/* Never NULL: without memory a machine cannot do what the others do. */
-void *get_memory(size_t size);
 _Noreturn void stop_process(const char *why);
 _Noreturn void stop_without_memory(void);
 

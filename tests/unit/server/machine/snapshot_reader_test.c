@@ -90,7 +90,7 @@ static const struct {
 START_TEST(a_head_must_be_the_one_asked_for) {
     struct source source = {.data = heads[_i].bytes, .size = heads[_i].size, .step = 5};
     struct snapshot_reader *reader = snapshot_reader_create(source_input(&source));
-    const char *sentence = snapshot_read_head(reader, "abcdefgh", 7);
+    const char *sentence = snapshot_read_version(reader, "abcdefgh", 7, &(uint32_t){0});
     if (heads[_i].sentence == NULL) {
         ck_assert_ptr_null(sentence);
     } else {
