@@ -58,7 +58,7 @@ struct storage {
     const struct store_operations *operations;
     const char *directory;      /* Borrowed; NULL: the store has no files. */
     struct storage_state state; /* Touched by the writing thread only. */
-    bool failed;                /* A write has failed, so all later ones fail. Only for the writing thread. */
+    bool failed;                /* A write has failed: the contents are unknown, so nothing more is written. */
     struct storage_message failure;
 };
 

@@ -1,4 +1,4 @@
-# State machines as shared libraries: the examples, and those that tests load. Their include path has the installed header, not the tree.
+# State machines as shared libraries: the examples, and those that tests load. They include the installed header.
 $(BUILD)/include/raftd/machine.h: server/machine/machine.h
 	@mkdir -p $(@D)
 	@cp $< $@

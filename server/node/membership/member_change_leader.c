@@ -181,7 +181,7 @@ static struct majority_check_result poll_majority(struct node *node, struct majo
     return result;
 }
 
-/* Sets the conflict that names the silent voters. */
+/* Ends the change with a conflict that names the silent voters. */
 static void fail_silent(struct node *node, const raft_node_id *silent, size_t count) {
     char list[PROBLEM_DETAIL_SIZE] = "";
     for (size_t i = 0; i < count; i++) {

@@ -194,7 +194,7 @@ static enum storage_error remove_all_but(const struct database_files *files, con
     return !removed || fsync(files->descriptor) == 0 ? STORAGE_OK : database_files_failed(files, "sync", "");
 }
 
-/* Takes the newest complete one of those that are newer; *candidate as it was when there is none. */
+/* Takes the newest complete one of those that are newer; if there is none, *candidate is not complete. */
 static enum storage_error take_newer(const struct database_files *files, const struct newer *newer,
                                      struct candidate *candidate) {
     enum storage_error error = STORAGE_OK;
