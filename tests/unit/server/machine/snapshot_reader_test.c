@@ -81,7 +81,9 @@ static const struct {
 } heads[] = {
     {BYTES("abcdefgh\0\0\0\7"), NULL},
     {BYTES("abcdefgh\0\0\0\7more"), NULL},
-    {BYTES("abcdefgh\0\0\0\6"), "the snapshot's format version is not supported by this raftd"},
+    {BYTES("abcdefgh\0\0\0\6"), NULL},
+    {BYTES("abcdefgh\0\0\0\0"), "the snapshot's format version is not supported by this raftd"},
+    {BYTES("abcdefgh\0\0\0\10"), "the snapshot's format version is not supported by this raftd"},
     {BYTES("abcdefgi\0\0\0\7"), "this is not a snapshot of this state machine"},
     {BYTES("abcdefg"), "this is not a snapshot of this state machine"},
     {BYTES("abcdefgh\0\0\0"), "the snapshot's header is truncated"},

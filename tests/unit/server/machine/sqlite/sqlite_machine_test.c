@@ -80,6 +80,7 @@ START_TEST(what_is_no_command_is_refused_at_the_door) {
         {"{\"sql\":1}", "a statement is"},
         {"{\"sql\":\"SELECT 1\\u0000\"}", "sql is a text"},
         {"{\"sql\":\"\\ud800\"}", "sql is a text"},
+        {"{\"\\u0073ql\":\"SELECT 1\"}", "a statement"},
         {"{\"sql\":\"SELECT ?\",\"args\":1}", "args is an array"},
         {"{\"sql\":\"SELECT ?\",\"args\":[9223372036854775808]}", "64 bits"},
         {"{\"sql\":\"SELECT ?\",\"args\":[\"\\udc00\"]}", "half a pair"},
