@@ -96,7 +96,8 @@ enum stream { STREAM_CONFIGURATION = FAULT_COUNT, STREAM_TIME, STREAM_NETWORK, S
 enum machines {
     MACHINES_CORE, /* `hashmap`, `register`, or the tests' state machine with leases; the seed chooses. */
     MACHINES_ETCD,
-    MACHINES_ALL /* MACHINES_ETCD for odd seeds, MACHINES_CORE for even ones. */
+    MACHINES_USERS, /* etcd with users and roles. */
+    MACHINES_ALL    /* MACHINES_CORE for even seeds. MACHINES_USERS for a quarter of the odd ones, else MACHINES_ETCD. */
 };
 
 struct simulation_options {
@@ -109,8 +110,12 @@ struct simulation_options {
     bool without[FAULT_COUNT];
 };
 
+static inline bool simulation_has_users(const struct simulation_options *options) {
+    return options->machines == MACHINES_USERS || (options->machines == MACHINES_ALL && options->seed % 8 == 5);
+}
+
 static inline bool simulation_runs_etcd(const struct simulation_options *options) {
-    return options->machines == MACHINES_ETCD || (options->machines == MACHINES_ALL && options->seed % 2 == 1);
+    return options->machines == MACHINES_ALL ? options->seed % 2 == 1 : options->machines != MACHINES_CORE;
 }
 
 /* What of a disk stands still; the harness's fields `hold_...`. */

@@ -2,6 +2,7 @@
  *
  *     transport.c       gRPC calls in memory, in place of api/grpc
  *     model.c           etcd as a sequential program
+ *     user_model.c      its users and roles
  *     ledger.c          feeds the committed log to the model, and accounts for each entry
  *     responses.c       checks the response to one request against the model
  *     *_clients.c       the clients, and the checks of their streams and locks

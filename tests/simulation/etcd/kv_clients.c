@@ -309,7 +309,9 @@ void kv_clients_destroy(struct world *world) {
 bool kv_clients_step(struct world *world) {
     struct kv_clients *all = world->kv_clients;
     bool idle = true;
-    path_client_step(world);
+    if (!world->has_users) {
+        path_client_step(world);
+    }
     for (size_t i = 0; i < world->simulation->plan.actors; i++) {
         step_client(world, &all->clients[i]);
         idle = idle && all->clients[i].call.rpc == NULL;

@@ -60,6 +60,23 @@ static int64_t generate_lease_id(struct ledger *ledger, const struct raft_entry 
     return (int64_t)number;
 }
 
+/* Fills in the record's request and caller. Returns true if the model permits the command. */
+static bool admit_command(struct world *world, const struct etcd_request *request, struct record *record) {
+    const struct etcd_caller caller = request->caller != NULL ? *request->caller : (struct etcd_caller){0};
+    const enum method method = method_of(request->call);
+    if (method != METHOD_COUNT) {
+        struct protobuf_writer writer = {0};
+        size_t size;
+        protobuf_write(etcd_request_schema(request->call), &request->range, &writer);
+        char *bytes = protobuf_take(&writer, &size);
+        record->request = model_keep(&world->model, (struct bytes){bytes, size});
+        free(bytes);
+    }
+    record->caller = (struct model_caller){user_model_find(caller.user.data, caller.user.size), caller.revision};
+    return caller.node ||
+           user_model_permits(&record->users, model_latest(&world->model)->keys, record->caller, method, record->request);
+}
+
 /* Converts a command to protobuf, and applies it. raftd's codec does the conversion, but cannot hide an error: the result
  * must equal the bytes that a client sent. */
 static void apply_command(struct world *world, const struct raft_entry *entry, struct record *record) {
@@ -73,6 +90,11 @@ static void apply_command(struct world *world, const struct raft_entry *entry, s
     struct etcd_why why;
     ck_assert_msg(etcd_request_read(entry->data, entry->size, &request, &arena, &why),
                   "entry %" PRIu64 " is not a valid request: %s", entry->id.index, why.text);
+    if (!admit_command(world, &request, record)) {
+        TELL(world->simulation, "model: index %" PRIu64 " is denied", entry->id.index);
+        etcd_arena_free(&arena);
+        return;
+    }
     bool generates = request.call == ETCD_CALL_ADOPT || (request.call == ETCD_CALL_GRANT && request.lease.id == 0);
     int64_t id = generates ? generate_lease_id(&world->ledger, entry) : 0;
     if (request.call == ETCD_CALL_GRANT || request.call == ETCD_CALL_PUT_EXPIRING) {
@@ -84,13 +106,9 @@ static void apply_command(struct world *world, const struct raft_entry *entry, s
         record->method = METHOD_COUNT;
         ck_assert_uint_ge(record->level, MACHINE_LEVEL_EVENTS);
         record->path_number = path_client_apply(world, &request);
+    } else if (request.call >= ETCD_CALL_AUTH_ENABLE) {
+        user_model_apply(&record->users, &request);
     } else if (record->method != METHOD_COUNT) {
-        struct protobuf_writer writer = {0};
-        size_t size;
-        protobuf_write(etcd_request_schema(request.call), &request.range, &writer);
-        char *bytes = protobuf_take(&writer, &size);
-        record->request = model_keep(&world->model, (struct bytes){bytes, size});
-        free(bytes);
         record->result = model_apply(&world->model, record->method, record->request, id);
     }
     etcd_arena_free(&arena);
@@ -119,7 +137,7 @@ void ledger_advance(struct world *world) {
         const struct raft_entry *entry = &truth_find(truth, index, truth->at[index].committed)->entry;
         ledger->records = memory_grow(ledger->records, &ledger->record_capacity, index + 1, sizeof *ledger->records);
         struct record *record = &ledger->records[index];
-        *record = (struct record){.method = METHOD_COUNT, .level = ledger->records[index - 1].level};
+        *record = (struct record){.method = METHOD_COUNT, .level = record[-1].level, .users = record[-1].users};
         model_begin_entry(&world->model, entry->time_ms);
         if (entry->type == RAFT_COMMAND) {
             apply_command(world, entry, record);
@@ -132,6 +150,12 @@ void ledger_advance(struct world *world) {
     }
 }
 
+bool ledger_may_have_sent(const struct world *world, const struct invocation *invocation, size_t index) {
+    const struct record *record = &world->ledger.records[index];
+    return !record->users.enabled ||
+           (record->caller.user == invocation->caller.user && record->caller.password == invocation->caller.password);
+}
+
 /* -- The final checks -- */
 
 /* Attributes an entry whose result no client received to an equal request with an open outcome. */
@@ -141,7 +165,7 @@ static void attribute_entry(struct world *world, size_t index) {
     for (size_t i = 0; i < world->invocation_count && world->invocations[i]->committed < index; i++) {
         struct invocation *invocation = world->invocations[i];
         if (invocation->matched || invocation->method != record->method ||
-            !bytes_equal(invocation->request, record->request)) {
+            !bytes_equal(invocation->request, record->request) || !ledger_may_have_sent(world, invocation, index)) {
             continue;
         }
         if (invocation->outcome == OUTCOME_OPEN) {

@@ -35,7 +35,7 @@ static void check_write(struct world *world, struct invocation *invocation, cons
     for (size_t index = invocation->committed + 1; index < world->model.state_count; index++) {
         struct record *record = &world->ledger.records[index];
         if (record->invocation != NULL || record->method != invocation->method ||
-            !bytes_equal(record->request, invocation->request)) {
+            !bytes_equal(record->request, invocation->request) || !ledger_may_have_sent(world, invocation, index)) {
             continue;
         }
         if (is_observed(&record->result, seen)) {
@@ -46,7 +46,8 @@ static void check_write(struct world *world, struct invocation *invocation, cons
         }
         closest = record;
     }
-    ck_assert_msg(closest != NULL, "call %zu has a result, but no entry was committed for it", invocation->number);
+    ck_assert_msg(closest != NULL, "call %zu has a result, but no permitted entry was committed for it",
+                  invocation->number);
     report_mismatch(invocation, seen, &closest->result);
 }
 
@@ -78,6 +79,11 @@ static void check_read(struct world *world, const struct invocation *invocation,
                   seen->revision, model->states[first].revision);
     for (size_t index = model->state_count; index-- > first && model->states[index].revision >= invocation->floor;) {
         if (seen->error == NULL && model->states[index].revision != seen->revision) {
+            continue;
+        }
+        if (!user_clients_is_permitted(world, invocation, index)) {
+            static const struct model_error denied = {CODE_PERMISSION_DENIED, "permission denied"};
+            closest.error = &denied;
             continue;
         }
         free(closest.body.data);
@@ -155,6 +161,9 @@ static void check_status(struct world *world, struct unary *unary, const struct 
         ck_assert_msg(invocation->conflicting || strstr(status->text, "duplicate key") == NULL,
                       "call %zu is a valid transaction, but is rejected", invocation->number);
         invocation->outcome = statuses_classify(invocation->method, status);
+        if (statuses_is_denial(status)) {
+            user_clients_check_denial(world, invocation);
+        }
     }
     snprintf(unary->error, sizeof unary->error, "%s", status->text);
 }

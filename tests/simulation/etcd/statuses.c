@@ -57,6 +57,13 @@ static const struct known_error *find_error(enum method method, const struct rpc
     return NULL;
 }
 
+bool statuses_is_denial(const struct rpc_status *status) {
+    return (status->code == CODE_INVALID_ARGUMENT && strcmp(status->text, "etcdserver: user name is empty") == 0) ||
+           (status->code == CODE_FAILED_PRECONDITION && strcmp(status->text, "etcdserver: user name not found") == 0) ||
+           (status->code == CODE_UNAUTHENTICATED && strcmp(status->text, "etcdserver: invalid auth token") == 0) ||
+           (status->code == CODE_PERMISSION_DENIED && strcmp(status->text, "etcdserver: permission denied") == 0);
+}
+
 bool statuses_is_allowed(enum method method, const struct rpc_status *status) {
     if (status->code == CODE_OK) { /* No client closes its side of a stream. */
         return method != METHOD_KEEPALIVE && method != METHOD_WATCH && method != METHOD_OBSERVE;
@@ -68,6 +75,9 @@ bool statuses_is_allowed(enum method method, const struct rpc_status *status) {
 }
 
 enum outcome statuses_classify(enum method method, const struct rpc_status *status) {
+    if (statuses_is_denial(status)) { /* It concerns only one of the renewals on a stream. */
+        return method == METHOD_KEEPALIVE ? OUTCOME_OPEN : OUTCOME_REJECTED;
+    }
     const struct known_error *known = find_error(method, status);
     ck_assert_ptr_nonnull(known);
     return known->outcome;

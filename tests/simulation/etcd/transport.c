@@ -5,6 +5,7 @@
 
 #include "api/etcd/streams/watch.h"
 #include "api/grpc/outcome.h"
+#include "api/http/user_access.h"
 #include "server/base/list.h"
 #include "server/base/work.h"
 #include "server/machine/etcd/scope.h"
@@ -62,6 +63,7 @@ struct rpc {
     struct world *world;
     size_t at;
     enum method method;
+    struct model_caller caller;
     size_t number;
     bool listed;
     bool open;            /* The gateway may use the call. */
@@ -135,8 +137,9 @@ static void set_status(struct rpc *rpc, struct grpc_status status) {
     rpc->open = false;
     rpc->status = (struct rpc_status){(int)status.code, memory_text(text, strlen(text))};
     TRACE_CALL(rpc, "status %d %s", rpc->status.code, text);
-    ck_assert_msg(statuses_is_allowed(rpc->method, &rpc->status), "call %zu of %s ends with the unexpected status %d %s",
-                  rpc->number, paths[rpc->method], rpc->status.code, text);
+    ck_assert_msg(
+        statuses_is_allowed(rpc->method, &rpc->status) || (rpc->world->has_users && statuses_is_denial(&rpc->status)),
+        "call %zu of %s ends with the unexpected status %d %s", rpc->number, paths[rpc->method], rpc->status.code, text);
 }
 
 static void end_call(struct rpc *rpc, enum grpc_code code, const char *text) {
@@ -233,6 +236,14 @@ static uint64_t measure_storage(void *context) {
     return 1;
 }
 
+/* Updates the principals of the open calls before they see a new state, as api/api.c does. */
+static void follow_users(void *context) {
+    const struct server *server = context;
+    for (struct rpc *rpc = server->calls; rpc != NULL; rpc = rpc->next) {
+        user_access_identify(server->api, &rpc->call.principal);
+    }
+}
+
 static void start_server(struct world *world, size_t at) {
     const struct member *member = &world->cluster->members[at];
     struct server *server = &world->servers[at];
@@ -240,12 +251,14 @@ static void start_server(struct world *world, size_t at) {
     api->node = member->node;
     api_select_machine(&api->options, machine_etcd());
     api->options.limits.ndjson_bytes_max = SCOPE_BYTES_MAX;
+    api->options.has_users = world->has_users;
     api->host.storage_bytes = measure_storage;
     api->account.size = API_ACCOUNT_BYTES;
     api->now_ms = member_now_ms(member);
     api->extension_state = gateway_api.create(api);
     ((struct gateway *)api->extension_state)->range_message_bytes = RANGE_MESSAGE_BYTES;
     server->api = api;
+    node_observe_state(member->node, world->has_users ? follow_users : NULL, server);
     /* A start may simulate a loss of power or of the disk, which voids the promise of a clean stop. */
     ledger_advance(world);
     raft_index stored = member->storage->state.commit_index;
@@ -281,6 +294,9 @@ void transport_turn(struct world *world, size_t at) {
         start_server(world, at);
     }
     server->api->now_ms = member_now_ms(&world->cluster->members[at]);
+    if (world->has_users) {
+        follow_users(server);
+    }
     gateway_api.turn(server->api->extension_state);
     for (struct rpc *next, *rpc = server->calls; rpc != NULL; rpc = next) {
         next = rpc->next;
@@ -308,6 +324,7 @@ void transport_stop_node(struct world *world, size_t at, bool clean) {
         unlist_call(rpc);
     }
     gateway_api.destroy(server->api->extension_state);
+    node_observe_state(server->api->node, NULL, NULL);
     free(server->api);
     ledger_advance(world);
     raft_index applied = world->cluster->members[at].node->applier.applied.index;
@@ -375,6 +392,15 @@ struct rpc *rpc_open(struct world *world, size_t at, enum method method) {
     ck_assert_ptr_nonnull(rpc->call.method);
     draw_behaviour(rpc);
     LIST_PUSH(server->calls, rpc);
+    if (world->has_users) {
+        rpc->caller = user_clients_log_in(world, &rpc->call.principal);
+        TRACE_CALL(rpc, "user \"%s\", password %" PRIu64, model_names[rpc->caller.user], rpc->caller.password);
+        user_access_identify(server->api, &rpc->call.principal);
+        if (!user_access_check_login(&rpc->call.principal, &(struct problem){0})) {
+            end_call(rpc, GRPC_UNAUTHENTICATED, "etcdserver: invalid auth token");
+            return rpc;
+        }
+    }
     if (rpc->call.method->begin != NULL) {
         rpc->call.method->begin(&rpc->call);
     }
@@ -405,6 +431,8 @@ struct invocation *rpc_send(struct rpc *rpc, struct wire *request) {
         .method = rpc->method == METHOD_RANGE_STREAM ? METHOD_RANGE : rpc->method,
         .request = model_keep(&world->model, wire_view(request)),
         .at = rpc->at,
+        .caller = rpc->caller,
+        .applied = world->cluster->members[rpc->at].node->applier.applied.index,
         .sent_ms = world->cluster->now_ms,
         .committed = world->simulation->truth->committed,
         .served = server->served,

@@ -117,6 +117,7 @@ static void on_turned(void *context, const struct member *member) {
     const struct applier *applier = &member->node->applier;
     if (member->node->core != NULL) {
         ck_assert_int_eq(etcd_revision(applier->state), world->model.states[applier->applied.index].revision);
+        user_clients_check_state(world, applier);
     }
     transport_turn(world, member->at);
 }
@@ -126,6 +127,7 @@ void world_create(struct simulation *simulation) {
     simulation->etcd = world;
     world->simulation = simulation;
     world->cluster = simulation->cluster;
+    world->has_users = simulation_has_users(&simulation->options);
     world->check_turn = world->cluster->turned;
     world->cluster->turned = on_turned;
     world->cluster->turned_context = world;
@@ -173,6 +175,10 @@ void world_step(struct world *world) {
     run_gateways(world);
     request_upgrade(world);
     (void)kv_clients_step(world);
+    if (world->has_users) {
+        user_clients_step(world);
+        return;
+    }
     (void)watch_clients_step(world, 0);
     (void)lock_clients_step(world);
 }

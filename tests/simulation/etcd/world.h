@@ -3,8 +3,9 @@
 #define TESTS_SIMULATION_ETCD_WORLD_H
 
 #include "etcd.h"
-#include "model.h"
+#include "user_model.h"
 
+struct access_principal;
 struct api;
 struct etcd_request;
 struct rpc;
@@ -30,6 +31,8 @@ struct invocation {
     struct bytes request; /* Kept by the model. */
     size_t at;            /* The node that received it. */
     uint64_t sent_ms;
+    struct model_caller caller;
+    raft_index applied;   /* The applied index of its node when it was sent. */
     raft_index committed; /* The cluster's commit index when it was sent. */
     raft_index completed; /* Writes only: the cluster's commit index when its result was read. */
     int64_t served;       /* `served` of its node when it was sent. */
@@ -49,6 +52,8 @@ struct record {
     int64_t path_number;                 /* A putexpiring's lease ID, a deleteprefix's count, or a revoke's outcome. */
     uint32_t level;                      /* The cluster's feature level. */
     const struct invocation *invocation; /* The request that the entry is attributed to, or NULL. */
+    struct model_caller caller;
+    struct user_model users; /* After the entry. */
 };
 
 struct expiry {
@@ -80,6 +85,7 @@ struct world {
     const struct members *members; /* The members at the end, when clients only finish their work; NULL before. */
     struct client *path_attempt;   /* The pending command of path_client.c, or NULL. The cluster owns it. */
     size_t denied_index;           /* The log index of the last command that its scope denied. */
+    bool has_users;                /* Only the clients of kv_clients.c and user_clients.c run. */
     struct kv_clients *kv_clients;
     struct watch_clients *watch_clients;
     struct lock_clients *lock_clients;
@@ -140,6 +146,7 @@ void rpc_close(struct rpc *rpc);
 bool statuses_is_allowed(enum method method, const struct rpc_status *status);
 /* Returns the outcome of the pending requests of a call that ended with an allowed error that the model does not know. */
 enum outcome statuses_classify(enum method method, const struct rpc_status *status);
+bool statuses_is_denial(const struct rpc_status *status);
 
 /* -- ledger.c -- */
 
@@ -147,6 +154,8 @@ void ledger_init(struct world *world);
 void ledger_free(struct world *world);
 /* Applies the newly committed entries to the model. */
 void ledger_advance(struct world *world);
+/* Returns true if the entry at `index` has the credentials of the request, or needs none. */
+bool ledger_may_have_sent(const struct world *world, const struct invocation *invocation, size_t index);
 /* Checks that each write in the log has a request that was not rejected, and that no lease ended early. */
 void ledger_check(struct world *world);
 
@@ -180,6 +189,14 @@ void path_client_step(struct world *world);
 bool path_client_has_sent(const struct etcd_request *request);
 /* Applies a command of that client to the model. Returns `path_number` of its record. */
 int64_t path_client_apply(struct world *world, const struct etcd_request *request);
+
+void user_clients_step(struct world *world);
+/* Draws the credentials of a call: none, a certificate, or a token that may have ended. */
+struct model_caller user_clients_log_in(struct world *world, struct access_principal *out_principal);
+/* Returns true if the request has its permission in the state after the entry at `index`. */
+bool user_clients_is_permitted(const struct world *world, const struct invocation *invocation, size_t index);
+void user_clients_check_denial(const struct world *world, const struct invocation *invocation);
+void user_clients_check_state(const struct world *world, const struct applier *applier);
 
 void watch_clients_create(struct world *world);
 void watch_clients_destroy(struct world *world);

@@ -61,7 +61,7 @@ static enum etcd_call choose_call(struct generator *generator, bool query) {
         return ETCD_CALL_COMPACT;
     }
     if (random_chance(generator, query ? 40 : 25)) {
-        return (enum etcd_call)random_below(generator, ETCD_CALLS);
+        return (enum etcd_call)random_below(generator, random_chance(generator, 25) ? ETCD_CALLS : ETCD_CALL_AUTH_STATUS);
     }
     return query ? RANDOM_ITEM(generator, queries) : RANDOM_ITEM(generator, commands);
 }
