@@ -9,7 +9,8 @@ sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from growth.checks import MACHINES, MEMORY_BYTES, Checks  # noqa: E402
 from growth.subject import encode, start  # noqa: E402
-from growth.table import ALL, COMMANDS, EXEMPT, IS_LONG, LIMITS, METHODS, QUERIES, USUAL, Scan, as_batch, list_routes  # noqa: E402
+from growth.table import ALL, AUTH, COMMANDS, EXEMPT, IS_LONG, LIMITS, METHODS, QUERIES, USUAL, Scan, as_batch, list_routes  # noqa: E402
+from growth.users import UserChecks  # noqa: E402
 from growth.wire import Client  # noqa: E402
 from harness import DEADLINE, ClusterTest, wait_for  # noqa: E402
 from permissions.bodies import TABLES  # noqa: E402
@@ -21,12 +22,12 @@ long_form = unittest.skipUnless(IS_LONG, "only in the long form")
 class TablesTest(unittest.TestCase):
     def test_every_call_has_rows_or_a_reason(self):
         calls = list_calls(MACHINES["etcd"])
-        named = [*list_routes("etcd"), *METHODS, *(name for names in EXEMPT.values() for name in names)]
+        named = [*list_routes("etcd"), *METHODS, *(f"Auth/{name}" for name in AUTH), *(name for names in EXEMPT.values() for name in names)]
         self.assertCountEqual({call.key for call in calls}, named, "add the call to tests/growth/table.py")
 
     def test_every_command_and_query_has_rows(self):
         """The test of permissions checks that its samples are complete."""
-        self.assertCountEqual([*COMMANDS["etcd"], *QUERIES["etcd"]], [call["name"] for call in TABLES["machine_calls"]])
+        self.assertCountEqual([*COMMANDS["etcd"], *QUERIES["etcd"], *map(str.lower, AUTH)], [call["name"] for call in TABLES["machine_calls"]])
         for name in ("hashmap", "register"):
             self.assertEqual({*COMMANDS[name], *QUERIES[name]}, {sample["op"] for sample in MACHINES[name].samples()})
 
@@ -63,6 +64,10 @@ class EtcdTest(KeyChecks, ClusterTest):
                                         ("KV/Compact", {"revision": planted.revision}, 0)):
             with self.checking(f"Kubernetes: {method} {request}"):
                 self.assertEqual(self.send(calls[method], Scan("", lambda s, request=request: request), planted).body.count(value), values)
+
+
+class UsersTest(UserChecks, ClusterTest):
+    pass
 
 
 class HashmapTest(KeyChecks, ClusterTest):

@@ -80,9 +80,7 @@ class Items:
         return next((call for call in self.calls.values() if call.has_failed()), None)
 
 
-class Checks:
-    machine = None
-
+class Measuring:
     @contextlib.contextmanager
     def checking(self, name, *details):
         """Reports a failure with the row's name, and checks the longest turn of the event loop."""
@@ -101,10 +99,6 @@ class Checks:
                     work, ms = subject.figures[TURN_WORK], subject.figures[TURN_NS] // 10 ** 6
                     print(f"{work:14,} {ms:5} ms  {name}  {sys.exc_info()[1] or ''}", flush=True)
 
-    def start(self, memory_bytes, *options, clock_percent=100):
-        self.subject = Subject(self, self.machine, memory_bytes, options, clock_percent)
-        return self.subject
-
     def count_work(self, *actions):
         """Returns the work of each action, at the best of several rounds. A round may include a timer, or the doubling of a table."""
         def count(action):
@@ -113,6 +107,14 @@ class Checks:
             return self.subject.figures[WORK] - before
         self.subject.settle()
         return [min(costs) for costs in zip(*([count(action) for action in actions] for _ in range(ROUNDS)))]
+
+
+class Checks(Measuring):
+    machine = None
+
+    def start(self, memory_bytes, *options, clock_percent=100):
+        self.subject = Subject(self, self.machine, memory_bytes, options, clock_percent)
+        return self.subject
 
     def send(self, call, row, sizes, must_succeed=True):
         """Sends one request and waits for its response. Only a request beyond the usual sizes may be rejected."""

@@ -128,6 +128,23 @@ METHODS = {
 }
 
 
+def grant(role, key):
+    return {"name": role, "perm": {"permType": 2, "key": key}}
+
+
+# The JSON path and the request of each Auth call. users.py sends them in this order.
+AUTH = {
+    "AuthStatus": ("status", {}), "UserList": ("user/list", {}), "RoleList": ("role/list", {}),
+    "UserGet": ("user/get", {"name": "many"}), "RoleGet": ("role/get", {"role": "all"}),
+    "UserAdd": ("user/add", {"name": "new"}), "UserDelete": ("user/delete", {"name": "new"}),
+    "UserChangePassword": ("user/changepw", {"name": "many", "password": "p"}),
+    "UserGrantRole": ("user/grant", {"user": "many", "role": "all"}), "UserRevokeRole": ("user/revoke", {"name": "many", "role": "all"}),
+    "RoleGrantPermission": ("role/grant", grant("all", b"!")), "RoleRevokePermission": ("role/revoke", {"role": "all", "key": b"!"}),
+    "RoleDelete": ("role/delete", {"role": "all"}), "RoleAdd": ("role/add", {"name": "all"}),
+    "AuthDisable": ("disable", {}), "AuthEnable": ("enable", {}),
+}
+
+
 def put_entry(s):
     return {"op": "put", "key": s.text(), "value": s.value()}
 
@@ -153,7 +170,7 @@ COMMANDS = {
     },
     "etcd": {"put": "KV/Put", "deleterange": "KV/DeleteRange", "txn": "KV/Txn", "compaction": "KV/Compact", "grant": "Lease/LeaseGrant",
              "revoke": "Lease/LeaseRevoke", "keepalive": [Point("", lambda s: {"ID": LEASE})],
-             "adopt": [],  # Only a node proposes it.
+             "adopt": [], "tokenkey": [],  # Only a node proposes them.
              "putexpiring": [Scan("comparisons", lambda s: {"key": b"new/", "ttl_ms": 1000 * TTL_S, "compare": compare(s)}),
                              Burst("", lambda s: {**put(s), "ttl_ms": 1000 * TTL_S})],
              "deleteprefix": [Wipe("", lambda s: {"prefix": b"k/"})]},
@@ -246,7 +263,6 @@ EXEMPT = {
         "POST /v1/members/{id}/snapshot", "DELETE /v1/members/{id}", "Maintenance/MoveLeader", "Maintenance/Downgrade",
         *(f"Cluster/Member{name}" for name in "Add Remove Promote Update".split())],
     "it has no size, and reads no key": [
-        "GET /v1/sessions/{id}", "DELETE /v1/sessions/{id}", "GET /v1/doctor", "GET /v1/trace/{id}", "GET /v1/failover", "GET /{file}",
-        *(f"Auth/{name}" for name in "Authenticate AuthStatus AuthEnable AuthDisable UserList UserAdd UserGet UserDelete UserChangePassword "
-          "UserGrantRole UserRevokeRole RoleList RoleAdd RoleGet RoleDelete RoleGrantPermission RoleRevokePermission".split())],
+        "GET /v1/sessions/{id}", "DELETE /v1/sessions/{id}", "GET /v1/doctor", "GET /v1/trace/{id}", "GET /v1/failover", "GET /{file}"],
+    "users.py logs in": ["Auth/Authenticate"],
 }

@@ -354,7 +354,7 @@ static inline char *machine_contents(struct cluster *cluster, size_t at) {
     const struct machine *machine = node->options.machine;
     const char *query = machine == machine_register() ? "{\"op\":\"read\"}" : "{\"op\":\"list\",\"limit\":1000}";
     if (machine == machine_etcd()) {
-        query = "{\"range\":{\"key\":\"AA==\",\"range_end\":\"AA==\"}}";
+        query = "{\"as\":{\"node\":true},\"range\":{\"key\":\"AA==\",\"range_end\":\"AA==\"}}";
     }
     ck_assert_int_eq(machine->query(node->applier.state, query, strlen(query), applier_output(&contents)), MACHINE_DONE);
     size_t size;
