@@ -5,8 +5,8 @@ import { element, setText } from "./dom.js";
 import { latency, number, prose, shorten } from "./format.js";
 import { markSent } from "./leave.js";
 import { makeCommand } from "./parts.js";
-import { isJson, layOut } from "./raw.js";
-import { authorization, hasToken } from "./token.js";
+import { isJson, layOut, parseJson } from "./raw.js";
+import { fetchApi, hasToken } from "./token.js";
 
 const longestShown = 256 * 1024;
 
@@ -29,7 +29,6 @@ export class AnswerView {
         this.busy = false;
         this.decode = null; // Takes the body of a successful response, and returns {text, words, isError} to show.
         this.another = parent.querySelector(".another");
-        this.another.addEventListener("click", () => document.dispatchEvent(new Event("another-token")));
     }
 
     // request is {method, path, headers, body}, without the token, or null. `options` are further arguments of curl.
@@ -38,15 +37,10 @@ export class AnswerView {
         setText(this.hint, `${describeVariables()} ${hint}`.trim());
     }
 
-    // Like run, for a request as showRequest takes it. Adds the token.
-    send({ path, ...request }, ...more) {
-        return this.run(path, { ...request, headers: { ...request.headers, ...authorization() } }, ...more);
-    }
-
     // The response or null when there was none. A request that changes something tells its outcome.
     // read takes the answer's body; what comes in pieces calls its second argument with each, so that it is not given up.
     // ended is called before the answer is shown, so that whoever shows progress stops.
-    async run(path, request, changes, read = (response) => response.text(), ended = () => {}) {
+    async send({ path, ...request }, changes, read = (response) => response.text(), ended = () => {}) {
         this.setBusy(true);
         if (this.button) markSent(this.button.form, false);
         const started = performance.now();
@@ -54,19 +48,19 @@ export class AnswerView {
         let timer = 0;
         const guard = () => {
             clearTimeout(timer);
-            timer = setTimeout(() => stop.abort(new DOMException("", "TimeoutError")), this.giveUpMs);
+            timer = setTimeout(() => stop.abort(), this.giveUpMs);
         };
         guard();
         try {
-            const response = await fetch(path, { ...request, signal: stop.signal, cache: "no-store" });
+            const response = await fetchApi(path, { ...request, signal: stop.signal });
             const text = response.ok ? await read(response, guard) : await response.text();
             ended();
             this.showAnswer(response, text, performance.now() - started, changes);
             if (this.button) markSent(this.button.form, response.ok);
             return response;
-        } catch (error) {
+        } catch {
             ended();
-            this.showSilence(error, performance.now() - started, changes);
+            this.showSilence(stop.signal.aborted, performance.now() - started, changes);
             return null;
         } finally {
             clearTimeout(timer);
@@ -77,7 +71,7 @@ export class AnswerView {
     // Not the attribute disabled: that would take the focus away from the button.
     setBusy(busy) {
         this.busy = busy;
-        this.button?.setAttribute("aria-disabled", String(busy));
+        this.button?.setAttribute("aria-disabled", busy);
         this.result.classList.toggle("busy", busy);
     }
 
@@ -93,8 +87,8 @@ export class AnswerView {
         this.another.hidden = response.status !== 401 && !(response.status === 403 && hasToken());
     }
 
-    showSilence(error, tookMs, changes) {
-        const why = error.name === "TimeoutError" ? `No response within ${this.giveUpMs / 1000} s.` : "The connection to this node failed.";
+    showSilence(isLate, tookMs, changes) {
+        const why = isLate ? `No response within ${this.giveUpMs / 1000} s.` : "The connection to this node failed.";
         const outcome = changes ? ` ${outcomeWords.unknown}` : "";
         this.show("bad", `no response · ${latency(tookMs)}`, `${why}${outcome}`, "");
     }
@@ -117,21 +111,13 @@ export class AnswerView {
     }
 }
 
-function parse(text) {
-    try {
-        return JSON.parse(text);
-    } catch {
-        return undefined;
-    }
-}
-
 function duplicateWords(text) {
-    return parse(text)?.duplicate === true ? "Applied once: this is the response to the first attempt with this idempotency key." : "";
+    return parseJson(text)?.duplicate === true ? "Applied once: this is the response to the first attempt with this idempotency key." : "";
 }
 
 // application/problem+json in words; whatever else came is shown below as it is.
 export function problemWords(text, changes) {
-    const problem = parse(text);
+    const problem = parseJson(text);
     if (problem === undefined) return "The response did not come from raftd's API.";
     if (typeof problem?.title !== "string") return "";
     const code = problem.code ? ` (${problem.code})` : "";

@@ -16,7 +16,7 @@ import { findCommit } from "./majority.js";
 import { NodeMenus } from "./menus.js";
 import { hasName, learnNames, shortName, withNames } from "./names.js";
 import { OperateBox } from "./operate.js";
-import { Places } from "./places.js";
+import { followAddress } from "./places.js";
 import { drawRing } from "./ring.js";
 import { Silences } from "./silence.js";
 import { LiveStream, silentAfterMs } from "./stream.js";
@@ -68,8 +68,8 @@ class Page {
             },
         });
         this.leaving = new Leaving(() => performance.now() - this.heardMs);
-        this.token = new TokenForm(() => this.onToken());
-        new Places((found) => this.goTo(found));
+        this.token = new TokenForm(() => this.onVisibility());
+        followAddress((found) => this.goTo(found));
         document.addEventListener("visibilitychange", () => this.onVisibility());
         this.onVisibility();
     }
@@ -87,11 +87,6 @@ class Page {
         this.hear();
         this.timer = setInterval(() => this.look(), lookMs);
         this.stream.open();
-    }
-
-    onToken() {
-        this.operate.update();
-        this.onVisibility();
     }
 
     // In some browsers performance.now stops during sleep, which invalidates all recorded times.
@@ -169,10 +164,8 @@ class Page {
 
     showSilence() {
         const name = this.last ? `Node ${this.last.selfId}` : "This node";
-        this.setPulse("silent", "no response");
-        this.setPast(this.last !== null);
+        this.setPulse("no response");
         this.time.tellAll();
-        this.doctor.forget();
         this.drawOthers();
         const next = this.leaving.check([...element("other-links").querySelectorAll("a")]);
         this.setBanner({
@@ -196,12 +189,10 @@ class Page {
 
     showRefusal(status) {
         this.hear(true);
-        this.setPulse("silent", "no access");
+        this.setPulse("no access");
         element("others").hidden = true;
         this.token.ask();
-        this.doctor.forget();
-        setAttribute(document.body, "data-locked", String(this.last === null));
-        this.setPast(this.last !== null);
+        setAttribute(document.body, "data-locked", this.last === null);
         const denied =
             status === 403
                 ? "That token is unknown or lacks the read permission. Use one with the role read, write or admin."
@@ -224,9 +215,8 @@ class Page {
         else element("others").hidden = true;
         this.token.answered();
         setAttribute(document.body, "data-locked", "false");
-        setAttribute(document.body, "data-level", String(own?.level?.reached));
-        this.setPast(false);
-        this.setPulse("live", "live");
+        setAttribute(document.body, "data-level", own?.level?.reached);
+        this.setPulse("live");
         this.doctor.see(this.last, own);
         this.silences.update(this.last, this.time);
         this.setBanner(conclude(verdict, this.doctor.causes, this.doctor.isBarred, this.silences.describe(verdict.state)));
@@ -278,13 +268,12 @@ class Page {
         if (document.title !== title) document.title = title;
     }
 
-    setPast(past) {
+    setPulse(word) {
+        const isLive = word === "live";
+        if (!isLive) this.doctor.forget();
         for (const part of ["picture", "figures", "glance-figures", "glance-charts", "data", "history", "events", "last-minutes"])
-            element(part).classList.toggle("past", past || (part === "data" && this.last?.told === 0));
-    }
-
-    setPulse(pulse, word) {
-        setAttribute(element("pulse"), "data-pulse", pulse);
+            element(part).classList.toggle("past", this.last !== null && (!isLive || (part === "data" && this.last.told === 0)));
+        setAttribute(element("pulse"), "data-pulse", isLive ? "live" : "silent");
         say("pulse-word", word);
     }
 }

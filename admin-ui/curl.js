@@ -2,7 +2,7 @@
 
 import { shellQuote } from "./format.js";
 import { principal } from "./principal.js";
-import { authorization } from "./token.js";
+import { hasToken } from "./token.js";
 
 // Linux limits an argument to 128 KiB, and a character can have three bytes. The shell's own printf has no limit.
 const longestArgument = 40000;
@@ -29,12 +29,12 @@ function escapeControls(text) {
 }
 
 function listCredentials() {
-	const tokens = Object.keys(authorization()).map((name) => `-H "${name}: $TOKEN"`);
+	const tokens = hasToken() ? ['-H "Raft-Token: $TOKEN"'] : [];
 	return principal()?.credential === "certificate" ? ['--cert "$CERT" --key "$KEY"', ...tokens] : tokens;
 }
 
 // Returns what the user must set before running a command, or "".
 export function describeVariables() {
 	if (principal()?.credential === "certificate") return "Set CERT and KEY to the files of your certificate first.";
-	return listCredentials().length > 0 ? "Set TOKEN first; in bash and zsh, read -rs TOKEN does not show it." : "";
+	return hasToken() ? "Set TOKEN first; in bash and zsh, read -rs TOKEN does not show it." : "";
 }

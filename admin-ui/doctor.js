@@ -32,7 +32,7 @@ export class DoctorPanel {
         this.opened = new Set(); // The causes that the user has opened.
         this.wanted = ""; // The finding that the address names, until it has been shown.
         this.hints = element("hints");
-        this.hints.addEventListener("click", () => setAttribute(this.hints, "aria-expanded", String(this.hints.getAttribute("aria-expanded") !== "true")));
+        this.hints.addEventListener("click", () => setAttribute(this.hints, "aria-expanded", this.hints.getAttribute("aria-expanded") !== "true"));
     }
 
     // Called with each drawing, so never while the tab is hidden. own: the status of the page's node.
@@ -71,7 +71,7 @@ export class DoctorPanel {
         this.askedLoad = this.load;
         this.stop = new AbortController();
         const { seen, stop } = this;
-        const { leader, findings, status } = await getJson("v1/doctor", AbortSignal.any([stop.signal, AbortSignal.timeout(wrongMs)]));
+        const { leader, findings, status } = await getJson("v1/doctor", { signal: AbortSignal.any([stop.signal, AbortSignal.timeout(wrongMs)]) });
         this.asking = false;
         this.failed = status >= 400;
         if (findings) this.answeredMs = performance.now();

@@ -8,7 +8,7 @@ export function element(id) {
 }
 
 export function make(tag, attributes = {}, ...children) {
-    const made = document.createElement(tag);
+    const made = tag.nodeType ? tag : document.createElement(tag);
     for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, value);
     made.append(...children);
     return made;
@@ -30,8 +30,10 @@ export function say(id, text) {
     setText(element(id), text);
 }
 
+// null removes the attribute.
 export function setAttribute(target, name, value) {
-    if (target.getAttribute(name) !== value) target.setAttribute(name, value);
+    if (value === null) target.removeAttribute(name);
+    else if (target.getAttribute(name) !== String(value)) target.setAttribute(name, value);
 }
 
 // Digits in groups of three, set apart by a comma of the stylesheet: what is copied is the plain number.
@@ -39,25 +41,13 @@ export function setNumber(target, value) {
     if (typeof value !== "number") return setText(target, "–");
     const digits = String(value);
     if (target.textContent === digits) return;
-    const groups = [];
-    for (let end = digits.length; end > 0; end -= 3) groups.unshift(digits.slice(Math.max(0, end - 3), end));
-    if (target.childNodes.length === groups.length) groups.forEach((group, at) => setText(target.childNodes[at], group));
-    else target.replaceChildren(groups[0], ...groups.slice(1).map((group) => make("span", { class: "group" }, group)));
+    const [first, ...groups] = digits.split(/(?=(?:\d{3})+$)/);
+    if (target.childNodes.length === groups.length + 1) [first, ...groups].forEach((group, at) => setPlain(target.childNodes[at], group));
+    else target.replaceChildren(first, ...groups.map((group) => make("span", { class: "group" }, group)));
 }
 
-// A link to another node. The address comes from a member's configuration: anything but http(s) stays plain text.
-export function setLink(target, address) {
-    if (isWebAddress(address)) setAttribute(target, "href", address);
-    else target.removeAttribute("href");
-}
-
-export function isWebAddress(address) {
-    try {
-        return ["http:", "https:"].includes(new URL(address).protocol);
-    } catch {
-        return false;
-    }
-}
+// The address comes from a member's configuration: anything but http(s) stays plain text.
+export const isWebAddress = (address) => /^https?:/i.test(address) && URL.canParse(address);
 
 // A child that stays in its order is not moved, so it keeps focus, selection and an open menu.
 export function setChildren(parent, wanted) {

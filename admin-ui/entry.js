@@ -8,7 +8,7 @@ import { termAt } from "./logs.js";
 import { makeButton } from "./parts.js";
 import { may } from "./principal.js";
 import { items, layOut, members } from "./raw.js";
-import { authorization } from "./token.js";
+import { fetchApi } from "./token.js";
 
 const longestShown = 20000;
 
@@ -41,16 +41,9 @@ export class EntryBox {
             return say("entry-facts", `It is ${holdersWords(cluster?.nodes ?? [], index)}. This token may not read its content.`);
         }
         const path = `v1/log?from=${index}&limit=1`;
-        let facts = "It could not be read: this node did not respond.";
-        let text = "";
-        try {
-            const response = await fetch(path, { headers: authorization(), cache: "no-store", signal: AbortSignal.timeout(4000) });
-            const body = await response.text();
-            if (this.index !== index) return;
-            [facts, text, this.shown, this.term] = describe(response, body, index);
-        } catch {
-            if (this.index !== index) return;
-        }
+        const [facts, text = "", term] = await describe(path, index).catch(() => ["It could not be read: this node did not respond."]);
+        if (this.index !== index) return;
+        Object.assign(this, { term, shown: term && facts });
         say("entry-facts", facts);
         this.refresh(cluster);
         const content = element("entry-text");
@@ -63,14 +56,16 @@ export class EntryBox {
     }
 }
 
-// [what is said, the content, what is said while it is looked at or null, its term]
-function describe(response, body, index) {
+// Returns [facts, content, term], or only the reason why there is no entry.
+async function describe(path, index) {
+    const response = await fetchApi(path);
+    const body = await response.text();
     const answer = JSON.parse(body);
-    if (response.status === 410) return [`It is in the snapshot: this node's log begins at ${number(answer.first_index)}.`, "", null];
-    if (!response.ok) return [answer.detail ?? `Status ${response.status}.`, "", null];
+    if (response.status === 410) return [`It is in the snapshot: this node's log begins at ${number(answer.first_index)}.`];
+    if (!response.ok) return [answer.detail ?? `Status ${response.status}.`];
     const entry = answer.entries[0];
-    if (!entry || entry.index !== index) return [`This node has no entry ${number(index)}.`, "", null];
+    if (entry?.index !== index) return [`This node has no entry ${number(index)}.`];
     const facts = `${entry.type}, term ${number(entry.term)}`;
     const { command, configuration = command } = members(items(members(body).entries)[0]); // Numbers keep all their digits.
-    return [facts, configuration === "null" ? "" : layOut(configuration), facts, entry.term];
+    return [facts, configuration === "null" ? "" : layOut(configuration), entry.term];
 }

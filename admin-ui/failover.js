@@ -172,7 +172,7 @@ export class FailoverPanel {
 			shapes.push(label("who", 0, y + 4, names.get(id)), ...this.drawRoles(id, contactMs, x, y));
 			for (const { x: at, row, left: begin, right, words, isFlipped, kind = "" } of stacked) {
 				const top = y - 13 - rowHeight * row;
-				shapes.push(path("stem", `M${at} ${y}V${top - 9}`), label(`${kind}${isFlipped ? " flipped" : ""}`, isFlipped ? right - 4 : begin + 4, top, words));
+				shapes.push(path("stem", `M${at} ${y}V${top - 9}`), isFlipped ? label(kind, right - 4, top, words, "end") : label(kind, begin + 4, top, words));
 			}
 			shapes.push(...own.map(({ after }) => circle("moment", x(after), y, 3.5)));
 			if (id === before && isWhole) shapes.push(path("cross", `M${x(contactMs) - 4} ${y - 4}l8 8m0 -8l-8 8`));

@@ -3,6 +3,7 @@
 import { nodeName } from "./names.js";
 
 const grouped = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
+const listed = new Intl.ListFormat("en-GB");
 
 // Formats a count or an index: "109,888". Takes a number or a BigInt. IDs and ports are names, and are not grouped.
 export function number(value) {
@@ -25,10 +26,7 @@ export function percent(share) {
     return share > 0 && share < 0.001 ? "< 0.1%" : `${(100 * share).toFixed(share > 0 && share < 0.0995 ? 1 : 0)}%`;
 }
 
-export function listWords(words) {
-    if (words.length < 2) return words.join("");
-    return `${words.slice(0, -1).join(", ")} and ${words[words.length - 1]}`;
-}
+export const listWords = (words) => listed.format(words.map(String));
 
 // Returns "Nodes alpha and beta". Inside a sentence, pass "node": toLowerCase would change the names.
 export function nameNodes(ids, word = "Node") {

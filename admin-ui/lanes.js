@@ -30,22 +30,22 @@ export class LogLanes {
         this.slider.addEventListener("keydown", (event) => this.onKey(event));
         this.slider.addEventListener("click", (event) => this.onClick(event));
         element("nodes").addEventListener("click", (event) => event.target.closest(".lane") && this.onClick(event));
-        for (const button of element("log-tools").querySelectorAll("button")) button.title = button.getAttribute("aria-label");
-        for (const [id, act] of [["log-older", () => this.move(-0.5)], ["log-newer", () => this.move(0.5)], ["log-first", () => this.goFirst()],
-            ["log-follow", () => this.follow()], ["log-wider", () => this.zoom(2)], ["log-closer", () => this.zoom(0.5)]])
-            element(id).addEventListener("click", act);
+        for (const button of element("log-tools").querySelectorAll("button")) button.title = button.ariaLabel;
+        const tools = { older: () => this.move(-0.5), newer: () => this.move(0.5), first: () => this.goFirst(), follow: () => this.follow(), wider: () => this.zoom(2), closer: () => this.zoom(0.5) };
+        for (const [name, act] of Object.entries(tools)) element(`log-${name}`).onclick = act;
     }
 
     measure() {
         this.width = Math.max(120, this.slider.clientWidth / scale());
-        if (this.cluster) this.update(this.cluster);
+        this.update();
     }
 
     cells() {
         return Math.max(8, Math.floor(this.width / cellPx));
     }
 
-    update(cluster) {
+    update(cluster = this.cluster) {
+        if (!cluster) return;
         this.cluster = cluster;
         const nodes = cluster.nodes;
         this.reference = findReference(nodes);
@@ -56,7 +56,7 @@ export class LogLanes {
         for (const node of nodes) this.drawLane(node);
         this.drawAxis();
         this.tellSlider();
-        setAttribute(element("log-follow"), "aria-pressed", String(this.view === null));
+        setAttribute(element("log-follow"), "aria-pressed", this.view === null);
         const { each } = window;
         say("log-scale", each === 1 ? "one cell is one entry" : `one cell is ${number(each)} entries`);
     }
@@ -80,7 +80,7 @@ export class LogLanes {
     setView(low, each) {
         const most = Math.max(0, this.last() + 1 - this.cells() * each);
         this.view = { low: Math.round(Math.min(most, Math.max(0, low))), each };
-        if (this.cluster) this.update(this.cluster);
+        this.update();
     }
 
     move(part) {
@@ -101,14 +101,14 @@ export class LogLanes {
 
     follow() {
         this.view = null;
-        if (this.cluster) this.update(this.cluster);
+        this.update();
     }
 
     select(index) {
         this.selected = Math.min(Math.max(1, index), Math.max(1, this.last()));
         const { low, high, each } = this.shown;
         if (this.selected <= low || this.selected > high) this.setView(this.selected - Math.floor(this.cells() / 2) * each, each);
-        else if (this.cluster) this.update(this.cluster);
+        else this.update();
         this.onSelect(this.selected);
     }
 
@@ -132,8 +132,8 @@ export class LogLanes {
 
     tellSlider() {
         const at = this.selected || this.last();
-        setAttribute(this.slider, "aria-valuemax", String(Math.max(1, this.last())));
-        setAttribute(this.slider, "aria-valuenow", String(at));
+        setAttribute(this.slider, "aria-valuemax", Math.max(1, this.last()));
+        setAttribute(this.slider, "aria-valuenow", at);
         setAttribute(this.slider, "aria-valuetext", `index ${number(at)}, ${holdersWords(this.cluster.nodes, at)}`);
     }
 

@@ -8,10 +8,8 @@ const silentShown = 8;
 
 // 0: the node has no entry there, or it lies in its snapshot.
 export function termAt(status, index) {
-    const runs = status.log_terms ?? [];
     if (index > status.last_index || index < status.first_index) return 0;
-    for (let at = runs.length - 1; at >= 0; at -= 1) if (runs[at].from <= index) return runs[at].term;
-    return 0;
+    return status.log_terms?.findLast((run) => run.from <= index)?.term ?? 0;
 }
 
 // The log that the others are measured by: the leader's of the newest term; without a leader the one that would win.

@@ -61,7 +61,7 @@ export function makeMenu(listItems) {
 	};
 	button.popoverTargetElement = menu;
 	menu.addEventListener("beforetoggle", ({ newState }) => {
-		button.setAttribute("aria-expanded", String(newState === "open"));
+		button.setAttribute("aria-expanded", newState === "open");
 		if (newState !== "open") return;
 		menu.replaceChildren(...listItems().map((item) => makeMenuItem(item, close)));
 		menu.firstChild?.setAttribute("autofocus", "");

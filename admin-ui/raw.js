@@ -67,10 +67,12 @@ export function textWords(text) {
 	return json === `"${text}"` && text.trim() === text && text !== "" ? text : json;
 }
 
-export function isJson(text) {
+export function parseJson(text) {
 	try {
-		return JSON.parse(text) !== undefined;
+		return JSON.parse(text);
 	} catch {
-		return false;
+		return undefined;
 	}
 }
+
+export const isJson = (text) => parseJson(text) !== undefined;

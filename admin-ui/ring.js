@@ -20,20 +20,14 @@ const rings = [
     { most: Infinity, wide: 108, high: 190, radius: 11, letters: 0 },
 ];
 
-// The second half of a line between two nodes ends at their rims.
-function between(from, to, radius) {
-    const [dx, dy] = [to.x - from.x, to.y - from.y];
-    const length = Math.hypot(dx, dy) || 1;
-    const [ux, uy] = [dx / length, dy / length];
-    return { x1: from.x + ux * radius, y1: from.y + uy * radius, x2: to.x - ux * (radius + 5), y2: to.y - uy * (radius + 5), ux, uy };
-}
-
+// Runs from the rim of one node to just before that of the other.
 function arrow(from, to, radius, kind) {
-    const { x1, y1, x2, y2, ux, uy } = between(from, to, radius);
-    const tip = `M${x2} ${y2}l${-9 * ux - 4.5 * uy} ${-9 * uy + 4.5 * ux}l${9 * uy} ${-9 * ux}z`;
+    const angle = Math.atan2(to.y - from.y, to.x - from.x);
+    const [ux, uy] = [Math.cos(angle), Math.sin(angle)];
+    const [x, y] = [to.x - ux * (radius + 5), to.y - uy * (radius + 5)];
     return [
-        ["line", { class: `way ${kind}`, x1, y1, x2: x2 - 6 * ux, y2: y2 - 6 * uy }],
-        path(`tip ${kind}`, tip),
+        ["line", { class: `way ${kind}`, x1: from.x + ux * radius, y1: from.y + uy * radius, x2: x - 6 * ux, y2: y - 6 * uy }],
+        path(`tip ${kind}`, `M${x} ${y}l${-9 * ux - 4.5 * uy} ${-9 * uy + 4.5 * ux}l${9 * uy} ${-9 * ux}z`),
     ];
 }
 

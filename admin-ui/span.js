@@ -1,7 +1,7 @@
 // The time axis that the timeline and the charts share.
 
 import { element } from "./dom.js";
-import { path, rect, scale } from "./svg.js";
+import { label, path, rect, scale } from "./svg.js";
 
 const minuteMs = 60000;
 export const dayMs = 1440 * minuteMs;
@@ -13,7 +13,7 @@ let part = null; // Pointer position, 0 to 1 from the left.
 
 // Formats a performance.now() time as local time.
 export function clockTime(atMs, digits = 8) {
-	return new Date(Date.now() - performance.now() + atMs).toLocaleTimeString("en-GB").slice(0, digits);
+	return new Date(Date.now() - performance.now() + atMs).toTimeString().slice(0, digits);
 }
 
 // Returns the chosen range, or the shortest one that covers `oldestMs`.
@@ -49,8 +49,8 @@ export class Axis {
 			const words = at === parts ? "now" : `−${seconds < 60 ? `${seconds} s` : seconds < 3600 ? `${seconds / 60} min` : `${seconds / 3600} h`}`;
 			return [
 				path("rule", `M${x} 0V${height}`),
-				["text", { class: at === parts ? "when current" : "when", x, y: height + 14, "text-anchor": anchor }, hasAges || at === parts ? words : clockTime(atMs, digits)],
-				["text", { class: "when", x, y: height + 28, "text-anchor": anchor }, clockTime(atMs, digits)],
+				label(at === parts ? "when current" : "when", x, height + 14, hasAges || at === parts ? words : clockTime(atMs, digits), anchor),
+				label("when", x, height + 28, clockTime(atMs, digits), anchor),
 			].slice(0, hasAges ? 3 : 2);
 		}).flat();
 	}

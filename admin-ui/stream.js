@@ -1,7 +1,7 @@
 // The stream of the page: Server-Sent Events, read with fetch, because EventSource can send no
 // token and hides the bodies of errors. It comes back by itself, and is closed while nobody looks.
 
-import { authorization } from "./token.js";
+import { fetchApi } from "./token.js";
 
 const shortestPauseMs = 250;
 const longestPauseMs = 1500;
@@ -10,38 +10,11 @@ const refusedPauseMs = 5000;
 // The node sends five updates a second: after so long without a byte it is taken for dead.
 export const silentAfterMs = 1700;
 
-// Cuts a stream of text into events. Pure but for what it holds of the event that is not whole yet.
-export class EventReader {
-    constructor(tell) {
-        this.tell = tell;
-        this.rest = "";
-    }
-
-    take(text) {
-        this.rest += text;
-        for (let end = this.rest.indexOf("\n\n"); end >= 0; end = this.rest.indexOf("\n\n")) {
-            this.read(this.rest.slice(0, end));
-            this.rest = this.rest.slice(end + 2);
-        }
-    }
-
-    read(block) {
-        const event = { name: "message", data: "" };
-        for (const line of block.split("\n")) {
-            if (line.startsWith("event: ")) event.name = line.slice(7);
-            else if (line.startsWith("data: ")) event.data = line.slice(6);
-        }
-        if (event.data !== "") this.tell(event.name, event.data);
-    }
-}
-
 export class LiveStream {
     // on: {event(name, data, selfId), refused(status), lost()}
     constructor(path, on) {
         this.path = path;
         this.on = on;
-        this.stop = null;
-        this.timer = 0;
         this.pauseMs = shortestPauseMs;
     }
 
@@ -65,12 +38,7 @@ export class LiveStream {
     }
 
     async run(stop) {
-        let refusedMs = 0;
-        try {
-            refusedMs = await this.read(stop);
-        } catch {
-            // What went wrong does not matter: it is tried again.
-        }
+        const refusedMs = await this.read(stop).catch(() => 0);
         if (this.stop !== stop) return;
         clearTimeout(this.watch);
         if (refusedMs === 0) this.on.lost();
@@ -81,21 +49,24 @@ export class LiveStream {
     // How long to wait before it is tried again; 0: as after any loss.
     async read(stop) {
         this.guard(stop);
-        const response = await fetch(this.path, { headers: authorization(), signal: stop.signal, cache: "no-store" });
+        const response = await fetchApi(this.path, { signal: stop.signal });
         if (response.status === 401 || response.status === 403) {
             this.on.refused(response.status);
             return refusedPauseMs;
         }
         if (!response.ok) return 0;
         const selfId = Number(response.headers.get("Raft-Node"));
-        const events = new EventReader((name, data) => {
-            if (this.stop === stop) this.on.event(name, data, selfId);
-        });
+        let rest = "";
         const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
         for (let part = await reader.read(); !part.done; part = await reader.read()) {
             this.guard(stop);
             this.pauseMs = shortestPauseMs;
-            events.take(part.value);
+            const events = (rest + part.value).split("\n\n");
+            rest = events.pop();
+            for (const event of events) {
+                const [, name, data] = /event: (\w+)\ndata: (.+)/s.exec(event) ?? [];
+                if (data && this.stop === stop) this.on.event(name, data, selfId);
+            }
         }
         return 0;
     }

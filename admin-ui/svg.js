@@ -1,12 +1,8 @@
 // Drawing: a list of shapes is brought into the document with as few changes as there are differences.
 
-const svgNamespace = "http://www.w3.org/2000/svg";
+import { make } from "./dom.js";
 
-export function makeSvg(tag, attributes = {}) {
-    const made = document.createElementNS(svgNamespace, tag);
-    for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, value);
-    return made;
-}
+export const makeSvg = (tag, attributes) => make(document.createElementNS("http://www.w3.org/2000/svg", tag), attributes);
 
 // How much larger than usual the letters are: drawings grow with them on the largest screens.
 export function scale() {
@@ -25,7 +21,7 @@ export function setSize(svg, width, height) {
 export const rect = (kind, x, y, width, height) => ["rect", { class: kind, x, y, width, height }];
 export const circle = (kind, cx, cy, r) => ["circle", { class: kind, cx, cy, r }];
 export const path = (kind, d) => ["path", { class: kind, d }];
-export const label = (kind, x, y, words) => ["text", { class: kind, x, y }, words];
+export const label = (kind, x, y, words, anchor = "start") => ["text", { class: kind, x, y, "text-anchor": anchor }, words];
 
 // shapes: [[tag, attributes, text]]. The elements are used again from drawing to drawing, in order.
 export function draw(parent, shapes) {

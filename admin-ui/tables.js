@@ -1,6 +1,6 @@
 // The table of nodes: one row for each, with its log lane and its menu, and Raft's details behind a click.
 
-import { element, make, setAttribute, setChildren, setLink, setNumber, setPlain, setText } from "./dom.js";
+import { element, isWebAddress, make, setAttribute, setChildren, setNumber, setPlain, setText } from "./dom.js";
 import { bytes, duration, milliseconds, number, percent, wholeMilliseconds } from "./format.js";
 import { conflictFrom, findReference } from "./logs.js";
 import { findPeer, isHeard } from "./majority.js";
@@ -148,7 +148,7 @@ export class NodeTable {
         if (!parts) return;
         fillDetails(parts);
         parts.more.hidden = !isOpen;
-        parts.toggle.setAttribute("aria-expanded", String(isOpen));
+        parts.toggle.setAttribute("aria-expanded", isOpen);
         parts.toggle.focus();
         if (isOpen) parts.more.scrollIntoView({ block: "nearest" });
     }
@@ -161,6 +161,6 @@ function fillDetails({ node, pairs, link }) {
         if (typeof value === "number") setNumber(pairs.children[at].lastChild, value);
         else setPlain(pairs.children[at].lastChild, value ?? "");
     }
-    setLink(link, node.client_url);
+    setAttribute(link, "href", isWebAddress(node.client_url) ? node.client_url : null);
     setText(link, link.href ? `Open the page of node ${node.id}` : "Its client URL is not known.");
 }

@@ -12,37 +12,28 @@ const timeoutMs = 10000;
 const place = `token ${location.pathname}`;
 
 // A browser may forbid storage: then nothing is kept.
-function keep(text) {
+function useStorage(method, text) {
     try {
-        if (text === "") sessionStorage.removeItem(place);
-        else sessionStorage.setItem(place, text);
+        return sessionStorage[method](place, text);
     } catch {
-        // It is still held in memory.
+        return null;
     }
 }
 
-function findKept() {
-    try {
-        return sessionStorage.getItem(place) ?? "";
-    } catch {
-        return "";
-    }
-}
-
-let token = findKept();
+let token = useStorage("getItem") ?? "";
 
 export function hasToken() {
     return token !== "";
 }
 
 // Authorization is left to a proxy's Basic authentication.
-export function authorization() {
-    return token === "" ? {} : { "Raft-Token": token };
+export function fetchApi(path, { headers, signal = AbortSignal.timeout(timeoutMs), ...rest } = {}) {
+    return fetch(path, { ...rest, signal, headers: { ...headers, ...(token && { "Raft-Token": token }) }, cache: "no-store" });
 }
 
 // Returns the JSON of a response, which may be a problem with its `status`, or {} if there is none.
-export function getJson(path, signal = AbortSignal.timeout(timeoutMs)) {
-    return fetch(path, { headers: authorization(), cache: "no-store", signal }).then((response) => response.json()).catch(() => ({}));
+export function getJson(path, request) {
+    return fetchApi(path, request).then((response) => response.json()).catch(() => ({}));
 }
 
 // Returns "admin", or "write billing/, read shared/".
@@ -63,8 +54,7 @@ export class TokenForm {
         this.form.addEventListener("submit", (event) => this.use(event));
         this.change.addEventListener("click", () => this.toggle());
         element("token-forget").addEventListener("click", () => this.set(""));
-        element("token-other").onclick = () => this.open();
-        document.addEventListener("another-token", () => this.open());
+        document.addEventListener("click", ({ target }) => target.matches(".another") && this.open());
         document.addEventListener("principal", () => this.showPrincipal());
         element("token-keep").checked = hasToken();
         this.show(false);
@@ -74,24 +64,20 @@ export class TokenForm {
         event.preventDefault();
         const text = this.input.value.trim();
         if (visibleAscii.test(text)) this.set(text);
-        else this.say(text === "" ? "Enter a token first." : "A token has 1 to 256 visible ASCII characters and no spaces.");
+        else say("token-words", text === "" ? "Enter a token first." : "A token has 1 to 256 visible ASCII characters and no spaces.");
     }
 
     set(text) {
         token = text;
         forgetPrincipal();
-        keep(element("token-keep").checked ? text : "");
+        useStorage(text && element("token-keep").checked ? "setItem" : "removeItem", text);
         this.input.value = "";
         markSent(this.form, true);
-        this.say("");
+        say("token-words", "");
         // One that the node asked for stays until it has answered.
         if (this.asked) this.show(true);
         else this.close();
         this.onChange();
-    }
-
-    say(words) {
-        say("token-words", words);
     }
 
     showPrincipal() {
@@ -144,7 +130,7 @@ export class TokenForm {
         this.wanted ||= open;
         this.form.hidden = !open;
         this.change.hidden = !this.wanted;
-        this.change.setAttribute("aria-expanded", String(open));
+        this.change.setAttribute("aria-expanded", open);
         element("token-forget").hidden = !hasToken();
         element("json-links").hidden = open || hasToken(); // A link sends no token.
     }

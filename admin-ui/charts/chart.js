@@ -72,20 +72,19 @@ export class Chart {
 		const values = this.unit.ticks(peak >= quota / 4 ? Math.max(peak, quota) : peak, Math.max(0.01, least ?? 1), height < 120 ? 2 : 4);
 		const [low, high] = [values[0], values.at(-1)];
 		const ticks = values.map((value) => [value, value === 0 ? "0" : (this.unit.label ?? this.unit.format)(value).replace(/\.0+\b|(?<=\.\d)0\b/, "")]);
-		if (this.isSmall) setAttribute(this.svg, "data-left", String(Math.ceil(letterWidth * most(ticks.map(([, words]) => words.length)) + 8)));
+		if (this.isSmall) setAttribute(this.svg, "data-left", Math.ceil(letterWidth * most(ticks.map(([, words]) => words.length)) + 8));
 		const axis = new Axis(this.svg, span);
 		const right = axis.x(axis.now);
 		const y = (value) => height - (height - top) * (low > 0 ? Math.log(Math.max(value, low) / low) / Math.log(high / low) : value / high);
-		const text = (x, at, anchor, words, kind = "when") => ["text", { class: kind, x, y: at, "text-anchor": anchor }, words];
 		setSize(this.svg, axis.width, height + 22);
 		draw(this.svg, [
 			...axis.shade(outages, height),
-			...ticks.flatMap(([value, words]) => [path(value === low ? "rule base" : "rule", `M${axis.left} ${y(value)}H${right}`), text(axis.left - 8, y(value) + 4, "end", words)]),
+			...ticks.flatMap(([value, words]) => [path(value === low ? "rule base" : "rule", `M${axis.left} ${y(value)}H${right}`), label("when", axis.left - 8, y(value) + 4, words, "end")]),
 			...axis.marks(height + 4, false),
 			...drawLeaders(leaders, axis, height),
 			...this.lines.flatMap((line, at) => drawLine(steps, line, at, axis, y, this.isSmall)),
-			...(quota > 0 && quota <= high ? [path("limit", `M${axis.left} ${y(quota)}H${right}`), text(axis.left + 4, y(quota) + 14, "start", "quota")] : []),
-			...(peak === null ? [text((axis.left + right) / 2, top + 18, "middle", this.nothing)] : []),
+			...(quota > 0 && quota <= high ? [path("limit", `M${axis.left} ${y(quota)}H${right}`), label("when", axis.left + 4, y(quota) + 14, "quota")] : []),
+			...(peak === null ? [label("when", (axis.left + right) / 2, top + 18, this.nothing, "middle")] : []),
 			...axis.cursor(height),
 		]);
 		const atMs = axis.pointed();

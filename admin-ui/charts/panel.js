@@ -70,7 +70,7 @@ export class ChartPanel {
 		const isYoung = statuses.every((status) => status.uptime_seconds * 1000 < minuteMs);
 		Object.assign(this.glance, { span: this.chosenSpan || (isYoung ? minuteMs : 5 * minuteMs), steps: null });
 		Object.assign(this.history, { span: historySpan, steps: null });
-		for (const [span, button] of this.buttons) setAttribute(button, "aria-pressed", String(span === this.glance.span));
+		for (const [span, button] of this.buttons) setAttribute(button, "aria-pressed", span === this.glance.span);
 		// The leader enforces its own quota.
 		this.quota = (findLeader(cluster.nodes)?.status ?? statuses[0])?.state?.max_bytes ?? 0;
 		// Not every state machine reports its keys and its size. The size on disk takes the place of the data on the overview.

@@ -101,7 +101,7 @@ export class Console {
 		const own = prefixes?.find(({ access }) => access === "write") ?? prefixes?.[0];
 		this.examples = findExamples(this.machine, own?.prefix);
 		const examples = Object.entries(this.examples[kind]);
-		for (const one of Object.keys(kinds)) setAttribute(element(one), "aria-pressed", String(one === kind));
+		for (const one of Object.keys(kinds)) setAttribute(element(one), "aria-pressed", one === kind);
 		say("console-words", kinds[kind].words);
 		say("console-label", `${kinds[kind].noun}: ${this.examples.language}`);
 		say("console-send", kinds[kind].verb);

@@ -1,6 +1,6 @@
 // The Data tab's part of the URL: #/data/PATH, where PATH is a key, a folder or a table. A search adds ?search=TEXT.
 
-import { keyAddress, readAddress } from "../places.js";
+import { readAddress } from "../places.js";
 
 // Returns {path, search}, which are empty on other tabs.
 export function readDataAddress() {
@@ -9,9 +9,10 @@ export function readDataAddress() {
 	return { path: found?.place === "data" ? found.rest : "", search: new URLSearchParams(query).get("search") ?? "" };
 }
 
+// Keeps slashes, so that the URL looks like the key. Returns null for a key that is not text.
 export function makeDataAddress(path, search = "") {
-	const address = path === null ? null : keyAddress(path);
-	return address && search ? `${address}?${new URLSearchParams({ search })}` : address;
+	if (!path?.isWellFormed()) return null;
+	return `#/data/${encodeURIComponent(path).replaceAll("%2F", "/")}${search && `?${new URLSearchParams({ search })}`}`;
 }
 
 // Changes the URL without a new entry in the browser's history. The view of all tabs keeps its own.

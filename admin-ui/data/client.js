@@ -2,7 +2,7 @@
 
 import { problemWords } from "../answer.js";
 import { members } from "../raw.js";
-import { authorization } from "../token.js";
+import { fetchApi } from "../token.js";
 
 const timeoutMs = 20000; // Longer than the node's own timeout, whose response has the outcome.
 const pauseMs = 1000;
@@ -27,7 +27,7 @@ export async function send({ method = "GET", path, headers = {}, body }, stop = 
 	if (!isWrite) headers = { ...headers, "Raft-Probe": "1" }; // Keeps these reads out of the verdict and the charts.
 	let response, bytes;
 	try {
-		response = await fetch(path, { method, body, headers: { ...headers, ...authorization() }, cache: "no-store", signal: AbortSignal.any([stop, AbortSignal.timeout(timeoutMs)]) });
+		response = await fetchApi(path, { method, body, headers, signal: AbortSignal.any([stop, AbortSignal.timeout(timeoutMs)]) });
 		bytes = new Uint8Array(await response.arrayBuffer());
 	} catch {
 		fail(`This node did not respond.${isWrite ? " The change may have been applied. It is safe to try again." : ""}`);

@@ -685,17 +685,15 @@ class DesignedStates(PageCase):
         self.open_page()
         grown = self.browser.run_async(  # More updates than are kept of anything, without the time that they take.
             "const done = arguments[arguments.length - 1];"
-            "Promise.all(['charts/series.js', 'timeline.js', 'stream.js'].map((file) => import(`${location.origin}/${file}`))).then(async"
-            " ([charts, lines, streams]) => { const status = { id: 1, commit_index: 1, disk_write_ms: {}, storage_bytes: 1 };"
+            "Promise.all(['charts/series.js', 'timeline.js'].map((file) => import(`${location.origin}/${file}`))).then(async"
+            " ([charts, lines]) => { const status = { id: 1, commit_index: 1, disk_write_ms: {}, storage_bytes: 1 };"
             " const real = performance.now.bind(performance); let past = 0; performance.now = () => real() + past;"
-            " const series = new charts.Series(); const line = new lines.TimeLine(); let told = 0;"
-            " const reader = new streams.EventReader(() => { told += 1; });"
+            " const series = new charts.Series(); const line = new lines.TimeLine();"
             " for (let second = 0; second < 320; second += 1) { past += 1000;"
-            "  series.take([{ id: 1, status }]); line.see([{ id: 1, reachable: second % 2 === 0 }]);"
-            "  reader.take('event: x\\ndata: {}\\n\\n'); }"
-            " performance.now = real; done([series.received.get(1).length, line.own.get(1).length, reader.rest.length, told]); })",
+            "  series.take([{ id: 1, status }]); line.see([{ id: 1, reachable: second % 2 === 0 }]); }"
+            " performance.now = real; done([series.received.get(1).length, line.own.get(1).length]); })",
         )
-        self.assertEqual([300, 64, 0, 320], grown)
+        self.assertEqual([300, 64], grown)
 
     def test_a_learner_on_its_way_and_its_snapshot_are_told_in_words(self):
         self.stand_in.state = "catching-up"
