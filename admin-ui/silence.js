@@ -2,7 +2,7 @@
 // A start is {atMs, isExact}; if it is not exact, the true one is earlier. Pure.
 
 import { duration } from "./format.js";
-import { canVote, countSpare, findLeader, findPeer } from "./majority.js";
+import { canVote, countSpare, findLeader, findPeer, isHeard } from "./majority.js";
 import { newestConfiguration } from "./verdict.js";
 
 // After a longer pause between updates, as in a hidden tab, the page may have missed changes.
@@ -25,7 +25,7 @@ export class Silences {
 			const peer = findPeer(findLeader(nodes)?.status, id);
 			// If this node completes a majority, its response would have led to an election.
 			const isDecisive = state === "majority-lost" && up.length > 0 && countSpare(configuration, [...up, id]) >= 0;
-			if (peer) this.starts.set(id, { atMs: now - peer.last_contact_ms, isExact: true });
+			if (peer && !isHeard(peer)) this.starts.set(id, { atMs: now - peer.last_contact_ms, isExact: true });
 			else record(id, { atMs: timeline.silentMs(id) }, isDecisive ? { atMs: leaderlessMs } : {});
 		}
 		const loss = { atMs: timeline.lostMs(selfId), isExact: timeline.listLeaderless(selfId).some(({ kind }) => kind === "no_leader") };

@@ -36,6 +36,7 @@ const charts = {
 
 // Only the node that served a request has it in these charts.
 const ofClients = ["rate", "latency", "log"];
+const noticedMs = 10000; // Until a stop is recorded.
 
 export class ChartPanel {
 	constructor(timeline) {
@@ -105,14 +106,16 @@ export class ChartPanel {
 		for (const [at, cell] of element("glance-figures").querySelectorAll("dd").entries()) setPlain(cell, figures.flat()[at]);
 	}
 
-	// Names the nodes whose requests since `fromMs` are missing: a node's samples end with its process.
-	describeGaps(fromMs) {
-		const ids = [...this.timeline.events].filter(([id, events]) => {
-			const firstMs = this.series.firstMs(id);
-			if (firstMs === Infinity && this.cluster.nodes.some((node) => node.id === id)) return true;
-			return events.some(({ kind, change, atMs }) => (kind === "silent" || change === "removed") && fromMs < atMs && atMs < firstMs);
-		}).map(([id]) => id);
-		const endMs = most(ids.map((id) => this.series.firstMs(id)));
+	// Names the nodes of which the page has no samples from just before they stopped: those end with the process.
+	describeGaps(fromMs, span) {
+		const ends = new Map();
+		for (const [id, events] of this.timeline.events) {
+			const times = this.series.listTimes(id, span);
+			const isLost = ({ kind, atMs }) => kind === "silent" && !times.some((ms) => ms < atMs && ms > atMs - noticedMs - stepLengthMs(span));
+			const stop = events.findLast((event) => event.atMs > fromMs && (times.length === 0 || isLost(event)));
+			if (stop || (times.length === 0 && this.cluster.nodes.some((node) => node.id === id))) ends.set(id, times.find((ms) => ms > stop.atMs) ?? Infinity);
+		}
+		const [ids, endMs] = [[...ends.keys()], Math.max(...ends.values())];
 		return ids.length === 0 ? "" : `The share of ${nameNodes(ids, "node")} is missing${endMs < Infinity ? ` before ${clockTime(endMs)}` : ""}.`;
 	}
 
@@ -130,7 +133,7 @@ export class ChartPanel {
 			const { events, outages } = this.timeline;
 			const fromMs = performance.now() - group.span;
 			const leaders = [...events.values()].flat().filter(({ kind, atMs }) => kind === "leader" && atMs > fromMs).sort((a, b) => b.atMs - a.atMs);
-			const [view, gaps] = [{ ...group, height: this.findHeight(group), outages, leaders }, this.describeGaps(fromMs)];
+			const [view, gaps] = [{ ...group, height: this.findHeight(group), outages, leaders }, this.describeGaps(fromMs, group.span)];
 			for (const [name, chart] of group.charts) if (!chart.figure.hidden) chart.update(view, name === "state" ? this.quota : 0, ofClients.includes(name) ? gaps : "");
 		}
 		this.showNow(this.cluster, this.clients);

@@ -45,7 +45,7 @@ function readTold(told, now) {
 
 const fold = (rows) => (rows.length === 1 ? rows[0] : { atMs: rows.at(-1).atMs, ...Object.fromEntries(fields.map((name) => [name, most(rows.map((row) => row[name]))])) });
 
-const newest = (rows) => rows.reduce((found, row) => (row.commit_index > found.commit_index ? row : found));
+const newest = (rows) => rows.reduce((found, row) => ((row.commit_index - found.commit_index || row.atMs - found.atMs) > 0 ? row : found));
 
 // Counts only nodes that have both rows, because a node that catches up jumps over many commits. Returns null if they are
 // no majority of `size` nodes and the set has changed.
@@ -55,8 +55,8 @@ function commitRate(rows, before, size) {
 	if (both.length === 0 || !(same || 2 * both.length > size)) return null;
 	const [from, to] = [before.rows, rows].map((all) => newest(both.map((id) => all.get(id))));
 	if (from.commit_index === 0) return null; // The cluster is forming, or replaying its log.
-	if (to.atMs === from.atMs) return before.rate;
-	return (1000 * Math.max(0, to.commit_index - from.commit_index)) / Math.max(sampleMs / 2, to.atMs - from.atMs);
+	if (to.atMs - from.atMs < sampleMs / 2) return before.rate; // The step has only begun.
+	return (1000 * Math.max(0, to.commit_index - from.commit_index)) / (to.atMs - from.atMs);
 }
 
 // Returns the increase per second of one node's counter over these rows, or null. A counter that falls has restarted with its node.
@@ -143,9 +143,8 @@ export class Series {
 		})));
 	}
 
-	// Returns the time of a node's oldest row, or Infinity.
-	firstMs(id) {
-		return Math.min(...[this.received.get(id), ...Object.values(this.recorded.get(id) ?? {})].map((rows) => rows?.[0]?.atMs ?? Infinity));
+	listTimes(id, span) {
+		return listRows(this.recorded.get(id), this.received.get(id), findLevel(span)[0]).map(({ atMs }) => atMs);
 	}
 
 	take(nodes, now = performance.now()) {

@@ -102,6 +102,12 @@ class HistoryOfNodes(PageCase):
             " const rows = told.map((all, at) => [at + 1, { samples: all.map(([atMs, index]) => ({ atMs, commit_index: index })) }]);"
             " done(makeSteps(new Map(rows), new Map(), size, end, span).map((step) => step.rate)); })", samples, size, span, end)
 
+    def test_nodes_that_sample_at_different_moments_cause_no_dip_in_the_commit_rate(self):
+        self.open_page()
+        for end in range(20000, 21000, 100):
+            samples = [[(at, at // 5) for at in range(first, end + 1, 1000)] for first in (1050, 1500, 1900)]
+            self.assertEqual({None, 200}, set(self.commit_rates(samples, 3, end=end)), end)
+
     def test_returning_or_catching_up_node_causes_no_spike_in_the_commit_rate(self):
         self.open_page()
         steady = [(at, at // 5) for at in range(1000, 20001, 1000)]  # 200 commits per second.

@@ -127,6 +127,27 @@ class Verdicts(PageCase):
         self.wait_for_words("h1", "Majority lost for 3 s")
         self.assertEqual(["3 s", "51 s"], [row["Lag"].partition("silent for ")[2] for row in self.rows()[1:]])
 
+    def test_a_node_that_only_the_leader_reaches_has_a_growing_silence(self):
+        def make_cut(last):
+            picture = PICTURES["fine"](last)
+            picture["nodes"][2] = PICTURES["unreachable"](last)["nodes"][2]
+            return picture
+
+        self.enterContext(mock.patch.dict(PICTURES, cut=make_cut))
+        self.open_page(place="#/", still=True)
+        self.stand_in.state = "cut"
+        self.wait_for_state("unreachable")
+        self.pass_time(3000)
+        self.wait_for_words('#nodes [data-key="3"]', "silent for 3 s")
+
+    def test_a_node_that_died_while_the_tab_was_hidden_is_marked_in_the_chart(self):
+        self.open_page(place="#/", still=True)
+        self.set_hidden(True)
+        self.pass_time(120_000)
+        self.stand_in.state = "unreachable"
+        self.set_hidden(False)
+        self.wait_for_words("#glance-rate", "The share of node 3 is missing.")
+
     def test_the_charts_fill_the_window_and_have_clock_times_and_the_changes_of_leader(self):
         self.open_page(place="#/", height=800)
         self.wait_for_words("#glance-rate", "node 1 leads")
