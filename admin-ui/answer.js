@@ -15,7 +15,7 @@ const outcomeWords = {
     unknown: "It may have been applied, or still may be. Query before you retry.",
 };
 
-const tokenCure = " Enter a token with this permission, or ask the cluster's operator for one.";
+const tokenCure = " Log in with this permission, or ask the cluster's operator for it.";
 
 export class AnswerView {
     // The command and the response are appended to `parent`. The primary button of `section`, if any, sends the request.

@@ -21,7 +21,7 @@ import { drawRing } from "./ring.js";
 import { Silences } from "./silence.js";
 import { LiveStream, silentAfterMs } from "./stream.js";
 import { NodeTable } from "./tables.js";
-import { getJson, hasToken, TokenForm } from "./token.js";
+import { getJson, hasUsers, TokenForm } from "./token.js";
 import { TimeLine } from "./timeline.js";
 import { conclude, judge } from "./verdict.js";
 
@@ -62,7 +62,7 @@ class Page {
         this.failover = new FailoverPanel();
         this.stream = new LiveStream("v1/cluster/watch", {
             event: (name, data, selfId) => this.onEvent(name, JSON.parse(data), selfId),
-            refused: (status) => this.showRefusal(status),
+            refused: (status, body) => this.showRefusal(status, body),
             lost: () => {
                 this.refused = false;
             },
@@ -187,23 +187,13 @@ class Page {
         });
     }
 
-    showRefusal(status) {
+    showRefusal(status, body) {
         this.hear(true);
         this.setPulse("no access");
         element("others").hidden = true;
-        this.token.ask();
-        setAttribute(document.body, "data-locked", this.last === null);
-        const denied =
-            status === 403
-                ? "That token is unknown or lacks the read permission. Use one with the role read, write or admin."
-                : "This node rejects that token. Use one from its token file.";
-        this.setBanner({
-            tone: "idle",
-            state: "token",
-            mark: "?",
-            headline: "This node requires a token",
-            sentence: hasToken() ? denied : "It was started with a token file. Enter a token to see the cluster.",
-        });
+        const sentence = this.token.ask(status, body);
+        setAttribute(document.body, "data-locked", this.last === null || hasUsers());
+        this.setBanner({ tone: "idle", state: "token", mark: "?", headline: `This node requires a ${hasUsers() ? "login" : "token"}`, sentence });
     }
 
     *draw() {

@@ -2,7 +2,7 @@
 
 import { shellQuote } from "./format.js";
 import { principal } from "./principal.js";
-import { hasToken } from "./token.js";
+import { hasToken, hasUsers } from "./token.js";
 
 // Linux limits an argument to 128 KiB, and a character can have three bytes. The shell's own printf has no limit.
 const longestArgument = 40000;
@@ -36,5 +36,6 @@ function listCredentials() {
 // Returns what the user must set before running a command, or "".
 export function describeVariables() {
 	if (principal()?.credential === "certificate") return "Set CERT and KEY to the files of your certificate first.";
+	if (hasUsers() && hasToken()) return "Set TOKEN first: POST /v3/auth/authenticate returns one.";
 	return hasToken() ? "Set TOKEN first; in bash and zsh, read -rs TOKEN does not show it." : "";
 }

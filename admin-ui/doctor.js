@@ -83,7 +83,7 @@ export class DoctorPanel {
     show(causes, isAlarm) {
         const serious = causes.filter(({ severity }) => severity !== "hint");
         const shown = this.hints.getAttribute("aria-expanded") === "true" ? causes : serious;
-        const nothing = this.isBarred ? "Advice needs a token that is not limited to prefixes." : this.findings ? "No cause found yet. Still checking." : "Checking all nodes …";
+        const nothing = this.isBarred ? "Advice needs a login that is not limited." : this.findings ? "No cause found yet. Still checking." : "Checking all nodes …";
         if (shown.length > 0) updateChildren(element("findings"), shown, ({ id }) => this.makeCause(id), fillCause);
         else updateChildren(element("findings"), [{ id: "" }], () => make("p"), (line) => setText(line, nothing));
         updateChildren(element("finding-links"), serious.slice(0, linksShown + 1), () => make("li", {}, make("a")), (item, cause, at) => {

@@ -38,7 +38,7 @@ export class EntryBox {
         this.shown = null;
         if (!may("all")) {
             element("entry-text").hidden = true;
-            return say("entry-facts", `It is ${holdersWords(cluster?.nodes ?? [], index)}. This token may not read its content.`);
+            return say("entry-facts", `It is ${holdersWords(cluster?.nodes ?? [], index)}. You may not read its content.`);
         }
         const path = `v1/log?from=${index}&limit=1`;
         const [facts, text = "", term] = await describe(path, index).catch(() => ["It could not be read: this node did not respond."]);

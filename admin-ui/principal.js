@@ -6,26 +6,28 @@
 const refreshMs = 60000; // The node's token file can change.
 const retryMs = 2000;
 
-const abilitiesOfRoles = { read: ["read"], write: ["read", "write"], admin: ["read", "write", "admin"] };
-
 let current = null;
 let dueMs = 0;
 let generation = 0;
 
-// Returns {name, role, credential, prefixes}, or null until the node has responded. prefixes is undefined unless the token is
-// limited. Each is {prefix, access}, or {prefix_base64, access} if it is not UTF-8.
-export function principal() {
-	return current;
+// Returns null until the node has responded.
+export const principal = () => current;
+
+// Describes an item of `prefixes`.
+export function describeGrant(grant) {
+	const [prefix, key, end] = ["prefix", "key", "range_end"].map((name) => grant[name] ?? grant[`${name}_base64`]?.replace(/^/, "base64:"));
+	return `${grant.access.replace("_only", "")} ${(prefix ?? (end ? `from "${key}" ${end === "\0" ? "on" : `up to "${end}"`}` : `key "${key}"`)) || "all keys"}`;
 }
 
 // Returns true if the token has the ability: "read", "write", "admin", or "all" for what is not limited to prefixes (/v1/log,
 // /v1/doctor). Returns false until the node has responded.
-export function may(ability) {
-	return listAbilities().includes(ability);
-}
+export const may = (ability) => listAbilities().includes(ability);
 
 function listAbilities() {
-	return current ? [...(abilitiesOfRoles[current.role] ?? []), ...(current.prefixes ? [] : ["all"])] : [];
+	if (!current) return [];
+	const { role, prefixes } = current;
+	const mayWrite = prefixes?.some(({ access }) => access !== "read") ?? role !== "read";
+	return ["read", mayWrite && "write", role === "admin" && "admin", !prefixes && "all"].filter(Boolean);
 }
 
 function setPrincipal(found) {

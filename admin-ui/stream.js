@@ -11,7 +11,7 @@ const refusedPauseMs = 5000;
 export const silentAfterMs = 1700;
 
 export class LiveStream {
-    // on: {event(name, data, selfId), refused(status), lost()}
+    // on: {event(name, data, selfId), refused(status, body), lost()}
     constructor(path, on) {
         this.path = path;
         this.on = on;
@@ -51,7 +51,7 @@ export class LiveStream {
         this.guard(stop);
         const response = await fetchApi(this.path, { signal: stop.signal });
         if (response.status === 401 || response.status === 403) {
-            this.on.refused(response.status);
+            this.on.refused(response.status, await response.text());
             return refusedPauseMs;
         }
         if (!response.ok) return 0;

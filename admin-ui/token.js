@@ -2,7 +2,7 @@
 
 import { element, make, say } from "./dom.js";
 import { markSent } from "./leave.js";
-import { forgetPrincipal, principal, refreshPrincipal } from "./principal.js";
+import { describeGrant, forgetPrincipal, principal, refreshPrincipal } from "./principal.js";
 
 // What a token may be made of (the same rule as in the token file), so that it fits into a header.
 const visibleAscii = /^[\x21-\x7e]{1,256}$/;
@@ -22,9 +22,11 @@ function useStorage(method, text) {
 
 let token = useStorage("getItem") ?? "";
 
-export function hasToken() {
-    return token !== "";
-}
+export const hasToken = () => token !== "";
+
+// With etcd's users, the node issues a token for a name and a password.
+export const hasUsers = () => document.body.matches(".users");
+const loginPath = "v3/auth/authenticate";
 
 // Authorization is left to a proxy's Basic authentication.
 export function fetchApi(path, { headers, signal = AbortSignal.timeout(timeoutMs), ...rest } = {}) {
@@ -36,11 +38,6 @@ export function getJson(path, request) {
     return fetchApi(path, request).then((response) => response.json()).catch(() => ({}));
 }
 
-// Returns "admin", or "write billing/, read shared/".
-function describeAccess({ role, prefixes }) {
-    return prefixes?.map(({ access, prefix, prefix_base64: base64 }) => `${access} ${prefix ?? `base64:${base64}`}`).join(", ") ?? role;
-}
-
 // The form in the banner, and the button in the top line that opens it again.
 export class TokenForm {
     // onChange is called when there is another token, or none any more.
@@ -49,7 +46,6 @@ export class TokenForm {
         this.form = element("token-form");
         this.input = element("token");
         this.change = element("token-change");
-        this.wanted = hasToken(); // This page has asked for a token before.
         this.asked = false; // By the node: without a token nothing is shown.
         this.form.addEventListener("submit", (event) => this.use(event));
         this.change.addEventListener("click", () => this.toggle());
@@ -62,9 +58,19 @@ export class TokenForm {
 
     use(event) {
         event.preventDefault();
+        if (hasUsers()) return this.logIn();
         const text = this.input.value.trim();
         if (visibleAscii.test(text)) this.set(text);
         else say("token-words", text === "" ? "Enter a token first." : "A token has 1 to 256 visible ASCII characters and no spaces.");
+    }
+
+    async logIn() {
+        const body = JSON.stringify({ name: element("token-user").value, password: this.input.value });
+        this.input.value = "";
+        say("token-words", "");
+        const { token: issued, message = "no response" } = await getJson(loginPath, { method: "POST", body });
+        if (issued) this.set(issued);
+        else say("token-words", message.includes("invalid user ID") ? "The name or the password is wrong." : `Cannot log in: ${message}.`);
     }
 
     set(text) {
@@ -81,25 +87,25 @@ export class TokenForm {
     }
 
     showPrincipal() {
-        const found = principal();
-        if (!found || found.credential === "none") {
-            this.change.replaceChildren("Token");
-            this.change.removeAttribute("title");
-            return;
-        }
-        const noun = found.credential === "token" ? "Token" : "Certificate";
-        const role = found.prefixes ? `${found.role}, limited` : found.role;
-        this.change.replaceChildren(`${noun} `, make("bdi", { class: "token-name" }, found.name ?? ""), ` (${role})`);
-        this.change.title = `${noun}: ${describeAccess(found)}`;
-        this.wanted = true;
+        const { name, role, credential = "none", prefixes, user = false } = principal() ?? {};
+        if (credential === "none") return Object.assign(this.change, { textContent: "Login", title: "" });
+        document.body.classList.toggle("users", user);
+        const noun = user ? "User" : credential === "token" ? "Token" : "Certificate";
+        const rights = user ? (prefixes ? "limited" : "root") : prefixes ? `${role}, limited` : role;
+        this.change.replaceChildren(`${noun} `, make("bdi", { class: "token-name" }, name ?? ""), ` (${rights})`);
+        this.change.title = `${noun}: ${prefixes?.map(describeGrant).join(", ") || rights}`;
         this.change.hidden = false;
     }
 
-    // The node has refused what the page asked for.
-    ask() {
+    // Opens the form after a rejection. Returns what to enter.
+    ask(status, body) {
+        document.body.classList.toggle("users", body.includes(loginPath));
         forgetPrincipal();
-        if (!this.asked) this.show(true);
+        this.show(true);
         this.asked = true;
+        if (hasUsers()) return `${token && "Your login has ended. "}Enter your name and password, as for etcdctl --user.`;
+        if (!token) return "It was started with a token file. Enter a token to see the cluster.";
+        return status === 403 ? "That token is unknown or lacks the read permission. Use one with the role read, write or admin." : "This node rejects that token. Use one from its token file.";
     }
 
     // The node has answered: a form that it asked for is done with, one that somebody opened stays.
@@ -118,7 +124,7 @@ export class TokenForm {
 
     open() {
         this.show(true);
-        this.input.focus();
+        element(hasUsers() ? "token-user" : "token").focus();
     }
 
     toggle() {
@@ -127,9 +133,8 @@ export class TokenForm {
     }
 
     show(open) {
-        this.wanted ||= open;
         this.form.hidden = !open;
-        this.change.hidden = !this.wanted;
+        if (open || token) this.change.hidden = false;
         this.change.setAttribute("aria-expanded", open);
         element("token-forget").hidden = !hasToken();
         element("json-links").hidden = open || hasToken(); // A link sends no token.

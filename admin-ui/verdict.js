@@ -37,7 +37,7 @@ export function conclude(verdict, causes, isBarred = false, since = "") {
 
 function addCauses(verdict, causes, isBarred) {
     if (verdict.tone !== "fine") return verdict;
-    if (isBarred) return { ...verdict, tone: "idle", mark: "i", sentence: `${verdict.sentence} This token cannot see warnings.` };
+    if (isBarred) return { ...verdict, tone: "idle", mark: "i", sentence: `${verdict.sentence} This login cannot see warnings.` };
     if (causes === null) return { ...verdict, tone: "idle", state: "checking" };
     const count = (severity) => causes.filter((one) => one.severity === severity).length;
     const [problems, warnings] = [count("problem"), count("warning")];

@@ -31,8 +31,6 @@ function isReading(sql) {
 	return /^\s*(select|with|values|explain)\b/i.test(bare) && !/\b(insert|update|delete|replace\s+into|create|drop|alter)\b/i.test(bare);
 }
 
-const mayPropose = () => may("write") && (principal().prefixes?.some(({ access }) => access === "write") ?? true);
-
 export class Console {
 	constructor() {
 		this.form = element("console-form");
@@ -79,7 +77,7 @@ export class Console {
 	}
 
 	get kind() {
-		return principal() && !mayPropose() ? "query" : this.wanted;
+		return principal() && !may("write") ? "query" : this.wanted;
 	}
 
 	choose(kind, isGuessed = false) {
@@ -98,8 +96,8 @@ export class Console {
 	update() {
 		const { kind } = this;
 		const prefixes = principal()?.prefixes;
-		const own = prefixes?.find(({ access }) => access === "write") ?? prefixes?.[0];
-		this.examples = findExamples(this.machine, own?.prefix);
+		const own = prefixes?.find(({ access }) => access !== "read") ?? prefixes?.[0];
+		this.examples = findExamples(this.machine, own?.prefix ?? own?.key);
 		const examples = Object.entries(this.examples[kind]);
 		for (const one of Object.keys(kinds)) setAttribute(element(one), "aria-pressed", one === kind);
 		say("console-words", kinds[kind].words);
@@ -113,9 +111,9 @@ export class Console {
 		const isBarred = Boolean(prefixes) && ["register", "sqlite"].includes(this.machine?.split("-")[0]);
 		element("console-barred").hidden = !isBarred;
 		element("console-body").hidden = isBarred;
-		element("motion-invitation").hidden = isBarred || !mayPropose();
-		element("console-kinds").hidden = isBarred || !mayPropose();
-		element("motion-barred").hidden = !principal() || (mayPropose() && !isBarred);
+		element("motion-invitation").hidden = isBarred || !may("write");
+		element("console-kinds").hidden = isBarred || !may("write");
+		element("motion-barred").hidden = !principal() || (may("write") && !isBarred);
 		this.preview();
 	}
 
@@ -139,7 +137,7 @@ export class Console {
 	makeBody(kind, text, isSent) {
 		if (!this.examples.isEtcd) return this.examples.isSql && !text.trimStart().startsWith("{") ? reveal(JSON.stringify({ sql: text })) : text;
 		const needed = findKind(text) ?? kind;
-		let cause = mayPropose() ? `This is a ${kinds[needed].noun.toLowerCase()}: choose "${kinds[needed].verb}" above.` : "This token may only query.";
+		let cause = may("write") ? `This is a ${kinds[needed].noun.toLowerCase()}: choose "${kinds[needed].verb}" above.` : "You may only query.";
 		try {
 			if (needed === kind) return encodeRequest(text);
 		} catch (error) {

@@ -83,7 +83,7 @@ export class KeyEditor {
 		const reading = (this.reading = {});
 		this.node.ariaBusy = "true";
 		try {
-			if (this.id !== undefined && !this.store.allows("read", this.id)) throw new Error("The token may not read this key.");
+			if (this.id !== undefined && !this.store.allows("read", this.id)) throw new Error("This key is not in your prefixes.");
 			if (this.id !== undefined) reading.seen = await this.store.read(this.id);
 		} catch (error) {
 			reading.error = error.message;
@@ -178,7 +178,7 @@ export class KeyEditor {
 		this.part("discard").hidden = !this.isEdited;
 		this.part("save").ariaDisabled = Boolean((this.seen && !this.isEdited) || (field.isJson && field.error));
 		setPlain(this.part("save"), this.seen ? "Save" : "Create");
-		fields.key.setCustomValidity(this.store.allows("write", this.store.toId(fields.key.value)) ? "" : "The token may not write this key.");
+		fields.key.setCustomValidity(this.store.allows("write", this.store.toId(fields.key.value)) ? "" : "This key is in no writable prefix.");
 	}
 
 	// Takes the key's current entry. Loads a newer value, unless the user is working with the old one.

@@ -23,7 +23,7 @@ function checkItem(store, prefix, { key, value, at }, limits) {
 	const id = prefix + (store.isEtcd ? toByteString(toBytes(key)) : key.text);
 	if (id === "" && store.isEtcd) fail("etcd has no empty key", at);
 	if (store.toByteString(id).length > store.keyBytesMax) fail(`a key may have ${number(store.keyBytesMax)} bytes`, at);
-	if (!store.allows("write", id)) fail(`the token may not write the key ${store.label(id)}`, at);
+	if (!store.allows("write", id)) fail(`the key ${store.label(id)} is in no writable prefix`, at);
 	if (toBytes(value).length > limits.command_bytes) fail(`--max-command-bytes allows values of ${bytes(limits.command_bytes)}`, at);
 	return id;
 }

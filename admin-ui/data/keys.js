@@ -153,7 +153,7 @@ export class KeysView {
 		const { store } = this;
 		const sign = this.separator.value;
 		this.folder = folder;
-		const trail = [make("a", { href: "#/data" }, store.prefixes() ? "Prefixes of the token" : "All keys")];
+		const trail = [make("a", { href: "#/data" }, store.prefixes() ? "Your prefixes" : "All keys")];
 		for (let begin = 0, end = 0; end < folder.length; ) {
 			end = (sign && folder.indexOf(sign, end) + 1) || folder.length;
 			if (!store.allows("read", folder.slice(0, end))) continue;

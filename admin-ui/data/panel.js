@@ -3,14 +3,14 @@
 import { element, say, setPlain } from "../dom.js";
 import { roundDuration } from "../format.js";
 import { makeButton, makeEmpty } from "../parts.js";
-import { may, principal } from "../principal.js";
+import { describeGrant, may, principal } from "../principal.js";
 import { members } from "../raw.js";
 import { allowStaleReads, poll } from "./client.js";
 import { KeysView } from "./keys.js";
 import { PromptView } from "./prompt.js";
 import { takeSubmitKey } from "./review.js";
 import { TablesView } from "./sql.js";
-import { stores } from "./store.js";
+import { isPrefix, stores } from "./store.js";
 
 const tickMs = 1000;
 const examples = new Map([["hashmap", '{"op":"count"}'], ["etcd", '{"range":{"key":"AA==","range_end":"AA==","count_only":true}}'], ["register", '{"op":"read"}']]);
@@ -41,14 +41,16 @@ export class DataPanel {
 		if (!this.machine) return;
 		if (!principal()) return this.restart();
 		this.views ??= this.makeViews();
-		const names = Object.keys(this.views).filter((name) => may("all") || name === "Keys");
+		const names = Object.keys(this.views).filter((name) => may("all") || (name === "Keys" && this.views.Keys.store.prefixes()?.length !== 0));
+		const others = principal().prefixes?.filter((one) => !isPrefix(one)).map(describeGrant).join(", ");
+		setPlain(element("data-others"), others ? `Use the Console to ${others}.` : "");
 		const buttons = names.map((name) => makeButton(name, (event) => this.show(this.views[name], event.target)));
 		element("data-views").replaceChildren(...buttons);
 		element("data-views").hidden = buttons.length < 2;
 		this.views.Keys?.onPrincipal();
 		if (this.views.Keys && !may("all") && !location.hash) location.replace("#/data");
 		if (buttons.length > 0) buttons[0].click();
-		else this.show({ node: makeEmpty("This token cannot read the data", "It is limited to prefixes, and this state machine has no keys.") });
+		else this.show({ node: makeEmpty("Nothing to list", "You may read no prefix of this state machine.") });
 		this.view.choose?.();
 	}
 

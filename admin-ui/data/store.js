@@ -11,6 +11,7 @@ import { decodeUtf8, encodeUtf8, fromBase64, fromBytes, fromByteString, fromJson
 
 export const longestListed = 500; // Bytes of a value in a list.
 
+export const isPrefix = (grant) => "prefix" in grant || "prefix_base64" in grant;
 const escapeByte = (sign) => (byte) => sign + byte.charCodeAt(0).toString(16).padStart(2, "0").toUpperCase();
 const quote = (id) => reveal(JSON.stringify(id));
 
@@ -29,10 +30,12 @@ class Store {
 		return `v1/kv/${isFragile ? "?key=" : ""}${this.toByteString(id).replace(/[^\w.~/:@,-]/g, escapeByte("%"))}`;
 	}
 
-	// Returns the ids of the token's prefixes with that access, or undefined if the token is not limited.
+	// Returns the ids of the prefixes with that access, or undefined for all keys. Each write also reads.
 	prefixes(access = "read") {
-		const allowed = principal()?.prefixes?.filter((one) => access === "read" || one.access === access);
-		return allowed && [...new Set(allowed.map((one) => (one.prefix ? this.toId(one.prefix) : atob(one.prefix_base64))))].sort();
+		const grants = principal()?.prefixes?.filter(isPrefix).map((one) => [one.prefix_base64 ? atob(one.prefix_base64) : this.toId(one.prefix), one.access]);
+		const hasMore = (id, than) => grants.some(([prefix, granted]) => granted !== than && id.startsWith(prefix));
+		const ids = grants?.map(([id]) => id).filter((id) => hasMore(id, "write_only") && (access === "read" || hasMore(id, "read")));
+		if (ids && !ids.includes("")) return [...new Set(ids)].sort();
 	}
 
 	allows(access, id) {

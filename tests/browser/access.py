@@ -64,7 +64,7 @@ class TokenCluster(PageCase):
         self.assertFalse(self.shows_form())
         self.assertEqual("banner", self.browser.run("return document.activeElement.id"))
         self.assertEqual([1, 2], sorted(row["key"] for row in self.rows()))
-        self.wait_for_words("#motion", "use a token that may propose")
+        self.wait_for_words("#motion", "you need the permission to write")
         self.wait_for_words("#console-send", "Query")
         self.assertEqual([], self.browser.run(OFFERED_CHANGES))
         self.browser.click("#token-change")
@@ -78,7 +78,7 @@ class TokenCluster(PageCase):
     def test_what_changes_the_cluster_wants_an_administrator_and_a_backup_is_downloaded_with_a_token(self):
         self.sign_in("write")
         self.send("propose", PUT)
-        self.wait_for_words("#operate", "need a token with the role admin")
+        self.wait_for_words("#operate", "need the role admin")
         self.assertFalse(self.browser.run("return document.querySelector('#nodes [aria-haspopup]').checkVisibility()"))
         self.browser.click("#token-other")
         self.sign_in("admin")

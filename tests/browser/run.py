@@ -33,6 +33,7 @@ import faults  # noqa: E402
 import foreign  # noqa: E402
 import history  # noqa: E402
 import live  # noqa: E402
+import login  # noqa: E402
 import members  # noqa: E402
 import motion  # noqa: E402
 import past  # noqa: E402
@@ -51,7 +52,7 @@ STATES += [verdicts.Verdicts, verdicts.Advice, verdicts.CurrentValues]
 CLUSTERS = [drawing.Drawing, faults.FaultyCluster, past.PastOfCluster, failover.FailoverOfCluster, motion.SlowMotionOfCluster,
             console.ConsoleOfMachines, etcd_members.EtcdMembers,
             access.TokenCluster, foreign.ForeignPages, busy.BusyCluster]
-CLUSTERS += [*data.CASES, failing.FailingClients]
+CLUSTERS += [*data.CASES, failing.FailingClients, login.Login]
 
 
 def make_suite(browser, url, nodes, pictures):

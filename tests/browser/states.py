@@ -306,11 +306,11 @@ class DesignedStates(PageCase):
         self.stand_in.principal = limited
         self.open_page(place="#/")
         self.wait_for_state("fine")
-        self.wait_for_words('#banner[data-tone="idle"]', "This token cannot see warnings.")
+        self.wait_for_words('#banner[data-tone="idle"]', "This login cannot see warnings.")
         self.stand_in.state = "failing"
         self.wait_for_words('#banner[data-tone="bad"]', "Nodes are up, but all requests fail: 401, unknown token")
         self.stand_in.state = "unreachable"
-        for principal, words in ((unlimited, "Node 3 does not answer"), (limited, "Advice needs a token that is not limited to prefixes.")):
+        for principal, words in ((unlimited, "Node 3 does not answer"), (limited, "Advice needs a login that is not limited.")):
             self.stand_in.principal = principal
             self.browser.run("document.getElementById('token').value = 'other'; document.getElementById('token-form').requestSubmit()")
             self.wait_for_words("#findings", words)
@@ -831,7 +831,7 @@ class DesignedStates(PageCase):
             " const view = new AnswerView(section, length, section); const [set, clear] = [window.setTimeout, window.clearTimeout];"
             " window.setTimeout = (act, after) => { const id = set(act, after); if (after === length) armed.push(id); return id; };"
             " window.clearTimeout = (id) => { if (armed.includes(id)) stopped.push(id); clear(id); };"
-            " await view.run('v1/cluster', {}, false, async (response, guard) => { guard(); guard(); return response.text(); });"
+            " await view.send({ path: 'v1/cluster' }, false, async (response, guard) => { guard(); guard(); return response.text(); });"
             " window.setTimeout = set; window.clearTimeout = clear; return [armed.length, stopped.length]; }).catch(String).then(done)")
         self.assertEqual([3, 3], counts)
 
