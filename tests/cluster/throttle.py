@@ -11,6 +11,8 @@ class Throttle:
     """Forwards connections to `target`; `rate` bytes per second towards it on each, None: as fast as it goes."""
 
     def __init__(self, target, rate=None):
+        self.is_open = threading.Event()  # While it is clear, nothing is forwarded.
+        self.is_open.set()
         self.target = target
         self.rate = rate
         self.listener = socket.socket()
@@ -44,6 +46,7 @@ class Throttle:
                     break
                 if slow and self.rate:
                     time.sleep(len(piece) / self.rate)
+                self.is_open.wait()
                 sink.sendall(piece)
         except OSError:
             pass
@@ -56,4 +59,5 @@ class Throttle:
                 end.close()
 
     def close(self):
+        self.is_open.set()
         self.listener.close()
