@@ -78,7 +78,7 @@ bool gateway_needs_cluster(const struct api *api, const struct gateway_method *m
         return ((const struct etcd_member_list_request *)message)->linearizable || node_is_new(api->node);
     }
     if (method->needs == GATEWAY_NEEDS_USERS) {
-        return gateway_allows_users(api) &&
+        return user_access_is_possible(api) &&
                (!api->has_replayed || node_is_new(api->node) || users_are_used(users_of(node_machine_state(api->node))));
     }
     bool is_serializable = method->machine_call == ETCD_CALL_RANGE

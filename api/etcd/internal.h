@@ -10,6 +10,7 @@
 #include "api/etcd/gateway.h"
 #include "api/grpc/outcome.h"
 #include "api/http/answer.h"
+#include "api/http/user_access.h"
 #include "api/submit/submit.h"
 #include "server/base/work.h"
 #include "server/machine/etcd/candidate.h"
@@ -408,13 +409,9 @@ void gateway_reject_login(struct gateway_call *call);
 
 /* -- users.c -- */
 
-/* Users need etcd's options: with raftd's own, any client could bypass them through /raft/, which shares its port. */
-static inline bool gateway_allows_users(const struct api *api) {
-    return api->options.tokens == NULL && api->options.listener_count > 0;
-}
 /* Like gateway_request_schema, but a node that allows no users ignores the fields of the calls that manage them. */
 static inline const struct etcd_message *gateway_choose_schema(const struct api *api, const struct gateway_method *method) {
-    const bool ignores = method->machine_call >= ETCD_CALL_AUTH_STATUS && !gateway_allows_users(api);
+    const bool ignores = method->machine_call >= ETCD_CALL_AUTH_STATUS && !user_access_is_possible(api);
     return ignores ? etcd_request_schema(ETCD_CALL_AUTH_STATUS) : gateway_request_schema(method);
 }
 void gateway_authenticate(struct gateway_call *call, const void *message);

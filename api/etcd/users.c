@@ -15,7 +15,7 @@ enum { DIGEST_SIZE = 32 };
 
 /* Returns true if auth.c serves the call. A cluster that has never had users answers reads without a majority, too. */
 static bool lacks_users(const struct gateway_call *call) {
-    return !gateway_allows_users(call->api) ||
+    return !user_access_is_possible(call->api) ||
            (call->method->machine_call <= ETCD_CALL_ROLE_LIST && node_outage(call->api->node) != NULL &&
             !gateway_needs_cluster(call->api, call->method, NULL));
 }

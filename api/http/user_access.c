@@ -93,7 +93,7 @@ static void forget_token(struct access_principal *principal) {
 
 /* Returns true if Auth may be enabled although the local copy has it disabled, and no later check would find out. */
 static bool must_confirm_disabled(const struct api *api, const struct route *route) {
-    if (api->options.listener_count == 0 || api->options.tokens != NULL) {
+    if (!user_access_is_possible(api)) {
         return false;
     }
     if (!needs_root(route)) { /* Stale reads below /v1 do not wait for the replay. */

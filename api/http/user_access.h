@@ -21,6 +21,11 @@ static inline const struct users *user_access_users(const struct api *api) {
     return users_of(node_machine_state(api->node));
 }
 
+/* Users need etcd's options: with raftd's own, any client could bypass them through /raft/, which shares its port. */
+static inline bool user_access_is_possible(const struct api *api) {
+    return api->options.tokens == NULL && api->options.listener_count > 0;
+}
+
 static inline bool user_access_is_on(const struct api *api) {
     return api->options.has_users && user_access_users(api)->enabled;
 }

@@ -99,8 +99,8 @@ bool permission_check_request(const struct api *api, const struct access_princip
     if (!api->options.machine->keys(request.data, request.size, is_query, output)) {
         if (!is_query || !explain_invalid_query(api, request, out_problem)) {
             problem_set(out_problem, PROBLEM_FORBIDDEN, false,
-                        PREFIXES_DENIED "send this %s: the state machine cannot confine it to certain keys",
-                        is_query ? "query" : "command");
+                        "%ssend this %s: the state machine cannot confine it to certain keys",
+                        access_begin_denial(principal), is_query ? "query" : "command");
             out_problem->cause.by_prefix = true;
         }
         return false;

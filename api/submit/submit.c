@@ -1,5 +1,6 @@
 #include "api/submit/submit.h"
 
+#include "api/http/user_access.h"
 #include "api/permission/ownership.h"
 #include "api/permission/permission.h"
 #include "api/permission/secrets.h"
@@ -281,11 +282,9 @@ static bool check_permission(const struct submission *submission, struct json_sp
                : is_query || access_check_role(submission->api->options.tokens, principal, TOKENS_WRITE, out_problem);
 }
 
-/* etcd's users need a port that peers do not share, and cannot stand beside a token file. */
 static bool validate_command(const struct api *api, struct json_span command, bool *out_may_ignore,
                              struct problem *out_problem) {
-    const bool rejects_users = api->options.has_users && (api->options.tokens != NULL || api->options.listener_count == 0);
-    return rejects_users && secrets_is_auth_command(api, command)
+    return api->options.has_users && !user_access_is_possible(api) && secrets_is_auth_command(api, command)
                ? problem_reject(out_problem, PROBLEM_INVALID_COMMAND, ETCD_REQUEST_USAGE)
                : node_check(api->node, command, out_may_ignore, out_problem);
 }

@@ -22,7 +22,8 @@ READS = [(Http1, "GET", "/v1/kv/a/k", b""), (Http2, "GET", "/v1/kv/a/?prefix=tru
          (Http1, "POST", "/v3/kv/range", KEY), (Http2, "POST", "/v3/kv/txn", {"success": [{"request_range": KEY}]}),
          (Http1, "POST", "/v3/election/leader", {"name": encode("a")}), (Grpc, "POST", "/etcdserverpb.KV/Range", field(1, b"a/k"))]
 WRITES = [(Http1, "PUT", "/v1/kv/a/w", b"x" * 5000), (Http2, "POST", "/v1/propose", {"put": {"key": encode("a/w")}}),
-          (Grpc, "POST", "/etcdserverpb.KV/Put", field(1, b"a/w")), (Grpc, "POST", "/v3lockpb.Lock/Lock", field(1, b"a/lock"))]
+          (Grpc, "POST", "/etcdserverpb.KV/Put", field(1, b"a/w"))]
+LOCK = (Grpc, "POST", "/v3lockpb.Lock/Lock", field(1, b"a/lock"))
 STREAMS = [(Http1, "GET", "/v1/kv/a/k?watch=true", b""), (Http2, "GET", f"/v1/query/watch?q={QUERY}", b""),
            (Http1, "POST", "/v3/watch", {"create_request": KEY}), (Grpc, "POST", "/etcdserverpb.Watch/Watch", field(1, field(1, b"a/k"))),
            (Grpc, "POST", "/v3electionpb.Election/Observe", field(1, b"a"))]
@@ -127,7 +128,7 @@ class LagTest(UsersTest):
         self.call("kv/deleterange", {"key": encode("a/lock/"), "range_end": encode("a/lock0")})
 
     def test_new_access_holds_at_once(self):
-        requests = READS + WRITES + STREAMS
+        requests = READS + WRITES + STREAMS + [LOCK]
         self.check_change(self.enable_auth, requests, lambda: self.app, "served")
         self.check_change(lambda: self.add_user("new", "app"), requests, lambda: self.log_in("new"), "served")
         self.call("auth/role/revoke", {"role": "app", **RANGE})
@@ -179,12 +180,13 @@ class LagTest(UsersTest):
         self.enable_auth()
         self.call("auth/user/delete", {"name": "app"})  # No later entry stores the commit index.
         self.catch_up()
-        self.assertEqual(self.follower.ask("GET", "/v1/doctor").status, 200)
+        wait_for(lambda: b"raftd_disk_waiting_writes 0" in self.follower.probe("/metrics").body, "the disk is idle")
         self.leader.kill()
         self.follower.kill()
         self.follower.start()
         wait_for(lambda: self.follower.ask("GET", "/healthz").status == 200, "the follower listens")
-        for exchanges, outcome in [(self.send(stale), "denied"), (self.send(stale, self.root), "served"), (self.send(stale[:2], self.app), "unavailable")]:
+        sent = {"denied": self.send(stale), "served": self.send(stale, self.root), "unavailable": self.send(stale[:2], self.app)}
+        for outcome, exchanges in sent.items():
             self.expect(exchanges, outcome)
 
 
