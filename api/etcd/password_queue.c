@@ -41,16 +41,16 @@ struct password_job *password_job_create(struct gateway_call *call, enum passwor
 }
 
 static void dequeue(struct password_job *job) {
-    if (job->done != NULL) {
-        struct password_queue *queue = queue_of(job);
-        QUEUE_UNLINK(queue->first[job->kind], queue->last[job->kind], job);
-        queue->counts[job->kind]--;
-        job->done = NULL;
-    }
+    struct password_queue *queue = queue_of(job);
+    QUEUE_UNLINK(queue->first[job->kind], queue->last[job->kind], job);
+    queue->counts[job->kind]--;
+    job->done = NULL;
 }
 
 void password_job_destroy(void *state) {
-    dequeue(state);
+    if (((struct password_job *)state)->done != NULL) {
+        dequeue(state);
+    }
     explicit_bzero(state, sizeof(struct password_job));
     free(state);
 }

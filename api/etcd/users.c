@@ -13,7 +13,7 @@
 
 enum { DIGEST_SIZE = 32 };
 
-/* Returns true if auth.c serves the call. A cluster that has never had users answers reads without a majority, too. */
+/* Returns true if auth.c serves the call. Reads need no majority if the cluster has never had users. */
 static bool lacks_users(const struct gateway_call *call) {
     return !user_access_is_possible(call->api) ||
            (call->method->machine_call <= ETCD_CALL_ROLE_LIST && node_outage(call->api->node) != NULL &&

@@ -27,6 +27,7 @@ struct machine_traits {
     const struct key_source *key_source;
     bool stores_text;          /* Values are JSON or UTF-8, so /v1/kv depends on the Content-Type. */
     bool reads_etcd_snapshots; /* The state is the one that server/etcd_backup imports. */
+    bool has_users;            /* The state has users and roles (etcd/users.h). */
 
     /* Adds the members of a command or query that have no effect. */
     void (*list_ignored)(const struct operation *request, struct ignored_members *ignored);

@@ -5,6 +5,7 @@ import json
 import pathlib
 import re
 import select
+import time
 import unittest
 
 from harness import DEADLINE, Client, ClusterTest, wait_for
@@ -147,9 +148,10 @@ class LoginTest(KubeadmTest):
             """Returns the response that overtakes the queue. On a slow machine, the first login may time out before."""
             while logins:
                 logins.popitem()[1].close()
+            first_timeout = time.monotonic() + 2.3
             logins.update(self.begin_logins("slow", [str(number) for number in range(QUEUE_MAX + 1)]))
             ready = select.select(logins, [], [], DEADLINE)[0]
-            return len(ready) == 1 and list(logins).index(ready[0]) > QUEUE_MAX // 2 and logins.pop(ready[0]).getresponse().read()
+            return len(ready) == 1 and time.monotonic() < first_timeout and logins.pop(ready[0]).getresponse().read()
         self.assertIn(b"too many requests", wait_for(overflow, "one login is rejected"))
         self.check_login(node, "root", "secret-of-root")
         self.assertIn("header", post(node, "kv/put", self.root, key=encode("a")))

@@ -496,6 +496,7 @@ const struct machine_traits etcd_traits = {
     .revision = etcd_revision,
     .key_source = &key_source,
     .reads_etcd_snapshots = true,
+    .has_users = true,
     .read_outcome = read_outcome,
     .is_error = reply_is_error,
     .report_lease = etcd_report_lease,

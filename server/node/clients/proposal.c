@@ -87,9 +87,9 @@ static uint32_t find_level(const struct node *node, const struct proposal *propo
     }
     uint32_t implied = machine->stamp != NULL ? MACHINE_LEVEL_STAMPS : machine->advance != NULL ? CLUSTER_LEVEL_TIME : 0;
     uint32_t highest = 0;
-    /* Among the built-in state machines, only `etcd` has commands of a later level than MACHINE_LEVEL_EVENTS. */
+    /* Among the built-in state machines, only commands for users need a later level than MACHINE_LEVEL_EVENTS. */
     if (node->applier.level >= CLUSTER_LEVEL_NEWEST ||
-        (node->applier.level >= MACHINE_LEVEL_EVENTS && machine != etcd_traits.machine &&
+        (node->applier.level >= MACHINE_LEVEL_EVENTS && !machine_traits_of(machine)->has_users &&
          machine_by_name(machine->name) != NULL)) {
         return 0;
     }
