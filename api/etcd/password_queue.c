@@ -4,6 +4,7 @@
 #include "server/base/min_max.h"
 #include "server/common/detached.h"
 
+#include <assert.h>
 #include <gnutls/gnutls.h>
 #include <stdlib.h>
 
@@ -42,6 +43,7 @@ struct password_job *password_job_create(struct gateway_call *call, enum passwor
 
 static void dequeue(struct password_job *job) {
     struct password_queue *queue = queue_of(job);
+    assert(job->done != NULL && (job->previous != NULL || job == queue->first[job->kind]));
     QUEUE_UNLINK(queue->first[job->kind], queue->last[job->kind], job);
     queue->counts[job->kind]--;
     job->done = NULL;
