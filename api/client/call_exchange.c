@@ -12,16 +12,54 @@
 #include <string.h>
 
 #define KEY_PATH      "/v1/kv/"
+#define LOGIN_PATH    "/v3/auth/authenticate"
 #define FRAGILE_BYTES "/.\\;%?# \t\r\n"
 
 /* A node gets a slightly shorter timeout than the client's, so that its response arrives before the client gives up. */
-enum { GRACE_MS = 500, GRACE_DIVISOR = 10, ATTEMPT_MAX_MS = 60000 };
+enum { GRACE_MS = 500, GRACE_DIVISOR = 10, ATTEMPT_MAX_MS = 60000, LOGIN_TOKEN_SIZE = 8192 };
 
 /* Returns the timeout to send to the node: `left_ms` minus a margin for the response to arrive, but at most
  * ATTEMPT_MAX_MS. */
 static uint32_t node_timeout_ms(uint64_t left_ms) {
     uint64_t grace = MIN(left_ms / GRACE_DIVISOR, GRACE_MS);
     return (uint32_t)MAX(MIN(left_ms - grace, ATTEMPT_MAX_MS), 1);
+}
+
+/* Fetches a token from the node that has just responded with 401. Returns true if the request should be sent again. If the
+ * node cannot check the password now, the request counts as not sent, so that the call tries other nodes. */
+static bool log_in(struct raftclient *client, const struct nodes_entry *node, uint64_t deadline_ms) {
+    struct verdict_problem problem;
+    verdict_read_problem(client->exchange.body, client->exchange.body_size, &problem);
+    if (problem.outcome_unknown) {
+        return false;
+    }
+    const size_t name_size = strcspn(client->login, ":");
+    struct json_writer body = {0};
+    json_write_object_begin(&body);
+    json_write_member_string(&body, "name", client->login, name_size);
+    json_write_member_text(&body, "password", client->login + name_size + 1);
+    json_write_object_end(&body);
+    char url[RAFTCLIENT_URL_MAX + sizeof LOGIN_PATH];
+    stpcpy(stpcpy(url, node->url), LOGIN_PATH);
+    const struct exchange_request request = {
+        .method = "POST", .url = url, .body = body.data, .body_size = body.size, .deadline_ms = deadline_ms};
+    struct exchange_answer response = {0};
+    exchange_run(&client->setting, &request, &response);
+    json_writer_discard(&body);
+
+    struct json_span object;
+    char token[LOGIN_TOKEN_SIZE] = "";
+    const bool has_token = response.status == 200 && json_scan(response.body, response.body_size, &object, NULL) &&
+                           json_member_text(object, "token", token, sizeof token) < sizeof token &&
+                           text_is_visible(token, strlen(token));
+    if (has_token) {
+        exchange_set_token(&client->setting, token);
+    } else if (verdict_of(&response, &(struct verdict_problem){0}, VERDICT_READ, false).next != VERDICT_FINAL) {
+        client->exchange.end = EXCHANGE_NOT_SENT;
+        stpcpy(client->exchange.why, "cannot log in: the node has no leader, or is overloaded");
+    }
+    free(response.body);
+    return has_token;
 }
 
 static void send_call(struct raftclient *client, struct nodes_entry *node, const struct call *call, uint64_t deadline_ms) {
@@ -47,6 +85,10 @@ static void send_call(struct raftclient *client, struct nodes_entry *node, const
         .sink_context = call->sink_context};
     struct exchange_answer *exchange = &client->exchange;
     exchange_run(&client->setting, &request, exchange);
+    if (client->login != NULL && exchange->end == EXCHANGE_ANSWERED && exchange->status == 401 &&
+        log_in(client, node, deadline_ms)) {
+        exchange_run(&client->setting, &request, exchange);
+    }
     free(url);
     if (exchange->end == EXCHANGE_ANSWERED && exchange->has_leader) {
         client->answered = true;

@@ -28,6 +28,7 @@ struct raftclient {
     char node_url[RAFTCLIENT_URL_MAX + 1];
     /* Called when a node has rejected an attempt that the call will repeat later. May be NULL. */
     void (*on_retry)(struct raftclient *client);
+    const char *login; /* Borrowed. NAME:PASSWORD, to fetch a token when a node rejects the current one. May be NULL. */
 };
 
 /* Returns the problem behind a response that a client has returned. */

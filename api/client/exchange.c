@@ -26,16 +26,22 @@ static char *copy_text(const char *text) {
     return text != NULL ? memory_text(text, strlen(text)) : NULL;
 }
 
+void exchange_set_token(struct exchange_setting *setting, const char *token) {
+    if (setting->authorization != NULL) {
+        explicit_bzero(setting->authorization, strlen(setting->authorization));
+    }
+    free(setting->authorization);
+    setting->authorization = token != NULL ? memory_alloc(sizeof EXCHANGE_BEARER + strlen(token)) : NULL;
+    if (token != NULL) {
+        stpcpy(stpcpy(setting->authorization, EXCHANGE_BEARER), token);
+    }
+}
+
 bool exchange_open(struct exchange_setting *setting, const struct raftclient_options *options) {
     pthread_once(&once, begin_libcurl);
     *setting = (struct exchange_setting){.connect_ms = options->connect_ms, .answer_max = options->answer_max};
     atomic_init(&setting->stopped, false);
-    if (options->token != NULL) {
-        static const char name[] = "Authorization: Bearer ";
-        size_t size = sizeof name + strlen(options->token);
-        setting->authorization = memory_alloc(size);
-        snprintf(setting->authorization, size, "%s%s", name, options->token);
-    }
+    exchange_set_token(setting, options->token);
     setting->tls_ca = copy_text(options->tls_ca);
     setting->tls_cert = copy_text(options->tls_cert);
     setting->tls_key = copy_text(options->tls_key);
@@ -54,16 +60,13 @@ bool exchange_open(struct exchange_setting *setting, const struct raftclient_opt
 void exchange_close(struct exchange_setting *setting) {
     curl_easy_cleanup(setting->easy);
     curl_multi_cleanup(setting->multi);
-    if (setting->authorization != NULL) {
-        explicit_bzero(setting->authorization, strlen(setting->authorization));
-    }
-    free(setting->authorization);
+    exchange_set_token(setting, NULL);
     free(setting->tls_ca);
     free(setting->tls_cert);
     free(setting->tls_key);
     setting->easy = NULL;
     setting->multi = NULL;
-    setting->authorization = setting->tls_ca = setting->tls_cert = setting->tls_key = NULL;
+    setting->tls_ca = setting->tls_cert = setting->tls_key = NULL;
 }
 
 /* -- What libcurl calls -- */

@@ -9,6 +9,8 @@
 #include <curl/curl.h>
 #include <stdatomic.h>
 
+#define EXCHANGE_BEARER "Authorization: Bearer "
+
 /* What all requests of a client share. */
 struct exchange_setting {
     CURLM *multi; /* Keeps connections for later. */
@@ -78,6 +80,8 @@ struct exchange_answer {
 /* True when libcurl can be used. `token` and files may be NULL. */
 bool exchange_open(struct exchange_setting *setting, const struct raftclient_options *options);
 void exchange_close(struct exchange_setting *setting);
+/* Replaces the token of later requests. `token` is copied, and may be NULL. */
+void exchange_set_token(struct exchange_setting *setting, const char *token);
 
 /* Blocks until one of its ends. `answer` is zero at first and reused. */
 void exchange_run(struct exchange_setting *setting, const struct exchange_request *request, struct exchange_answer *answer);

@@ -40,7 +40,8 @@ static bool wanted(struct raftclient *client, bool patient, uint64_t now_ms) {
     if (client->learnt) {
         return nodes_leader_is_stranger(&client->nodes);
     }
-    return client->answered || patient || client->nodes.count == 1;
+    /* The 401 before a login then falls on this request, which the node does not count as a client's failure. */
+    return client->login != NULL || client->answered || patient || client->nodes.count == 1;
 }
 
 void learn_members(struct raftclient *client, bool patient, uint64_t deadline_ms) {

@@ -55,10 +55,16 @@ static char *complete_endpoints(const struct options *options) {
 struct raftclient *ctl_client(const struct ctl *ctl) {
     const struct options *options = ctl->options;
     char error[512];
+    const char *token = ctl->token[0] != '\0' ? ctl->token : options->token;
+    const char *login = token != NULL && strchr(token, ':') != NULL ? token : NULL;
+    char word[TOKENS_TOKEN_MAX + 1] = ":"; /* A token may have a colon too, so the first word is tried as one. */
+    for (size_t i = 0; login != NULL && i < TOKENS_TOKEN_MAX && text_is_visible(login + i, 1); i++) {
+        word[i] = login[i];
+    }
     const struct raftclient_options client_options = {
         .size = sizeof client_options,
         .timeout_ms = options->timeout_ms,
-        .token = ctl->token[0] != '\0' ? ctl->token : options->token,
+        .token = login != NULL ? word : token,
         .tls_ca = options->tls_ca,
         .tls_cert = options->tls_cert,
         .tls_key = options->tls_key,
@@ -67,6 +73,8 @@ struct raftclient *ctl_client(const struct ctl *ctl) {
     struct raftclient *client = raftclient_create(urls, &client_options, error, sizeof error);
     if (client == NULL) {
         ctl_wrong("%s", error);
+    } else {
+        client->login = login;
     }
     return client;
 }
@@ -127,7 +135,7 @@ static const char *const cures_of_unreachable[] = {
 static const char *cure(const struct raftclient_answer *answer) {
     if (strcmp(answer->code, "unauthorized") == 0) {
         return "; set one that the nodes know with RAFTCTL_TOKEN or --token-file, a file that holds "
-               "only the token";
+               "only the token. For a user of etcd, give the right NAME:PASSWORD in its place";
     }
     return strcmp(answer->code, "unreachable") == 0 ? cures_of_unreachable[client_problem_of(answer)->distrust] : "";
 }

@@ -173,7 +173,7 @@ static const struct row table[] = {
     {"endpoints", "URL,URL", ALL, TEXT, AT(endpoints), 0, 0,
      "one node or more; raftctl learns the others from them (http://127.0.0.1:8001)"},
     {"token-file", "FILE", ALL, TEXT, AT(token_file), 0, 0,
-     "a file that holds only the token; or set the variable RAFTCTL_TOKEN"},
+     "a file that holds only the token, or NAME:PASSWORD; or set the variable RAFTCTL_TOKEN"},
     {"output", "FORMAT", ALL, OUTPUT, AT(json), 0, 0, "table (the default) or json"},
     {"tls-ca", "FILE", ALL, TEXT, AT(tls_ca), 0, 0, "the certificate authority to trust, instead of the system's"},
     {"tls-cert", "FILE", ALL, TEXT, AT(tls_cert), 0, 0, "the client certificate; requires --tls-key"},

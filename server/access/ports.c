@@ -54,10 +54,12 @@ void ports_log(const struct listener *listener, bool is_open, const struct diagn
     ports_format_url(listener, url);
     diagnostics_write(diagnostics, DIAGNOSTICS_INFO, "raftd", "serving %s on %s", users[listener->kind], url);
     if (is_open) {
-        diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "raftd",
-                          "%s is open: anyone who reaches it can read and change all data, without a token or certificate. "
-                          "Use https with --%strusted-ca-file, or set RAFTD_TOKEN_FILE",
-                          url, listener->kind == LISTENER_PEER ? "peer-" : "");
+        diagnostics_write(
+            diagnostics, DIAGNOSTICS_WARNING, "raftd",
+            "%s is open: %sanyone who reaches it can read and change all data, without a token or certificate. "
+            "Use https with --%strusted-ca-file, or, without etcd's users, set RAFTD_TOKEN_FILE",
+            url, listener->kind == LISTENER_PEER ? "" : "unless the cluster has authentication enabled, ",
+            listener->kind == LISTENER_PEER ? "peer-" : "");
     }
 }
 

@@ -45,7 +45,7 @@ enum token_file_result token_file_read(const char *path, bool may_be_of_node, ch
         read_text(path, text, &text_size, out_message) ? TOKEN_FILE_READ : TOKEN_FILE_UNREADABLE;
     const size_t bom_size = text_encoding_bom_size(text, text_size);
     const char *word = text + bom_size + strspn(text + bom_size, " \t");
-    const size_t length = strcspn(word, " \t\r\n");
+    const size_t length = strcspn(word, word[strcspn(word, ": \t\r\n")] == ':' ? "\r\n" : " \t\r\n");
     snprintf(out_token, size, "%.*s", (int)length, word);
     if (result == TOKEN_FILE_READ && may_be_of_node && word[length + strspn(word + length, " \t\r\n")] != '\0') {
         struct token_lines lines = {0};

@@ -1,4 +1,5 @@
 /* raftctl import. The first pass checks the whole file, and spools the commands. The second pass proposes them. */
+#include "api/client/client.h"
 #include "api/client/clock.h"
 #include "api/raftctl/ctl.h"
 #include "api/raftctl/interrupt.h"
@@ -259,8 +260,8 @@ static void report_position(const struct writing *writing, bool is_unknown) {
 /* Returns a secret that only the holder of the same token, or else of the same private key, derives from this file. */
 static uint64_t derive_lease_secret(const struct ctl *ctl, uint64_t lease_hash) {
     const struct options *options = ctl->options;
-    const char *token = options->token_file != NULL ? ctl->token : options->token;
-    struct json_span credential = json_span_of(token != NULL ? token : "");
+    const char *header = ctl->client->setting.authorization; /* After a login it has no password, which could be guessed. */
+    struct json_span credential = json_span_of(header != NULL ? header + strlen(EXCHANGE_BEARER) : "");
     gnutls_datum_t key = {0};
     if (credential.size == 0 && options->tls_key != NULL && gnutls_load_file(options->tls_key, &key) == 0) {
         credential = (struct json_span){(const char *)key.data, key.size};
