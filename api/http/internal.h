@@ -108,10 +108,6 @@ static inline struct tls *api_tls(const struct api *api, enum listener_kind kind
     return kind == LISTENER_PEER ? api->options.peer_tls : api->options.tls;
 }
 
-static inline bool api_is_open(const struct api *api, const struct listener *listener) {
-    return ports_is_open(listener, api_tls(api, listener->kind), api->options.tokens != NULL);
-}
-
 /* Returns when the first of the node's certificates expires, in seconds since 1970, or 0 if it has none. */
 static inline int64_t api_certificate_expiry_s(const struct api *api) {
     const struct tls *const all[] = {api->options.tls, api->options.peer_tls, api->options.peer_client_tls};

@@ -30,6 +30,12 @@ static inline bool user_access_is_on(const struct api *api) {
     return api->options.has_users && user_access_users(api)->enabled;
 }
 
+/* Returns true if other machines can use the listener without credentials. Users do not protect a port for peers. */
+static inline bool api_is_open(const struct api *api, const struct listener *listener) {
+    const bool needs_user = listener->kind == LISTENER_CLIENT && user_access_is_on(api);
+    return ports_is_open(listener, api_tls(api, listener->kind), needs_user || api->options.tokens != NULL);
+}
+
 /* Returns true if a client's certificate may decide on its access, by the token file or as a user. */
 static inline bool user_access_needs_certificate(const struct api *api) {
     return api->options.tokens != NULL || (api->options.certificates_name_users && user_access_is_on(api));

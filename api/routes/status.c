@@ -1,5 +1,6 @@
 #include "api/routes/status.h"
 
+#include "api/http/user_access.h"
 #include "api/http/answer.h"
 #include "api/permission/permission.h"
 #include "api/routes/member_list.h"

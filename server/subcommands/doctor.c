@@ -71,8 +71,11 @@ static int print_response(const struct doctor_request *request, const struct loc
     if (response->status != 200 || value == NULL) {
         fprintf(errors, "raftd: doctor: %s answered %ld%s", url, response->status, value != NULL ? ": " : "");
         response_json_print(response_json_text(value, "detail"), errors);
-        fputs(response->status == 401 ? "; name the node's token file with --token-file, or set RAFTD_TOKEN\n" : "\n",
-              errors);
+        fputs(
+            response->status == 401
+                ? "; name the node's token file with --token-file, or set RAFTD_TOKEN. With etcd's users, run `raftctl doctor` with RAFTCTL_TOKEN=root:PASSWORD\n"
+                : "\n",
+            errors);
     } else if (!findings_show(value, request->json ? NULL : out, &healthy)) {
         fprintf(errors, "raftd: doctor: %s answered something else\n", url);
     } else {

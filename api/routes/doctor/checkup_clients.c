@@ -7,9 +7,9 @@
 static const char *find_advice(const struct checkup_failure *failure) {
     switch (failure->status) {
     case 401:
-        return "give the clients a token of the token file, which must be the same on all nodes";
+        return "give the clients a user's password, or a token of the token file, which must be the same on all nodes";
     case 403:
-        return "give the clients a token with the role or the prefixes that they need; the response names what is missing";
+        return "give the clients a user or a token with the role or the prefixes that they need; the response names what is missing";
     case 404:
         return "let the clients keep their leases alive, and grant a new one when it has expired";
     case 413:

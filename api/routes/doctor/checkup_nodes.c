@@ -304,8 +304,9 @@ static void check_open_ports(const struct checkup_node *node, struct checkup_fin
         struct checkup_finding *found = checkup_add(findings, &finding_open_port, node->id);
         checkup_say(found->problem, "anyone who reaches node %s can read and change all data", node->label.text);
         checkup_say(found->evidence, "open without a token or certificate: %s", node->open_urls);
-        checkup_say(found->command, "listen on https with --trusted-ca-file and --peer-trusted-ca-file, or set "
-                                    "RAFTD_TOKEN_FILE; or admit only trusted machines with a firewall");
+        checkup_say(found->command,
+                    "listen on https with --trusted-ca-file and --peer-trusted-ca-file, or, without etcd's users, set "
+                    "RAFTD_TOKEN_FILE; or admit only trusted machines with a firewall");
     }
 }
 
