@@ -232,6 +232,7 @@ static enum raftd_end restore(struct raftd *node) {
         .tls = certificates_for_requests(&node->watched.certificates, options),
         .token = node->watched.tokens == NULL ? NULL : tokens_peer(node->watched.tokens),
         .requires_tokens = options->token_file != NULL && !options->tokens_optional,
+        .supports_users = options_support_users(options),
         .check = &node->restore_check,
     };
     struct storage_message message = {.text = ""};
@@ -488,6 +489,9 @@ static enum raftd_end run_to_end(struct raftd *node, const struct raftd_options 
     pthread_mutex_unlock(&beginning);
     while (end == RAFTD_ENDED && !node->cut_short && reactor_run(node->reactor, node->supervisor)) {
         end = start_over(node, &signals);
+    }
+    if (node->reactor != NULL && reactor_failure(node->reactor) != NULL) {
+        end = fail(node, RAFTD_UNUSABLE, "%s", reactor_failure(node->reactor));
     }
     const struct timespec at_once = {0};
     signals = reactor_ending_signals();

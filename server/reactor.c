@@ -3,7 +3,9 @@
 #include "server/base/fatal_message.h"
 #include "server/common/heap.h"
 #include "server/bootstrap/marks.h"
+#include "server/machine/etcd/users.h"
 #include "server/machine/plugin/machine_exec.h"
+#include "server/machine/traits.h"
 #include "server/reactor_parts.h"
 
 #include <assert.h>
@@ -287,6 +289,22 @@ static void begin_shutdown(struct reactor *reactor, const char *why, bool starts
     }
 }
 
+/* Shuts down a node that etcd's users cannot protect. It first catches up, because a later entry may disable them. */
+static void check_users(struct reactor *reactor) {
+    char why[PROBLEM_DETAIL_SIZE];
+    if (!options_support_users(reactor->options) && machine_traits_of(reactor->options->machine)->has_users &&
+        users_of(node_machine_state(reactor->node))->enabled && node_ready(reactor->node, why, sizeof why)) {
+        reactor->failure = "the cluster has authentication enabled. " OPTIONS_USERS_RULE
+                           ". To use other options, first run `etcdctl auth disable` on such a member";
+        diagnostics_write(reactor->diagnostics, DIAGNOSTICS_ERROR, "raftd", "%s", reactor->failure);
+        begin_shutdown(reactor, "stopped", false);
+    }
+}
+
+const char *reactor_failure(const struct reactor *reactor) {
+    return reactor->failure;
+}
+
 /* Of operators, of logrotate, and of the system when a terminal is closed. */
 static void hang_up(struct reactor *reactor) {
     if (reactor->had_terminal && !reactor_terminal_is_there()) {
@@ -402,6 +420,7 @@ static void run_turn(struct reactor *reactor, uint64_t until_ms) {
     if (!reactor->shutting_down) {
         backups_turn(reactor->backups, reactor->node, now_ms);
         disk_use_turn(&reactor->disk_use, now_ms);
+        check_users(reactor);
         report_readiness(reactor, now_ms);
     }
     downtimes_turn(&reactor->downtimes, disk_threads_interface(reactor->disk), now_ms);

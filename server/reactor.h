@@ -51,6 +51,8 @@ void reactor_stop(struct reactor *reactor);
  * what is in flight is finished or answered `shutting_down` (at most 5 s), and it returns. A second signal ends the process
  * at once. Returns true if the caller must run the node again with a blank store (node_must_start_over). */
 bool reactor_run(struct reactor *reactor, struct supervisor *supervisor);
+/* Returns the error that has ended reactor_run, which is already logged, or NULL. */
+const char *reactor_failure(const struct reactor *reactor);
 
 /* Ends connections and threads; every write handed to the disk is done when it returns. The store stays open. NULL is a
  * no-op. */

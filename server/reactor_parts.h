@@ -62,6 +62,7 @@ struct reactor {
     bool starts_over;                        /* The shutdown is only for node_must_start_over. */
     unsigned asked;                          /* Something has come in for the api: on which of its descriptors (api_run). */
     bool shutting_down;
+    const char *failure;     /* The error that has caused the shutdown, or NULL. */
     uint64_t drain_until_ms; /* Until then the node still serves the requests of clients; 0: it does not. */
     enum reactor_http_drain http_drain;
     uint64_t refused_ms;          /* When REACTOR_HTTP_REFUSING began. */

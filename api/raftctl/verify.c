@@ -179,7 +179,7 @@ static void print_json(const struct backup *backup) {
         printf(",\"revision\":%" PRId64 ",\"keys\":%" PRIu64 ",\"leases\":%" PRIu64
                ",\"auth_enabled\":%s,\"users\":%" PRIu64,
                import->store->revision, cow_tree_count(&import->store->keys), cow_tree_count(&import->store->leases.all),
-               import->auth_enabled ? "true" : "false", import->user_count);
+               import->store->users.enabled ? "true" : "false", cow_tree_count(&import->store->users.records[USERS_USER]));
     }
     printf("}\n");
 }
@@ -195,14 +195,12 @@ static void print_contents(const struct backup *backup, const char *path) {
     if (import != NULL) {
         printf(".\nIt has etcd's format, with %" PRIu64 " keys and %" PRIu64 " leases at revision %" PRId64 "%s",
                cow_tree_count(&import->store->keys), cow_tree_count(&import->store->leases.all), import->store->revision,
-               import->auth_enabled ? ".\nAuthentication was enabled in etcd. Its users and roles are not "
-                                      "restored, so the restore needs --token-file"
-                                    : "");
+               import->store->users.enabled ? ".\nAuthentication is enabled" : "");
     }
-    if (import != NULL && !import->auth_enabled && import->user_count > 0) {
-        printf(".\nWarning: a restore drops etcd's users (%" PRIu64 ") and roles. Authentication was disabled, so they "
-               "protected nothing",
-               import->user_count);
+    if (import != NULL && import->has_unusable_user) {
+        printf(".\nWarning: it has " ETCD_IMPORT_UNUSABLE_USER);
+    } else if (import != NULL && import->store->users.bytes > 0) {
+        printf(".\nIts users and roles are restored only with etcd's options and without a token file");
     }
     if (import != NULL && !import->is_from_raftd) {
         printf(".\nWarning: " ETCD_IMPORT_V2_WARNING);

@@ -86,11 +86,14 @@ static bool check_sessions(struct etcd_import *import) {
 }
 
 /* Returns the reason why the node must not serve the import, or NULL. */
-static const char *check_import(struct etcd_import *import, bool requires_tokens) {
-    if (import->auth_enabled && !requires_tokens) {
-        return "is from an etcd with authentication enabled. raftd does not take over its users and roles, and would serve "
-               "the data without a password. Start raftd with a token file (--token-file or RAFTD_TOKEN_FILE) and without "
-               "--tokens-optional, or run `etcdctl auth disable` and save a new snapshot";
+static const char *check_import(struct etcd_import *import, const struct restore_request *request) {
+    const bool needs_users = import->store->users.enabled && !request->requires_tokens;
+    if (needs_users && !request->supports_users) {
+        return "has authentication enabled. " OPTIONS_USERS_RULE
+               ". To drop the users instead, give a token file without --tokens-optional";
+    }
+    if (needs_users && import->has_unusable_user) {
+        return "has " ETCD_IMPORT_UNUSABLE_USER;
     }
     bool is_valid = !import->is_from_raftd || check_sessions(import);
     return is_valid ? NULL : "is damaged: its table of sessions is invalid. Use another snapshot";
@@ -100,6 +103,21 @@ static uint64_t find_state_limit(void) {
     uint64_t limit_bytes = memory_limit_bytes("");
     uint64_t machine_bytes = memory_limit_machine_bytes();
     return MIN(limit_bytes, machine_bytes) / 100 * MEMORY_PERCENT;
+}
+
+static void drop_users(struct users *users, const struct diagnostics *diagnostics) {
+    const uint64_t count = cow_tree_count(&users->records[USERS_USER]);
+    if (users->enabled) {
+        diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore",
+                          "etcd's users and roles are not restored: only the token file grants access");
+    } else if (count > 0) {
+        diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore",
+                          "etcd's users (%" PRIu64
+                          ") and roles are dropped. Authentication was disabled, so they protected nothing",
+                          count);
+    }
+    users_clear(users);
+    users_init(users);
 }
 
 /* Reads the file, and logs the progress. Returns NULL with a message if this node cannot serve its contents, or if a signal
@@ -123,7 +141,7 @@ static struct etcd_import *read_import(const struct restore_request *request, co
     heap_expect(stat(file, &status) == 0 ? (size_t)status.st_size : 0);
     struct etcd_import *import = etcd_import_file(file, &options, &why);
     heap_settle();
-    const char *error = import == NULL ? why.text : check_import(import, request->requires_tokens);
+    const char *error = import == NULL ? why.text : check_import(import, request);
     if (error != NULL || import == NULL) {
         failure_tell(out_message, STORAGE_UNUSABLE, "--restore %.200s %s", file, error);
         etcd_import_destroy(import);
@@ -136,14 +154,8 @@ static struct etcd_import *read_import(const struct restore_request *request, co
     if (!import->is_from_raftd) {
         diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore", ETCD_IMPORT_V2_WARNING);
     }
-    if (import->auth_enabled) {
-        diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore",
-                          "etcd's users and roles are not restored: only the token file grants access");
-    } else if (import->user_count > 0) {
-        diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore",
-                          "etcd's users (%" PRIu64
-                          ") and roles are dropped. Authentication was disabled, so they protected nothing",
-                          import->user_count);
+    if (!request->supports_users || import->has_unusable_user) {
+        drop_users(&import->store->users, diagnostics);
     }
     return import;
 }
@@ -239,6 +251,9 @@ static bool is_sound(const struct restore_request *request, struct storage_messa
         request->check->members = restored.members;
         const bool is_etcd = machine_traits_of(request->machine)->reads_etcd_snapshots;
         request->check->revision = is_etcd ? (uint64_t)((struct store *)restored.state)->revision : restored.head.id.index;
+        if (is_etcd && users_of(restored.state)->enabled && !request->supports_users) {
+            sound = fail(out_message, "the backup has authentication enabled. " OPTIONS_USERS_RULE);
+        }
         restoring_discard(&restored);
     }
     snapshot_file_close(file);

@@ -52,6 +52,7 @@ struct restore_request {
     const struct tls_files *tls; /* For asking the others; NULL: http. */
     const char *token;           /* The same; NULL: none. */
     bool requires_tokens;        /* The node serves no client without a token. */
+    bool supports_users;         /* options_support_users */
     const char
         *instead; /* Completes the warning that a listed node is in a cluster; NULL: the advice for raftd's options. */
     const char *why_wait; /* Unless NULL, the node founds no cluster, but waits for one and logs this. */

@@ -276,7 +276,7 @@ static size_t add_leaf(struct bolt_writer *writer, const struct bolt_bucket *buc
     size_t size = BOLT_PAGE_HEADER_SIZE;
     size_t end = first;
     for (; end < bucket->count; end++) {
-        struct bolt_record record;
+        struct bolt_record record = {0};
         bucket->describe(bucket->context, end, &record);
         size_t needed = BOLT_ELEMENT_SIZE + record.key_size + record.value_size;
         size_t capacity = count_pages(size) * PAGE_SIZE;
@@ -300,12 +300,18 @@ static void add_branches(struct bolt_writer *writer, size_t first) {
     size_t children = writer->node_count - first;
     for (size_t branches = (children + CHILDREN_MAX - 1) / CHILDREN_MAX; branches > 0; branches--) {
         size_t count = children / branches;
+        size_t size = BOLT_PAGE_HEADER_SIZE;
+        for (const struct node *child = &writer->nodes[first]; child < &writer->nodes[first + count]; child++) {
+            struct bolt_record record = {0};
+            child->bucket->describe(child->bucket->context, child->first_record, &record);
+            size += BOLT_ELEMENT_SIZE + record.key_size;
+        }
         add_node(writer, (struct node){.bucket = writer->nodes[first].bucket,
                                        .kind = BOLT_BRANCH,
                                        .first_record = writer->nodes[first].first_record,
                                        .first_child = first,
                                        .count = (uint16_t)count,
-                                       .pages = 1});
+                                       .pages = (uint32_t)count_pages(size)});
         first += count;
         children -= count;
     }
@@ -391,11 +397,11 @@ static bool write_elements(const struct bolt_writer *writer, const struct node *
     for (size_t i = 0; i < node->count; i++, element += BOLT_ELEMENT_SIZE) {
         const struct node *child = node->kind == BOLT_BRANCH ? &writer->nodes[node->first_child + i] : NULL;
         size_t index = child != NULL ? child->first_record : node->first_record + i;
-        struct bolt_record record;
+        struct bolt_record record = {0};
         bucket->describe(bucket->context, index, &record);
         bolt_put(element, child != NULL ? bolt_branch_position : bolt_leaf_position, (uint64_t)(data - element));
         bolt_put(element, child != NULL ? bolt_branch_key_size : bolt_leaf_key_size, record.key_size);
-        memcpy(data, record.key, record.key_size);
+        memcpy(data, record.long_key != NULL ? record.long_key : record.key, record.key_size);
         data += record.key_size;
         if (child != NULL) {
             bolt_put(element, bolt_branch_child, child->page);

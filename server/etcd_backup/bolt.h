@@ -110,6 +110,7 @@ enum {
 
 struct bolt_record {
     char key[BOLT_WRITER_KEY_SIZE_MAX];
+    const char *long_key; /* Borrowed. Unless NULL, it replaces `key`, and may have up to 32 KiB. */
     size_t key_size;
     size_t value_size; /* Below 1 GiB. */
 };

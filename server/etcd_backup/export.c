@@ -4,6 +4,7 @@
 #include "server/base/min_max.h"
 #include "server/etcd_backup/bolt.h"
 #include "server/etcd_backup/records.h"
+#include "server/machine/btree/cow_cursor.h"
 #include "server/machine/etcd/codec/protobuf.h"
 #include "server/machine/etcd/response.h"
 #include "server/machine/etcd/snapshot.h"
@@ -13,7 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { BUCKETS = 5, SESSIONS_CHUNK_BYTES = 32000 };
+enum { BUCKETS = 8, AUTH_BUCKETS = 3, SESSIONS_CHUNK_BYTES = 32000 };
 
 /* A record of the bucket `key`. */
 struct change {
@@ -39,7 +40,9 @@ struct etcd_export {
     struct exported_lease *leases; /* Owned. Sorted by ID. */
     size_t lease_count;
     size_t lease_capacity;
-    char *record; /* Owned. A buffer for one record of the state section. */
+    struct users users;                     /* Owned. */
+    const struct pair **pairs[USERS_KINDS]; /* Owned arrays of the records in `users`, sorted by name. */
+    char *record;                           /* Owned. A buffer for one record of the state section. */
     size_t record_capacity;
     struct protobuf_writer encoder; /* Owned. */
     struct bolt_bucket buckets[BUCKETS];
@@ -69,6 +72,47 @@ static void write_revision(char out_bytes[ETCD_REVISION_SIZE], int64_t revision,
     bytes_put_u64(out_bytes, (uint64_t)revision);
     out_bytes[sizeof(uint64_t)] = '_';
     bytes_put_u64(out_bytes + sizeof(uint64_t) + 1, sub);
+}
+
+/* -- The buckets `auth`, `authRoles` and `authUsers`. They lack the token key. -- */
+
+static void describe_auth(void *context, size_t index, struct bolt_record *out_record) {
+    (void)context;
+    out_record->long_key = index == 0 ? ETCD_KEY_AUTH_ENABLED : ETCD_KEY_AUTH_REVISION;
+    out_record->key_size = strlen(out_record->long_key);
+    out_record->value_size = index == 0 ? 1 : sizeof(uint64_t);
+}
+
+static bool write_auth(void *context, size_t index, char *out_value) {
+    const struct users *users = context;
+    if (index == 0) {
+        out_value[0] = (char)users->enabled;
+    } else {
+        bytes_put_u64(out_value, users->revision);
+    }
+    return true;
+}
+
+static void describe_pair(void *pairs, size_t index, struct bolt_record *out_record) {
+    const struct pair *pair = ((const struct pair **)pairs)[index];
+    *out_record =
+        (struct bolt_record){.long_key = pair->bytes, .key_size = pair->key_size, .value_size = pair_value(pair).size};
+}
+
+static bool write_pair(void *pairs, size_t index, char *out_value) {
+    const struct json_span value = pair_value(((const struct pair **)pairs)[index]);
+    memcpy(out_value, value.data, value.size);
+    return true;
+}
+
+static struct bolt_bucket index_users(struct etcd_export *export, const char *name, enum users_kind kind) {
+    const size_t count = cow_tree_count(&export->users.records[kind]);
+    struct cow_cursor cursor = cow_cursor_seek(&export->users.records[kind], "", 0, false);
+    export->pairs[kind] = memory_alloc(count * sizeof(struct pair *));
+    for (size_t i = 0; i < count; i++) {
+        export->pairs[kind][i] = cow_cursor_next(&cursor);
+    }
+    return (struct bolt_bucket){name, count, export->pairs[kind], describe_pair, write_pair};
 }
 
 /* -- The bucket `key` -- */
@@ -231,6 +275,10 @@ static void on_lease(void *context, int64_t id, int64_t ttl_s, uint64_t ends_ms)
     export->leases[export->lease_count++] = (struct exported_lease){.id = id, .ttl_s = ttl_s, .ends_ms = ends_ms};
 }
 
+static void on_users(void *context, const struct users *users) {
+    ((struct etcd_export *)context)->users = users_share(users);
+}
+
 static size_t read_state(void *file, void *bytes, size_t capacity) {
     return snapshot_file_read(file, SNAPSHOT_STATE, bytes, capacity);
 }
@@ -245,7 +293,8 @@ static int compare_changes(const void *left, const void *right) {
 }
 
 static bool index_state(struct etcd_export *export) {
-    const struct etcd_snapshot_visitor visitor = {.context = export, .on_key = on_key, .on_lease = on_lease};
+    const struct etcd_snapshot_visitor visitor = {
+        .context = export, .on_key = on_key, .on_lease = on_lease, .on_users = on_users};
     if (!etcd_snapshot_scan((struct machine_input){read_state, export->file}, snapshot_file_head(export->file)->cluster_id,
                             &visitor, &export->revision)) {
         return false;
@@ -264,7 +313,8 @@ uint64_t etcd_export_estimate_memory(const void *state, uint64_t file_bytes) {
     enum { LAYOUT_DIVISOR = 100 }; /* The writer keeps about 40 bytes for each page. */
     const struct store *store = state;
     return (cow_tree_count(&store->keys) * sizeof(struct change)) +
-           (cow_tree_count(&store->leases.all) * sizeof(struct exported_lease)) + (file_bytes / LAYOUT_DIVISOR);
+           (cow_tree_count(&store->leases.all) * sizeof(struct exported_lease)) + store->users.bytes +
+           (file_bytes / LAYOUT_DIVISOR);
 }
 
 struct etcd_export *etcd_export_create(struct snapshot_file *file) {
@@ -276,6 +326,9 @@ struct etcd_export *etcd_export_create(struct snapshot_file *file) {
     }
     size_t chunks = (snapshot_file_section_size(file, SNAPSHOT_SESSIONS) + SESSIONS_CHUNK_BYTES - 1) / SESSIONS_CHUNK_BYTES;
     const struct bolt_bucket buckets[BUCKETS] = {
+        {ETCD_BUCKET_AUTH, 2, &export->users, describe_auth, write_auth},
+        index_users(export, ETCD_BUCKET_ROLES, USERS_ROLE),
+        index_users(export, ETCD_BUCKET_USERS, USERS_USER),
         {ETCD_BUCKET_KEYS, export->change_count, export, describe_change, write_change},
         {ETCD_BUCKET_LEASES, export->lease_count, export, describe_lease, write_lease},
         {ETCD_BUCKET_META, sizeof compaction_keys / sizeof *compaction_keys, export, describe_compaction, write_compaction},
@@ -283,7 +336,8 @@ struct etcd_export *etcd_export_create(struct snapshot_file *file) {
         {ETCD_BUCKET_CONFIG, 1, export, describe_configuration, write_configuration},
     };
     memcpy(export->buckets, buckets, sizeof buckets);
-    export->writer = bolt_writer_create(export->buckets, BUCKETS);
+    const size_t skipped = users_are_used(&export->users) ? 0 : AUTH_BUCKETS;
+    export->writer = bolt_writer_create(export->buckets + skipped, BUCKETS - skipped);
     return export;
 }
 
@@ -292,6 +346,9 @@ void etcd_export_destroy(struct etcd_export *export) {
         bolt_writer_destroy(export->writer);
         free(export->changes);
         free(export->leases);
+        free(export->pairs[USERS_USER]);
+        free(export->pairs[USERS_ROLE]);
+        users_clear(&export->users);
         free(export->record);
         free(export->encoder.data);
         free(export);

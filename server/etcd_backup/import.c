@@ -37,6 +37,7 @@ struct importer {
     struct bolt_reader reader;
     uint64_t size;           /* The size of the database. */
     struct cow_tree deleted; /* The keys whose newest record is a deletion, until the walk reaches their creation. */
+    enum users_kind kind;    /* The kind of the records that on_user_or_role receives. */
     bool has_unusable_member;
     bool has_etcd_run; /* etcd has served this database, or may have. */
     struct storage_message *message;
@@ -217,20 +218,29 @@ static bool on_meta(void *context, struct json_span key, struct json_span value)
 }
 
 static bool on_auth(void *context, struct json_span key, struct json_span value) {
-    struct importer *importer = context;
+    struct users *users = context;
     if (json_span_is(key, ETCD_KEY_AUTH_ENABLED)) {
-        importer->import->auth_enabled = value.size != 1 || value.data[0] != 0;
+        users->enabled = value.size != 1 || value.data[0] != 0;
+    } else if (json_span_is(key, ETCD_KEY_AUTH_REVISION) && value.size == sizeof(uint64_t)) {
+        const uint64_t revision = bytes_get_u64(value.data);
+        users->revision = revision >= 1 && revision <= REVISION_MAX ? revision : 1;
     }
     return true;
 }
 
-/* etcd creates this bucket when it starts. Neither raftd nor `snapshot restore` does. */
-static bool read_auth(struct importer *importer) {
-    struct bolt_reader *reader = &importer->reader;
-    bool ok = bolt_walk(reader, ETCD_BUCKET_AUTH, BOLT_ASCENDING, on_auth, importer);
-    importer->has_etcd_run =
-        importer->import->is_directory ? reader->found_bucket : reader->transaction != BOLT_WRITER_TRANSACTION;
-    return ok;
+/* An unusable record does not fail the import, because a node with a token file needs none. */
+static bool on_user_or_role(void *context, struct json_span key, struct json_span value) {
+    struct importer *importer = context;
+    (void)key;
+    if (!users_put_encoded(&importer->store->users, importer->kind, value, (struct users_revisions){1, 1})) {
+        importer->import->has_unusable_user = true;
+    }
+    return may_continue(importer);
+}
+
+static bool read_users(struct importer *importer, const char *bucket, enum users_kind kind) {
+    importer->kind = kind;
+    return bolt_walk(&importer->reader, bucket, BOLT_ASCENDING, on_user_or_role, importer);
 }
 
 static bool count_record(void *count, struct json_span key, struct json_span value) {
@@ -238,6 +248,15 @@ static bool count_record(void *count, struct json_span key, struct json_span val
     (void)value;
     ++*(uint64_t *)count;
     return true;
+}
+
+/* etcd creates the bucket of alarms when it starts. Neither raftd nor `snapshot restore` does. */
+static bool detect_etcd_run(struct importer *importer) {
+    struct bolt_reader *reader = &importer->reader;
+    bool ok = bolt_walk(reader, ETCD_BUCKET_ALARMS, BOLT_ASCENDING, count_record, &(uint64_t){0});
+    importer->has_etcd_run =
+        importer->import->is_directory ? reader->found_bucket : reader->transaction != BOLT_WRITER_TRANSACTION;
+    return ok;
 }
 
 static bool on_member(void *context, struct json_span key, struct json_span value) {
@@ -342,8 +361,9 @@ static bool require_bucket(struct importer *importer, const char *name) {
 static bool read_buckets(struct importer *importer) {
     struct bolt_reader *reader = &importer->reader;
     bool ok = bolt_walk(reader, ETCD_BUCKET_META, BOLT_ASCENDING, on_meta, importer) &&
-              require_bucket(importer, ETCD_BUCKET_META) && read_auth(importer) &&
-              bolt_walk(reader, ETCD_BUCKET_USERS, BOLT_ASCENDING, count_record, &importer->import->user_count) &&
+              require_bucket(importer, ETCD_BUCKET_META) && detect_etcd_run(importer) &&
+              bolt_walk(reader, ETCD_BUCKET_AUTH, BOLT_ASCENDING, on_auth, &importer->store->users) &&
+              read_users(importer, ETCD_BUCKET_USERS, USERS_USER) && read_users(importer, ETCD_BUCKET_ROLES, USERS_ROLE) &&
               read_members(importer) && bolt_walk(reader, ETCD_BUCKET_LEASES, BOLT_ASCENDING, on_lease, importer) &&
               bolt_walk(reader, ETCD_BUCKET_RAFTD, BOLT_ASCENDING, on_raftd_record, importer) &&
               bolt_walk(reader, ETCD_BUCKET_CONFIG, BOLT_ASCENDING, on_configuration, importer) &&
@@ -352,6 +372,9 @@ static bool read_buckets(struct importer *importer) {
     cow_tree_clear(&importer->deleted);
     if (!ok) {
         return false;
+    }
+    if (users_are_used(&importer->store->users) && importer->import->head.level < MACHINE_LEVEL_USERS) {
+        return report_damage(importer, "it has users, but its feature level has none");
     }
     store_raise(importer->store, importer->import->head.level);
     importer->store->compacted = importer->store->revision;

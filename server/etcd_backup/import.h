@@ -11,11 +11,13 @@
     "keys of etcd's v2 API are in no snapshot, and raftd serves only v3. If a client uses v2, keep etcd's data until "     \
     "you have moved that client and its keys to v3"
 
+#define ETCD_IMPORT_UNUSABLE_USER                                                                                          \
+    "a user or role that is malformed, or whose name is too long. Delete it in etcd, and save again"
+
 struct etcd_import {
     struct store *store; /* Owned. */
     uint64_t file_bytes;
-    bool auth_enabled; /* etcd served this data only to its users. */
-    uint64_t user_count;
+    bool has_unusable_user; /* The store lacks a user or role of the file. */
     uint64_t removed_count; /* Members that were removed at some time. */
     /* Owned. A JSON array of etcd's records of its members. Empty if there are none, or if one is not usable. */
     struct json_writer members;

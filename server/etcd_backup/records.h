@@ -4,6 +4,7 @@
 
 #include "server/machine/etcd/codec/protobuf.h"
 
+#define ETCD_BUCKET_ALARMS  "alarm"
 #define ETCD_BUCKET_AUTH    "auth"
 #define ETCD_BUCKET_KEYS    "key"
 #define ETCD_BUCKET_LEASES  "lease"
@@ -12,9 +13,11 @@
 #define ETCD_BUCKET_RAFTD   "raftd"
 #define ETCD_BUCKET_CONFIG  "raftd_configuration"
 #define ETCD_BUCKET_REMOVED "members_removed"
+#define ETCD_BUCKET_ROLES   "authRoles"
 #define ETCD_BUCKET_USERS   "authUsers"
 
 #define ETCD_KEY_AUTH_ENABLED         "authEnabled"
+#define ETCD_KEY_AUTH_REVISION        "authRevision"
 #define ETCD_KEY_COMPACTION_FINISHED  "finishedCompactRev"
 #define ETCD_KEY_COMPACTION_SCHEDULED "scheduledCompactRev"
 

@@ -144,4 +144,11 @@ void options_clear(struct options *options);
 enum options_end options_read_few(const char *usage, const char *const *arguments, const struct command_line_option *few,
                                   size_t count, const char **out_word, struct options_message *out_message);
 
+#define OPTIONS_USERS_RULE "Its users need etcd's options (`raftd etcd`) and no token file"
+
+/* Returns true if etcd's users can protect the node. With raftd's own options, clients could reach the routes of peers. */
+static inline bool options_support_users(const struct options *options) {
+    return options->member.name != NULL && options->token_file == NULL;
+}
+
 #endif

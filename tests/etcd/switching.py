@@ -42,6 +42,7 @@ class Installation:
     def __init__(self, directory, count=1, programs=REFERENCE):
         self.directory, self.programs = directory, programs
         self.files = 0
+        self.credentials = []  # Flags of etcdctl.
         ports = {f"m{number}": free_ports(2) for number in range(1, count + 1)}
         cluster = ",".join(f"{name}=http://127.0.0.1:{peer_port}" for name, (_, peer_port) in ports.items())
         self.nodes, self.identities, self.options = [], [], []
@@ -68,7 +69,7 @@ class Installation:
                 node.kill()
 
     def etcdctl(self, *arguments):
-        return run(os.path.join(self.programs, "etcdctl"), f"--endpoints=127.0.0.1:{self.nodes[0].port}", *arguments)
+        return run(os.path.join(self.programs, "etcdctl"), f"--endpoints=127.0.0.1:{self.nodes[0].port}", *self.credentials, *arguments)
 
     def etcdutl(self, *arguments):
         """Runs etcdutl, or etcdctl in etcd 3.4, which has these commands instead."""
