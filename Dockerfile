@@ -27,6 +27,7 @@ COPY server/package/container-token.sh /usr/local/bin/raftctl
 COPY server/package/container-token.sh /usr/local/bin/raftd
 # For compose files that were written for etcd's image, which runs as root.
 COPY server/package/image/etcd.sh /usr/local/bin/etcd
+COPY server/package/image/root-password.sh /usr/libexec/raftd/root-password
 COPY --from=build --chown=root:raftd /build/claim-directory /usr/libexec/raftd/
 RUN chmod 4750 /usr/libexec/raftd/claim-directory
 USER raftd

@@ -225,7 +225,8 @@ class SwitchUsersTest(unittest.TestCase):
         node.stop()
         node.arguments += ["--listen-client-urls", url, "--cert-file", cert, "--key-file", key, "--trusted-ca-file", cert, "--client-cert-auth"]
         node.start()
-        command = [f"{REFERENCE}/etcdctl", "--endpoints", url, "--cacert", cert, "--cert", cert, "--key", key, "user", "passwd", "root", "--interactive=false"]
+        command = [f"{REFERENCE}/etcdctl", "--endpoints", url, "--cacert", cert, "--cert", cert, "--key", key,
+                   "user", "passwd", "root", "--interactive=false"]
         wait_for(lambda: subprocess.run(command, input=b"new\n", capture_output=True, check=False).returncode == 0, "the password is changed")
         put(log_in(installation.nodes[1], password="new"), "key")
         self.assert_protected(installation.nodes[2])

@@ -44,12 +44,7 @@ directory=$(find_option data-dir "$@")
 default=$(find_option name "$@")
 default=${default:-default}.etcd
 
-# Bitnami's image turns on access control with these variables.
-if [ -n "${ETCD_ROOT_PASSWORD:-}${ETCD_ROOT_PASSWORD_FILE:-}" ] && [ -z "${RAFTD_TOKEN_FILE:-}" ]; then
-    echo "raftd: ETCD_ROOT_PASSWORD would not protect this node: set RAFTD_TOKEN_FILE to a file with the line 'admin PASSWORD root'" >&2
-    exit 1
-fi
-# It starts only with a password or with this switch, so they identify a container that expects its defaults.
+# Bitnami's image starts only with a password or with this switch, so they identify a container that expects its defaults.
 if [ -n "${ETCD_ROOT_PASSWORD:-}${ETCD_ROOT_PASSWORD_FILE:-}" ] || is_yes "${ALLOW_NONE_AUTHENTICATION:-}"; then
     [ -n "$file$(find_flag listen-client-urls "$@")" ] || export ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379
 fi
@@ -70,4 +65,7 @@ if [ ! -w "$directory" ] && ! (umask 077 && mkdir -p "$directory" && [ -w "$dire
             "or run the container as root, as etcd's image does" >&2
 fi
 unset RAFTD_DATA_DIR # The image's default for raftd's own options.
+if [ -n "${ETCD_ROOT_PASSWORD:-}${ETCD_ROOT_PASSWORD_FILE:-}" ] && [ -z "${RAFTD_TOKEN_FILE:-}" ]; then
+    exec /usr/libexec/raftd/root-password "$directory" "$file" "$@"
+fi
 exec /usr/bin/etcd "$@"

@@ -45,5 +45,13 @@ services:
       ALLOW_NONE_AUTHENTICATION: "yes"
       ETCD_ADVERTISE_CLIENT_URLS: http://apisix:2379
 
+  secured:
+    image: raftd
+    volumes:
+      - secured:/bitnami/etcd
+    environment:
+      ETCD_ROOT_PASSWORD: secret
+
 volumes:
   apisix:
+  secured:

@@ -26,7 +26,7 @@ prints() { # DESCRIPTION TEXT COMMAND...: the command's output has the text, wha
 }
 
 "${compose[@]}" up -d >"$log" 2>&1 || fail "the containers start: $(cat "$log")"
-until_true 90 "all are healthy, by etcdctl or by the image's own check" healthy 5
+until_true 90 "all are healthy, by etcdctl or by the image's own check" healthy 6
 prints "the node does not run as root" 8001 in_service milvus stat -c %u /proc/1 /etcd
 for service in milvus etcd2 apisix; do
     prints "another container writes to $service" OK in_service etcd1 /usr/local/bin/etcdctl --endpoints "$service:2379" put color blue
@@ -35,13 +35,15 @@ prints "the three are one cluster" blue in_service etcd3 etcdctl get color
 prints "they advertise their names" "etcd3, http://etcd3:2380, http://etcd3:2379" in_service etcd1 etcdctl member list
 prints "the doctor finds the node, and warns that it is open" RAFTD_TOKEN_FILE in_service milvus raftd doctor
 
-"${compose[@]}" up -d --force-recreate --renew-anon-volumes milvus apisix >"$log" 2>&1 || fail "the containers are created again"
+"${compose[@]}" up -d --force-recreate --renew-anon-volumes milvus apisix secured >"$log" 2>&1 || fail "the containers are created again"
 for service in milvus apisix; do
     until_true 30 "$service serves again" in_service $service etcdctl endpoint health
     prints "its data was in its volume" blue in_service $service etcdctl get color
 done
 
-prints "a root password is not ignored" "would not protect" docker run --rm -e ETCD_NAME=a -e ETCD_ROOT_PASSWORD=secret raftd
+until_true 30 "the node with a root password is healthy again" in_service secured raftd health --ready
+prints "it rejects a client without a user" "user name is empty" in_service etcd1 etcdctl --endpoints secured:2379 get color
+prints "it admits root" OK in_service etcd1 etcdctl --endpoints secured:2379 --user root:secret put color blue
 prints "a node with raftd's options ignores ETCD_*" "RAFTD_MACHINE" docker run --rm -e ETCD_NAME=a -e RAFTD_MACHINE=unknown raftd
 docker run --rm -u root -v "$VOLUMES:/volumes" raftd mkdir -p /volumes/old/member
 prints "a directory with etcd's data is not taken over" "not empty" docker run --rm -v "$VOLUMES/old:/etcd" raftd etcd --data-dir /etcd
