@@ -166,13 +166,15 @@ class LagTest(UsersTest):
         self.check_streams_end([*STREAMS, LOG_STREAM], self.log_in("admin"), lambda: self.call("auth/user/revoke", {"name": "admin", "role": "root"}))
 
     def test_follower_that_stays_behind(self):
+        follower_id = self.follower.status()["id"]
         self.relay.is_open.clear()
         self.enable_auth()
         session = self.leader.ask("POST", "/v1/sessions").json()["session"]
         retry = (Http1, "POST", f"/v1/propose?session={session}&seq=1", {"put": KEY})
         self.assertEqual(self.leader.ask(*retry[1:]).status, 200)
         self.assertNotEqual(read_outcome(self.send([retry])[retry[2]]), "served")
-        self.expect({**self.send(CHANGES), **self.send(WRITES, self.app)}, "unavailable")
+        removal = (*CHANGES[1][:3], {"ID": follower_id})
+        self.expect({**self.send([CHANGES[0], removal]), **self.send(WRITES, self.app)}, "unavailable")
         self.assertEqual(len(self.call("cluster/member/list", {})["members"]), 2)
 
     def test_restart_without_a_leader(self):
