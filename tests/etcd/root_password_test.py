@@ -37,7 +37,8 @@ class RootPasswordTest(unittest.TestCase):
     def assert_protected(self, node, password=PASSWORD):
         first = wait_for(lambda: node.ask("POST", "/v3/kv/range", json.dumps({**ALL, "serializable": True}), {}), "the port opens", 90)
         self.assertNotEqual(first.status, 200)
-        wait_for(lambda: node.ask("POST", "/v3/auth/authenticate", json.dumps({"name": "root", "password": password}), {}).status == 200, "root logs in")
+        login = json.dumps({"name": "root", "password": password})
+        wait_for(lambda: node.ask("POST", "/v3/auth/authenticate", login, {}).status == 200, "root logs in")
         run(RAFTD, "health", f"http://127.0.0.1:{node.port}")
         self.assertNotIn(password, node.log())
 

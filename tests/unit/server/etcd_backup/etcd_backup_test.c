@@ -84,6 +84,22 @@ START_TEST(random_states_survive_a_round_trip) {
 }
 END_TEST
 
+START_TEST(users_with_names_of_any_length_survive_a_round_trip) {
+    struct store *store = store_create();
+    char name[PAIR_KEY_SIZE_MAX];
+    memset(name, 'n', sizeof name);
+    store_raise(store, MACHINE_LEVEL_USERS);
+    store->users.enabled = true;
+    store->users.revision = 7;
+    for (size_t size = 1; size <= sizeof name; size += 9) {
+        const struct users_record record = {.name = {name, size}, .revisions = {1, 1}};
+        users_put(&store->users, size % 4 == 1 ? USERS_ROLE : USERS_USER, &record);
+    }
+    assert_round_trip(store, json_span_of(""));
+    store_destroy(store);
+}
+END_TEST
+
 START_TEST(export_wastes_little_space) {
     static const size_t sizes[] = {1000, 2100, 4100, 9000};
     struct store *store = create_store(200, sizes[_i], 0);
@@ -252,6 +268,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, export_wastes_little_space, 0, 4);
     tcase_add_loop_test(tcase, every_branch_has_two_children, 2, 4);
     tcase_add_loop_test(tcase, export_has_the_revision_that_clients_see, 0, 2);
+    tcase_add_test(tcase, users_with_names_of_any_length_survive_a_round_trip);
     tcase_add_test(tcase, changed_file_keeps_only_the_index);
     tcase_add_loop_test(tcase, either_meta_page_is_enough, 0, 2);
     tcase_add_test(tcase, data_beyond_a_limit_is_rejected);

@@ -82,6 +82,9 @@ static inline size_t assert_round_trip(struct store *store, struct json_span ses
     ck_assert(are_trees_equal(&copy->leases.by_expiry, &store->leases.by_expiry));
     ck_assert(are_trees_equal(&copy->leases.all, &store->leases.all));
     ck_assert(are_trees_equal(&copy->leases.attachments, &store->leases.attachments));
+    ck_assert(copy->users.enabled == store->users.enabled && copy->users.revision == store->users.revision);
+    ck_assert(are_trees_equal(&copy->users.records[USERS_USER], &store->users.records[USERS_USER]));
+    ck_assert(are_trees_equal(&copy->users.records[USERS_ROLE], &store->users.records[USERS_ROLE]));
     ck_assert(import->sessions.size == sessions.size);
     ck_assert(sessions.size == 0 || memcmp(import->sessions.data, sessions.data, sessions.size) == 0);
     etcd_import_destroy(import);
