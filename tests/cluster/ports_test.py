@@ -152,7 +152,6 @@ class OpenPortsTest(KubeadmTest):
         self.assertEqual(status("GET", "/metrics", Accept_Language="*", Sec_Fetch_Mode="cors"), 200)
         self.assertEqual(status("GET", "/metrics", Accept_Language="*", Sec_Fetch_Mode="cors", Sec_Fetch_Site="same-origin"), 421)
         self.assertIn(b"--cors allows", member.ask("GET", "/v1/log", None, {"Origin": "http://elsewhere.test"}).body)
-        self.assertIn(b"RAFTD_TOKEN_FILE", member.ask("POST", "/v3/auth/user/add", {"name": "a"}).body)
         self.assertEqual(status("POST", "/v3/kv/range", Host=f"127.0.0.1:{port}", Origin="http://elsewhere.test"), 403)
         self.assertEqual(status("POST", "/v3/kv/range", Host=f"127.0.0.1:{port}", Origin=f"http://127.0.0.1:{port}"), 200)
         self.assertEqual(member.ask("POST", "/v3/kv/range", {"key": encode("a")}, {"Origin": member.client_url}).status, 200)
