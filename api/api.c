@@ -13,6 +13,7 @@
 
 #include "server/base/fail.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/base/now.h"
 #include "server/common/heap.h"
 #include "server/members/urls.h"
@@ -27,13 +28,10 @@ enum { READY_HTTP = 3, READY_DOOR = 4, READY_GRPC = 8 };
 /* A queued handshake takes a few KiB in the kernel, which the account does not track. */
 enum { ACCOUNT_BYTES_PER_HELLO = 128 * 1024 };
 
-static size_t connection_count(const struct api *api) {
-    return http_connection_count(api->http) + api->grpc_connections;
-}
-
 static bool has_room(void *context) {
     const struct api *api = context;
-    return connection_count(api) + acceptor_pending_count(api->acceptor) < http_connections_most(api->http);
+    return http_connection_count(api->http) + api->grpc_connections + acceptor_pending_count(api->acceptor) <
+           http_connections_most(api->http);
 }
 
 /* Idle connections are evicted only after new ones have taken their memory, and a buffer becomes resident a turn after its
@@ -145,15 +143,6 @@ static bool start(struct api *api, struct storage_message *out_message) {
                 api->listeners[0].port);
 }
 
-/* Returns true if etcd's users have changed since the last call, as far as they apply. */
-static bool note_users(struct api *api) {
-    const struct users *users = user_access_users(api);
-    const uint64_t previous = api->users_version;
-    api->has_replayed = api->has_replayed || !node_is_behind(api->node);
-    api->users_version = users->enabled ? (2 * users->revision) + (users->has_token_key ? 1 : 0) : 0;
-    return api->users_version != previous;
-}
-
 static void recheck_requests(struct api *api) {
     api->next_recheck_ms = api->now_ms + API_RECHECK_MS;
     http_recheck_access(api->http);
@@ -166,7 +155,11 @@ static void recheck_requests(struct api *api) {
 /* Runs before any client sees a new state. The commit index is stored, so that a restart does not undo the change. */
 static void follow_users(void *context) {
     struct api *api = context;
-    if (note_users(api)) {
+    const struct users *users = user_access_users(api);
+    const uint64_t version = users->enabled ? (2 * users->revision) + (users->has_token_key ? 1 : 0) : 0;
+    api->has_replayed = api->has_replayed || !node_is_behind(api->node);
+    if (version != api->users_version) {
+        api->users_version = version;
         node_store_commit_index(api->node);
         recheck_requests(api);
     }
@@ -273,14 +266,9 @@ unsigned api_descriptors(const struct api *api, int *out_descriptors, unsigned c
 }
 
 uint64_t api_timeout_ms(const struct api *api, uint64_t now_ms) {
-    uint64_t http = http_timeout_ms(api->http, now_ms);
-    uint64_t door = acceptor_timeout_ms(api->acceptor, now_ms);
-    uint64_t grpc = grpc_timeout_ms(api->grpc, now_ms);
-    uint64_t throttle = throttle_timeout_ms(&api->throttle, now_ms);
-    uint64_t least = http < door ? http : door;
-    least = least < throttle ? least : throttle;
-    least = least < grpc ? least : grpc;
-    return api->has_work ? 0 : least;
+    uint64_t servers = MIN(http_timeout_ms(api->http, now_ms), grpc_timeout_ms(api->grpc, now_ms));
+    uint64_t queues = MIN(acceptor_timeout_ms(api->acceptor, now_ms), throttle_timeout_ms(&api->throttle, now_ms));
+    return api->has_work ? 0 : MIN(servers, queues);
 }
 
 /* Returns true if the state has all that the cluster had committed at the previous sample. It has not while the node

@@ -185,7 +185,7 @@ void gateway_fail_problem(struct gateway_call *call, const struct problem *probl
         call->rpc->unprocessed =
             call->rpc->needs_cluster && (problem->code == PROBLEM_SHUTTING_DOWN || problem->code == PROBLEM_NOT_READY);
     }
-    struct gateway_error error = gateway_error_of(problem, call->pending.principal, true);
+    struct gateway_error error = gateway_error_of(problem, call->pending.principal);
     /* In etcd, these two calls go to the leader. All others wait for their result, and time out. */
     bool seeks_leader = call->method->machine_call == ETCD_CALL_TIMETOLIVE ||
                         strcmp(call->method->route.path, "/cluster/member/promote") == 0;
@@ -214,27 +214,13 @@ bool gateway_allows_range(const struct gateway_call *call, struct json_span key,
     return permission_check_keys(call->api, call->pending.principal, &keys, out_problem);
 }
 
-bool gateway_check_range(struct gateway_call *call, struct json_span key, struct json_span range_end, bool written) {
-    struct problem problem;
-    if (gateway_allows_range(call, key, range_end, written, &problem)) {
-        return true;
-    }
-    gateway_fail_problem(call, &problem);
-    return false;
-}
-
 void gateway_rpc_audit_denial(const struct grpc_call *rpc, const struct problem *problem) {
-    if (rpc->api->options.audit == NULL) {
-        return;
-    }
     struct audit_request line = {.method = "POST",
                                  .target = rpc->method->path,
                                  .status = problem_status(problem->code),
                                  .code = problem_name(problem->code),
-                                 .detail = access_find_denial(problem),
-                                 .who = rpc->principal.name,
-                                 .role = access_role_name(&rpc->principal)};
-    auditing_write(rpc->api, grpc_call_socket(rpc), &line);
+                                 .detail = access_find_denial(problem)};
+    auditing_write(rpc->api, grpc_call_socket(rpc), &rpc->principal, line);
 }
 
 /* -- Writes and reads -- */

@@ -423,9 +423,13 @@ static void on_leader_lease_granted(struct gateway_call *call, const struct mess
 
 void gateway_proclaim(struct gateway_call *call, const void *message) {
     const struct etcd_proclaim_request *request = message;
-    if (!check_leader_key(call, request->leader) ||
-        (!call->pending.principal->is_user &&
-         !gateway_check_range(call, request->leader->key, (struct json_span){0}, true))) {
+    struct problem problem;
+    if (!check_leader_key(call, request->leader)) {
+        return;
+    }
+    if (!call->pending.principal->is_user &&
+        !gateway_allows_range(call, request->leader->key, (struct json_span){0}, true, &problem)) {
+        gateway_fail_problem(call, &problem);
         return;
     }
     const struct etcd_lock_request copied = {

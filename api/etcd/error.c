@@ -54,8 +54,7 @@ static const struct gateway_error errors[PROBLEM_CODE_COUNT] = {
     [PROBLEM_TOO_LARGE] = {.code = GRPC_INVALID_ARGUMENT, .text = "etcdserver: request is too large"},
 };
 
-struct gateway_error gateway_error_of(const struct problem *problem, const struct access_principal *principal,
-                                      bool has_token) {
+struct gateway_error gateway_error_of(const struct problem *problem, const struct access_principal *principal) {
     struct gateway_error error = errors[problem->code];
     const struct etcd_error *denial = problem->cause.by_prefix ? etcd_find_denial(problem->detail) : NULL;
     if (denial != NULL) {
@@ -72,7 +71,7 @@ struct gateway_error gateway_error_of(const struct problem *problem, const struc
     }
     if (error.text == NULL) {
         error = (struct gateway_error){.code = GRPC_INVALID_ARGUMENT, .text = problem->detail};
-    } else if (problem->code == PROBLEM_UNAUTHORIZED && !(principal->is_user ? principal->has_token : has_token)) {
+    } else if (problem->code == PROBLEM_UNAUTHORIZED && !principal->has_token) {
         error = (struct gateway_error){.code = GRPC_INVALID_ARGUMENT, .text = "etcdserver: user name is empty"};
     } else if (problem->code == PROBLEM_FORBIDDEN && principal->role == TOKENS_NO_ROLE) {
         error.text = problem->detail;
@@ -84,33 +83,15 @@ struct gateway_error gateway_error_of(const struct problem *problem, const struc
 
 /* -- JSON -- */
 
-static unsigned status_of(unsigned code) {
-    return grpc_http_status((enum grpc_code)code);
-}
-
+/* A stream that has failed with any other status reports the phrase for 500. */
 static const char *phrase_of(unsigned status) {
-    switch (status) {
-    case 400:
-        return "Bad Request";
-    case 401:
-        return "Unauthorized";
-    case 403:
-        return "Forbidden";
-    case 404:
-        return "Not Found";
-    case 412:
-        return "Precondition Failed";
-    case 429:
-        return "Too Many Requests";
-    case 503:
-        return "Service Unavailable";
-    default:
-        return "Internal Server Error";
-    }
+    bool is_named =
+        status == 400 || status == 401 || status == 403 || status == 404 || status == 412 || status == 429 || status == 503;
+    return MHD_get_reason_phrase_for(is_named ? status : 500);
 }
 
 void gateway_json_stream_error(const struct gateway_error *error, struct json_writer *writer) {
-    unsigned status = status_of(error->code);
+    unsigned status = grpc_http_status((enum grpc_code)error->code);
     json_write_object_begin(writer);
     json_write_member_object_begin(writer, "error");
     json_write_member_uint64(writer, "grpc_code", error->code);
@@ -138,7 +119,7 @@ void gateway_json_fail(struct request *request, const struct gateway_error *erro
         json_write_object_end(&writer);
     }
     answer_written(request,
-                   &(struct answer){.status = status_of(error->code),
+                   &(struct answer){.status = grpc_http_status((enum grpc_code)error->code),
                                     .content_type = ANSWER_JSON,
                                     .code = error->name,
                                     .denial = error->denial,
@@ -160,7 +141,7 @@ void gateway_json_problem(struct request *request, const struct problem *problem
     } else if (request->stage != REQUEST_BODY && problem->code == PROBLEM_METHOD_NOT_ALLOWED) {
         respond_text(request, 405, "Method Not Allowed\n");
     } else {
-        struct gateway_error error = gateway_error_of(problem, &request->who, request->head.authorization.count > 0);
+        struct gateway_error error = gateway_error_of(problem, &request->who);
         char text[GRPC_UNAUTHORIZED_TEXT_SIZE];
         if (problem->code == PROBLEM_UNAUTHORIZED && error.code == GRPC_INVALID_ARGUMENT) {
             error.text = grpc_format_no_token(request->api, &request->who, problem, text);

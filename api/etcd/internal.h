@@ -191,8 +191,6 @@ uint64_t gateway_revision(const struct api *api);
 /* Returns true if the client may access this range of keys by the present token file. */
 bool gateway_allows_range(const struct gateway_call *call, struct json_span key, struct json_span range_end, bool written,
                           struct problem *out_problem);
-/* Like gateway_allows_range, but fails the call if the client may not. */
-bool gateway_check_range(struct gateway_call *call, struct json_span key, struct json_span range_end, bool written);
 /* Audits the denial of one message of a stream that continues. */
 void gateway_rpc_audit_denial(const struct grpc_call *rpc, const struct problem *problem);
 
@@ -222,9 +220,8 @@ struct gateway_error gateway_error_of_machine(const struct etcd_error *error);
 bool gateway_read_error(struct json_span result, char text[PROBLEM_DETAIL_SIZE], struct gateway_error *out_error);
 /* Returns the error for a request that has taken effect, or still may (api/grpc/outcome.h). */
 struct gateway_error gateway_leave_outcome_open(struct gateway_error error);
-/* Returns the etcd error for a problem. `has_token` is true if the client sent a token. */
-struct gateway_error gateway_error_of(const struct problem *problem, const struct access_principal *principal,
-                                      bool has_token);
+/* Returns the etcd error for a problem. */
+struct gateway_error gateway_error_of(const struct problem *problem, const struct access_principal *principal);
 
 /* -- machine.c -- */
 

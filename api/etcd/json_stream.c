@@ -200,7 +200,7 @@ static void end_stream(struct gateway_call *call) {
 static void on_revoked(struct request *request, const struct problem *problem) {
     struct gateway_json_stream *stream = request->state;
     if (!stream->ended) {
-        struct gateway_error error = gateway_error_of(problem, &request->who, request->who.token_id != 0);
+        struct gateway_error error = gateway_error_of(problem, &request->who);
         gateway_call_cancel(stream->call);
         finish_stream(stream, &error);
     }

@@ -34,15 +34,8 @@ static void audit_call(const struct grpc_stream *stream, unsigned status, const 
         return;
     }
     struct audit_request line = {
-        .method = "POST",
-        .target = call->method->path,
-        .status = status,
-        .code = problem,
-        .detail = detail,
-        .who = call->principal.name,
-        .role = access_role_name(&call->principal),
-    };
-    auditing_write(call->api, stream->connection->channel.descriptor, &line);
+        .method = "POST", .target = call->method->path, .status = status, .code = problem, .detail = detail};
+    auditing_write(call->api, stream->connection->channel.descriptor, &call->principal, line);
 }
 
 struct grpc_method_counts *grpc_counters_find(struct grpc_counters *counters, const struct grpc_method *method) {
@@ -95,7 +88,8 @@ static void count_response(struct grpc_stream *stream, enum grpc_code code, cons
     enum route_class class = call->method != NULL ? call->method->class : ROUTE_CLASS_NONE;
     http_metrics_count_response(&call->api->http_metrics, class, grpc_http_status(code), taken_us);
     const bool is_late = code != GRPC_OK && stream->deadline_ms <= call->api->now_ms;
-    count_request(stream, is_late ? PROBLEM_TIMEOUT : clients_classify(problem, grpc_http_status(code), call->has_token),
+    count_request(stream,
+                  is_late ? PROBLEM_TIMEOUT : clients_classify(problem, grpc_http_status(code), call->principal.has_token),
                   is_late);
 }
 

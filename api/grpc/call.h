@@ -72,7 +72,6 @@ struct grpc_call {
     struct access_principal principal;
     struct account_client *client; /* Pays for what the call holds; shared by the calls of a connection. */
     bool inside;                   /* The client used the host of a member's own URL. Only for ROUTE_CLASS_STATUS. */
-    bool has_token;                /* The call carries a token. */
     bool from_java;                /* The user agent is grpc-java, which jetcd uses (outcome.c). */
     bool requires_leader;   /* Metadata "hasleader: true": the call ends if the node has an outage without a leader. */
     bool has_no_other_node; /* The client has repeated a refused call at this node (api/grpc/failover.c). */

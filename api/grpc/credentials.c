@@ -65,7 +65,7 @@ static void close_if_invalid(const struct grpc_stream *stream) {
 static const struct certificate_identity *find_certificate(struct grpc_stream *stream) {
     struct grpc_connection *connection = stream->connection;
     const struct api *api = stream->call.api;
-    if (stream->call.has_token || connection->channel.session == NULL || !user_access_needs_certificate(api)) {
+    if (stream->call.principal.has_token || connection->channel.session == NULL || !user_access_needs_certificate(api)) {
         return NULL;
     }
     verify_certificate(connection);
@@ -77,20 +77,12 @@ static bool needs_role(const struct grpc_method *method) {
 }
 
 /* A method that needs no role still checks for the lowest one: it decides whether the call is anonymous. */
-static enum tokens_role role_to_check(const struct grpc_method *method) {
-    return needs_role(method) ? method->role : TOKENS_READ;
-}
-
-static bool allows_limited(const struct grpc_method *method) {
-    return !needs_role(method) || method->allows_limited;
-}
-
 static struct route route_of(const struct grpc_method *method) {
-    return (struct route){.role = role_to_check(method),
+    return (struct route){.role = needs_role(method) ? method->role : TOKENS_READ,
                           .class = method != NULL ? method->class : ROUTE_CLASS_NONE,
                           .users = needs_role(method) ? method->users : ROUTE_NO_LOGIN,
                           .plain_token = true,
-                          .allows_limited = allows_limited(method)};
+                          .allows_limited = !needs_role(method) || method->allows_limited};
 }
 
 static struct user_request describe_user(struct grpc_stream *stream, const struct route *route) {
@@ -147,7 +139,7 @@ bool grpc_stream_authenticate(struct grpc_stream *stream, const struct grpc_meth
     }
     const struct route route = route_of(method);
     const struct head head = {.authorization = connection->headers.authorization};
-    call->has_token = head.authorization.count > 0;
+    call->principal.has_token = head.authorization.count > 0;
     const struct user_request user = describe_user(stream, &route);
     bool allowed = access_check(call->api->options.tokens, user.certificate, &route, &head, &call->principal, out_problem);
     *out_wait_ms = allowed && call->api->options.has_users ? user_access_begin(&user, &head, 0) : 0;
@@ -160,7 +152,7 @@ bool grpc_stream_authenticate(struct grpc_stream *stream, const struct grpc_meth
     }
     log_certificate(stream);
     if (call->principal.missing) {
-        auditing_count_missing_token_at(call->api, connection->channel.descriptor, "POST", method->path);
+        auditing_count_missing_token(call->api, connection->channel.descriptor, "POST", method->path);
     }
     return allowed;
 }
@@ -185,8 +177,7 @@ bool grpc_stream_reauthenticate(struct grpc_stream *stream, struct problem *out_
     const bool is_user_allowed = user_access_recheck(&user, out_problem); /* A short read needs the new principal too. */
     if (stream->anonymous || completes ||
         (is_user_allowed &&
-         access_recheck(call->api->options.tokens, user.certificate, route.role, &call->principal, out_problem) &&
-         access_check_route(&call->principal, allows_limited(method), out_problem))) {
+         access_recheck(call->api->options.tokens, user.certificate, &route, &call->principal, out_problem))) {
         return true;
     }
     log_certificate(stream);
@@ -211,7 +202,7 @@ enum grpc_code grpc_stream_record_denied(struct grpc_stream *stream, const struc
     const struct grpc_call *call = &stream->call;
     enum grpc_code code = problem->code == PROBLEM_FORBIDDEN ? GRPC_PERMISSION_DENIED : GRPC_UNAUTHENTICATED;
     grpc_stream_record_rejected(stream, code, problem_name(problem->code), access_find_denial(problem));
-    if (code == GRPC_UNAUTHENTICATED && !call->has_token) {
+    if (code == GRPC_UNAUTHENTICATED && !call->principal.has_token) {
         close_if_invalid(stream);
         *out_text = grpc_format_no_token(call->api, &call->principal, problem, buffer);
         return GRPC_INVALID_ARGUMENT;

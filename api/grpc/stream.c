@@ -139,7 +139,7 @@ void grpc_stream_recheck_access(struct grpc_stream *stream) {
     if (!stream->open || stream->access_ticket != 0 || grpc_stream_reauthenticate(stream, &problem)) {
         return;
     }
-    if (!stream->call.has_token && grpc_connection_close_if_lapsed(stream->connection)) {
+    if (!stream->call.principal.has_token && grpc_connection_close_if_lapsed(stream->connection)) {
         grpc_stream_record_rejected(stream, GRPC_UNAUTHENTICATED, problem_name(problem.code), NULL);
         grpc_stream_fail(stream, GRPC_UNAVAILABLE, GRPC_CERTIFICATE_LAPSED);
     } else {

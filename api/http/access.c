@@ -16,41 +16,26 @@
 #include <strings.h>
 #include <sys/socket.h>
 
-/* Extracts the token after "Bearer". If `plain` is set, a value without that scheme is the token itself. Returns false if
- * there is no token. */
-static bool find_token(const struct head_value *authorization, bool plain, const char **out_text, size_t *out_size) {
+struct json_span access_find_token(const struct head_value *authorization, bool plain) {
     static const char scheme[] = "Bearer ";
     const size_t begin = sizeof scheme - 1;
-    if (authorization->size < begin || strncasecmp(authorization->text, scheme, begin) != 0) {
-        *out_text = authorization->text;
-        *out_size = authorization->size;
-        return plain && authorization->size > 0;
+    struct json_span token = {authorization->text, authorization->count == 1 ? authorization->size : 0};
+    if (token.size < begin || strncasecmp(token.data, scheme, begin) != 0) {
+        return plain && token.size > 0 ? token : json_span_of("");
     }
-    const char *text = authorization->text + begin;
-    size_t size = authorization->size - begin;
-    for (; size > 0 && *text == ' '; text++) {
-        size--;
+    for (token = (struct json_span){token.data + begin, token.size - begin}; token.size > 0 && *token.data == ' ';
+         token.data++) {
+        token.size--;
     }
-    for (; size > 0 && text[size - 1] == ' '; size--) {
+    while (token.size > 0 && token.data[token.size - 1] == ' ') {
+        token.size--;
     }
-    *out_text = text;
-    *out_size = size;
-    return size > 0;
-}
-
-struct json_span access_find_token(const struct route *route, const struct head *head) {
-    struct json_span token;
-    bool plain = route->plain_token || head->token.count > 0;
-    return head->authorization.count == 1 && find_token(&head->authorization, plain, &token.data, &token.size)
-               ? token
-               : json_span_of("");
+    return token;
 }
 
 bool access_has_valid_token(const struct tokens *tokens, const struct head_value *authorization) {
-    const char *text;
-    size_t size;
-    return tokens != NULL && authorization->count == 1 && find_token(authorization, true, &text, &size) &&
-           tokens_find(tokens, text, size) != 0;
+    const struct json_span token = access_find_token(authorization, true);
+    return tokens != NULL && token.size > 0 && tokens_find(tokens, token.data, token.size) != 0;
 }
 
 static bool has_role(enum tokens_role held, const char *what, enum tokens_role needed, struct problem *out_problem) {
@@ -127,18 +112,27 @@ static bool check_token(const struct tokens *tokens, enum tokens_role needed, co
     return has_role(principal->role, "token", needed, out_problem);
 }
 
+static bool check_route(const struct access_principal *principal, const struct route *route, struct problem *out_problem) {
+    if (principal->prefixes == NULL || route->allows_limited) {
+        return true;
+    }
+    problem_set(out_problem, PROBLEM_FORBIDDEN, false, PREFIXES_DENIED "use this: it needs a role for all keys");
+    out_problem->cause.by_prefix = true;
+    return false;
+}
+
 /* Completes the check of the role. A write by a limited token that may only read is left to the handler, whose error names
  * the key. */
 static bool check_prefixes(bool has_access, const struct route *route, const struct access_principal *principal,
                            struct problem *out_problem) {
     bool is_deferred = principal->prefixes != NULL && route->allows_limited && route->class == ROUTE_CLASS_PROPOSE &&
                        route->role == TOKENS_WRITE;
-    return (has_access || is_deferred) && access_check_route(principal, route->allows_limited, out_problem);
+    return (has_access || is_deferred) && check_route(principal, route, out_problem);
 }
 
 bool access_check(const struct tokens *tokens, const struct certificate_identity *certificate, const struct route *route,
                   const struct head *head, struct access_principal *out_principal, struct problem *out_problem) {
-    *out_principal = (struct access_principal){.role = TOKENS_NO_ROLE};
+    *out_principal = (struct access_principal){.has_token = head->authorization.count > 0};
     if (tokens == NULL || route->role == TOKENS_NO_ROLE) {
         return true;
     }
@@ -146,7 +140,7 @@ bool access_check(const struct tokens *tokens, const struct certificate_identity
         return check_prefixes(check_certificate(tokens, certificate, route->role, out_principal, out_problem), route,
                               out_principal, out_problem);
     }
-    const struct json_span token = access_find_token(route, head);
+    const struct json_span token = access_find_token(&head->authorization, route->plain_token || head->token.count > 0);
     if (token.size == 0) {
         return problem_reject(
             out_problem, PROBLEM_UNAUTHORIZED,
@@ -157,23 +151,15 @@ bool access_check(const struct tokens *tokens, const struct certificate_identity
     return check_prefixes(has_access, route, out_principal, out_problem);
 }
 
-bool access_recheck(const struct tokens *tokens, const struct certificate_identity *certificate, enum tokens_role needed,
+bool access_recheck(const struct tokens *tokens, const struct certificate_identity *certificate, const struct route *route,
                     struct access_principal *principal, struct problem *out_problem) {
-    if (tokens == NULL || needed == TOKENS_NO_ROLE) {
+    if (tokens == NULL || route->role == TOKENS_NO_ROLE || principal->is_user) {
         return true;
     }
-    return principal->token_id != 0
-               ? check_token(tokens, needed, "the token was removed from the token file", principal, out_problem)
-               : check_certificate(tokens, certificate, needed, principal, out_problem);
-}
-
-bool access_check_route(const struct access_principal *principal, bool allows_limited, struct problem *out_problem) {
-    if (principal->prefixes == NULL || allows_limited || principal->is_user) {
-        return true;
-    }
-    problem_set(out_problem, PROBLEM_FORBIDDEN, false, PREFIXES_DENIED "use this: it needs a role for all keys");
-    out_problem->cause.by_prefix = true;
-    return false;
+    bool has_access = principal->has_token ? check_token(tokens, route->role, "the token was removed from the token file",
+                                                         principal, out_problem)
+                                           : check_certificate(tokens, certificate, route->role, principal, out_problem);
+    return has_access && check_route(principal, route, out_problem);
 }
 
 bool access_is_denied_by_prefix(const struct access_principal *principal, const struct problem *problem) {
@@ -314,36 +300,26 @@ void access_log_certificate(struct api *api, int descriptor, const struct certif
     }
 }
 
-void auditing_write(const struct api *api, int descriptor, struct audit_request *line) {
+void auditing_write(const struct api *api, int descriptor, const struct access_principal *principal,
+                    struct audit_request line) {
     char address[NI_MAXHOST];
     access_read_address(descriptor, address, sizeof address);
-    line->address = address;
-    audit_request(api->options.audit, line, api->now_ms);
-    line->address = NULL;
+    line.address = address;
+    line.who = principal->name;
+    line.role = access_role_name(principal);
+    audit_request(api->options.audit, &line, api->now_ms);
 }
 
 static void audit_http_request(const struct request *request, unsigned status, const char *code, const char *detail) {
     struct audit_request line = {
-        .method = request->method,
-        .target = request->text,
-        .status = status,
-        .code = code,
-        .detail = detail,
-        .who = request->who.name,
-        .role = access_role_name(&request->who),
-    };
-    auditing_write(request->api, request->connection->descriptor, &line);
+        .method = request->method, .target = request->text, .status = status, .code = code, .detail = detail};
+    auditing_write(request->api, request->connection->descriptor, &request->who, line);
 }
 
-void auditing_count_missing_token_at(const struct api *api, int descriptor, const char *method, const char *path) {
+void auditing_count_missing_token(const struct api *api, int descriptor, const char *method, const char *path) {
     char address[NI_MAXHOST];
     access_read_address(descriptor, address, sizeof address);
     tokens_count_missing(api->options.tokens, method, path, address);
-}
-
-void auditing_count_missing_token(const struct request *request) {
-    auditing_count_missing_token_at(request->api, request->connection->descriptor, request->route->method,
-                                    request->route->path);
 }
 
 void auditing_record_response(const struct request *request, const struct answer *answer) {

@@ -31,7 +31,7 @@ struct access_principal {
     const struct prefixes *prefixes; /* The role applies only to these keys (api/permission); NULL: to all. */
 
     bool is_user;   /* etcd's Auth applies. `prefixes` is then NULL or empty, and user_access_ranges has the keys. */
-    bool has_token; /* Set only without a token file. */
+    bool has_token; /* The request carries a token, valid or not. */
     enum access_basis basis;
     struct user_token token;
     uint64_t created_revision; /* See struct user. */
@@ -52,8 +52,9 @@ static inline const char *access_begin_denial(const struct access_principal *pri
 bool access_check(const struct tokens *tokens, const struct certificate_identity *certificate, const struct route *route,
                   const struct head *head, struct access_principal *out_principal, struct problem *out_problem);
 
-/* Returns the token of a request, or an empty span if its header fields are malformed. */
-struct json_span access_find_token(const struct route *route, const struct head *head);
+/* Returns the token after "Bearer", or an empty span. If `plain` is set, a value without that scheme is the token itself.
+ */
+struct json_span access_find_token(const struct head_value *authorization, bool plain);
 
 /* Returns true if the field has a token of the file, whatever its role. Such a request may name any Host, since a page of
  * another site has no token. A certificate is no such proof: the browser presents it for any page. */
@@ -61,7 +62,7 @@ bool access_has_valid_token(const struct tokens *tokens, const struct head_value
 
 /* Checks a request that access_check has accepted against the present token file, and updates its role. Returns false as
  * access_check does. */
-bool access_recheck(const struct tokens *tokens, const struct certificate_identity *certificate, enum tokens_role needed,
+bool access_recheck(const struct tokens *tokens, const struct certificate_identity *certificate, const struct route *route,
                     struct access_principal *principal, struct problem *out_problem);
 
 /* Logs why the certificate on this socket was not accepted, and its names. The rate is limited. */
@@ -75,9 +76,6 @@ const char *access_certificate_reason(const struct certificate_identity *certifi
 bool access_check_role(const struct tokens *tokens, const struct access_principal *principal, enum tokens_role needed,
                        struct problem *out_problem);
 
-/* Returns false and sets `out_problem` to `forbidden` if the principal is limited to prefixes, and the route or call does
- * not allow that. access_check calls it; access_recheck does not. */
-bool access_check_route(const struct access_principal *principal, bool allows_limited, struct problem *out_problem);
 /* Returns true if the problem is a denial because of the principal's prefixes, by the API or by the state machine. */
 bool access_is_denied_by_prefix(const struct access_principal *principal, const struct problem *problem);
 /* Returns the detail for the audit log if the problem is such a denial, or NULL. Other errors may quote the request. */
@@ -107,12 +105,11 @@ void auditing_record_disconnect(const struct request *request);
 /* Audits a response that was cut short because its credentials are no longer valid. */
 void auditing_record_revocation(const struct request *request, const struct problem *problem);
 
-/* Writes an audit record with the peer address of the socket. The caller fills in all other members of `line`. */
-void auditing_write(const struct api *api, int descriptor, struct audit_request *line);
+/* Writes an audit record with the principal and the peer address of the socket. The caller fills in the other members. */
+void auditing_write(const struct api *api, int descriptor, const struct access_principal *principal,
+                    struct audit_request line);
 
 /* Counts a request that was accepted without a token because tokens are optional. */
-void auditing_count_missing_token(const struct request *request);
-/* Counts a request without a token like auditing_count_missing_token, for the peer address of the socket. */
-void auditing_count_missing_token_at(const struct api *api, int descriptor, const char *method, const char *path);
+void auditing_count_missing_token(const struct api *api, int descriptor, const char *method, const char *path);
 
 #endif

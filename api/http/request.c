@@ -159,13 +159,12 @@ static void judge_access(struct request *request) {
                                access_certificate_reason(certified));
     }
     if (request->who.missing) {
-        auditing_count_missing_token(request);
+        auditing_count_missing_token(request->api, request->connection->descriptor, route->method, route->path);
     }
 }
 
 struct user_request request_describe_user(struct request *request) {
-    const bool by_certificate =
-        user_access_needs_certificate(request->api) && request->who.token_id == 0 && !request->who.has_token;
+    const bool by_certificate = user_access_needs_certificate(request->api) && !request->who.has_token;
     return (struct user_request){request->api, request->route, by_certificate ? http_certified(request) : NULL,
                                  &request->who};
 }

@@ -19,8 +19,7 @@ void revocation_check(struct request *request) {
     }
     const struct certificate_identity *certificate = user.certificate;
     if (is_user_allowed &&
-        access_recheck(request->api->options.tokens, certificate, request->route->role, &request->who, &problem) &&
-        access_check_route(&request->who, request->route->allows_limited, &problem) &&
+        access_recheck(request->api->options.tokens, certificate, request->route, &request->who, &problem) &&
         (request->recheck == NULL || request->recheck(request, &problem))) {
         return;
     }

@@ -112,9 +112,9 @@ uint32_t user_access_begin(const struct user_request *request, const struct head
     if (is_exempt(request)) {
         return 0;
     }
-    principal->has_token = head->authorization.count > 0;
     if (principal->has_token) {
-        user_token_read(access_find_token(route, head), &principal->token, principal->name);
+        user_token_read(access_find_token(&head->authorization, route->plain_token || head->token.count > 0),
+                        &principal->token, principal->name);
     }
     struct problem denial;
     const bool is_allowed = check_user(request, &denial);

@@ -384,49 +384,33 @@ static bool check_key(const struct kv_dialect *dialect, struct json_span key, co
     return true;
 }
 
-/* Parses the request, and returns the dialect of the node's state machine. If either fails, responds with an error and
- * returns NULL. */
-static const struct kv_dialect *parse_request(struct request *request, enum kv_method method, struct kv_call *out_call) {
+/* Parses the request and passes it to `serve`, or responds with an error. */
+static void handle_request(struct request *request, enum kv_method method,
+                           void (*serve)(struct request *, const struct kv_dialect *, const struct kv_call *)) {
+    struct kv_call call;
     const struct kv_dialect *dialect = request->api->options.kv_dialect;
     struct problem problem;
     if (dialect == NULL) {
         problem_set(&problem, PROBLEM_NOT_FOUND, false,
                     "/v1/kv needs --machine hashmap or etcd, but this node runs %s; use /v1/propose and /v1/query",
                     request->api->options.machine->name);
-    } else if (kv_call_parse(method, &request->target, request->route->parameters, &request->head, out_call, &problem) &&
-               check_key(dialect, out_call->key, out_call->prefix ? "the prefix" : "the key", &problem) &&
-               check_key(dialect, (struct json_span){out_call->after, out_call->after_size}, "after", &problem)) {
-        return dialect;
+    } else if (kv_call_parse(method, &request->target, request->route->parameters, &request->head, &call, &problem) &&
+               check_key(dialect, call.key, call.prefix ? "the prefix" : "the key", &problem) &&
+               check_key(dialect, (struct json_span){call.after, call.after_size}, "after", &problem)) {
+        (method == KV_GET && call.watch ? kv_stream_begin : serve)(request, dialect, &call);
+        return;
     }
     answer_problem(request, &problem);
-    return NULL;
 }
 
 void kv_handle_get(struct request *request) {
-    struct kv_call call;
-    const struct kv_dialect *dialect = parse_request(request, KV_GET, &call);
-    if (dialect == NULL) {
-        return;
-    }
-    if (call.watch) {
-        kv_stream_begin(request, dialect, &call);
-    } else {
-        read_keys(request, dialect, &call);
-    }
+    handle_request(request, KV_GET, read_keys);
 }
 
 void kv_handle_put(struct request *request) {
-    struct kv_call call;
-    const struct kv_dialect *dialect = parse_request(request, KV_PUT, &call);
-    if (dialect != NULL) {
-        put_key(request, dialect, &call);
-    }
+    handle_request(request, KV_PUT, put_key);
 }
 
 void kv_handle_delete(struct request *request) {
-    struct kv_call call;
-    const struct kv_dialect *dialect = parse_request(request, KV_DELETE, &call);
-    if (dialect != NULL) {
-        delete_keys(request, dialect, &call);
-    }
+    handle_request(request, KV_DELETE, delete_keys);
 }

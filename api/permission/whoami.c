@@ -42,9 +42,7 @@ static void write_range(const struct prefixes *all, const struct prefix *range, 
 void whoami_handle(struct request *request) {
     const struct access_principal *principal = &request->who;
     const bool is_open = request->api->options.tokens == NULL && !principal->is_user;
-    const char *credential = is_open || principal->missing                      ? "none"
-                             : principal->token_id != 0 || principal->has_token ? "token"
-                                                                                : "certificate";
+    const char *credential = is_open || principal->missing ? "none" : principal->has_token ? "token" : "certificate";
     struct json_writer writer = {0};
     json_write_object_begin(&writer);
     json_write_member_text(&writer, "name", principal->name);

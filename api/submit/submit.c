@@ -261,8 +261,7 @@ static bool adopt_state(struct submission *submission, struct api_write write, s
     (void)defer_request(submission, write, read);
     if (brief.cluster_id[0] == '\0' || (brief.removed && submission->consistency != NODE_STALE)) {
         end_submission(submission);
-        problem_set(out_problem, PROBLEM_NOT_READY, false, "this node belongs to no cluster");
-        return false;
+        return problem_reject(out_problem, PROBLEM_NOT_READY, "this node belongs to no cluster");
     }
     if (submission->count == 0 && traits_of(submission)->is_new(node_machine_state(node))) {
         submission->ticket = node_query(node, &(struct node_query){.wait = submission->wait}, on_caught_up, submission);
@@ -310,8 +309,7 @@ static bool admit_write(const struct submission *submission, struct api_write *w
     if (write->size_max > 0 && write->body->size > write->size_max) {
         api_record_limit(api, LIMIT_NDJSON_BYTES);
         api->http_metrics.commands[HTTP_METRICS_INVALID]++;
-        problem_set(out_problem, PROBLEM_INVALID_COMMAND, false, "etcdserver: request is too large");
-        return false;
+        return problem_reject(out_problem, PROBLEM_INVALID_COMMAND, "etcdserver: request is too large");
     }
     return true;
 }

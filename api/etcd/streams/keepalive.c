@@ -60,7 +60,7 @@ static void fail_with_problem(struct gateway_call *call, const struct problem *p
     const struct renewals *renewals = call->state;
     api_record_limit_of_problem(call->api, problem);
     if (renewals->lines.size > 0 || !gateway_disconnect(call, problem)) {
-        fail_call(call, gateway_error_of(problem, call->pending.principal, true));
+        fail_call(call, gateway_error_of(problem, call->pending.principal));
     }
 }
 

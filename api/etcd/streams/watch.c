@@ -255,7 +255,7 @@ static bool check_access(const struct gateway_stream *stream, const struct etcd_
  * with etcd's, which clients search for. */
 static char *deny_watch(const struct gateway_stream *stream, const struct problem *problem) {
     char reason[2 * PROBLEM_DETAIL_SIZE];
-    const struct gateway_error error = gateway_error_of(problem, stream->principal, stream->has_token);
+    const struct gateway_error error = gateway_error_of(problem, stream->principal);
     (void)snprintf(reason, sizeof reason, "rpc error: code = %s desc = %s", grpc_code_name((enum grpc_code)error.code),
                    error.text);
     if (stream->call->rpc != NULL) {
@@ -336,7 +336,7 @@ static bool process_changes(struct gateway_watch *watch, const struct etcd_chang
 /* Ends the stream's call with the problem. */
 static void fail_stream(struct gateway_stream *stream, const struct problem *problem) {
     api_record_limit_of_problem(stream->gateway->api, problem);
-    struct gateway_error error = gateway_error_of(problem, stream->principal, stream->has_token);
+    struct gateway_error error = gateway_error_of(problem, stream->principal);
     stream->transport->end(stream, &error);
 }
 
@@ -505,17 +505,16 @@ static void add_watch(struct gateway_stream *stream, const struct etcd_watch_cre
 
 void gateway_stream_create_watch(struct gateway_stream *stream, const struct etcd_watch_create *create) {
     struct problem problem;
-    bool allowed = check_access(stream, create, &problem);
+    const bool allowed = check_access(stream, create, &problem);
     if (!allowed && stream->principal->is_user) { /* This node may lag, so check_new_watch decides after a read index. */
         stream->last_denied = stream->requested + 1;
-        allowed = true;
-    }
-    if (!allowed && stream->count == 0) { /* With other watches, the stream goes on, as in etcd. */
+    } else if (!allowed && stream->count == 0) { /* With other watches, the stream goes on, as in etcd. */
         fail_stream(stream, &problem);
         return;
     }
-    const char *invalid = allowed ? check_create_request(stream, create) : NULL;
-    char *rejection = !allowed          ? deny_watch(stream, &problem)
+    const bool is_denied = !allowed && !stream->principal->is_user;
+    const char *invalid = is_denied ? NULL : check_create_request(stream, create);
+    char *rejection = is_denied         ? deny_watch(stream, &problem)
                       : invalid != NULL ? memory_text(invalid, strlen(invalid))
                                         : NULL;
     struct etcd_watch_create kept = *create;
@@ -576,8 +575,6 @@ struct gateway_stream *gateway_stream_create(struct gateway_call *call, const st
                                       .call = call,
                                       .transport = transport,
                                       .principal = call->pending.principal,
-                                      .has_token = call->rpc != NULL ? call->rpc->has_token
-                                                                     : call->request->head.authorization.count > 0,
                                       .large_bytes = EVENTS_LARGE_BYTES,
                                       .charge = charge_open(call->pending.client, CHARGE_WATCH)};
     call->state = stream;

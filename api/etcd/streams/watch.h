@@ -53,9 +53,8 @@ struct gateway_stream {
     struct gateway_call *call; /* NULL once it has ended. The gateway then frees the watches, over several turns. */
     const struct gateway_stream_transport *transport;
     const struct access_principal *principal; /* Borrowed from the transport, where it follows the token file. */
-    bool has_token;
-    size_t fragment_bytes; /* gRPC only: larger responses are fragmented if the client allows it. */
-    size_t large_bytes;    /* A revision whose events take more memory goes to `send_large`. */
+    size_t fragment_bytes;                    /* gRPC only: larger responses are fragmented if the client allows it. */
+    size_t large_bytes;                       /* A revision whose events take more memory goes to `send_large`. */
 
     struct gateway_stream *next; /* In one of the gateway's lists, once it has a watch. */
     struct gateway_stream *previous;
