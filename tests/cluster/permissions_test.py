@@ -17,6 +17,7 @@ from permissions.fixture import ROLES, Fixture
 from permissions.limited import LimitedChecks
 from permissions.listeners import ListenersTest  # noqa: F401 (unittest runs it)
 from permissions.machines import Etcd, Hashmap, Register, Sqlite
+from permissions.users import MACHINE_CALLS, NEEDS, UsersChecks, UsersFixture
 
 SEED = int(os.environ.get("PERMISSIONS_SEED", "1"))
 SCALE = int(os.environ.get("PERMISSIONS_SCALE", "1"))  # Multiplies the number of odd bodies.
@@ -43,11 +44,18 @@ class TablesTest(unittest.TestCase):
         self.assertLessEqual(set(ROUTES), {call.name for call in calls})
         self.assertLessEqual(set(METHODS), {row["rpc"].rpartition(".")[2] for row in TABLES["methods"] + TABLES["health"]})
 
+    def test_every_call_has_an_entry_for_users(self):
+        machine = Etcd("key")
+        self.assertEqual({call.key for call in list_calls(machine) if call.role != "peer"}, set(NEEDS), "update NEEDS in permissions/users.py")
+        sampled = {name for sample in machine.samples() + MACHINE_CALLS for name in sample}
+        self.assertEqual({call["name"] for call in TABLES["machine_calls"]}, sampled,
+                         "update the samples in permissions/machines.py, or MACHINE_CALLS in permissions/users.py")
 
-class PermissionsTest(AuditChecks, LimitedChecks, ClusterTest):
-    def start(self, machine, **options):
+
+class PermissionsTest(AuditChecks, LimitedChecks, UsersChecks, ClusterTest):
+    def start(self, machine, fixture=Fixture, **options):
         self.random = random.Random(f"{SEED} {self.id()}")
-        self.fixture = Fixture(self, machine, self.random, **options)
+        self.fixture = fixture(self, machine, self.random, **options)
         self.calls = list_calls(self.fixture.machine)
         self.by_token = {role: with_role(f"a {role} token", role, (self.fixture.tokens[role],)) for role in ROLES}
         admin = self.fixture.tokens["admin"]
@@ -327,6 +335,10 @@ class PermissionsTest(AuditChecks, LimitedChecks, ClusterTest):
         everybody = Principal("no token where tokens are optional", set(ROLES), None)
         self.check_limits([self.wrong, self.by_token["read"], everybody], self.sample())
         self.check_effects(lambda role: everybody, self.named("kv/put|defragment|/raft/v1/propose"))
+
+    def test_etcd_with_users(self):
+        self.start(Etcd, UsersFixture)
+        self.check_users()
 
     def test_hashmap(self):
         self.start(Hashmap)

@@ -54,15 +54,15 @@ ROUTES = {
     "GET /v1/log": [Use("read", None, lambda f, node: {"?": {"from": f.index}}, reveals=True)],
     "GET /v1/watch": [Use("read", None, lambda f, node: {"?": {"from": f.index}}, reveals=True)],
 
-    "POST /v1/leader/transfer": [Use("admin", "leader", lambda f, node: {"to": f.follower.number})],
+    "POST /v1/leader/transfer": [Use("admin", "leader", lambda f, node: {"to": f.ids[f.follower.number]})],
     "POST /v1/upgrade": [Use("admin")],  # A new cluster has the newest level.
     "POST /v1/snapshot": [Use("admin", "snapshot")],
     "GET /v1/snapshot": [Use("admin", "snapshot", reveals=True)],
-    "POST /v1/members": [Use("admin", "members", lambda f, node: {"id": f.follower.number, "url": f.url(f.follower), "role": "learner"})],
+    "POST /v1/members": [Use("admin", "members", lambda f, node: {"id": f.ids[f.follower.number], "url": f.url(f.follower), "role": "learner"})],
     "PUT /v1/members": [Use("admin", "members", lambda f, node: f.members([1, 2, 3], []))],
-    "POST /v1/members/{id}/promote": [Use("admin", "members", lambda f, node: {"{id}": 3})],
-    "POST /v1/members/{id}/snapshot": [Use("admin", "snapshot", lambda f, node: {"{id}": node.number})],
-    "DELETE /v1/members/{id}": [Use("admin", "members", lambda f, node: {"{id}": 3})],
+    "POST /v1/members/{id}/promote": [Use("admin", "members", lambda f, node: {"{id}": f.ids[3]})],
+    "POST /v1/members/{id}/snapshot": [Use("admin", "snapshot", lambda f, node: {"{id}": f.ids[node.number]})],
+    "DELETE /v1/members/{id}": [Use("admin", "members", lambda f, node: {"{id}": f.ids[3]})],
 
     "POST /raft/v1/propose": [Use("peer", "state", forwarded_command, at="leader")],
     "POST /raft/v1/transfer": [Use("peer", "leader", lambda f, node: peer_message(f, node, transfer_to="sender", timeout_ms=25000), at="leader")],
@@ -117,9 +117,9 @@ METHODS = {
     "Election/Observe": [Use("read", None, election, reveals=True)],
 
     "Cluster/MemberAdd": [Use("admin", "members", lambda f, node: {"peerURLs": [f"http://localhost:{node.port}"]})],
-    "Cluster/MemberRemove": [Use("admin", "members", lambda f, node: {"ID": 3})],
-    "Cluster/MemberPromote": [Use("admin", "members", lambda f, node: {"ID": 3})],
-    "Maintenance/MoveLeader": [Use("admin", "leader", lambda f, node: {"targetID": f.follower.number}, at="leader")],
+    "Cluster/MemberRemove": [Use("admin", "members", lambda f, node: {"ID": f.ids[3]})],
+    "Cluster/MemberPromote": [Use("admin", "members", lambda f, node: {"ID": f.ids[3]})],
+    "Maintenance/MoveLeader": [Use("admin", "leader", lambda f, node: {"targetID": f.ids[f.follower.number]}, at="leader")],
     "Maintenance/Defragment": [Use("admin", "snapshot")],
     "Maintenance/Snapshot": [Use("admin", "snapshot", reveals=True)],
     **{name: [Use("admin")] for name in ("Cluster/MemberUpdate", "Maintenance/Downgrade", "Auth/AuthDisable", "Auth/UserList", "Auth/RoleList")},

@@ -54,7 +54,7 @@ def is_harmless(entry):
     it has no bytes that the client chose (docs/access.md)."""
     command = entry["command"]
     if entry["type"] == "command":
-        return isinstance(command, dict) and list(command) == ["timetolive"] and set(command["timetolive"]) <= {"ID", "TTL", "keys"}
+        return isinstance(command, dict) and set(command) - {"as"} == {"timetolive"} and set(command["timetolive"]) <= {"ID", "TTL", "keys"}
     return entry.get("session") == NO_SESSION or (entry["type"] == "cluster" and "level" not in command)
 
 
@@ -63,6 +63,7 @@ class Fixture:
         self.random = random
         self.cluster = test.cluster(3, heartbeat="200ms", election="60s", extra=["--machine", machine.argument, *extra])
         self.nodes = self.cluster.nodes
+        self.ids = {node.number: node.number for node in self.nodes}
         key = self.draw_secret()
         self.machine = machine(key)
         self.value_prefix = self.draw_secret()
@@ -147,7 +148,7 @@ class Fixture:
         return self.request(node, "GET", "/v1/status")
 
     def members(self, voters, learners):
-        return {name: [{"id": number, "url": self.url(self.nodes[number - 1])} for number in numbers]
+        return {name: [{"id": self.ids[number], "url": self.url(self.nodes[number - 1])} for number in numbers]
                 for name, numbers in (("voters", voters), ("learners", learners))}
 
     def reset(self):
