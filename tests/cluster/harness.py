@@ -303,7 +303,7 @@ class Writer(threading.Thread):
             number += 1
             key = f"{self.label}-{number}"
             try:
-                answer = client.ask("POST", "/v1/propose?timeout=4s", json.dumps(self.command(key, number)))
+                answer = client.ask("POST", "/v1/propose?timeout=4s", json.dumps(self.command(key, number)), self.node.headers)
             except ConnectionRefusedError:
                 self.rejected.add(key)
                 time.sleep(0.05)

@@ -18,6 +18,7 @@ from harness import Client, Node, free_ports, wait_for
 
 TIMEOUT = 30  # Seconds; longer than either server waits for a majority.
 USERS = {"root": "admin", "writer": "write", "reader": "read"}
+HTTP_STATUS = {2: 500, 3: 400, 4: 504, 5: 404, 7: 403, 8: 429, 9: 400, 11: 400, 12: 501, 14: 503, 16: 401}
 CLOSED = {"closed": True}  # The result if the server does not accept the connection, or closes it without a response.
 
 

@@ -48,8 +48,8 @@ REPLACEMENTS = [
     (r'"(ClusterID|MemberID|RaftTerm)" : \d+', r'"\1" : N'), (r'"lease":\d{9,}', '"lease":N'), (r'"version":"[\d.]+"', '"version":V'),
     (r"http://(127\.0\.0\.1|localhost):\d+", "URL"), (r"127\.0\.0\.1:\d+", "HOST"), (r"\b[0-9a-f]{15,16}\b", "ID"),
     (r"\bremaining\(\d+s\)", "remaining"),
-    (r"(?m)^HOST, (ID|\d+), [\d.]+, [\d.]+ [kM]?B, true, false, \d+, \d+, \d+, ", "HOST, STATUS"), (r"(?m)^HOST, \d+$", "HOST, HASH"),
-    (r"(?m)^(ID|\d+), started, \w+, URL", "ID, started, NAME, URL"), (r'"name":"(node1|other)"', '"name":NAME'),
+    (r"(?m)^HOST, \w+, [\d.]+, [\d.]+ [kM]?B, true, false, \d+, \d+, \d+, ", "HOST, STATUS"), (r"(?m)^HOST, \d+$", "HOST, HASH"),
+    (r"(?m)^\w+, started, \w+, URL", "ID, started, NAME, URL"), (r'"name":"(node1|other)"', '"name":NAME'),
     (r"took = [\d.]+.?s", "took"), (r"saved at .*", "saved"), (r"\r?.*\d+ / \d+.*\r?\n?", ""), (r"memory used : .*", "memory"),
 ]
 

@@ -7,14 +7,13 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import schema
-from clusters import CLOSED, EtcdCluster, RaftdCluster, call_grpc, call_json, password_of
+from clusters import CLOSED, HTTP_STATUS, EtcdCluster, RaftdCluster, call_grpc, call_json, password_of
 from harness import wait_for
 
 A, B = "YQ==", "Yg=="
 ALL = {"key": "AA==", "range_end": "AA=="}
 STALE = {**ALL, "serializable": True}
 LEADER = {"name": B, "key": "Yi83", "lease": 7}  # The key is "b/7".
-HTTP_STATUS = {2: 500, 3: 400, 4: 504, 5: 404, 7: 403, 9: 400, 12: 501, 14: 503, 16: 401}
 ENDLESS = ("Watch", "Observe", "Snapshot")  # Only the first message is read, unless a test sets `count`.
 
 # Calls that a member serves from its own state.

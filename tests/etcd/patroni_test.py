@@ -8,7 +8,7 @@ import subprocess
 import time
 import unittest
 
-import comparison  # noqa: F401  (finds the harness)
+import users
 import harness
 from harness import ROOT, ClusterTest, wait_for
 from pair import LOOP, TTL, Server, PrimaryMonitor, Writer, primary, sql, wait_synchronous
@@ -23,20 +23,26 @@ class Load(harness.Writer):
 
 class PatroniTest(ClusterTest):
     def end(self, cluster):
+        self.stop_servers()
+        super().end(cluster)
+
+    def stop_servers(self):
         for server in getattr(self, "servers", []):
             server.stop()
             if self.has_failed():
                 print(f"--- log of {server.name} (last lines)\n" + "\n".join(server.log().splitlines()[-60:]))
-        super().end(cluster)
 
     def has_failed(self):
         result = getattr(self._outcome, "result", None)
         return result and any(test is self for test, _ in result.failures + result.errors)
 
     def test_postgresql_stays_available(self):
-        cluster = self.cluster(3, heartbeat="100ms", election="1s", extra=["--machine", "etcd"]).start()
+        """Patroni is a user who may use only its own keys."""
+        cluster = users.Server(self, count=3).enable_auth()
+        self.addCleanup(self.stop_servers)
+        cluster.add_user("patroni", READWRITE=users.prefix(b"/service/pair/"))
         hosts = [f"127.0.0.1:{node.port}" for node in cluster.nodes]
-        self.servers = [Server(name, cluster.directory, hosts) for name in ("one", "two")]
+        self.servers = [Server(name, cluster.directory, hosts, ", username: patroni, password: password-of-patroni") for name in ("one", "two")]
         one, two = self.servers
         one.start()
         self.assertIs(primary([one]), one)
@@ -106,19 +112,19 @@ class PatroniTest(ClusterTest):
 
     def restart_all_nodes(self, cluster):
         """Kills raftd's leader and then restarts each node in turn, all under load."""
+        for node in cluster.nodes:
+            node.headers = {"Authorization": f"Bearer {cluster.tokens['root']}"}
         load = [Load(node, "load") for node in cluster.nodes]
         for each in load:
             each.start()
-        leader = cluster.leader()
+        leader = cluster.find_leader()
         leader.kill()
-        cluster.leader()
-        leader.start()
-        cluster.wait_ready()
+        cluster.find_leader()
+        cluster.restart(leader)
         for node in cluster.nodes:
             node.stop()
             time.sleep(1)
-            node.start()
-            cluster.wait_ready()
+            cluster.restart(node)
         for each in load:
             each.stop()
             self.assertGreater(len(each.acknowledged), 0)
