@@ -103,7 +103,7 @@ export class TokenForm {
         forgetPrincipal();
         this.show(true);
         this.asked = true;
-        if (hasUsers()) return `${token && "Your login has ended. "}Enter your name and password, as for etcdctl --user.`;
+        if (hasUsers()) return `${token && "Your login has ended. "}Enter your name and password, as for etcdctl.`;
         if (!token) return "It was started with a token file. Enter a token to see the cluster.";
         return status === 403 ? "That token is unknown or lacks the read permission. Use one with the role read, write or admin." : "This node rejects that token. Use one from its token file.";
     }

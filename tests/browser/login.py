@@ -65,12 +65,14 @@ class Login(PageCase):
         self.assertFalse(self.is_shown("#nodes"))
         self.enter("root", "new")
         self.wait_for_words("#operate", "Take snapshot")
+        for place in (2, 3):
+            self.cluster.kill(place)
+        self.open_page(place="#/")
+        self.wait_for_state("majority-lost")
         self.browser.click("#token-change")
         self.browser.click("#token-forget")
         self.wait_for_state("token")
         self.assertEqual({}, json.loads(self.browser.run(KEPT))[0])
-        for place in (2, 3):
-            self.cluster.kill(place)
         self.enter("root", "new")
         self.wait_for_words("#token-words", "Cannot log in: ")
 
