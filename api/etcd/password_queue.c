@@ -125,8 +125,8 @@ void password_queue_destroy(struct password_queue *queue) {
 
 /* A job does not start in the last quarter of its time. In a full queue, every result would come too late otherwise. */
 static bool is_overdue(const struct gateway_call *call, bool would_start) {
-    const uint64_t timeout_ms = call->pending.wait.timeout_ms;
-    return call->api->stopping || call->api->now_ms >= call->begun_ms + (would_start ? timeout_ms / 4 * 3 : timeout_ms);
+    const uint64_t limit_ms = would_start ? call->pending.wait.timeout_ms / 4 * 3 : PASSWORD_WAIT_MS;
+    return call->api->stopping || call->api->now_ms >= call->begun_ms + limit_ms;
 }
 
 void password_queue_turn(struct password_queue *queue) {

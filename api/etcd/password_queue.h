@@ -5,7 +5,8 @@
 
 #include "api/etcd/internal.h"
 
-enum { PASSWORD_QUEUE_MAX = 128 };                                                     /* Waiting calls of each kind. */
+enum { PASSWORD_QUEUE_MAX = 128 }; /* Waiting calls of each kind. */
+enum { PASSWORD_WAIT_MS = 10000 }; /* The longest wait while bcrypt runs. */
 enum password_job_kind { PASSWORD_JOB_HASH, PASSWORD_JOB_VERIFY, PASSWORD_JOB_KINDS }; /* In the order of priority. */
 
 struct password_job {

@@ -61,7 +61,9 @@ struct detached *detached_begin(const struct detached_work *work) {
 bool detached_wait(struct detached *detached, uint32_t wait_ms) {
     const struct timespec end = now_and(wait_ms);
     pthread_mutex_lock(&detached->mutex);
-    while (!detached->has_run && pthread_cond_timedwait(&detached->changed, &detached->mutex, &end) != ETIMEDOUT) {
+    /* Even a deadline of now would sleep, for the slack of the timer. */
+    while (wait_ms > 0 && !detached->has_run &&
+           pthread_cond_timedwait(&detached->changed, &detached->mutex, &end) != ETIMEDOUT) {
     }
     bool has_run = detached->has_run;
     pthread_mutex_unlock(&detached->mutex);

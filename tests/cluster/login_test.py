@@ -148,7 +148,7 @@ class LoginTest(KubeadmTest):
             """Returns the response that overtakes the queue. On a slow machine, the first login may time out before."""
             while logins:
                 logins.popitem()[1].close()
-            first_timeout = time.monotonic() + 2.3
+            first_timeout = time.monotonic() + 9
             logins.update(self.begin_logins("slow", [str(number) for number in range(QUEUE_MAX + 1)]))
             ready = select.select(logins, [], [], DEADLINE)[0]
             return len(ready) == 1 and time.monotonic() < first_timeout and logins.pop(ready[0]).getresponse().read()
