@@ -9,7 +9,7 @@ export function readDataAddress() {
 	return { path: found?.place === "data" ? found.rest : "", search: new URLSearchParams(query).get("search") ?? "" };
 }
 
-// Keeps slashes, so that the URL looks like the key. Returns null for a key that is not text.
+// Keeps slashes, so that the URL resembles the key. Returns null for a key that is not text.
 export function makeDataAddress(path, search = "") {
 	if (!path?.isWellFormed()) return null;
 	return `#/data/${encodeURIComponent(path).replaceAll("%2F", "/")}${search && `?${new URLSearchParams({ search })}`}`;
