@@ -59,6 +59,9 @@ TARGET := $(shell $(CC) -dumpmachine)
 HARDENING += $(if $(filter x86_64-%,$(TARGET)),-fcf-protection) $(if $(filter aarch64-%,$(TARGET)),-mbranch-protection=standard)
 HARDENING += $(if $(filter-out -O0,$(OPTIMIZE)),-D_FORTIFY_SOURCE=2)
 HARDENED_LINK := -pie -Wl,-z,relro,-z,now,-z,noexecstack
+else
+# The SQLite library links these in every build.
+$(BUILD)/server/base/%.o $(BUILD)/server/json/%.o: private ALL_CFLAGS += -fPIC -fvisibility=hidden
 endif
 # Tests override functions of the C library. _FORTIFY_SOURCE would bypass the overrides with its inline variants (raftd and LevelDB use none
 # of those for system calls on files). Default visibility lets shared libraries resolve to the overrides, too.

@@ -10,6 +10,7 @@
 #include "server/base/memory.h"
 #include "server/machine/registry.h"
 #include "server/node/key_stream.h"
+#include "server/node/outage.h"
 #include "server/node/retries.h"
 
 #include <stdio.h>
@@ -187,6 +188,8 @@ UNUSED(uint64_t node_postpone_query(struct node *node, struct account_client *cl
 UNUSED(uint64_t node_watch_keys(struct node *node, const struct key_watch *watch, const struct key_watcher *watcher))
 UNUSED(uint64_t node_notify_when_idle(struct node *node, struct node_wait wait, node_query_done done, void *context))
 UNUSED(void node_await_machine(const struct node *node))
+UNUSED(bool node_is_new(const struct node *node))
+UNUSED(const struct node_outage *node_outage(const struct node *node))
 UNUSED(bool node_withdraw(struct node *node, uint64_t ticket))
 UNUSED(void node_trace(struct node *node, uint64_t ticket))
 UNUSED(bool node_ready(const struct node *node, char *why, size_t size))
