@@ -149,7 +149,7 @@ static void write_quota(struct exposition *text, const struct node_quota_status 
 static void write_machine(struct exposition *text, const struct api *api, const struct node_status *status) {
     exposition_begin(text, "raftd_apply_duration_seconds", "histogram", "How long it took to apply one log entry.");
     exposition_histogram(text, NULL, &node_measures(api->node)->apply, FIRST_OF_APPLYING);
-    /* See [work](limits.md#work). */
+    /* See [work](capacity.md#work). */
     exposition_counter(text, "raftd_work_total", "Work of the event loop: keys visited, and units of 256 bytes.",
                        node_measures(api->node)->work);
     exposition_gauge(text, "raftd_work_turn_max", "The most work that one turn of the event loop has done.",
@@ -217,8 +217,7 @@ static void request_labels(char labels[EXPOSITION_LABELS_SIZE], int class, int s
 static void write_requests(struct exposition *text, const struct http_metrics *figures) {
     char labels[EXPOSITION_LABELS_SIZE];
     /* Labels: route, status. `status` is a class such as `2xx`. The other routes are `propose`, `query`, `session`,
-     * `watch`, `status`, `admin`, `peer`, `monitor` and `page`. A gRPC call counts with the status that the JSON gateway
-     * has for its code. */
+     * `watch`, `status`, `admin`, `peer`, `monitor` and `page`. */
     exposition_begin(text, "raftd_http_requests_total", "counter",
                      "Requests answered, by kind of route and class of status. route=none: there is no such path.");
     for (int class = 0; class < ROUTE_CLASS_COUNT; class ++) {
@@ -269,7 +268,7 @@ static void write_queues(struct exposition *text, const struct api *api, const s
     exposition_gauge(text, "raftd_queries_waiting", "Queries accepted and not yet answered.", status->queries_waiting);
     exposition_gauge(text, "raftd_peer_requests_waiting", "Requests to other nodes that have no answer yet.",
                      status->calls);
-    /* See [memory](limits.md#memory). */
+    /* See [memory](capacity.md#memory). */
     exposition_gauge(text, "raftd_client_memory_bytes", "Memory that this node holds for its clients.",
                      api->account.used + api->anonymous.used);
     exposition_gauge(text, "raftd_client_memory_peak_bytes", "Highest value of raftd_client_memory_bytes since the start.",

@@ -99,10 +99,26 @@ def list_commands(sections: list[Section]) -> list[str]:
     return sorted({term.split()[1] for term, _ in find_entries(sections, "") if term.split()[1].isalpha()})
 
 
+def split_off_etcd(groups: list[Section]) -> list[Section]:
+    """Returns the groups without the options and clauses for --machine etcd, and one more group with these."""
+    general = [Section(group.heading, [], "") for group in groups]
+    etcd = Section("with etcd", [], "")
+    for group, kept in zip(groups, general):
+        for term, text in group.entries:
+            if text.startswith("with --machine etcd: "):
+                etcd.entries.append((term, text.partition(": ")[2]))
+            elif clause := re.fullmatch(r"(.*); with --machine etcd (.*)( \(.*\))", text):
+                kept.entries.append((term, clause[1] + clause[3]))
+                etcd.entries.append((term, f"{clause[1]}; {clause[2]}"))
+            else:
+                kept.entries.append((term, text))
+    return [*general, etcd]
+
+
 def make_raftd_tables(raftd: pathlib.Path) -> dict[str, str]:
     overview = read_help(raftd)
     groups = [section for section in overview if section.heading not in ("", "Help", "Exit codes")]
-    made = {f"options: {group.heading}": format_node_options(raftd, group.entries) for group in groups}
+    made = {f"options: {group.heading}": format_node_options(raftd, group.entries) for group in split_off_etcd(groups)}
     made["exit codes: raftd"] = format_exit_codes(overview)
     for command in list_commands(overview):
         sections = read_help(raftd, command)

@@ -1,4 +1,4 @@
-"""Generates the tables of docs/limits.md from limits.txt, with the values that the source defines."""
+"""Generates the manual's tables of limits from limits.txt, with the values that the source defines."""
 
 import collections
 import functools
@@ -12,6 +12,9 @@ from markup import format_table
 TEMPLATE = pathlib.Path(__file__).with_name("limits.txt")
 NAMES = "api/metrics/limit_hits.c"
 OPTIONS = pathlib.Path("server/options/options_table.c")
+# The names that only one state machine has. They are listed on its page.
+MACHINE_OF_NAME = {"sqlite": "sqlite"} | dict.fromkeys(
+    ["deleted_keys", "lease_keys", "renewed_leases", "stream_watches", "txn_operations", "work"], "etcd")
 # The units of a kind of value, largest first, each with its size.
 UNITS = {
     "": [("", 1)],
@@ -57,19 +60,20 @@ def format_default(place: re.Match[str]) -> str:
     return f"{int(default[1]):,} {default[2]}".strip()
 
 
-def format_names() -> str:
-    rows = []
+def make_name_tables() -> dict[str, str]:
+    rows = collections.defaultdict(list)
     pattern = rf'^ +\[LIMIT_\w+\] =\s+\{{"(\w+)",\s+{STRING},\s+LIMIT_OF_(\w+),\s+({STRING}),\s+({STRING})'
     names = find_names("server/base/cause.h", r"^ +(LIMIT_(?!NONE|COUNT)\w+)")
     for row, _ in read_rows(NAMES, pattern, names, needs_comment=False):
         effect, advice = (re.sub(r"--[a-z-]+", r"`\g<0>`", decode_string(row[group])) for group in (3, 4))
-        rows.append([f"`{row[1]}`", row[2].lower(), effect, advice])
-    return format_table(["name", "kind", "what has happened", "what to do"], sorted(rows))
+        table = f"names of limits of {MACHINE_OF_NAME[row[1]]}" if row[1] in MACHINE_OF_NAME else "names of limits"
+        rows[table].append([f"`{row[1]}`", row[2].lower(), effect, advice])
+    return {table: format_table(["name", "kind", "what has happened", "what to do"], sorted(rows[table])) for table in rows}
 
 
 def tables(build: pathlib.Path) -> dict[str, str]:
     sections = re.findall(r"^== (.+)\n((?:\|.*\n)+)", TEMPLATE.read_text(encoding="utf-8"), re.MULTILINE)
-    found = {"names of limits": format_names()}
+    found = make_name_tables()
     for name, table in sections:
         table = re.sub(r"\{--([a-z-]+)\}", format_default, table)
         found[f"limits of {name}"] = re.sub(r"\{((?:\w+\.[ch]/)?[A-Z][A-Z0-9_]+)(?::(\w+))?\}", format_constant, table)

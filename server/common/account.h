@@ -1,4 +1,4 @@
-/* The account of all memory that a node holds for its clients (docs/limits.md). A client is one connection. Each thing that
+/* The account of memory that a node holds for its clients (docs/capacity.md). A client is one connection. Each thing that
  * the node holds for it, such as a body, a response or a watch, embeds a charge.
  *
  * When unread responses fill the account, further ones wait. When it is nearly used up, a charge may grow only if its

@@ -51,7 +51,7 @@ static const struct problem_row rows[PROBLEM_CODE_COUNT] = {
     [PROBLEM_INVALID_COMMAND] = {"invalid_command", "Rejected by the state machine", 422},
     /* The idempotency key belongs to a different command. Retry: with a new idempotency key. */
     [PROBLEM_KEY_REUSED] = {"key_reused", "Idempotency key already used for another command", 422},
-    /* A queue is full, or the node is otherwise [overloaded](limits.md#overload). Retry: after `Retry-After`. */
+    /* A queue is full, or the node is otherwise [overloaded](capacity.md#overload). Retry: after `Retry-After`. */
     [PROBLEM_OVERLOADED] = {"overloaded", "Overloaded", 429},
     /* The request has `forward=false`, and another node leads. The status is 307 if the node has the leader's address.
      * Retry: at the address in `Location`, or else on another node. */

@@ -343,7 +343,7 @@ static void settle_command_bytes(const struct given *given, struct options *opti
         given_for(given, "max-command-bytes")->text != NULL ? options->limits.command_bytes_max : 0;
 }
 
-/* With the defaults, all that is sent and not yet answered takes up to 2 GiB (docs/limits.md). Where there is less memory,
+/* With the defaults, the requests in progress take up to 2 GiB (docs/capacity.md). Where there is less memory,
  * the system would end the process first. */
 static void settle_memory(const struct given *given, struct options *options) {
     const uint64_t limit = memory_limit_bytes("");

@@ -120,7 +120,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2
-          # What a node may take with these options and little state (docs/limits.md). More state, or watches of large commands, need more.
+          # What a node may take with these options and little state (docs/capacity.md). More state, or watches of large commands, need more.
           resources:
             requests: {cpu: 250m, memory: 128Mi}
             limits: {memory: 2Gi}

@@ -1,4 +1,4 @@
-"""A limit that turns a client away shows in the log, the metrics, the status and the doctor, as docs/limits.md lists it."""
+"""A limit that turns a client away shows in the log, the metrics, the status and the doctor, as the manual lists it."""
 
 import base64
 import contextlib
@@ -17,9 +17,9 @@ from harness import RAFTD, ROOT, ClusterTest, wait_for
 
 NDJSON = {"Content-Type": "application/x-ndjson"}
 TURNS_AWAY = re.compile(r"\b[45]\d\d\b|^ code \d|with code|closed|cancelled|reset|rejected|compacted|omitted")
-# Rows that end no request of a client: it has had its response or has left, or the node stops.
-WITHOUT_A_NAME = ("an idle connection", "rejected body", "time to respond to a client that has closed", "commands and queries in flight",
-                  "open connections when", "response of another node", "a result that is kept for a retry")
+# Rows that end no request of a client: it has had its response or has left, or its stream continues.
+WITHOUT_A_NAME = ("an idle connection", "rejected body", "time to respond to a client that has closed", "a result that is kept for a retry",
+                  "changes that a node keeps")
 
 
 def read(path):
@@ -56,14 +56,14 @@ class LimitHits(ClusterTest):
         self.assertEqual(hits(node), expected)
 
     def check_manual(self, known):
-        listed = {}
-        for heading in ("Requests", "Idempotency keys and sessions", "Load", "Slow clients", "gRPC", "Cluster and timing", "Between nodes",
-                        "State machines"):
-            for line in re.findall(r"^\| (?!limit \||--- )(.*)\|$", manual.page("docs/limits.md", heading), re.MULTILINE):
+        listed = {"sqlite": set()}  # All limits of SQLite share this name, so their table has no column for it.
+        for page in ("limits", "http-api", "architecture", "machine-interface", "etcd-limits"):
+            tables = re.findall(r"^\| limit \|.* name \|\n.*\n((?:\|.*\n)+)", manual.page(f"docs/{page}.md"), re.MULTILINE)
+            for line in re.findall(r"^\| (.*)\|$", "".join(tables), re.MULTILINE):
                 *cells, beyond, names = line.split("|")
                 for name in re.findall(r"`(\w+)`", names):
                     listed.setdefault(name, set()).update(re.findall(r"--max-[a-z-]+", " ".join(cells)))
-                if TURNS_AWAY.search(beyond) and heading != "Between nodes" and not line.startswith(WITHOUT_A_NAME):
+                if TURNS_AWAY.search(beyond) and page != "architecture" and not line.startswith(WITHOUT_A_NAME):
                     self.assertTrue(names.strip(), f"this limit has no name: {line}")
         self.assertEqual(listed, {name: set(options) for name, (_, options, _) in known.items()})
 

@@ -1,4 +1,4 @@
-"""The calls of the API's tables, with the roles that docs/access.md gives them and with valid requests.
+"""The calls of the API's tables, with the roles that the manual gives them and with valid requests.
 
 A row of the tables that is not named here counts as a call that needs the role `read` and changes nothing. The test fails if the row has
 another role, or a body without a schema."""

@@ -56,7 +56,7 @@ static const char *const grammar[128] = {
 };
 /* NOLINTEND(bugprone-suspicious-missing-comma) */
 
-/* The rejections of docs/state-machines.md that this grammar reaches, besides that of an unusable schema. */
+/* The rejections of docs/sqlite-reference.md that this grammar reaches, besides that of an unusable schema. */
 static const char *const listed_rejections[] = {
     "too big",          "pattern too complex", "ROLLBACK ends the script", "last_insert_rowid() lasts for one proposal",
     "the function sin", "the function match",  "the function MATCH"};
