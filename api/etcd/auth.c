@@ -54,7 +54,7 @@ void gateway_authenticate_without_users(struct gateway_call *call, const void *m
     const struct tokens *tokens = call->api->options.tokens;
     char token[TOKENS_TOKEN_MAX + 1];
     if (tokens == NULL) {
-        gateway_fail(call, GRPC_FAILED_PRECONDITION, "etcdserver: authentication is not enabled");
+        gateway_respond_without_users(call);
     } else if (!check_password(tokens, message, token)) {
         gateway_reject_login(call);
     } else {

@@ -176,6 +176,10 @@ void gateway_fail_machine(struct gateway_call *call, const struct etcd_error *er
 }
 
 void gateway_fail_problem(struct gateway_call *call, const struct problem *problem) {
+    if ((problem->code == PROBLEM_NO_LEADER || node_outage(call->api->node) != NULL) && gateway_can_respond_alone(call)) {
+        gateway_respond_without_users(call);
+        return;
+    }
     api_record_limit_of_problem(call->api, problem);
     call->may_take_effect = call->may_take_effect || problem->outcome_unknown;
     if (gateway_disconnect(call, problem)) {

@@ -108,7 +108,7 @@ struct gateway {
     struct gateway_candidate *candidates;  /* Waiting candidates and observers; each is owned by its call. */
     struct etcd_candidate_index elections; /* Finds the candidates and observers that a write affects. */
     struct password_queue *passwords;      /* Owned. */
-    struct cow_tree digests;               /* From a user's name to a digest of the last correct password. */
+    struct cow_tree digests;               /* From the source of a login to a digest of its correct password. */
     uint64_t next_progress_ms;             /* When idle watches are next checked for progress notifications. */
     uint64_t served_revision;              /* The highest revision in a response. */
     uint64_t progress_due;                 /* The lowest revision that a progress request waits for, or 0. */
@@ -411,6 +411,8 @@ static inline const struct etcd_message *gateway_choose_schema(const struct api 
     const bool ignores = method->machine_call >= ETCD_CALL_AUTH_STATUS && !user_access_is_possible(api);
     return ignores ? etcd_request_schema(ETCD_CALL_AUTH_STATUS) : gateway_request_schema(method);
 }
+/* Returns true for an Auth call that needs no majority, because this node has never seen users. */
+bool gateway_can_respond_alone(const struct gateway_call *call);
 void gateway_authenticate(struct gateway_call *call, const void *message);
 /* Handles all other Auth calls. */
 void gateway_manage_users(struct gateway_call *call, const void *message);

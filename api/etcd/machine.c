@@ -100,15 +100,15 @@ static void propose_body(struct gateway_call *call) {
                                              .context = call});
 }
 
-/* An Auth command finishes an upgrade for good, but only one that adds a user or a role can have an effect before that. */
-static bool would_raise_level_in_vain(const struct gateway_call *call) {
+/* Until a user or a role is added, other Auth commands stay out of the log, where they would finish an upgrade. */
+static bool precedes_first_user(const struct gateway_call *call) {
     const enum etcd_call command = call->method->machine_call;
     return command >= ETCD_CALL_AUTH_ENABLE && command != ETCD_CALL_USER_ADD && command != ETCD_CALL_ROLE_ADD &&
-           ((const struct store *)node_machine_state(call->api->node))->level < MACHINE_LEVEL_USERS;
+           !users_are_used(users_of(node_machine_state(call->api->node)));
 }
 
-static void on_level_current(struct gateway_call *call) {
-    if (would_raise_level_in_vain(call)) {
+static void on_users_current(struct gateway_call *call) {
+    if (precedes_first_user(call)) {
         gateway_respond_without_users(call);
     } else {
         propose_body(call);
@@ -138,8 +138,8 @@ void gateway_call_machine(struct gateway_call *call, const void *message) {
     }
     call->state = body;
     call->release = release_body;
-    if (would_raise_level_in_vain(call)) {
-        gateway_read(call, (struct api_read){.metrics = SUBMISSION_UNCOUNTED}, on_level_current);
+    if (precedes_first_user(call)) {
+        gateway_read(call, (struct api_read){.metrics = SUBMISSION_UNCOUNTED}, on_users_current);
     } else {
         propose_body(call);
     }

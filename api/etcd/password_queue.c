@@ -6,6 +6,7 @@
 
 #include <assert.h>
 #include <gnutls/gnutls.h>
+#include <netdb.h>
 #include <stdlib.h>
 
 /* The thread's own data, because it may outlive the call and the node. */
@@ -31,10 +32,16 @@ static struct password_queue *queue_of(const struct password_job *job) {
 
 struct password_job *password_job_create(struct gateway_call *call, enum password_job_kind kind, struct json_span user,
                                          struct json_span password) {
-    struct password_job *job = memory_alloc(sizeof *job + user.size);
+    char address[NI_MAXHOST];
+    access_read_address(call->rpc != NULL ? grpc_call_socket(call->rpc) : write_source_of(call->request).descriptor,
+                        address, sizeof address);
+    const size_t source_size = strlen(address) + 1 + user.size;
+    struct password_job *job = memory_alloc(sizeof *job + source_size);
+    char *name = stpcpy((char *)(job + 1), address) + 1;
     const size_t size = MIN(password.size, sizeof job->password - 1);
-    *job = (struct password_job){.call = call, .kind = kind, .user = {(char *)(job + 1), user.size}};
-    memory_put(job + 1, user.data, user.size);
+    *job = (struct password_job){
+        .call = call, .kind = kind, .user = {name, user.size}, .source = {(char *)(job + 1), source_size}};
+    memory_put(name, user.data, user.size);
     memory_put(job->password, password.data, size);
     job->has_nul = strlen(job->password) < size;
     call->release = password_job_destroy;
@@ -62,8 +69,19 @@ static void reject(struct gateway_call *call) {
     gateway_fail_problem(call, call->api->stopping ? &(struct problem){.code = PROBLEM_SHUTTING_DOWN} : &overloaded);
 }
 
+static bool has_source(const struct password_job *job, struct json_span source) {
+    while (job != NULL && key_compare(job->source, source) != 0) {
+        job = job->next;
+    }
+    return job != NULL;
+}
+
 void password_job_submit(struct password_job *job, void (*done)(struct gateway_call *call, bool succeeded)) {
     struct password_queue *queue = queue_of(job);
+    if (job->kind == PASSWORD_JOB_VERIFY && (has_source(queue->first[PASSWORD_JOB_VERIFY], job->source) ||
+                                             has_source(queue->first[PASSWORD_JOB_RETRY], job->source))) {
+        job->kind = PASSWORD_JOB_RETRY;
+    }
     if (queue->counts[job->kind] == PASSWORD_QUEUE_MAX) {
         reject(job->call);
         return;
@@ -97,9 +115,10 @@ static void start_task(struct password_queue *queue, const struct password_job *
         detached_begin(&(struct detached_work){queue->task, run_task, free_task, api->host.wake, api->host.context});
 }
 
-/* Completes the first job with the task's input. Returns false if there is none. */
-static bool complete_job(const struct password_queue *queue, const struct task *task) {
-    for (struct password_job *job = queue->first[task->job.kind]; job != NULL; job = job->next) {
+/* Completes the first job of a kind with the task's input. Returns false if there is none. */
+static bool complete_job(const struct password_queue *queue, enum password_job_kind kind) {
+    const struct task *task = queue->task;
+    for (struct password_job *job = queue->first[kind]; job != NULL; job = job->next) {
         if ((job->kind == PASSWORD_JOB_HASH || strcmp(job->hash, task->job.hash) == 0) &&
             gnutls_memcmp(job->password, task->job.password, sizeof job->password) == 0) {
             void (*done)(struct gateway_call *, bool) = job->done;
@@ -132,7 +151,11 @@ static bool is_overdue(const struct gateway_call *call, bool would_start) {
 void password_queue_turn(struct password_queue *queue) {
     if (queue->thread != NULL && detached_wait(queue->thread, 0)) {
         /* Equal logins share a result, but each new hash needs its own salt. */
-        while (complete_job(queue, queue->task) && queue->task->job.kind == PASSWORD_JOB_VERIFY) {
+        if (queue->task->job.kind == PASSWORD_JOB_HASH) {
+            (void)complete_job(queue, PASSWORD_JOB_HASH);
+        } else {
+            while (complete_job(queue, PASSWORD_JOB_VERIFY) || complete_job(queue, PASSWORD_JOB_RETRY)) {
+            }
         }
         detached_leave(queue->thread);
         queue->thread = NULL;

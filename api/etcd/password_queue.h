@@ -1,5 +1,4 @@
-/* Runs bcrypt for calls outside the event loop, one password at a time, so that a flood of logins takes one core at most.
- */
+/* Runs bcrypt outside the event loop, one password at a time, so that a flood of logins takes one core at most. */
 #ifndef RAFTD_API_ETCD_PASSWORD_QUEUE_H
 #define RAFTD_API_ETCD_PASSWORD_QUEUE_H
 
@@ -7,7 +6,9 @@
 
 enum { PASSWORD_QUEUE_MAX = 128 }; /* Waiting calls of each kind. */
 enum { PASSWORD_WAIT_MS = 10000 }; /* The longest wait while bcrypt runs. */
-enum password_job_kind { PASSWORD_JOB_HASH, PASSWORD_JOB_VERIFY, PASSWORD_JOB_KINDS }; /* In the order of priority. */
+
+/* In the order of priority. VERIFY becomes RETRY if another login from the same source is waiting. */
+enum password_job_kind { PASSWORD_JOB_HASH, PASSWORD_JOB_VERIFY, PASSWORD_JOB_RETRY, PASSWORD_JOB_KINDS };
 
 struct password_job {
     struct password_job *next;
@@ -16,6 +17,7 @@ struct password_job {
     void (*done)(struct gateway_call *call, bool succeeded); /* Not NULL while the job is queued. */
     enum password_job_kind kind;
     struct json_span user;
+    struct json_span source;               /* The client's address, a NUL, and `user`. */
     char password[PASSWORD_BYTES_MAX + 1]; /* Truncated, and padded with zeros. */
     bool has_nul;                          /* libcrypt would end the password there. */
     char hash[PASSWORD_HASH_SIZE];         /* The input of a verification, or the result of hashing. */

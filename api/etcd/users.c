@@ -1,5 +1,4 @@
-/* The Auth service for etcd's users and roles. The state machine serves all calls but Authenticate, and sees only hashes.
- */
+/* The Auth service for users and roles. The state machine serves all calls but Authenticate, and sees only hashes. */
 #include "api/etcd/password_queue.h"
 
 #include "api/http/user_token.h"
@@ -11,13 +10,18 @@
 #include <gnutls/crypto.h>
 #include <stdlib.h>
 
-enum { DIGEST_SIZE = 32 };
+enum { DIGEST_SIZE = 32, DIGESTS_MAX = 8192 };
 
-/* Returns true if auth.c serves the call. Reads need no majority if the cluster has never had users. */
+/* A member that is cut off may have missed the first user. So it must not report a user or role as gone to a call that
+ * withdraws access. */
+bool gateway_can_respond_alone(const struct gateway_call *call) {
+    return call->method->needs == GATEWAY_NEEDS_USERS && call->method->machine_call <= ETCD_CALL_AUTH_DISABLE &&
+           !gateway_needs_cluster(call->api, call->method, NULL);
+}
+
+/* Returns true if auth.c serves the call. */
 static bool lacks_users(const struct gateway_call *call) {
-    return !user_access_is_possible(call->api) ||
-           (call->method->machine_call <= ETCD_CALL_ROLE_LIST && node_outage(call->api->node) != NULL &&
-            !gateway_needs_cluster(call->api, call->method, NULL));
+    return !user_access_is_possible(call->api) || (node_outage(call->api->node) != NULL && gateway_can_respond_alone(call));
 }
 
 /* -- Managing users -- */
@@ -69,10 +73,15 @@ static bool compute_digest(const struct password_job *job, char out_digest[DIGES
                             out_digest) == 0;
 }
 
-static bool was_verified(const struct gateway *gateway, const struct password_job *job) {
-    const struct pair *known = cow_tree_get(&gateway->digests, job->user.data, job->user.size);
+/* A wrong password removes the digest. Otherwise guesses could be tested against it without the delay of bcrypt. */
+static bool check_digest(struct gateway *gateway, const struct password_job *job) {
+    const struct pair *known = cow_tree_get(&gateway->digests, job->source.data, job->source.size);
     char digest[DIGEST_SIZE];
-    return known != NULL && compute_digest(job, digest) && gnutls_memcmp(pair_value(known).data, digest, DIGEST_SIZE) == 0;
+    if (known != NULL && compute_digest(job, digest) && gnutls_memcmp(pair_value(known).data, digest, DIGEST_SIZE) == 0) {
+        return true;
+    }
+    pair_release(cow_tree_remove(&gateway->digests, job->source.data, job->source.size));
+    return false;
 }
 
 static void on_verified(struct gateway_call *call, bool succeeded) {
@@ -83,11 +92,11 @@ static void on_verified(struct gateway_call *call, bool succeeded) {
         gateway_reject_login(call);
         return;
     }
-    if (cow_tree_count(digests) > 2 * cow_tree_count(&users_of(node_machine_state(call->api->node))->records[USERS_USER])) {
-        cow_tree_clear(digests); /* Most are those of deleted users. */
+    if (cow_tree_count(digests) == DIGESTS_MAX) {
+        cow_tree_clear(digests);
     }
     pair_release(
-        cow_tree_put(digests, pair_create(job->user.data, job->user.size, (struct json_span){digest, DIGEST_SIZE})));
+        cow_tree_put(digests, pair_create(job->source.data, job->source.size, (struct json_span){digest, DIGEST_SIZE})));
     try_login(call);
 }
 
@@ -127,7 +136,7 @@ static void try_login(struct gateway_call *call) {
         memcpy(job->hash, user->hash.data, user->hash.size);
     }
     if (!users->enabled) {
-        gateway_fail(call, GRPC_FAILED_PRECONDITION, "etcdserver: authentication is not enabled");
+        gateway_respond_without_users(call);
     } else if (user != NULL && user->no_password) {
         gateway_fail(call, GRPC_UNKNOWN, "auth: authentication failed, password was given for no password user");
     } else if (!can_log_in) {
@@ -135,7 +144,7 @@ static void try_login(struct gateway_call *call) {
     } else if (!password_can_verify(&call->api->options.hasher, job->hash)) {
         gateway_fail(call, GRPC_FAILED_PRECONDITION,
                      "bcrypt: the user's hash has another method, or exceeds --bcrypt-cost");
-    } else if (!was_verified(call->api->extension_state, job)) {
+    } else if (!check_digest(call->api->extension_state, job)) {
         password_job_submit(job, on_verified);
     } else if (!users->has_token_key) {
         propose_token_key(call);

@@ -1,5 +1,6 @@
 """Passwords of etcd's users: logins, the queue for bcrypt, and the places that a password must not reach."""
 
+import concurrent.futures
 import contextlib
 import json
 import pathlib
@@ -52,11 +53,12 @@ class LoginTest(KubeadmTest):
         self.assertNotIn(" ", token)
         self.assertIn("header", post(self.nodes[0], "auth/user/get", token, name=name))
 
-    def begin_logins(self, name, passwords):
+    def begin_logins(self, name, passwords, address="127.0.0.1"):
         """Sends logins without waiting for them. Returns a dictionary from their sockets to their connections."""
         connections = [Client(self.nodes[0].port).connection for _ in passwords]
         for connection, password in zip(connections, passwords):
             self.addCleanup(connection.close)
+            connection.source_address = (address, 0)
             connection.request("POST", "/v3/auth/authenticate", json.dumps({"name": name, "password": password}))
         return {connection.sock: connection for connection in connections}
 
@@ -75,10 +77,16 @@ class LoginTest(KubeadmTest):
 
     def test_login_needs_a_majority_only_after_the_first_user(self):
         node, other = self.start(2)
+
+        def call_all():
+            paths = ("status", "authenticate", "disable", "enable", "user/list", "role/list", "user/get", "role/get")
+            with concurrent.futures.ThreadPoolExecutor(len(paths)) as pool:
+                return list(pool.map(lambda path: {**post(node, f"auth/{path}"), "header": None}, paths))
+        expected = call_all()
+        self.assertNotIn(b"auth", node.ask("GET", "/v1/log?from=1").body)
         other.kill()
-        wait_for(lambda: not node.ready(), "the member misses its majority")
-        wait_for(lambda: "authentication is not enabled" in log_in(node, "root", ""), "the member responds alone")
-        self.manage("status")
+        self.assertEqual(call_all(), expected, "before the member misses its majority")
+        self.assertEqual(call_all(), expected)
         self.start_cluster([other], initial_cluster=other.flags["initial-cluster"])
         wait_for(lambda: "header" in post(node, "kv/put", key=encode("a")), "the cluster serves")
         self.enable()
@@ -149,7 +157,7 @@ class LoginTest(KubeadmTest):
             while logins:
                 logins.popitem()[1].close()
             first_timeout = time.monotonic() + 9
-            logins.update(self.begin_logins("slow", [str(number) for number in range(QUEUE_MAX + 1)]))
+            logins.update(self.begin_logins("slow", [str(number) for number in range(QUEUE_MAX + 2)]))
             ready = select.select(logins, [], [], DEADLINE)[0]
             return len(ready) == 1 and time.monotonic() < first_timeout and logins.pop(ready[0]).getresponse().read()
         self.assertIn(b"too many requests", wait_for(overflow, "one login is rejected"))
@@ -158,6 +166,35 @@ class LoginTest(KubeadmTest):
         logins.pop(next(iter(logins))).close()
         self.assertEqual(node.stop(), 0)
         self.assertEqual({connection.getresponse().status for connection in logins.values()}, {503})
+
+    def test_guesses_wait_for_bcrypt_behind_other_logins(self):
+        node, = self.start()
+        self.enable()
+        for name in "new", "slow", "endless":
+            self.manage("user/add", name=name, password=name)
+        self.manage("user/changepw", name="slow", hashedPassword=encode(ENDLESS_HASH.replace("31", "10")))
+        self.manage("user/changepw", name="endless", hashedPassword=encode(ENDLESS_HASH))
+        node.stop()
+        self.start_cluster([node], bcrypt_cost=31)
+        self.check_login(node, "root", "secret-of-root")
+
+        def begin(*arguments):
+            """Returns logins that the member has queued, or responded to."""
+            logins = self.begin_logins(*arguments)
+            for _ in range(2):
+                self.manage("status")
+            return logins
+        flood = begin("slow", [str(number) for number in range(QUEUE_MAX + 20)])
+        self.check_login(node, "new", "new")
+        for connection in flood.values():
+            connection.close()
+
+        self.assertEqual(log_in(node, "new", "wrong"), FAILED)  # No other login waits after this one.
+        begin("endless", [""])
+        guesses = begin("root", ["secret-of-root", "wrong"], "127.0.0.2") | begin("new", ["new"])
+        self.check_login(node, "root", "secret-of-root")
+        node.stop()
+        self.assertEqual([connection.getresponse().status for connection in guesses.values()], [503] * 3)
 
 
 class OwnOptionsTest(ClusterTest):

@@ -116,6 +116,7 @@ class SwitchUsersTest(unittest.TestCase):
         for path in backup, exported, exported:
             installation.switch_to_raftd(str(path))
             old = node.headers
+            self.assertEqual(node.ask("GET", "/v1/snapshot").status, 401, "also before the first login")
             self.assertEqual(call(log_in(node), "/auth/status")["authRevision"], revision)
             self.assertIn(b"invalid auth token", node.ask("POST", "/v3/kv/range", json.dumps(ALL), old).body)
         call(node, "/auth/disable")

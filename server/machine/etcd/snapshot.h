@@ -5,10 +5,13 @@
  *
  *     "raftdetc"  version:4  revision:8  compacted:8  cluster_size:1  cluster
  *     lossy:1                     from version 3 on; 1: events of revision `compacted` may be missing
- *     flags:1                     from version 4 on; the sum of 1: `secret` follows, and from version 5 on 2: `auth`
- * follows secret:32                   the secret for lease IDs auth                        only if users or roles were ever
- * used keys:8      key* changes:8   change*         in descending order of revision leases:8    lease* steps:1     step*
- * from version 2 on
+ *     flags:1                     from version 4 on; 1: `secret` follows; 2, from version 5 on: `auth` follows
+ *     secret:32                   the secret for lease IDs
+ *     auth                        only if users or roles were ever used
+ *     keys:8      key*
+ *     changes:8   change*         in descending order of revision
+ *     leases:8    lease*
+ *     steps:1     step*           from version 2 on
  *
  *     auth        enabled:1  revision:8  disabled_revision:8  has_token_key:1  token_key:32 (only after a 1)
  *                 users:8  record*  roles:8  record*
