@@ -4,6 +4,7 @@
 #include "server/peers/peers.h"
 
 #include "server/base/now.h"
+#include "server/base/text.h"
 #include "server/base/told_to_end.h"
 
 #include <inttypes.h>
@@ -103,15 +104,12 @@ uint64_t cluster_probe_longest_ms(const struct cluster_probe_request *request) {
 }
 
 static void format_silent_nodes(const struct cluster_probe *probes, char out_text[CLUSTER_PROBE_TEXT_SIZE]) {
-    size_t size = 0;
     out_text[0] = '\0';
-    for (size_t i = 0; i < probes->count && size < CLUSTER_PROBE_TEXT_SIZE; i++) {
+    for (size_t i = 0; i < probes->count; i++) {
         const struct cluster_probe_peer *peer = &probes->list[i];
         if (!peer->responded) {
-            int added = snprintf(out_text + size, CLUSTER_PROBE_TEXT_SIZE - size, "%snode %" PRIu64 " (%s: %s)",
-                                 size == 0 ? "" : ", ", peer->member->id, peer->member->url,
-                                 peer->why[0] == '\0' ? "no answer" : peer->why);
-            size += added > 0 ? (size_t)added : 0;
+            text_append(out_text, CLUSTER_PROBE_TEXT_SIZE, "%snode %" PRIu64 " (%s: %s)", out_text[0] == '\0' ? "" : ", ",
+                        peer->member->id, peer->member->url, peer->why[0] == '\0' ? "no answer" : peer->why);
         }
     }
 }

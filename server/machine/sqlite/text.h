@@ -33,7 +33,6 @@ bool has_word(const char *list, const char *word, size_t size);
 const char *skip_comments(const char *sql);
 /* Returns true if the SQL begins with the keyword, in any case and after any comments. */
 bool starts_with(const char *sql, const char *keyword);
-/* -1: no hexadecimal digit. */
 
 _Noreturn void stop_process(const char *why);
 _Noreturn void stop_without_memory(void);

@@ -1,6 +1,7 @@
 #include "server/node/snapshots/snapshots.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/machine/registry.h"
 #include "server/node/disk_space.h"
 #include "server/node/node_state.h"
@@ -12,7 +13,6 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
-#include <sys/param.h>
 
 void snapshots_init(struct node *node, struct storage *storage, const struct storage_snapshot *current) {
     *node->snapshots = (struct snapshots){.storage = storage, .current = *current, .fitting = UINT64_MAX};

@@ -1,12 +1,12 @@
 /* Reports the node's condition: its status, whether it is ready, and its outages (server/node/outage.h). */
 #include "server/node/turn/node_parts.h"
 
+#include "server/base/min_max.h"
 #include "server/base/text.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/param.h>
 
 static enum node_role role_of(const struct node *node) {
     if (node->core == NULL) {
