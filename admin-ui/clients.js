@@ -6,6 +6,8 @@ import { duration, percent, plural, rate } from "./format.js";
 export const holdMs = 5000;
 // Once some requests succeed again, the verdict does not return to "all" for this long.
 const mixedMs = 30000;
+const rateMs = 4000; // The most that a node's rate covers.
+const longestPauseMs = 10000;
 
 const sum = (list, field) => list.reduce((all, one) => all + one[field], 0);
 const nameFailure = ({ status, reason }) => `${status}, ${reason}`;
@@ -37,6 +39,15 @@ export function judgeClients(nodes, before, now) {
 	const leftAllMs = before?.amount === "all" && !isAll ? now : before?.leftAllMs;
 	const amount = isAll && !(now - leftAllMs < mixedMs) ? "all" : now - mostMs < holdMs ? "most" : "some";
 	return { ...rates, amount, cause, mostMs, leftAllMs, failingMs: Math.max(...times) };
+}
+
+// In an outage, requests fail in bursts, at their timeouts. In between, extends the rate's window to the last burst.
+export function coverPause(clients, before, now) {
+	if (clients?.failed > 0) return { ...clients, burst: { rate: clients.failed, atMs: now } };
+	const burst = before?.burst;
+	if (!clients || !burst || now - burst.atMs > longestPauseMs) return clients;
+	const failed = (burst.rate * rateMs) / (rateMs + now - burst.atMs);
+	return { ...clients, burst, failed, all: clients.served + failed };
 }
 
 // Returns true if the doctor takes the failures for the application's own errors.

@@ -1,6 +1,6 @@
 // Turns a response of GET /v1/cluster into a verdict. Pure. Figures stay out of the headline, which screen readers announce.
 
-import { describeClients, holdMs, isHint, judgeClients } from "./clients.js";
+import { coverPause, describeClients, holdMs, isHint, judgeClients } from "./clients.js";
 import { bytes, listWords, nameNodes, number, plural, wholeMilliseconds } from "./format.js";
 import { canVote, countSpare, findLeader, leaderWords, listsOf } from "./majority.js";
 
@@ -18,7 +18,7 @@ export function judge(cluster, selfId, led = 0, before = null, now = 0) {
     const fullMs = findLeader(cluster.nodes)?.status.state?.full ? now : before?.fullMs;
     const isFull = now - fullMs < holdMs || (before?.state === "full" && clients?.cause?.status === 507);
     const [tone, state, headline, sentence] = findState(cluster, configuration, own, led, isFull);
-    return { tone, state, headline, sentence, notes, clients, fullMs };
+    return { tone, state, headline, sentence, notes, fullMs, clients: stopped.includes(state) ? coverPause(clients, before?.clients, now) : clients };
 }
 
 // Adds the clients and the doctor to the verdict on the nodes. causes is null until the doctor responds.

@@ -88,6 +88,8 @@ def main():
             cluster = stack.enter_context(Cluster(options.raftd, 3))
             url, nodes = cluster.url(1), [cluster.url(node_id) for node_id in cluster.ports]
         suite = named(make_suite(stack.enter_context(Browser()), url, nodes, options.pictures), options.only)
+        if suite.countTestCases() == 0:
+            parser.error(f"--only matches no test that runs {'with' if url else 'without'} --raftd or --url")
         done = unittest.TextTestRunner(verbosity=2).run(suite)
     return 0 if done.wasSuccessful() else 1
 

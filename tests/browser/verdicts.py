@@ -87,6 +87,14 @@ class Verdicts(PageCase):
                 (found, headline, figures), = self.judge(picture)
                 self.assertEqual((tone, words), (found, headline + figures))
 
+    def test_the_failure_rate_of_an_outage_covers_the_pauses_between_timeouts(self):
+        rates = [2, 2, 2, 0, 0] * 2 + [0] * 12
+        verdicts = self.judge(*(make_picture(make_clients(0, rate), "majority-lost") for rate in rates))
+        shown = [figures.rpartition(", ")[2].removesuffix("/s failing") for _, _, figures in verdicts]
+        self.assertEqual((["2.0", "2.0", "2.0", "1.6", "1.3"] * 2, ""), (shown[:10], shown[-1]))
+        recovered = self.judge(make_picture(make_clients(0, 2), "majority-lost"), make_picture(make_clients(0)))
+        self.assertEqual(", no requests", recovered[1][2])
+
     def test_the_verdict_and_the_charts_have_the_same_figures_in_each_drawing(self):
         clients = make_clients(100, 1)
         self.enterContext(mock.patch.dict(PICTURES, load=lambda _: make_picture(clients)))
