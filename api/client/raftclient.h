@@ -1,7 +1,7 @@
 /* raftclient: a client for a raftd cluster, in C, on libcurl.
  *
  *     struct raftclient *client = raftclient_create("http://node1:8001,http://node2:8001", NULL, NULL, 0);
- *     const char *command = "{\"op\":\"set\",\"key\":\"a\",\"value\":1}";
+ *     const char *command = "{\"op\":\"add\",\"key\":\"a\",\"by\":1}";
  *     const struct raftclient_answer *answer = raftclient_propose(client, command, strlen(command));
  *     if (answer->outcome == RAFTCLIENT_DONE) {
  *         printf("%.*s\n", (int)answer->result_size, answer->result);

@@ -28,8 +28,6 @@ static const struct finding_kind finding_even_voters = {"even_voters", CHECKUP_W
 static const struct finding_kind finding_member_silent = {"member_silent", CHECKUP_PROBLEM};
 /* A node runs, but rejects another node's token or certificate, or another node rejects its own. */
 static const struct finding_kind finding_refused = {"refused", CHECKUP_PROBLEM};
-/* A member with etcd's options runs at another peer URL than the member list has. */
-static const struct finding_kind finding_member_moved = {"member_moved", CHECKUP_PROBLEM};
 /* A node runs, but no other node reaches it at its `--advertise` URL, or the leader cannot call its new one. */
 static const struct finding_kind finding_advertise_unreachable = {"advertise_unreachable", CHECKUP_PROBLEM};
 /* The node listens on a host name that resolves to a loopback address, so no other machine can reach it. */
@@ -97,8 +95,6 @@ static const struct finding_kind finding_token_prefix_literal = {"token_prefix_l
 static const struct finding_kind finding_tokens_optional = {"tokens_optional", CHECKUP_WARNING};
 /* A node accepts connections without TLS: turning on [TLS](tls.md) is not finished. */
 static const struct finding_kind finding_tls_optional = {"tls_optional", CHECKUP_WARNING};
-/* A node with etcd's options has a port that other machines can use without a token or certificate. */
-static const struct finding_kind finding_open_port = {"open_port", CHECKUP_WARNING};
 
 /* -- Options and versions -- */
 
@@ -106,7 +102,7 @@ static const struct finding_kind finding_open_port = {"open_port", CHECKUP_WARNI
 static const struct finding_kind finding_bad_setting = {"bad_setting", CHECKUP_HINT};
 /* Nodes run different versions: an upgrade is not finished. */
 static const struct finding_kind finding_mixed_versions = {"mixed_versions", CHECKUP_WARNING};
-/* Nodes run different [versions of SQLite](upgrade.md#upgrade-the-system-under-sqlite), or of your state machine. */
+/* Nodes run different [versions of the state machine](upgrade.md#upgrade-the-system-under-sqlite). */
 static const struct finding_kind finding_mixed_machines = {"mixed_machine_versions", CHECKUP_WARNING};
 /* A node [waits for another member's state](upgrade.md#if-a-node-stays-suspended), because that version has changed. */
 static const struct finding_kind finding_suspended = {"suspended", CHECKUP_PROBLEM};
@@ -127,5 +123,12 @@ static const struct finding_kind finding_limit_hit = {"limit_hit", CHECKUP_HINT}
 static const struct finding_kind finding_clock_drift = {"clock_drift", CHECKUP_WARNING};
 /* The time of day on two nodes differs by more than 5 s. */
 static const struct finding_kind finding_wall_clock = {"wall_clock", CHECKUP_HINT};
+
+/* -- With etcd's options -- */
+
+/* A member runs at another peer URL than the member list has. */
+static const struct finding_kind finding_member_moved = {"member_moved", CHECKUP_PROBLEM};
+/* A node has a port that other machines can use without a token or certificate. */
+static const struct finding_kind finding_open_port = {"open_port", CHECKUP_WARNING};
 
 #endif

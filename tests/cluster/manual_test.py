@@ -40,7 +40,7 @@ class ExamplesTest(ClusterTest):
         manual.check(self, text, self.cluster().start().nodes, min_count)
 
     def test_readme(self):
-        self.check(manual.page("README.md"), 3)
+        self.check(manual.page("README.md"), 4)
 
     def test_keys(self):
         self.check(manual.page("docs/keys.md"), 10)
