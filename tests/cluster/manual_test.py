@@ -91,7 +91,7 @@ class ExamplesTest(ClusterTest):
             line = re.sub(r"^id: [0-9a-f]{16}-\d+-\d+-", "id: POSITION-", line.strip())
             return re.sub(r'(^id: |"(?:index|term|modified)":)[1-9]\d*', r"\1N", re.sub(r"-[0-9a-f]{8}$", "-CLUSTER", line.strip()))
         nodes = self.cluster().start().nodes
-        nodes[0].ask("POST", "/v1/propose", '{"op":"put","key":"greeting","value":"hello"}')
+        nodes[0].ask("POST", "/v1/propose", '{"op":"set","key":"greeting","value":"hello"}')
         examples = re.findall(r"^```sh\n(curl -N .*)\n```\n\n((?:    .*\n|\n)+)", manual.page("docs/watch.md"), re.MULTILINE)
         self.assertEqual(len(examples), 3)
         for command, shown in examples:
