@@ -45,8 +45,8 @@ enum token_file_result token_file_read(const char *path, bool may_be_of_node, ch
         read_text(path, text, &text_size, out_message) ? TOKEN_FILE_READ : TOKEN_FILE_UNREADABLE;
     const size_t bom_size = text_encoding_bom_size(text, text_size);
     const char *word = text + bom_size + strspn(text + bom_size, " \t");
-    const size_t length = strcspn(word, word[strcspn(word, ": \t\r\n")] == ':' ? "\r\n" : " \t\r\n");
-    snprintf(out_token, size, "%.*s", (int)length, word);
+    const size_t length = strcspn(word, " \t\r\n");
+    snprintf(out_token, size, "%.*s", (int)(memchr(word, ':', length) != NULL ? strcspn(word, "\r\n") : length), word);
     if (result == TOKEN_FILE_READ && may_be_of_node && word[length + strspn(word + length, " \t\r\n")] != '\0') {
         struct token_lines lines = {0};
         if (token_lines_read(&lines, text + bom_size, text_size - bom_size, path, out_message)) {

@@ -56,6 +56,7 @@ static bool find_token(const struct doctor_request *request, char out_token[TOKE
         fprintf(errors, "raftd: doctor: %s\n", message.text);
         return false;
     }
+    out_token[strcspn(out_token, " \t")] = '\0'; /* This command takes no password. */
     return true;
 }
 

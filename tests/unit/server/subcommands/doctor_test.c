@@ -181,8 +181,15 @@ START_TEST(the_smallest_token_that_may_read_is_sent) {
     request.token = "mine\r\n"; /* A variable may have kept the line end of its file. */
     ask(&request, "200 OK", well, &server, &told);
     ck_assert_ptr_nonnull(strstr(server.request, "Authorization: Bearer mine\r\n"));
-    unlink(path);
     request.token = NULL;
+    static const char *const lines_with_colon[] = {"to:ken \t\n", "read:a/ limited-token\n"};
+    for (size_t i = 0; i < 2; i++) {
+        FILE *stream = fopen(path, "we");
+        ck_assert(stream != NULL && fputs(lines_with_colon[i], stream) >= 0 && fclose(stream) == 0);
+        ask(&request, "200 OK", well, &server, &told);
+        ck_assert(i == 0 ? strstr(server.request, "Bearer to:ken\r\n") != NULL : strstr(server.request, "Bearer") == NULL);
+    }
+    unlink(path);
     run(&request, &told);
     ck_assert_int_eq(told.code, DOCTOR_NO_ANSWER);
     ck_assert_ptr_nonnull(strstr(told.errors, path));
