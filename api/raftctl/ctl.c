@@ -135,7 +135,7 @@ static const char *const cures_of_unreachable[] = {
 static const char *cure(const struct raftclient_answer *answer) {
     if (strcmp(answer->code, "unauthorized") == 0) {
         return "; set one that the nodes know with RAFTCTL_TOKEN or --token-file, a file that holds "
-               "only the token. For a user of etcd, give the right NAME:PASSWORD in its place";
+               "only the token";
     }
     return strcmp(answer->code, "unreachable") == 0 ? cures_of_unreachable[client_problem_of(answer)->distrust] : "";
 }
@@ -147,6 +147,10 @@ static const char *reword(const struct raftclient_answer *answer) {
     }
     if (strcmp(answer->code, "wrong_cluster") == 0) {
         return "the cluster was restored from a backup or recovered in the meantime; run the command again";
+    }
+    if (strcmp(answer->code, "unauthorized") == 0 && strstr(answer->detail, "/v3/auth/authenticate") != NULL) {
+        return "unauthorized: the name, password or token is wrong or missing; give NAME:PASSWORD in RAFTCTL_TOKEN or "
+               "--token-file";
     }
     return NULL;
 }

@@ -114,7 +114,10 @@ class SwitchUsersTest(unittest.TestCase):
         key = backup.read_bytes().split(struct.pack(">BQQB", 1, int(revision), 0, 1))[1][:32]
         self.assertFalse(key in exported.read_bytes())
         for path in backup, exported, exported:
-            installation.switch_to_raftd(str(path))
+            installation.remove_data()
+            node.arguments = ["etcd", *installation.options[0], "--restore", str(path)]
+            node.start()
+            wait_for(lambda: b"\netcd_server_has_leader 1" in node.ask("GET", "/metrics").body, "it leads, and no read has adopted the state")
             old = node.headers
             self.assertEqual(node.ask("GET", "/v1/snapshot").status, 401, "also before the first login")
             self.assertEqual(call(log_in(node), "/auth/status")["authRevision"], revision)
@@ -246,7 +249,7 @@ class SwitchUsersTest(unittest.TestCase):
                     result = raftctl(node, token, *arguments, text='{"key":"app/b","value":"2","ttl_ms":600000}')
                     self.assertEqual(result.returncode, 0, result)
         self.assertIn("confidential", raftctl(node, "", "get", "app/key", "--token-file", "/dev/stdin", text=f"root:{PASSWORD}\r\n").stdout)
-        for token, error in ("app:wrong", "the right NAME:PASSWORD"), ("app:secret", "forbidden"):
+        for token, error in ("app:wrong", "the name, password or token is wrong"), ("app:secret", "forbidden"):
             result = raftctl(node, token, "put", "other", "1")
             self.assertEqual(result.returncode, 1)
             self.assertIn(error, result.stderr)
