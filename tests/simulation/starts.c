@@ -10,6 +10,8 @@
 #include "server/bootstrap/named_member.h"
 #include "server/etcd_backup/import.h"
 #include "server/etcd_backup/wal.h"
+#include "server/node/snapshots/restoring.h"
+#include "storage/snapshot/snapshot_directory.h"
 
 #include <fcntl.h>
 #include <sys/mman.h>
@@ -23,6 +25,8 @@ struct started {
     struct storage_message message;
     struct storage_state state;
     struct node_options node;
+    bool has_auth; /* The stored state has Auth enabled. */
+    bool has_root;
 };
 
 /* Global, because the replaced functions have no context. */
@@ -34,6 +38,9 @@ static struct {
     size_t given;      /* --initial-cluster; 0: none. */
     bool keeps_list;
     bool has_etcd_run;
+    bool has_root; /* The snapshot has that user. */
+    bool has_auth; /* It also has Auth enabled. */
+    enum { TOKENS_NONE, TOKENS_REQUIRED, TOKENS_OPTIONAL } tokens;
     time_t restores;     /* How often etcd has restored; also the time of its database. */
     uint64_t syncs_left; /* The process dies at that fsync; 0: at none. */
 } world;
@@ -83,6 +90,12 @@ struct etcd_import *__wrap_etcd_import_file(const char *path, const struct etcd_
                                    .removed_count = world.has_removed ? 1 : 0,
                                    .head = {.id = {1, 1}, .machine = "etcd", .level = LEVEL_NEWEST}};
     import->store->revision = REVISION;
+    store_raise(import->store, LEVEL_NEWEST);
+    import->store->users.enabled = world.has_auth;
+    if (world.has_root) {
+        users_put(&import->store->users, USERS_USER,
+                  &(struct users_record){.name = json_span_of("root"), .revisions = {1, 1}});
+    }
     json_write_array_begin(&import->members);
     for (size_t i = 0; i < world.recorded; i++) {
         char record[128];
@@ -94,6 +107,21 @@ struct etcd_import *__wrap_etcd_import_file(const char *path, const struct etcd_
 }
 
 /* -- The process -- */
+
+static bool read_stored_users(struct storage *storage, struct started *out) {
+    struct snapshot_directory *directory;
+    struct snapshot_file *file;
+    struct restored restored;
+    if (snapshot_directory_open(storage_directory(storage), &out->state.snapshot, &directory, &out->message) !=
+            STORAGE_OK ||
+        snapshot_file_open(directory, &out->state.snapshot, &file, &out->message) != STORAGE_OK ||
+        !restoring_read(file, machine_etcd(), out->state.identity.cluster_id, &restored, &out->message)) {
+        return false;
+    }
+    out->has_auth = users_of(restored.state)->enabled;
+    out->has_root = users_find(users_of(restored.state), json_span_of("root")) != NULL;
+    return true;
+}
 
 /* Takes the steps of server/raftd.c up to node_create. Returns false with a message if one fails. */
 static bool run_bootstrap(struct started *out) {
@@ -118,6 +146,8 @@ static bool run_bootstrap(struct started *out) {
                                             .machine = options.machine,
                                             .cluster = &options.cluster,
                                             .id = options.id,
+                                            .requires_tokens = world.tokens == TOKENS_REQUIRED,
+                                            .supports_users = world.tokens == TOKENS_NONE,
                                             .check = &check};
     struct storage *storage;
     if (restore_prepare(&request, options.data_dir, &diagnostics, &out->message) != RESTORE_WELL ||
@@ -131,7 +161,7 @@ static bool run_bootstrap(struct started *out) {
     storage_state(storage, &out->state);
     out->node.cluster = options.cluster;
     marks_load(options.data_dir, storage, options.has_list, &out->node);
-    return true;
+    return out->state.snapshot.length == 0 || read_stored_users(storage, out);
 }
 
 /* Starts the member until it is not killed. Returns false if it rejects the start. `out` must be shared memory. */
@@ -214,6 +244,15 @@ void starts_run(const struct simulation_options *options) {
     if (world.is_directory) {
         restore_with_etcd();
     }
+    world.has_root = choose(3) != 0;
+    world.has_auth = world.has_root && choose(3) != 0;
+    world.tokens = choose(TOKENS_OPTIONAL + 1);
+    if (world.has_auth && world.tokens == TOKENS_OPTIONAL) {
+        ck_assert_msg(!start_member(options, started) && strstr(started->message.text, "authentication enabled") != NULL,
+                      "the member would serve protected data without a login");
+        world.tokens = TOKENS_NONE;
+    }
+    const bool keeps_users = world.tokens == TOKENS_NONE;
     size_t awaited = predict_list();
     const uint64_t version = awaited > 1 ? REVISION : 0;
     struct storage_identity first = {0};
@@ -224,6 +263,9 @@ void starts_run(const struct simulation_options *options) {
         ck_assert_msg(started->state.snapshot.length > 0, "the member starts without the backup");
         ck_assert_msg(started->node.founding == NODE_FOUNDING_RESTORED && started->node.provisional.version == version,
                       "a restored store has no record");
+        ck_assert_msg(started->has_auth == (keeps_users && world.has_auth) &&
+                          started->has_root == (keeps_users && world.has_root),
+                      "the member starts with the wrong users");
         check_list(&started->node.cluster, awaited);
         if (i + 2 == count && choose(3) == 0) {
             world.keeps_list = true;
