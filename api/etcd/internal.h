@@ -108,7 +108,7 @@ struct gateway {
     struct gateway_candidate *candidates;  /* Waiting candidates and observers; each is owned by its call. */
     struct etcd_candidate_index elections; /* Finds the candidates and observers that a write affects. */
     struct password_queue *passwords;      /* Owned. */
-    struct cow_tree digests;               /* From the source of a login to a digest of its correct password. */
+    struct cow_tree digests;               /* Digests of correct passwords, by a login's source and connection. */
     uint64_t next_progress_ms;             /* When idle watches are next checked for progress notifications. */
     uint64_t served_revision;              /* The highest revision in a response. */
     uint64_t progress_due;                 /* The lowest revision that a progress request waits for, or 0. */

@@ -33,15 +33,17 @@ static struct password_queue *queue_of(const struct password_job *job) {
 struct password_job *password_job_create(struct gateway_call *call, enum password_job_kind kind, struct json_span user,
                                          struct json_span password) {
     char address[NI_MAXHOST];
-    access_read_address(call->rpc != NULL ? grpc_call_socket(call->rpc) : write_source_of(call->request).descriptor,
-                        address, sizeof address);
-    const size_t source_size = strlen(address) + 1 + user.size;
-    struct password_job *job = memory_alloc(sizeof *job + source_size);
-    char *name = stpcpy((char *)(job + 1), address) + 1;
+    const int descriptor = call->rpc != NULL ? grpc_call_socket(call->rpc) : write_source_of(call->request).descriptor;
+    access_read_address(descriptor, address, sizeof address);
+    const size_t source_size = strlen(address) + user.size + 2;
+    struct password_job *job = memory_zalloc(sizeof *job + source_size + sizeof descriptor);
+    char *source = (char *)(job + 1);
+    char *name = stpcpy(source, address) + 1;
     const size_t size = MIN(password.size, sizeof job->password - 1);
-    *job = (struct password_job){
-        .call = call, .kind = kind, .user = {name, user.size}, .source = {(char *)(job + 1), source_size}};
+    *job = (struct password_job){.call = call, .kind = kind, .user = {name, user.size}, .source = {source, source_size}};
+    job->connection = (struct json_span){source, source_size + sizeof descriptor};
     memory_put(name, user.data, user.size);
+    memcpy(source + source_size, &descriptor, sizeof descriptor);
     memory_put(job->password, password.data, size);
     job->has_nul = strlen(job->password) < size;
     call->release = password_job_destroy;

@@ -17,7 +17,8 @@ struct password_job {
     void (*done)(struct gateway_call *call, bool succeeded); /* Not NULL while the job is queued. */
     enum password_job_kind kind;
     struct json_span user;
-    struct json_span source;               /* The client's address, a NUL, and `user`. */
+    struct json_span source;               /* The client's address, `user`, and a NUL after each. */
+    struct json_span connection;           /* `source` and the number of the socket. */
     char password[PASSWORD_BYTES_MAX + 1]; /* Truncated, and padded with zeros. */
     bool has_nul;                          /* libcrypt would end the password there. */
     char hash[PASSWORD_HASH_SIZE];         /* The input of a verification, or the result of hashing. */

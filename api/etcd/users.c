@@ -67,37 +67,43 @@ void gateway_manage_users(struct gateway_call *call, const void *message) {
 
 static void try_login(struct gateway_call *call);
 
-/* The stored hash is the key, so a digest is salted, and matches nothing after a change of the password. */
-static bool compute_digest(const struct password_job *job, char out_digest[DIGEST_SIZE]) {
-    return gnutls_hmac_fast(GNUTLS_MAC_SHA256, job->hash, sizeof job->hash, job->password, sizeof job->password,
-                            out_digest) == 0;
+/* Returns true, and keeps the password's digest under `key`, if it is already there or `is_correct` is set.
+ * Otherwise removes the digest, so that guesses cannot be tested against it without the delay of bcrypt. The stored hash
+ * salts a digest, which therefore matches nothing after a change of the password. */
+static bool check_digest(const struct password_job *job, struct json_span key, bool is_correct) {
+    struct cow_tree *digests = &((struct gateway *)job->call->api->extension_state)->digests;
+    char digest[DIGEST_SIZE];
+    if (gnutls_hmac_fast(GNUTLS_MAC_SHA256, job->hash, sizeof job->hash, job->password, sizeof job->password, digest) !=
+        0) {
+        return false;
+    }
+    struct pair *known = cow_tree_remove(digests, key.data, key.size);
+    is_correct = is_correct || (known != NULL && gnutls_memcmp(pair_value(known).data, digest, DIGEST_SIZE) == 0);
+    pair_release(known);
+    if (is_correct) {
+        (void)cow_tree_put(digests, pair_create(key.data, key.size, (struct json_span){digest, DIGEST_SIZE}));
+    }
+    return is_correct;
 }
 
-/* A wrong password removes the digest. Otherwise guesses could be tested against it without the delay of bcrypt. */
-static bool check_digest(struct gateway *gateway, const struct password_job *job) {
-    const struct pair *known = cow_tree_get(&gateway->digests, job->source.data, job->source.size);
-    char digest[DIGEST_SIZE];
-    if (known != NULL && compute_digest(job, digest) && gnutls_memcmp(pair_value(known).data, digest, DIGEST_SIZE) == 0) {
-        return true;
+/* etcd's Go client logs in for each stream. Its connection has its own digest, which the guesses of others do not remove.
+ */
+static bool was_verified(const struct password_job *job) {
+    struct cow_tree *digests = &((struct gateway *)job->call->api->extension_state)->digests;
+    const bool is_correct = check_digest(job, job->connection, check_digest(job, job->source, false));
+    if (cow_tree_count(digests) > DIGESTS_MAX) {
+        cow_tree_clear(digests);
     }
-    pair_release(cow_tree_remove(&gateway->digests, job->source.data, job->source.size));
-    return false;
+    return is_correct;
 }
 
 static void on_verified(struct gateway_call *call, bool succeeded) {
-    struct cow_tree *digests = &((struct gateway *)call->api->extension_state)->digests;
     const struct password_job *job = call->state;
-    char digest[DIGEST_SIZE];
-    if (!succeeded || !compute_digest(job, digest)) {
+    if (succeeded && check_digest(job, job->source, true)) {
+        try_login(call);
+    } else {
         gateway_reject_login(call);
-        return;
     }
-    if (cow_tree_count(digests) == DIGESTS_MAX) {
-        cow_tree_clear(digests);
-    }
-    pair_release(
-        cow_tree_put(digests, pair_create(job->source.data, job->source.size, (struct json_span){digest, DIGEST_SIZE})));
-    try_login(call);
 }
 
 /* The adoption must come first, because it clears the token key. */
@@ -144,7 +150,7 @@ static void try_login(struct gateway_call *call) {
     } else if (!password_can_verify(&call->api->options.hasher, job->hash)) {
         gateway_fail(call, GRPC_FAILED_PRECONDITION,
                      "bcrypt: the user's hash has another method, or exceeds --bcrypt-cost");
-    } else if (!check_digest(call->api->extension_state, job)) {
+    } else if (!was_verified(job)) {
         password_job_submit(job, on_verified);
     } else if (!users->has_token_key) {
         propose_token_key(call);

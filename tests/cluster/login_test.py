@@ -185,7 +185,8 @@ class LoginTest(KubeadmTest):
                 self.manage("status")
             return logins
         flood = begin("slow", [str(number) for number in range(QUEUE_MAX + 20)])
-        self.check_login(node, "new", "new")
+        kept, = self.begin_logins("new", ["new"]).values()
+        self.assertIn(b'"token"', kept.getresponse().read())
         for connection in flood.values():
             connection.close()
 
@@ -193,6 +194,8 @@ class LoginTest(KubeadmTest):
         begin("endless", [""])
         guesses = begin("root", ["secret-of-root", "wrong"], "127.0.0.2") | begin("new", ["new"])
         self.check_login(node, "root", "secret-of-root")
+        kept.request("POST", "/v3/auth/authenticate", '{"name":"new","password":"new"}')
+        self.assertEqual(kept.getresponse().status, 200)
         node.stop()
         self.assertEqual([connection.getresponse().status for connection in guesses.values()], [503] * 3)
 
