@@ -50,12 +50,9 @@ void gateway_reject_login(struct gateway_call *call) {
                                                   .name = problem_name(PROBLEM_UNAUTHORIZED)});
 }
 
-void gateway_authenticate_without_users(struct gateway_call *call, const void *message) {
-    const struct tokens *tokens = call->api->options.tokens;
+void gateway_authenticate_by_token_file(struct gateway_call *call, const void *message) {
     char token[TOKENS_TOKEN_MAX + 1];
-    if (tokens == NULL) {
-        gateway_respond_without_users(call);
-    } else if (!check_password(tokens, message, token)) {
+    if (!check_password(call->api->options.tokens, message, token)) {
         gateway_reject_login(call);
     } else {
         struct etcd_authenticate_response response = {.token = {token, strlen(token)}};

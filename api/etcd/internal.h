@@ -400,7 +400,7 @@ void gateway_snapshot(struct gateway_call *call, const void *message);
 
 /* Responds to an Auth call as if there were no users and roles, or rejects it with a hint at the token file. */
 void gateway_respond_without_users(struct gateway_call *call);
-void gateway_authenticate_without_users(struct gateway_call *call, const void *message);
+void gateway_authenticate_by_token_file(struct gateway_call *call, const void *message);
 /* Ends Authenticate with the error for a wrong name or password. */
 void gateway_reject_login(struct gateway_call *call);
 

@@ -80,6 +80,9 @@ static bool check_digest(const struct password_job *job, struct json_span key, b
     struct pair *known = cow_tree_remove(digests, key.data, key.size);
     is_correct = is_correct || (known != NULL && gnutls_memcmp(pair_value(known).data, digest, DIGEST_SIZE) == 0);
     pair_release(known);
+    if (cow_tree_count(digests) == DIGESTS_MAX) {
+        cow_tree_clear(digests);
+    }
     if (is_correct) {
         (void)cow_tree_put(digests, pair_create(key.data, key.size, (struct json_span){digest, DIGEST_SIZE}));
     }
@@ -89,12 +92,7 @@ static bool check_digest(const struct password_job *job, struct json_span key, b
 /* etcd's Go client logs in for each stream. Its connection has its own digest, which the guesses of others do not remove.
  */
 static bool was_verified(const struct password_job *job) {
-    struct cow_tree *digests = &((struct gateway *)job->call->api->extension_state)->digests;
-    const bool is_correct = check_digest(job, job->connection, check_digest(job, job->source, false));
-    if (cow_tree_count(digests) > DIGESTS_MAX) {
-        cow_tree_clear(digests);
-    }
-    return is_correct;
+    return check_digest(job, job->connection, check_digest(job, job->source, false));
 }
 
 static void on_verified(struct gateway_call *call, bool succeeded) {
@@ -163,8 +161,10 @@ static void try_login(struct gateway_call *call) {
 
 void gateway_authenticate(struct gateway_call *call, const void *message) {
     const struct etcd_user_request *request = message;
-    if (lacks_users(call)) {
-        gateway_authenticate_without_users(call, request);
+    if (call->api->options.tokens != NULL) {
+        gateway_authenticate_by_token_file(call, request);
+    } else if (lacks_users(call)) {
+        gateway_respond_without_users(call);
     } else {
         (void)password_job_create(call, PASSWORD_JOB_VERIFY, request->name, request->password);
         await_current_users(call);

@@ -8,6 +8,7 @@
 #include "server/machine/snapshot_stream.h"
 
 #include <assert.h>
+#include <endian.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -56,11 +57,6 @@ static void write_number(struct snapshot_writer *writer, int64_t number) {
     snapshot_write_number(writer, (uint64_t)number, WIDTH);
 }
 
-static void write_key(struct snapshot_writer *writer, struct json_span key) {
-    snapshot_write_number(writer, key.size, KEY_SIZE_WIDTH);
-    snapshot_write_bytes(writer, key.data, key.size);
-}
-
 static void write_pair(struct snapshot_writer *writer, const struct pair *pair) {
     struct kv kv = kv_of(pair);
     snapshot_write_number(writer, kv.key.size, KEY_SIZE_WIDTH);
@@ -93,7 +89,8 @@ static void write_changes(struct snapshot_writer *writer, const struct history *
         write_number(writer, change->revision);
         snapshot_write_number(writer, created ? KIND_CREATED : KIND_REPLACED, 1);
         if (created) {
-            write_key(writer, kv_key(change->pair));
+            snapshot_write_number(writer, change->pair->key_size, KEY_SIZE_WIDTH);
+            snapshot_write_bytes(writer, change->pair->bytes, change->pair->key_size);
         } else {
             write_pair(writer, change->previous != NULL ? change->previous : change->pair);
         }
@@ -437,29 +434,22 @@ bool etcd_snapshot_scan(struct machine_input snapshot, const char *cluster, cons
     return loader.error == NULL;
 }
 
-static uint64_t take_number(const char **io_at, unsigned width) {
-    uint64_t number = 0;
-    for (unsigned i = 0; i < width; i++) {
-        number = number << 8 | (unsigned char)*(*io_at)++;
-    }
-    return number;
-}
-
 bool etcd_snapshot_decode_key(struct json_span record, struct kv *out_kv) {
-    const char *at = record.data;
+    uint64_t numbers[5];
     if (record.size < KEY_HEADER_SIZE) {
         return false;
     }
-    size_t key_size = take_number(&at, KEY_SIZE_WIDTH);
-    uint64_t value_size = take_number(&at, WIDTH);
+    memcpy(numbers, record.data + KEY_SIZE_WIDTH, sizeof numbers);
+    size_t key_size = (size_t)(unsigned char)record.data[0] << 8 | (unsigned char)record.data[1];
+    uint64_t value_size = be64toh(numbers[0]);
     if (key_size > record.size - KEY_HEADER_SIZE || value_size != record.size - KEY_HEADER_SIZE - key_size) {
         return false;
     }
-    out_kv->create_revision = (int64_t)take_number(&at, WIDTH);
-    out_kv->mod_revision = (int64_t)take_number(&at, WIDTH);
-    out_kv->version = (int64_t)take_number(&at, WIDTH);
-    out_kv->lease = (int64_t)take_number(&at, WIDTH);
-    out_kv->key = (struct json_span){at, key_size};
-    out_kv->value = (struct json_span){at + key_size, value_size};
+    out_kv->create_revision = (int64_t)be64toh(numbers[1]);
+    out_kv->mod_revision = (int64_t)be64toh(numbers[2]);
+    out_kv->version = (int64_t)be64toh(numbers[3]);
+    out_kv->lease = (int64_t)be64toh(numbers[4]);
+    out_kv->key = (struct json_span){record.data + KEY_HEADER_SIZE, key_size};
+    out_kv->value = (struct json_span){out_kv->key.data + key_size, value_size};
     return true;
 }
