@@ -152,7 +152,7 @@ void ledger_advance(struct world *world) {
 
 bool ledger_may_have_sent(const struct world *world, const struct invocation *invocation, size_t index) {
     const struct record *record = &world->ledger.records[index];
-    return !record->users.enabled ||
+    return (!record->users.enabled && record->caller.user == MODEL_NOBODY) ||
            (record->caller.user == invocation->caller.user && record->caller.password == invocation->caller.password);
 }
 

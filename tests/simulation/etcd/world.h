@@ -154,7 +154,7 @@ void ledger_init(struct world *world);
 void ledger_free(struct world *world);
 /* Applies the newly committed entries to the model. */
 void ledger_advance(struct world *world);
-/* Returns true if the entry at `index` has the credentials of the request, or needs none. */
+/* Returns true if the entry at `index` has the credentials of the request, or neither has nor needs any. */
 bool ledger_may_have_sent(const struct world *world, const struct invocation *invocation, size_t index);
 /* Checks that each write in the log has a request that was not rejected, and that no lease ended early. */
 void ledger_check(struct world *world);
