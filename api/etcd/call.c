@@ -79,7 +79,7 @@ bool gateway_needs_cluster(const struct api *api, const struct gateway_method *m
     }
     if (method->needs == GATEWAY_NEEDS_USERS) {
         return user_access_is_possible(api) &&
-               (!api->has_replayed || node_is_new(api->node) || users_are_used(users_of(node_machine_state(api->node))));
+               (node_knows_users(api->node) || (node_is_new(api->node) && method->machine_call >= ETCD_CALL_AUTH_ENABLE));
     }
     bool is_serializable = method->machine_call == ETCD_CALL_RANGE
                                ? ((const struct etcd_range *)message)->serializable
@@ -272,8 +272,11 @@ void gateway_query(struct gateway_call *call, struct api_read read) {
 
 static void on_read(void *context, const struct node_query_answer *response) {
     struct gateway_call *call = context;
-    if (response->problem.code != PROBLEM_NONE) {
-        gateway_fail_problem(call, &response->problem);
+    const bool needs_login = call->method->route.role != TOKENS_NO_ROLE && !call->method->route.allows_limited;
+    struct problem problem = response->problem;
+    /* The node may have learned only during the read that Auth is enabled. api_read checks the calls with keys. */
+    if (problem.code != PROBLEM_NONE || (needs_login && !user_access_check_login(call->pending.principal, &problem))) {
+        gateway_fail_problem(call, &problem);
     } else {
         call->on_readable(call);
     }

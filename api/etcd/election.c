@@ -87,12 +87,15 @@ static void ignore_outcome(void *context, const struct message_outcome *outcomes
     (void)count;
 }
 
+static const struct etcd_caller as_node = {.node = true};
+
 /* The context of `done` is the api. */
-static void propose_cleanup(struct api *api, struct buffer *body, node_propose_done done) {
+static void propose_cleanup(struct api *api, const struct etcd_caller *caller, struct buffer *body,
+                            node_propose_done done) {
     struct submission submission = {.api = api, .wait = {GATEWAY_TIMEOUT_MS, true}};
     if (user_access_is_on(api)) {
         struct json_writer writer = {0};
-        etcd_write_with_caller((struct json_span){body->data, body->size}, &(struct etcd_caller){.node = true}, &writer);
+        etcd_write_with_caller((struct json_span){body->data, body->size}, caller, &writer);
         buffer_release(body);
         body = api_take_body(&writer);
     }
@@ -105,15 +108,19 @@ static void on_key_looked_up(void *context, const struct message_outcome *outcom
     (void)count;
     if (outcome->problem.code == PROBLEM_NONE && !outcome->omitted &&
         etcd_candidate_write_withdrawal(outcome->result, &writer)) {
-        propose_cleanup(context, api_take_body(&writer), ignore_outcome);
+        propose_cleanup(context, &as_node, api_take_body(&writer), ignore_outcome);
     }
 }
 
-/* Deletes the key of a call that has not yet read it, unless that key holds the lock. */
-static void withdraw_candidate(struct api *api, struct json_span key) {
+/* Deletes the key of a call that has not yet read it, unless that key holds the lock. Until the state machine has accepted
+ * the put, the key may be another user's, so the lookup needs the client's permission. */
+static void withdraw_candidate(const struct gateway_candidate *candidate) {
+    const struct access_principal *principal = candidate->call->pending.principal;
+    const struct etcd_caller client = {.user = json_span_of(principal->name), .revision = principal->token.revision};
     struct json_writer writer = {0};
-    etcd_candidate_write_lookup(key, &writer);
-    propose_cleanup(api, api_take_body(&writer), on_key_looked_up);
+    etcd_candidate_write_lookup(candidate->key, &writer);
+    propose_cleanup(candidate->call->api, candidate->put_revision != 0 ? &as_node : &client, api_take_body(&writer),
+                    on_key_looked_up);
 }
 
 /* -- Candidates -- */
@@ -204,7 +211,7 @@ static bool check_access(struct gateway_candidate *candidate) {
         return true;
     }
     if (candidate->key.size > 0) {
-        withdraw_candidate(candidate->call->api, candidate->key);
+        withdraw_candidate(candidate);
     }
     gateway_fail_problem(candidate->call, &problem);
     return false;
@@ -327,15 +334,15 @@ static void cancel_campaign(struct gateway_call *call) {
         struct json_writer writer = {0};
         etcd_candidate_write_removal(candidate->key, candidate->created, candidate->created == candidate->put_created,
                                      &writer);
-        propose_cleanup(call->api, api_take_body(&writer), ignore_outcome);
+        propose_cleanup(call->api, &as_node, api_take_body(&writer), ignore_outcome);
         return;
     }
     gateway_withdraw(call);
     if (candidate->owns_lease) {
         const struct etcd_request revoke = {.call = ETCD_CALL_REVOKE, .lease = {.id = candidate->lease}};
-        propose_cleanup(call->api, gateway_encode_request(&revoke), ignore_outcome);
+        propose_cleanup(call->api, &as_node, gateway_encode_request(&revoke), ignore_outcome);
     } else if (call->may_take_effect && candidate->key.size > 0) {
-        withdraw_candidate(call->api, candidate->key);
+        withdraw_candidate(candidate);
     }
 }
 
@@ -417,6 +424,7 @@ static void put_leader_value(struct gateway_candidate *leader) {
 
 static void on_leader_lease_granted(struct gateway_call *call, const struct message_outcome *outcome) {
     if (read_granted_lease(call->state, outcome)) {
+        call->may_take_effect = !call->pending.principal->is_user; /* A denial must reach the user. The lease expires. */
         put_leader_value(call->state);
     }
 }

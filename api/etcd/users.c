@@ -21,7 +21,11 @@ bool gateway_can_respond_alone(const struct gateway_call *call) {
 
 /* Returns true if auth.c serves the call. */
 static bool lacks_users(const struct gateway_call *call) {
-    return !user_access_is_possible(call->api) || (node_outage(call->api->node) != NULL && gateway_can_respond_alone(call));
+    struct node_brief brief;
+    node_brief(call->api->node, &brief);
+    const bool reads_alone = brief.leader == 0 && call->method->machine_call <= ETCD_CALL_ROLE_LIST;
+    return !user_access_is_possible(call->api) ||
+           ((reads_alone || node_outage(call->api->node) != NULL) && gateway_can_respond_alone(call));
 }
 
 /* -- Managing users -- */

@@ -83,27 +83,12 @@ bool user_access_recheck(const struct user_request *request, struct problem *out
 static bool is_incomplete(const struct api *api) {
     struct node_brief brief;
     node_brief(api->node, &brief);
-    return !api->has_replayed || (brief.cluster_id[0] != '\0' && node_is_new(api->node));
+    return !api->has_replayed || (!brief.removed && node_is_new(api->node));
 }
 
 static void forget_token(struct access_principal *principal) {
     principal->token.revision = 0;
     principal->name[0] = '\0';
-}
-
-/* Returns true if Auth may be enabled although the local copy has it disabled, and no later check would find out. */
-static bool must_confirm_disabled(const struct api *api, const struct route *route) {
-    if (!user_access_is_possible(api)) {
-        return false;
-    }
-    if (!needs_root(route)) { /* Stale reads below /v1 do not wait for the replay. */
-        return !api->has_replayed && (route->parameters & PARAMETER_CONSISTENCY) != 0;
-    }
-    struct node_brief brief;
-    node_brief(api->node, &brief);
-    char why[PROBLEM_DETAIL_SIZE];
-    return brief.leader == brief.id ? !node_ready(api->node, why, sizeof why)
-                                    : brief.leader != 0 || route->role == TOKENS_ADMIN || is_incomplete(api);
 }
 
 uint32_t user_access_begin(const struct user_request *request, const struct head *head, uint32_t own_timeout_ms) {
@@ -122,7 +107,9 @@ uint32_t user_access_begin(const struct user_request *request, const struct head
         forget_token(principal);
     }
     const bool has_name = principal->name[0] != '\0';
-    if (principal->is_user ? is_allowed && !needs_root(route) : !has_name && !must_confirm_disabled(request->api, route)) {
+    const bool may_be_on = user_access_is_possible(request->api) && node_knows_users(request->api->node);
+    const bool is_in_doubt = has_name || (may_be_on && (needs_root(route) || is_incomplete(request->api)));
+    if (principal->is_user ? is_allowed && !needs_root(route) : !is_in_doubt) {
         return 0;
     }
     const bool is_admin = is_allowed && route->role == TOKENS_ADMIN;
@@ -145,9 +132,7 @@ bool user_access_conclude(const struct user_request *request, const struct probl
     if (principal->has_token && !has_signed_token(users, principal)) { /* The audit log must not show a forged name. */
         forget_token(principal);
     }
-    /* A node with a full disk cannot read, but must pass on the change that removes it. */
-    const bool has_failed =
-        outcome->code != PROBLEM_NONE && (outcome->code != PROBLEM_STORAGE_FULL || users_are_used(users));
+    const bool has_failed = outcome->code != PROBLEM_NONE;
     const bool is_forwarded = route->role == TOKENS_ADMIN && (route->parameters & PARAMETER_FORWARD) != 0;
     principal->basis = has_failed ? ACCESS_UNCONFIRMED : ACCESS_CONFIRMED;
     if (has_failed && (may_be_new_user || (is_allowed && (is_forwarded || is_incomplete(request->api))))) {

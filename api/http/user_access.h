@@ -3,7 +3,9 @@
  * The local copy of the users may be old, so it does not decide alone:
  * - A command or query carries its user, and the state machine checks it (api/permission).
  * - A read of the state itself is checked once that state is as new as the read requires (api/submit).
- * - Before a denial, and before a route for `root`, the request waits here for a read index:
+ * - The leader rejects a change of members or leader that a node has admitted without a user (node_set_anonymous).
+ * - A node that knows of no users (node_knows_users) waits for nothing, unless the request has a user's token.
+ * - Otherwise, before a denial, and before a route for `root`, the request waits here for a read index:
  *
  *       user_access_begin -> [node_notify_when_current -> user_access_conclude] -> user_access_recheck*
  */

@@ -171,10 +171,6 @@ struct held {
     char bytes[];
 };
 
-static bool may_lose_access(const struct request *request) {
-    return request->api->options.tokens != NULL || request->api->options.has_users;
-}
-
 static struct held *hold_bytes(struct request *request, struct json_span first, struct json_span second) {
     struct held *held = memory_zalloc(sizeof *held + first.size + second.size);
     held->prefixes = request->who.prefixes;
@@ -191,7 +187,7 @@ static bool recheck_keys(const struct request *request, struct problem *out_prob
 }
 
 bool permission_hold_keys(struct request *request, const struct machine_keys *keys, struct problem *out_problem) {
-    if (may_lose_access(request)) {
+    if (request->api->options.tokens != NULL || request->api->options.has_users) {
         struct held *held = hold_bytes(request, (struct json_span){keys->key, keys->key_size},
                                        (struct json_span){keys->end, keys->end_size});
         held->keys = *keys;
@@ -213,7 +209,7 @@ static bool recheck_query(const struct request *request, struct problem *out_pro
 }
 
 bool permission_hold_query(struct request *request, struct json_span query, struct problem *out_problem) {
-    if (may_lose_access(request)) {
+    if (request->api->options.tokens != NULL || request->api->options.has_users) {
         struct held *held = hold_bytes(request, query, (struct json_span){0});
         held->query = (struct json_span){held->bytes, query.size};
         request->recheck = recheck_query;

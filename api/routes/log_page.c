@@ -4,16 +4,6 @@
 #include "api/http/user_access.h"
 #include "api/permission/secrets.h"
 
-/* An entry that this node has not applied may follow one that ends the client's access. */
-static raft_index find_last_visible(const struct request *request, const struct node_log_answer *answer) {
-    struct node_brief brief;
-    node_brief(request->api->node, &brief);
-    const bool lags = request->who.basis == ACCESS_UNCONFIRMED && answer->commit_index > brief.applied_index;
-    return lags || (request->api->options.has_users && users_are_used(user_access_users(request->api)))
-               ? brief.applied_index
-               : UINT64_MAX;
-}
-
 static void done(void *context, const struct node_log_answer *answer) {
     struct request *request = context;
     const struct user_request user = request_describe_user(request);
@@ -36,7 +26,11 @@ static void done(void *context, const struct node_log_answer *answer) {
     json_write_member_uint64(&writer, "last_index", answer->last_index);
     json_write_member_uint64(&writer, "commit_index", answer->commit_index);
     json_write_member_array_begin(&writer, "entries");
-    const raft_index last = find_last_visible(request, answer);
+    /* An entry that this node has not applied may end the client's access. */
+    const struct node *node = request->api->node;
+    struct node_brief brief;
+    node_brief(node, &brief);
+    const raft_index last = !node_knows_users(node) ? UINT64_MAX : node_is_new(node) ? 0 : brief.applied_index;
     for (size_t i = 0; i < answer->count && answer->entries[i].id.index <= last; i++) {
         struct raft_entry entry = answer->entries[i];
         struct json_writer scratch = {0};

@@ -123,7 +123,7 @@ static void on_table_current(void *context, const struct node_query_answer *resp
     struct submission *submission = context;
     const struct deferred *attempt = submission->deferred;
     struct message_outcome outcome = {.problem = response->problem};
-    if (response->problem.code == PROBLEM_NONE &&
+    if (response->problem.code == PROBLEM_NONE && user_access_check_login(submission->principal, &outcome.problem) &&
         !node_find_first_outcome(submission->api->node, &attempt->origin, attempt->commands[0], &outcome)) {
         outcome = (struct message_outcome){.problem = attempt->rejection};
     }

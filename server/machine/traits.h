@@ -53,6 +53,11 @@ struct machine_traits {
     void (*write_with_scope)(struct json_span request, const struct prefixes *prefixes, struct json_writer *writer);
     struct json_span (*skip_scope)(struct json_span command);
 
+    /* Users, both with `has_users`. */
+    bool (*uses_auth)(const void *state);
+    /* Returns true if Auth is enabled, and `apply` would reject the command. That includes any without a user. */
+    bool (*denies)(const void *state, struct json_span command);
+
     /* A secret, all or none. A state machine has no randomness, so the leader draws the secret and appends it as a command,
      * from MACHINE_LEVEL_LEASES on. The first such command counts. `check` rejects it, so no client can send one. */
     bool (*lacks_secret)(const void *state);

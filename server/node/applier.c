@@ -87,6 +87,16 @@ const void *node_machine_state(const struct node *node) {
     return node->applier.state;
 }
 
+bool node_knows_users(const struct node *node) {
+    const struct machine_traits *traits = machine_traits_of(node->options.machine);
+    return traits->has_users && (node->applier.applied.index < node->users_index || traits->uses_auth(node->applier.state));
+}
+
+bool applier_denies(const struct node *node, struct json_span command) {
+    const struct machine_traits *traits = machine_traits_of(node->options.machine);
+    return traits->has_users && traits->denies(node->applier.state, command);
+}
+
 /* Retries that were not applied, in log order, the same on every node. */
 static void refuse(const struct raft_entry *entry, enum sessions_verdict verdict, struct problem *out_problem) {
     if (verdict == SESSIONS_STALE) {
@@ -150,6 +160,8 @@ static void apply_command(struct node *node, const struct raft_entry *entry, str
         sessions_begin(node->applier.sessions, &origin, find_compared_bytes(node, entry), &first);
     if (verdict == SESSIONS_APPLY) {
         run_machine(node, entry, &origin, outcome);
+    } else if (applier_denies(node, (struct json_span){entry->data, entry->size})) { /* It gets no stored result. */
+        run_machine(node, entry, &(struct sessions_origin){.time_ms = entry->time_ms}, outcome);
     } else if (verdict == SESSIONS_DUPLICATE) {
         outcome->id = first.id;
         outcome->result = first.result;

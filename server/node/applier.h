@@ -73,6 +73,8 @@ void applier_begin_call(struct node *node);
 void applier_end_call(struct node *node);
 /* Returns the size that the state machine reports, or 0 if it reports none. Also while the node is busy. */
 uint64_t applier_state_bytes(const struct node *node);
+/* Calls `denies` of traits.h. Returns false if the state machine has no users. */
+bool applier_denies(const struct node *node, struct json_span command);
 
 /* A machine_output that appends to a json_writer. */
 struct machine_output applier_output(struct json_writer *writer);

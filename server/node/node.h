@@ -299,6 +299,11 @@ bool node_is_behind(const struct node *node);
 /* Returns true until this node has applied the entry that added it to its cluster. Its state may lack what was written
  * before that entry, so it is not ready: queries and watches wait, and backups are rejected. */
 bool node_is_new(const struct node *node);
+/* Returns true if etcd's users were ever used, according to this node's state, the log at its start, or a leader. */
+bool node_knows_users(const struct node *node);
+/* Marks the transfer or membership change that has just returned `ticket`. While etcd's Auth is enabled, the leader rejects
+ * an anonymous one. The node that has admitted it may not know of Auth yet. */
+void node_set_anonymous(struct node *node, uint64_t ticket, bool is_anonymous);
 
 struct node_query_answer {
     struct problem problem; /* PROBLEM_NONE: done. */

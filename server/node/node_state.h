@@ -93,6 +93,7 @@ struct node {
     bool ready_known;         /* `ready_index` is known. */
     raft_index ready_index;   /* Readiness waits for it: a leader's first commit index in this run, or see links.c. */
     raft_index leader_commit; /* The highest commit index that a leader has sent; the log may not reach it yet. */
+    raft_index users_index;   /* Entries up to this index are known to concern users; see node_knows_users. */
     bool unready;             /* The node cannot serve, since `unready_since_ms`. If that lasts, it has an outage. */
     uint64_t unready_since_ms;
     struct node_outage outage;

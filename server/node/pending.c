@@ -1,6 +1,7 @@
 #include "server/node/pending.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/node/node_state.h"
 #include "server/node/requests_in_flight.h"
 
@@ -73,11 +74,16 @@ enum pending_step pending_next_step(const struct node *node, struct pending *pen
     if (pending->state != PENDING_ENDED && waiting_is_over(node, pending->state != PENDING_NEW, pending->deadline_ms)) {
         return PENDING_STEP_TIME_OUT;
     }
+    if (pending->state == PENDING_NEW && pending->is_anonymous && node_is_leader(node) &&
+        applier_denies(node, json_span_of("{}"))) {
+        pending_fail(pending, &(struct problem){.code = PROBLEM_UNAUTHORIZED, .detail = "this needs a login"});
+    }
     if (pending->state != PENDING_NEW) {
         return PENDING_STEP_NONE;
     }
-    if (node_is_leader(node)) {
-        return PENDING_STEP_START;
+    if (node_is_leader(node)) { /* An entry that a new leader has yet to apply may enable Auth. */
+        const bool lags = node->applier.applied.index < MIN(node->users_index, raft_last_index(node->core));
+        return pending->is_anonymous && lags ? PENDING_STEP_NONE : PENDING_STEP_START;
     }
     if (node_leader(node) == 0) {
         return pending->forward ? PENDING_STEP_NONE : PENDING_STEP_TIME_OUT;
@@ -96,6 +102,7 @@ void pending_forward(struct node *node, struct pending *pending, struct message_
     if (leader != NULL) {
         const uint32_t timeout_ms = (uint32_t)(pending->deadline_ms - node->now_ms);
         pending->state = PENDING_FORWARDED;
+        request->is_anonymous = pending->is_anonymous;
         requests_in_flight_forward(node, leader, request, pending->ticket, timeout_ms + WAITING_MARGIN_MS, 0);
     }
 }

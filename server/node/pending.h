@@ -15,6 +15,7 @@ struct pending {
     uint64_t ticket;
     enum pending_state state;
     bool forward;       /* The request may be forwarded to the leader. */
+    bool is_anonymous;  /* See node_set_anonymous. */
     bool cancelled;     /* The client is gone, and gets no response. */
     bool maybe_applied; /* An earlier attempt may have taken effect. */
     uint64_t deadline_ms;

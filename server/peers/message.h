@@ -109,6 +109,8 @@ struct message_request {
     uint64_t lineage;   /* APPEND_ENTRIES: the leader's (server/node/snapshots/lineage.h); 0: none. */
     bool majority_full; /* APPEND_ENTRIES: no majority of the voters has room for commands. */
     bool state_full;    /* APPEND_ENTRIES: the leader's state has reached its quota. */
+    bool has_users;     /* APPEND_ENTRIES: the leader's node_knows_users. */
+    bool is_anonymous;  /* TRANSFER, CHANGE: see node_set_anonymous. */
     bool survey;        /* APPEND_ENTRIES: the receiver is to check its links to all voters (server/node/links.h). */
     size_t full_count;  /* APPEND_ENTRIES: the number of members whose disks have no space for commands. */
     raft_node_id full_members[RAFT_MEMBERS_MAX];

@@ -10,7 +10,7 @@
 
 enum {
     HEAD_FIELDS = 6,
-    FIELDS_MAX = HEAD_FIELDS + 16 /* Of AppendEntries. */
+    FIELDS_MAX = HEAD_FIELDS + 17 /* Of AppendEntries. */
 };
 
 /* What all requests begin with, and the table that is being made for one object. */
@@ -226,6 +226,7 @@ static void write_append_entries(const struct message_request *request, struct m
     json_write_optional_bool(writer, "majority_full", request->majority_full);
     json_write_optional_bool(writer, "state_full", request->state_full);
     json_write_optional_bool(writer, "survey", request->survey);
+    json_write_optional_bool(writer, "has_users", request->has_users);
     message_ids_write("full_members", request->full_members, request->full_count, writer);
     json_write_optional_text(writer, "awaiting", request->awaiting);
     json_write_name(writer, "entries");
@@ -288,12 +289,14 @@ void message_request_write_body(const struct message_request *request, struct me
     case MESSAGE_TRANSFER:
         json_write_member_uint64(writer, "transfer_to", request->transfer.to);
         json_write_member_uint64(writer, "timeout_ms", request->transfer.timeout_ms);
+        json_write_optional_bool(writer, "anonymous", request->is_anonymous);
         break;
     case MESSAGE_CHANGE:
         json_write_name(writer, "change");
         change_write(&request->change.change, writer);
         json_write_member_bool(writer, "forward", request->change.forward);
         json_write_member_uint64(writer, "timeout_ms", request->change.timeout_ms);
+        json_write_optional_bool(writer, "anonymous", request->is_anonymous);
         break;
     case MESSAGE_PROPOSE:
         write_propose(&request->propose, writer);
@@ -411,6 +414,7 @@ static bool read_append_entries(struct json_span value, struct head *head, struc
     add_field(head, "hash", MESSAGE_FIELD_NUMBER, true, &request->leader_hash.hash);
     add_field(head, "state_full", MESSAGE_FIELD_BOOL, true, &request->state_full);
     add_field(head, "survey", MESSAGE_FIELD_BOOL, true, &request->survey);
+    add_field(head, "has_users", MESSAGE_FIELD_BOOL, true, &request->has_users);
     struct json_span awaiting = {0};
     add_field(head, "awaiting", MESSAGE_FIELD_STRING, true, &awaiting);
     if (!read_fields(value, head, out_problem) || !check_sender(head, leader, "leader_id", out_problem) ||
@@ -554,7 +558,7 @@ bool message_request_read(enum message_kind kind, struct json_span value, struct
     request.diverged_since = request.lineage = request.leader_hash.index = request.leader_hash.hash = 0;
     request.majority_full = false;
     request.full_count = 0;
-    request.state_full = request.survey = false;
+    request.state_full = request.survey = request.has_users = request.is_anonymous = false;
     request.awaiting[0] = '\0';
     request.traced_count = 0;
     add_head(&head, kind);
@@ -571,11 +575,13 @@ bool message_request_read(enum message_kind kind, struct json_span value, struct
         good = read_fields(value, &head, out_problem);
         break;
     case MESSAGE_TRANSFER:
+        add_field(&head, "anonymous", MESSAGE_FIELD_BOOL, true, &request.is_anonymous);
         add_field(&head, "transfer_to", MESSAGE_FIELD_NUMBER, false, &request.transfer.to);
         add_field(&head, "timeout_ms", MESSAGE_FIELD_NUMBER, false, &request.transfer.timeout_ms);
         good = read_fields(value, &head, out_problem);
         break;
     case MESSAGE_CHANGE:
+        add_field(&head, "anonymous", MESSAGE_FIELD_BOOL, true, &request.is_anonymous);
         good = read_change(value, &head, &request.change, out_problem);
         break;
     case MESSAGE_PROPOSE:

@@ -2,6 +2,7 @@
 
 import json
 import os
+import shutil
 import unittest
 
 from harness import wait_for
@@ -64,6 +65,9 @@ class UsersTest(KubeadmTest):
         self.grant_keys()
         self.add_user("root", "root")
         self.add_user("app", "app")
+        self.enable_again()
+
+    def enable_again(self):
         self.call("auth/enable", {})
         self.root, self.app = self.log_in("root"), self.log_in("app")
         for node in self.nodes:
@@ -138,7 +142,10 @@ class LagTest(UsersTest):
 
     def test_revocation_holds_at_once(self):
         requests = READS + WRITES + LOCAL + CHANGES
-        self.check_change(self.enable_auth, requests, lambda: None, "denied")
+        # A member that has heard of no user shows its old log, as it serves serializable reads.
+        self.check_change(self.enable_auth, READS + WRITES + LOCAL[1:] + CHANGES, lambda: None, "denied")
+        self.call("auth/disable", {})
+        self.check_change(self.enable_again, requests, lambda: None, "denied")
         for name, path, message in (("a", "revoke", {"role": "root"}), ("b", "changepw", {"password": "new"}), ("c", "delete", {})):
             self.add_user(name, "root")
             token = self.log_in(name)
@@ -165,16 +172,67 @@ class LagTest(UsersTest):
         self.add_user("admin", "root")
         self.check_streams_end([*STREAMS, LOG_STREAM], self.log_in("admin"), lambda: self.call("auth/user/revoke", {"name": "admin", "role": "root"}))
 
+    def write_in_session(self):
+        session = self.leader.ask("POST", "/v1/sessions").json()["session"]
+        request = (Http1, "POST", f"/v1/propose?session={session}&seq=1", {"put": KEY})
+        self.assertEqual(self.leader.ask(*request[1:]).status, 200)
+        return request
+
+    def test_stored_results_need_a_permission(self):
+        invalid_retry = (*self.write_in_session()[:3], {"unknown": {}})
+        self.check_change(self.enable_auth, [invalid_retry], lambda: None, "denied")
+        retry = ("POST", "/v1/propose", {"put": KEY}, {"Raft-Token": self.app, "Idempotency-Key": "k"})
+        self.assertEqual([self.leader.ask(*retry).status for _ in range(2)], [200, 200])
+        self.call("auth/role/revoke", {"role": "app", **RANGE})
+        self.assertEqual(self.leader.ask(*retry).status, 403)
+
+    def test_denied_lock_deletes_no_key(self):
+        self.enable_auth()
+        for key in ("a/lock/1", "a/lock/2"):
+            self.call("kv/put", {"key": encode(key)})
+        self.catch_up()
+        self.relay.is_open.clear()
+        self.call("auth/role/revoke", {"role": "app", **RANGE})
+        self.leader.freeze()
+        connection = Grpc(self.follower.port, None)
+        connection.start("POST", LOCK[2], [("authorization", self.app)], LOCK[3] + b"\x10\x02")
+        self.send([])
+        connection.socket.close()
+        self.send([])
+        self.leader.thaw()
+        for _ in range(3):  # Each follows one step of the cleanup.
+            self.call("kv/put", KEY, self.follower)
+        self.assertEqual(self.call("kv/range", {"key": encode("a/lock/2")}).get("count"), "1")
+
+    def test_new_member_shows_no_entry_from_before_auth(self):
+        self.call("cluster/member/remove", {"ID": self.follower.status()["id"]})
+        self.follower.kill()
+        shutil.rmtree(self.follower.directory)
+        for _ in range(6):
+            self.call("kv/put", {**KEY, "value": encode("x" * 900000)})
+        self.enable_auth()
+        self.call("cluster/member/add", {"peerURLs": [self.follower.flags["initial-advertise-peer-urls"]], "isLearner": True})
+        self.relay.rate = 16 << 20
+        self.follower.headers = {}
+        self.follower.start()
+
+        def is_denied():
+            response = self.follower.ask("GET", "/v1/log?limit=1")
+            self.assertFalse(response.json().get("entries"))
+            return response.status == 401
+        wait_for(is_denied, "the member has caught up")
+
     def test_follower_that_stays_behind(self):
         follower_id = self.follower.status()["id"]
+        retries = [self.write_in_session()]
         self.relay.is_open.clear()
         self.enable_auth()
-        session = self.leader.ask("POST", "/v1/sessions").json()["session"]
-        retry = (Http1, "POST", f"/v1/propose?session={session}&seq=1", {"put": KEY})
-        self.assertEqual(self.leader.ask(*retry[1:]).status, 200)
-        self.assertNotEqual(read_outcome(self.send([retry])[retry[2]]), "served")
-        removal = (*CHANGES[1][:3], {"ID": follower_id})
-        self.expect({**self.send([CHANGES[0], removal]), **self.send(WRITES, self.app)}, "unavailable")
+        retries.append(self.write_in_session())
+        changes = [CHANGES[0], (*CHANGES[1][:3], {"ID": follower_id}), (Http1, "POST", "/v1/leader/transfer", b""),
+                   (Http1, "POST", "/v3/maintenance/transfer-leadership", {"targetID": self.leader.status()["id"]})]
+        self.expect(self.send(retries), "denied")
+        self.expect(self.send(changes), "denied")
+        self.expect(self.send(WRITES, self.app), "unavailable")
         self.assertEqual(len(self.call("cluster/member/list", {})["members"]), 2)
 
     def test_restart_without_a_leader(self):
@@ -216,6 +274,36 @@ class IdentityTest(UsersTest):
         self.assertEqual(self.identify("app", self.root), {"name": "root", "role": "admin", "credential": "token", "user": True})
         for token in (self.app[:32] + self.root[32:], self.root[:44], self.root * 9, "x"):
             self.assertEqual(self.identify("root", token)["code"], "unauthorized")
+
+    def test_denials_name_their_cause(self):
+        self.start()
+        self.identify("app")
+        self.assertIn(b"permission denied", self.leader.ask("POST", "/v3/election/proclaim", {"leader": {"key": encode("x"), "rev": 1}}).body)
+        self.assertIn(b"the user may not", self.leader.ask("GET", "/v1/query/watch?q=%7B%22leases%22:%7B%7D%7D").body)
+
+    def test_other_sites_cannot_use_a_certificate(self):
+        self.start()
+        self.identify("root")
+        senders = [{}, {"Origin": "https://other.example"}, {"Origin": "null"}, {"Origin": "https://other.example", "Host": "other.example"}]
+        self.assertEqual([self.leader.ask("POST", "/v3/kv/put", KEY, fields).status for fields in senders], [200, 403, 403, 400])
+
+    def test_client_without_a_login_causes_no_entry(self):
+        self.start(client_cert_auth="false")
+        before = self.leader.ask("GET", "/v1/log").json()["last_index"]
+        for path in ("/v1/propose", "/v1/sessions", "/v3/kv/put", "/v3/lease/grant", "/v3/lock/lock", "/v3/auth/authenticate"):
+            self.assertIn(self.leader.ask("POST", path, {"put": KEY, "name": "root", **KEY}, {"Accept": "*/*"}).status, (400, 401))
+        self.assertEqual(self.leader.ask("GET", f"/v1/log?from={before + 1}").json()["entries"], [])
+
+    def test_restart_finds_users_in_unapplied_entries(self):
+        members = self.start_cluster([self.create_member(2), self.create_member(3)])
+        follower, leader = sorted(members, key=lambda node: node.status()["role"] == "leader")
+        follower.freeze()
+        leader.ask("POST", "/v1/propose?timeout=100ms", {"roleadd": {"name": "app"}})
+        wait_for(lambda: b"raftd_disk_waiting_writes 0" in leader.probe("/metrics").body, "the disk is idle")
+        leader.kill()
+        leader.start()
+        log = wait_for(lambda: leader.ask("GET", "/v1/log").json(), "the member listens")
+        self.assertLess(len(log["entries"]), log["last_index"])
 
     def test_certificate_needs_client_cert_auth(self):
         self.start(client_cert_auth="false")

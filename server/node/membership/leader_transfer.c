@@ -158,6 +158,7 @@ static void on_peer_request_done(void *context, const struct node_transfer_answe
 }
 
 void leader_transfer_receive(struct node *node, const struct message_request *request, uint64_t ticket) {
-    node_transfer(node, request->transfer.to, waiting_peer_wait(request->transfer.timeout_ms), on_peer_request_done,
-                  waiting_peer_create(node, request, ticket));
+    uint64_t own = node_transfer(node, request->transfer.to, waiting_peer_wait(request->transfer.timeout_ms),
+                                 on_peer_request_done, waiting_peer_create(node, request, ticket));
+    node_set_anonymous(node, own, request->is_anonymous);
 }

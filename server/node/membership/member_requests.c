@@ -244,5 +244,7 @@ void member_requests_receive(struct node *node, const struct message_request *re
     }
     struct node_wait wait = waiting_peer_wait(wanted->timeout_ms);
     wait.forward = wanted->forward;
-    node_change(node, &wanted->change, wait, on_peer_request_done, waiting_peer_create(node, request, ticket));
+    uint64_t own =
+        node_change(node, &wanted->change, wait, on_peer_request_done, waiting_peer_create(node, request, ticket));
+    node_set_anonymous(node, own, request->is_anonymous);
 }

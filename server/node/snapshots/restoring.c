@@ -282,6 +282,9 @@ static void replay(struct log_reading *reading, const struct raft_entry *entry) 
         snapshots_applied(node, entry);
     } else if (entry->id.index <= reading->replay_through && entry->id.index <= node->applier.limit) {
         applier_replay(node, entry);
+    } else if (entry->type == RAFT_COMMAND && machine_traits_of(node->options.machine)->has_users &&
+               node->options.machine->level(entry->data, entry->size) == MACHINE_LEVEL_USERS) {
+        node->users_index = entry->id.index;
     }
 }
 

@@ -86,6 +86,7 @@ static void send_request(struct node *node, const struct raft_message *message, 
         request.majority_full = disk_space_majority_is_full(node);
         request.full_count = node_full_members(node, request.full_members);
         request.state_full = state_quota_is_full(node);
+        request.has_users = node_knows_users(node);
         request.survey = node->links->is_surveying;
         admission_announce(node, &request);
         state_repair_complete_request(node, message->to, &request);

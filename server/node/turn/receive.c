@@ -128,6 +128,7 @@ static void receive_raft(struct node *node, const struct message_request *reques
     if (request->kind == MESSAGE_APPEND_ENTRIES) {
         failovers_contact(node, message.from);
         learn_ready_index(node, &message.append_entries);
+        node->users_index = request->has_users ? node->leader_commit : node->users_index;
         disk_space_heard_leader(node, request);
         state_quota_receive(node, request);
         admission_receive(node, request);

@@ -4,6 +4,7 @@ which broke them. The script `run` beside this file sets the environment."""
 import contextlib
 import json
 import os
+import shutil
 import socket
 import unittest
 
@@ -12,6 +13,7 @@ from harness import LIBRARIES, RAFTD, ClusterTest, wait_for
 from kubeadm import KubeadmTest, run
 from quota_test import findings
 from restore_test import all_vote, download, restoring
+from throttle import Throttle
 
 LEVEL_OF_0_3_0 = 3
 MIB = 1 << 20
@@ -170,6 +172,44 @@ class PromisesTest(ClusterTest):
 
 
 class UsersTest(KubeadmTest):
+    def observe_outages(self, program):
+        """Returns the responses of a member that receives no entries, that is alone after a restart, and that has lost its disk."""
+        def read(node):
+            wait_for(lambda: node.ask("GET", "/healthz").status == 200, "the member listens")
+            requests = [("GET", path) for path in ("/v1/doctor", "/v1/log", "/v1/snapshot?timeout=2s", "/v1/kv/k?consistency=stale&timeout=1s")]
+            requests += [("POST", "/v3/kv/range", {"key": "aw==", "serializable": True}), ("POST", "/v3/maintenance/defragment", {})]
+            return [(request[1], node.ask(*request).status) for request in requests[:None if node is first else 4]]
+        first, second, third, learner = members = [self.create_member(len(self.nodes) + 1) for _ in range(4)]
+        for node in members:
+            node.program = program
+        self.start_cluster(members[:3])
+        first.ask("POST", "/v3/kv/put", {"key": "aw=="})
+        relay = Throttle(learner.peer_port)
+        self.addCleanup(relay.close)
+        url = f"https://127.0.0.1:{relay.port}"
+        wait_for(lambda: first.ask("POST", "/v3/cluster/member/add", {"peerURLs": [url], "isLearner": True}).status == 200, "a member is added")
+        learner.flags.update({"initial-advertise-peer-urls": url, "listen-peer-urls": f"https://127.0.0.1:{learner.peer_port}",
+                              "initial-cluster": f"{first.flags['initial-cluster']},{learner.name}={url}", "initial-cluster-state": "existing",
+                              "election-timeout": "20000"})
+        wait_for(learner.start().ready, "the learner is ready")
+        relay.is_open.clear()
+        first.ask("PUT", "/v1/kv/k", 2)
+        seen = {"behind": read(learner), "removal": learner.ask("DELETE", f"/v1/members/{learner.name}?timeout=5s").status}
+        for node in (learner, second, third, first):
+            node.kill()
+        seen["alone"] = read(first.start())
+        first.kill()
+        shutil.rmtree(second.directory)
+        seen["blank"] = read(second.start()), second.ask("POST", "/v3/auth/status", {}).status
+        return seen
+
+    def test_cluster_without_users_needs_no_read_index(self):
+        if "0.4.0" not in run(PREVIOUS, "--version").stdout:
+            self.skipTest("needs the last release without users")
+        expected = self.observe_outages(PREVIOUS)
+        self.assertEqual({expected["removal"], *(status for _, status in expected["behind"] + expected["alone"])}, {200}, expected)
+        self.assertEqual(self.observe_outages(RAFTD), expected)
+
     def test_only_an_auth_call_with_an_effect_finishes_the_upgrade(self):
         node = self.create_member(1)
         node.program = PREVIOUS

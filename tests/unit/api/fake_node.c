@@ -480,6 +480,17 @@ bool node_is_behind(const struct node *node) {
     return node->behind;
 }
 
+bool node_knows_users(const struct node *node) {
+    (void)node;
+    return false;
+}
+
+void node_set_anonymous(struct node *node, uint64_t ticket, bool is_anonymous) {
+    (void)node;
+    (void)ticket;
+    (void)is_anonymous;
+}
+
 bool node_is_new(const struct node *node) {
     return node->is_new;
 }
