@@ -273,10 +273,12 @@ void gateway_query(struct gateway_call *call, struct api_read read) {
 static void on_read(void *context, const struct node_query_answer *response) {
     struct gateway_call *call = context;
     const bool needs_login = call->method->route.role != TOKENS_NO_ROLE && !call->method->route.allows_limited;
-    struct problem problem = response->problem;
-    /* The node may have learned only during the read that Auth is enabled. api_read checks the calls with keys. */
-    if (problem.code != PROBLEM_NONE || (needs_login && !user_access_check_login(call->pending.principal, &problem))) {
-        gateway_fail_problem(call, &problem);
+    struct problem denial;
+    if (response->problem.code != PROBLEM_NONE) {
+        gateway_fail_problem(call, &response->problem);
+    } else if (needs_login && !user_access_check_login(call->pending.principal, &denial)) {
+        /* The node has learned only during the read that Auth is enabled. api_read checks the calls with keys. */
+        gateway_fail_problem(call, &denial);
     } else {
         call->on_readable(call);
     }
