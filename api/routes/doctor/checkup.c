@@ -1,5 +1,7 @@
 #include "api/routes/doctor/checkup.h"
 
+#include "server/base/text.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -39,7 +41,11 @@ void checkup_say(char out[CHECKUP_TEXT_SIZE], const char *format, ...) {
 
 struct service_command checkup_command(const struct checkup *checkup, const struct checkup_finding *found,
                                        enum service_action action) {
-    return service_format_command(&checkup->service, action, found->node == checkup->self);
+    struct service_command command = service_format_command(&checkup->service, action, found->node == checkup->self);
+    if (checkup->has_etcd_options && checkup->service.manager == SERVICE_NONE && action == SERVICE_STATUS) {
+        text_append(command.text, sizeof command.text, ",etcd"); /* The program may be installed under this name. */
+    }
+    return command;
 }
 
 bool checkup_is_ours(const struct checkup *checkup, const struct checkup_node *node) {

@@ -171,6 +171,7 @@ struct checkup {
     raft_node_id self;
     struct service service; /* The manager of this node. */
     bool has_etcd_options;  /* The node was started with etcd's options, so the commands use these. */
+    bool has_token_file;
     bool has_audit_log;
     char client_url[MEMBERS_URL_SIZE];            /* Of the node that was asked. */
     char cluster_id[STORAGE_CLUSTER_ID_SIZE + 1]; /* Its own; empty: none. */

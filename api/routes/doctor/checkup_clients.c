@@ -4,12 +4,15 @@
 #include <inttypes.h>
 #include <string.h>
 
-static const char *find_advice(const struct checkup_failure *failure) {
+static const char *find_advice(const struct checkup_failure *failure, bool has_token_file) {
     switch (failure->status) {
     case 401:
-        return "give the clients a user's password, or a token of the token file, which must be the same on all nodes";
+        return has_token_file ? "give the clients a token of the token file, which must be the same on all nodes"
+                              : "give the clients the name and the current password of a user";
     case 403:
-        return "give the clients a user or a token with the role or the prefixes that they need; the response names what is missing";
+        return has_token_file
+                   ? "give the clients a token with the role or the prefixes that they need; the response names what is missing"
+                   : "give the clients' user a role with the permissions that they need";
     case 404:
         return "let the clients keep their leases alive, and grant a new one when it has expired";
     case 413:
@@ -105,6 +108,6 @@ void checkup_clients(const struct checkup *checkup, struct checkup_findings *fin
                 cause->status, cause->reason, longest->clients.failing_ms / 1000);
     checkup_say(found->evidence, "%.2f of %.2f requests a second fail; it began on node %s", failed, total,
                 longest->label.text);
-    checkup_say(found->command, "%s%s", find_advice(cause),
+    checkup_say(found->command, "%s%s", find_advice(cause, checkup->has_token_file),
                 cause->status == 401 && checkup->has_audit_log ? "; the audit log has their addresses" : "");
 }

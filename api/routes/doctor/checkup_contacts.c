@@ -188,9 +188,9 @@ static void tell_silent(const struct checkup *checkup, size_t place, const struc
     enum peers_failure failure = node->why[0] != '\0' ? node->failure : checkup->reach_failure[view->caller][place];
     const enum service_manager manager = checkup->service.manager;
     char heard[80] = "";
-    if (peer != NULL) {
-        snprintf(heard, sizeof heard, "; the leader last had contact with it %" PRIu64 " s ago",
-                 peer->last_contact_ms / 1000);
+    if (peer != NULL) { /* Until a node's first response, a leader counts from its own election. */
+        snprintf(heard, sizeof heard, "; the leader last had contact with it %s%" PRIu64 " s ago",
+                 peer->match_index == 0 ? "over " : "", peer->last_contact_ms / 1000);
     }
     struct checkup_finding *found = checkup_add(findings, &finding_member_silent, node->id);
     checkup_say(found->problem, "node %s does not respond", node->label.text);
@@ -332,8 +332,9 @@ static void look_at_contact(const struct checkup *checkup, const struct checkup_
     }
     struct checkup_finding *found = checkup_add(findings, &finding_member_without_contact, node->id);
     checkup_say(found->problem, "node %s can be reached, but does not respond to the leader", node->label.text);
-    checkup_say(found->evidence, "the leader, node %s, last had contact with it %" PRIu64 " s ago",
-                checkup_label(checkup, checkup->leader).text, peer->last_contact_ms / 1000);
+    checkup_say(found->evidence, "the leader, node %s, last had contact with it %s%" PRIu64 " s ago",
+                checkup_label(checkup, checkup->leader).text, peer->match_index == 0 ? "over " : "",
+                peer->last_contact_ms / 1000);
     checkup_say(found->command, "%s   # on both: a token or a certificate may be rejected",
                 checkup_command(checkup, found, SERVICE_LOG).text);
 }

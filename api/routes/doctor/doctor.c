@@ -247,6 +247,7 @@ static void list(struct checkup *checkup, const struct request *request, const s
     const struct api *api = request->api;
     checkup->self = status->id;
     checkup->service = service_detect();
+    checkup->has_token_file = api->options.tokens != NULL;
     checkup->has_audit_log = api->options.audit != NULL;
     checkup->has_etcd_options = api->options.listener_count > 0;
     (void)ports_find_local_url(api->listeners, api->listener_count, checkup->local_url);

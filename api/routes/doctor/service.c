@@ -48,7 +48,7 @@ struct service_command service_format_command(const struct service *service, enu
                                "docker stop CONTAINER", "docker stop CONTAINER", "docker logs CONTAINER 2>&1"},
         [SERVICE_KUBERNETES] = {"kubectl describe pod POD", "kubectl describe pod POD", "restart its pod", "stop its pod",
                                 "stop its pod", "kubectl logs POD"},
-        [SERVICE_NONE] = {"ps -f -C raftd,etcd", "run their commands again", "restart its process", "stop its process",
+        [SERVICE_NONE] = {"ps -f -C raftd", "run their commands again", "restart its process", "stop its process",
                           "stop its process", "cat LOG-FILE"},
     };
     /* A unit such as raftd@1 or etcd-2 belongs to one node. */

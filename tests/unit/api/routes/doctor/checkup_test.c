@@ -148,7 +148,9 @@ START_TEST(failing_clients_are_one_finding_with_the_most_frequent_cause) {
     const struct checkup_finding *finding = found("clients_failing", CHECKUP_WARNING, 0);
     ck_assert_str_eq(finding->problem, "some requests fail: 401, unknown token, for 40 s");
     says(finding->evidence, "12.00 of 102.00 requests a second fail; it began on node 3");
-    says(finding->command, "token file");
+    says(finding->command, "password of a user");
+    checkup->has_token_file = true;
+    says(found("clients_failing", CHECKUP_WARNING, 0)->command, "give the clients a token of the token file");
     checkup->nodes[1].clients.served_per_second = 12;
     says(found("clients_failing", CHECKUP_PROBLEM, 0)->problem, "most requests fail");
     take_clients(1, "null");
@@ -469,6 +471,12 @@ START_TEST(whom_the_leader_hears_is_not_to_be_removed_or_restarted) {
     says(found("member_silent", CHECKUP_PROBLEM, 3)->command, "or hangs: docker restart CONTAINER");
     checkup->service = (struct service){.manager = SERVICE_KUBERNETES};
     says(found("member_silent", CHECKUP_PROBLEM, 3)->command, "kubectl describe pod POD   #");
+    checkup->service = (struct service){.manager = SERVICE_NONE};
+    says(found("member_silent", CHECKUP_PROBLEM, 3)->command, "ps -f -C raftd   #");
+    checkup->has_etcd_options = true;
+    says(found("member_silent", CHECKUP_PROBLEM, 3)->command, "ps -f -C raftd,etcd   #");
+    checkup->peers[1][1].match_index = 0;
+    says(found("member_silent", CHECKUP_PROBLEM, 3)->evidence, "contact with it over 0 s ago");
     end();
 }
 END_TEST
