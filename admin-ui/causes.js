@@ -20,9 +20,11 @@ function nameCause({ code, severity, command }, status, hasLeader) {
 // If the verdict states the problem, the title is the remedy.
 function makeTitle([first, ...rest]) {
 	if (first.code === "clients_failing" && first.severity !== "hint") return first.command;
+	if (first.code === "state_full" && first.problem.endsWith("are rejected")) return first.command;
 	if (first.code === "no_leader" && /^(start|bring|fix) /.test(first.command)) return first.command.split(/; | {3}#/)[0];
 	const listNodes = (codes) => [...new Set(rest.filter(({ code, node }) => codes.includes(code) && node && node !== first.node).map(({ node }) => node))];
 	const ids = listNodes(first.code === "no_leader" ? absences : [first.code]);
+	if (first.code === "member_silent" && /if it does not run|; start it/.test(first.command)) return `start ${nameNodes([first.node, ...ids], "node")} if stopped`;
 	if (ids.length === 0) return first.problem;
 	return `${first.problem} (${first.code === "no_leader" ? "missing:" : "also"} ${nameNodes(ids, "node")})`;
 }

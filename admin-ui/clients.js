@@ -50,8 +50,11 @@ export function coverPause(clients, before, now) {
 	return { ...clients, burst, failed, all: clients.served + failed };
 }
 
-// Returns true if the doctor takes the failures for the application's own errors.
-export const isHint = (clients, causes) => clients?.amount === "some" && causes?.find(({ id }) => id === "clients_failing")?.severity === "hint";
+// Returns true if the doctor takes the failures for the application's own errors, or is likely to.
+export function isHint(clients, causes) {
+	const found = causes?.find(({ id }) => id === "clients_failing");
+	return clients?.amount === "some" && (found ? found.severity === "hint" : [400, 404, 410, 422].includes(clients.cause?.status));
+}
 
 // Returns the figures that follow the headline.
 export function describeClients({ all, failed, where, amount, cause, failingMs }) {

@@ -46,8 +46,9 @@ export class DoctorPanel {
         this.load = [state, clients?.amount, clients?.cause?.id, own?.state?.nearly_full, ...limits.map((limit) => limit.name)].join();
         this.isBarred = principal() !== null && !may("all"); // The doctor rejects a token that is limited to prefixes.
         if (seen !== this.seen || this.isBarred || (this.isRejecting && !isRejecting)) this.forget();
-        Object.assign(this, { seen, leader, isRejecting, causes: this.findings && groupFindings(this.findings, clients) });
-        const isAlarm = (isRejecting && !isHint(clients, this.causes)) || ["warn", "bad"].includes(verdict.tone);
+        Object.assign(this, { seen, leader, causes: this.findings && groupFindings(this.findings, clients) });
+        this.isRejecting = isRejecting && !isHint(clients, this.causes);
+        const isAlarm = this.isRejecting || ["warn", "bad"].includes(verdict.tone);
         this.show(this.causes ?? [], isAlarm);
         // The doctor and the stream may disagree for a moment about the clients.
         const isBehind = this.load !== this.askedLoad || Boolean(clients?.amount) !== this.findings?.some(({ code }) => code === "clients_failing");
@@ -99,7 +100,7 @@ export class DoctorPanel {
     }
 
     makeCause(name) {
-        const cause = make("details", { class: "cause" }, make("summary", {}, makeTag(""), make("span")), make("div"));
+        const cause = make("details", { class: "cause" }, make("summary", {}, makeTag(""), make("span", {}, make("span"), make("code"))), make("div"));
         cause.open = this.opened.has(name);
         cause.addEventListener("toggle", () => (cause.open ? this.opened.add(name) : this.opened.delete(name)));
         return cause;
@@ -127,10 +128,11 @@ function formatSentence(text) {
 function fillCause({ firstChild: summary, lastChild: body }, { id, severity, title, findings }) {
     // The verdict names these problems too, so their line adds the first check.
     const [step] = ["no_leader", "member_silent"].includes(id) ? readSteps(findings[0].command) : [];
-    const check = step?.line && !step.words ? `. Run ${/^on [^:;]+/.exec(step.after)?.[0] ?? "this"}: ${step.line}` : "";
+    const check = step?.line && !step.words ? `. To check, run ${/^on [^:;]+/.exec(step.after)?.[0] ?? "this"}: ` : "";
     setAttribute(summary.firstChild, "data-tone", tones[severity]);
     setText(summary.firstChild, severity);
-    setUnselected(summary.lastChild, formatSentence(title) + check);
+    setUnselected(summary.lastChild.firstChild, formatSentence(title) + check);
+    setText(summary.lastChild.lastChild, check && step.line);
     const makeFinding = (finding) => make("div", { class: "finding", tabindex: "-1", "data-name": nameFinding(finding) }, make("h3"), make("p", { class: "hint" }), make("div", { class: "advice" }));
     updateChildren(body, findings, makeFinding, ({ children: [heading, evidence, advice] }, finding, at) => {
         heading.hidden = finding.problem === title;

@@ -25,11 +25,14 @@ export class Silences {
 			const peer = findPeer(findLeader(nodes)?.status, id);
 			// If this node completes a majority, its response would have led to an election.
 			const isDecisive = state === "majority-lost" && up.length > 0 && countSpare(configuration, [...up, id]) >= 0;
-			if (peer && !isHeard(peer)) this.starts.set(id, { atMs: now - peer.last_contact_ms, isExact: true });
-			else record(id, { atMs: timeline.silentMs(id) }, isDecisive ? { atMs: leaderlessMs } : {});
+			// Until a node's first response, a leader counts from its own election.
+			const contact = peer && !isHeard(peer) ? { atMs: now - peer.last_contact_ms, isExact: peer.match_index > 0 } : {};
+			if (contact.isExact) this.starts.set(id, contact);
+			else record(id, contact, { atMs: timeline.silentMs(id) }, isDecisive ? { atMs: leaderlessMs } : {});
 		}
 		const loss = { atMs: timeline.lostMs(selfId), isExact: timeline.listLeaderless(selfId).some(({ kind }) => kind === "no_leader") };
 		if (state === "majority-lost") record(state, loss);
+		if (state === "full") record(state);
 		if (state === "no-leader" && loss.atMs < now) this.starts.set(state, loss);
 	}
 

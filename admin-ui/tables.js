@@ -42,7 +42,7 @@ const details = {
     "Last contact": ({ peer }) => peer && wholeMilliseconds(peer.last_contact_ms),
     "Round trip": ({ status, isSelf, round_trip_ms: ms }) => (status && !isSelf ? milliseconds(ms) : null),
     "Disk write, p50": ({ status }) => status && milliseconds(status.disk_write_ms?.p50),
-    "Disk write, p99": ({ status }) => status && milliseconds(status.disk_write_ms?.p99),
+    "Disk write, p99": ({ status }) => status && milliseconds(status.disk_write_ms?.p99 || null),
     Storage: ({ status }) => status && bytes(status.storage_bytes),
     "Snapshot up to": ({ status }) => status && (status.snapshot?.index ?? "none"),
     Uptime: ({ status }) => status && duration(status.uptime_seconds),
@@ -61,8 +61,8 @@ function describeLag({ id, known, peer, reachable, lag, conflict, isRepaired, si
     const behind = lag > 0 ? `${number(lag)} behind` : "";
     if (conflict > 0) return [`✕ ${number(known.last_index - conflict + 1)} in conflict`, "bad", note];
     if (peer?.state === "snapshot" && reachable) return [`gets a snapshot, ${percent((peer.snapshot_percent ?? 0) / 100)}`, "warn", ""];
-    if (peer && !isHeard(peer)) return [behind || "no contact", "bad", `silent for ${duration(peer.last_contact_ms / 1000)}`];
     if (!reachable) return [behind || "no contact", "bad", `silent ${silence}`];
+    if (peer && !isHeard(peer)) return [behind || "no contact", "bad", `silent for ${peer.match_index ? "" : "over "}${duration(peer.last_contact_ms / 1000)}`];
     if (isRepaired) return ["✓ repaired", "fine", note];
     if (behind) return [behind, peer?.state === "probe" ? "warn" : "idle", note];
     if (reference?.role !== "leader") return ["no leader", "idle", note];
@@ -137,7 +137,7 @@ export class NodeTable {
         bar.hidden = peer?.state !== "snapshot" || !reachable;
         bar.value = peer?.snapshot_percent ?? 0;
         setText(storage, bytes(status?.storage_bytes));
-        setText(latency, status ? `p99 ${milliseconds(status.disk_write_ms?.p99)}` : "");
+        setText(latency, status ? `p99 ${milliseconds(status.disk_write_ms?.p99 || null)}` : "");
         for (const part of parts.menu.children) setAttribute(part, "aria-label", `Actions for node ${nodeName(id)}`);
         parts.menu.hidden = this.listItems(id).length === 0;
         if (!parts.more.hidden) fillDetails(parts);

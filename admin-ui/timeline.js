@@ -13,6 +13,7 @@ const chipWidth = 17;
 const shortestToldMs = 1000;
 // The end of a downtime and the event "started" are the same start if they are this close.
 const sameStartMs = 2000;
+const newLeaderMs = 10000;
 // How much a node keeps, and how much a version before 0.2.0 does.
 const [kept, keptBefore] = [{ events: 1024, ms: dayMs }, { events: 256, ms: dayMs / 24 - 300000 }];
 
@@ -32,7 +33,7 @@ const words = {
     mended: () => "agrees with the majority again",
     removed: () => "was removed from the cluster",
     ran: () => "started",
-    silent: () => "stops responding",
+    silent: ({ isOld }) => (isOld ? "does not respond" : "stops responding"),
     answers: () => "responds again",
     takes_over: (event) => `takes over in term ${number(event.term)}: node ${event.subject} transferred leadership to it`,
 };
@@ -167,7 +168,12 @@ export class TimeLine {
             if (seen) known = last.get(subject) === kind;
             if (seen || (["started", "ran"].includes(kind) && last.get(by) === "silent")) last.set(about, kind);
             if (known) continue;
-            if (kind === "silent") silent.set(about, atMs);
+            if (kind === "silent") {
+                silent.set(about, atMs);
+                // A new leader also reports nodes that stopped long ago.
+                const find = (wanted) => this.events.get(by)?.findLast((one) => one.kind === wanted);
+                event.isOld = atMs - find("leader")?.atMs < newLeaderMs && find("no_leader")?.subject !== subject;
+            }
             if (kind === "no_leader") lost.set(about, atMs);
             if (["started", "ran", "answers"].includes(kind)) event.silentMs = atMs - silent.get(about);
             if (kind === "leader" || kind === "follows") event.lostMs = atMs - lost.get(about);

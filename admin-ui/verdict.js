@@ -31,7 +31,7 @@ export function conclude(verdict, causes, isBarred = false, since = "") {
     if (!clients?.amount) return { ...nodes, figures: `${since && ` ${since}`}${figures}` };
     const words = `${state === "fine" ? "Nodes are up, but" : `${headline}, and`} ${clients.amount} requests fail`;
     const failing = { ...verdict, figures, headline: words, tone: nodes.tone === "bad" || clients.amount !== "some" ? "bad" : "warn" };
-    if (since) failing.sentence = `No ${state === "no-leader" ? "leader" : "majority"} ${since}. ${verdict.sentence.split(/(?<=\.) /)[0]}`;
+    if (since && state !== "full") failing.sentence = `No ${state === "no-leader" ? "leader" : "majority"} ${since}. ${verdict.sentence.split(/(?<=\.) /)[0]}`;
     return state === "fine" ? { ...failing, state: "failing", sentence: "" } : failing;
 }
 

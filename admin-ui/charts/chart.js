@@ -48,7 +48,7 @@ export const units = {
 export class Chart {
 	// lines: [{name, field, median, isAlarm, onClick}], where `median` is the field of a second value.
 	// isSmall: the chart is in the overview's strip, which has no median.
-	constructor(id, { title, unit, lines, nothing = "No data for this period" }, isSmall) {
+	constructor(id, { title, unit, lines, nothing }, isSmall) {
 		Object.assign(this, { title, unit, lines, nothing, isSmall });
 		this.svg = makeSvg("svg", { role: "img", class: "time", "aria-label": title });
 		this.aside = make("span", { class: "hint" });
@@ -76,6 +76,7 @@ export class Chart {
 		const axis = new Axis(this.svg, span);
 		const right = axis.x(axis.now);
 		const y = (value) => height - (height - top) * (low > 0 ? Math.log(Math.max(value, low) / low) / Math.log(high / low) : value / high);
+		this.empty = (!gaps && this.nothing) || "No data for this period";
 		setSize(this.svg, axis.width, height + 22);
 		draw(this.svg, [
 			...axis.shade(outages, height),
@@ -84,7 +85,7 @@ export class Chart {
 			...drawLeaders(leaders, axis, height),
 			...this.lines.flatMap((line, at) => drawLine(steps, line, at, axis, y, this.isSmall)),
 			...(quota > 0 && quota <= high ? [path("limit", `M${axis.left} ${y(quota)}H${right}`), label("when", axis.left + 4, y(quota) + 14, "quota")] : []),
-			...(peak === null ? [label("when", (axis.left + right) / 2, top + 18, this.nothing, "middle")] : []),
+			...(peak === null ? [label("when", (axis.left + right) / 2, top + 18, this.empty, "middle")] : []),
 			...axis.cursor(height),
 		]);
 		const atMs = axis.pointed();
@@ -107,7 +108,7 @@ export class Chart {
 		setText(this.quota, quota > 0 && used !== null ? `${percent(share)} of ${bytes(quota)} quota` : "");
 		setAttribute(this.quota, "data-tone", share >= 1 ? "bad" : share >= 0.8 ? "warn" : "idle");
 		const values = this.lines.map(({ name, field }) => `${name} ${format(read(field))}`);
-		setAttribute(this.svg, "aria-label", `${this.title}: ${peak === null ? this.nothing : `${values.join(", ")}; at most ${format(peak)}`}`);
+		setAttribute(this.svg, "aria-label", `${this.title}: ${peak === null ? this.empty : `${values.join(", ")}; at most ${format(peak)}`}`);
 	}
 }
 

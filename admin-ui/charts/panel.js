@@ -115,8 +115,10 @@ export class ChartPanel {
 			const stop = events.findLast((event) => event.atMs > fromMs && (times.length === 0 || isLost(event)));
 			if (stop || (times.length === 0 && this.cluster.nodes.some((node) => node.id === id))) ends.set(id, times.find((ms) => ms > stop.atMs) ?? Infinity);
 		}
-		const [ids, endMs] = [[...ends.keys()], Math.max(...ends.values())];
-		return ids.length === 0 ? "" : `The share of ${nameNodes(ids, "node")} is missing${endMs < Infinity ? ` before ${clockTime(endMs)}` : ""}.`;
+		return [false, true].flatMap((isBack) => {
+			const ids = [...ends.keys()].filter((id) => isFinite(ends.get(id)) === isBack);
+			return ids.length ? `The share of ${nameNodes(ids, "node")} is missing${isBack ? ` before ${clockTime(most(ids.map((id) => ends.get(id))))}` : ""}.` : [];
+		}).join(" ");
 	}
 
 	// The strip fills the rest of the window, apart from its captions and the footer.
@@ -124,7 +126,7 @@ export class ChartPanel {
 		if (box === this.history.box) return 120;
 		const isStrip = innerWidth >= 900 && document.body.dataset.place === "overview";
 		const rest = (innerHeight - box.getBoundingClientRect().top - scrollY) / scale() - 144;
-		return isStrip ? Math.round(Math.min(280, Math.max(64, rest))) : 64;
+		return isStrip ? Math.round(Math.min(520, Math.max(64, rest))) : 64;
 	}
 
 	draw() {

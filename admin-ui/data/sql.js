@@ -15,7 +15,7 @@ const quote = (name) => `"${name.replaceAll('"', '""')}"`;
 
 // A cell is null, a number, {"blob":"00ff"} or a string.
 function makeCell(json) {
-	const text = json[0] === '"' ? reveal(JSON.parse(json)) : json[0] === "{" ? `x'${JSON.parse(json).blob}'` : json.replace("null", "NULL");
+	const text = json[0] === '"' ? reveal(JSON.parse(json)).replace(/^(-?\d+(\.\d+)?|NULL)$/, "'$&'") : json[0] === "{" ? `x'${JSON.parse(json).blob}'` : json.replace("null", "NULL");
 	const cell = make("td", { class: json === "null" ? "hint" : /^["{]/.test(json) ? "" : "numeric" }, text.slice(0, longestCell));
 	if (text.length > longestCell) cell.append(" … ", makeButton("More", () => setPlain(cell, text), "small"));
 	return cell;

@@ -123,7 +123,7 @@ class FailingClients(PageCase):
                 self.assert_failing(cause)
                 wait_for(lambda: f"All requests fail: {cause}" in self.browser.text("#findings"), PATIENCE, "the finding")
                 self.wait_for_causes("(Give the clients|Correct the client|If the application|Send smaller).*")
-                self.assertNotIn("audit", self.browser.text("#findings"))
+                self.assertNotRegex(self.browser.text("#findings"), "audit|password|a user")
                 self.assertEqual(["0/s", "–"], [self.browser.text(f"#glance-{chart} b") for chart in ("rate", "latency")])
                 self.keep_pictures(cause[:3])
         self.browser.click("#glance-rate button")
@@ -134,14 +134,15 @@ class FailingClients(PageCase):
         self.start(1)
         self.cluster.ask(1, "/v1/propose", b'{"op":"set","key":"number","value":5}')
         self.cluster.ask(1, "/v1/propose", b'{"op":"set","key":"text","value":"5"}')
+        self.cluster.ask(1, "/v1/propose", rb'{"op":"set","key":"with quotes","value":"\"5\""}')
         self.open_page(place="#/data/text")
         values = "return [...document.querySelectorAll('.piece .cell-value')].map((one) => one.textContent)"
-        self.wait_until_equal(["5", '"5"'], lambda: self.browser.run(values))
+        self.wait_until_equal(["5", '"5"', r'"\"5\""'], lambda: self.browser.run(values))
         self.assertEqual(0, self.run_raftctl("snapshot", "save", self.cluster.folder / "backup")[0])
         self.wait_for_verdict(", no requests$")
         self.keep_pictures("data")
         status = self.cluster.ask(1, "/v1/status")
-        self.assertEqual((2, 0, 0), (status["clients"]["served"], status["clients"]["failed"], status["sample"]["reads"]))
+        self.assertEqual((3, 0, 0), (status["clients"]["served"], status["clients"]["failed"], status["sample"]["reads"]))
         with self.sending(*PUT):
             self.assertEqual(0, self.run_raftctl("watch", "--count", "1")[0])
         self.assertEqual(0, self.cluster.ask(1, "/v1/status")["clients"]["failed"])
@@ -168,14 +169,52 @@ class FailingClients(PageCase):
         self.wait_for_words("#glance-rate", f"The share of node {other} is missing")
         self.keep_pictures("share")
 
+    def test_a_new_leader_does_not_restart_the_silence_of_a_dead_node(self):
+        def read_silence():
+            count, unit = re.search(r"silent for over (\d+) (s|min)", self.browser.text('#nodes [data-key="3"]')).groups()
+            return int(count) * (60 if unit == "min" else 1)
+
+        self.start(3)
+        self.browser.go("about:blank")
+        for node_id in (3, 2, 1):
+            self.cluster.kill(node_id)
+        self.cluster.start(1)
+        self.open_page(self.cluster.url(1), place="#/")
+        self.wait_for_words('#nodes [data-key="1"]', "p99 –")
+        self.wait_for_words("#glance-latency", "No data for this period")
+        wait_for(lambda: read_silence() >= 5, PATIENCE, "some seconds of silence")
+        self.cluster.start(2)
+        wait_for(lambda: "node 3 does not respond" in self.browser.text("#time-list"), PATIENCE, lambda: self.browser.text("#time-list"))
+        self.wait_for_causes("Start node 3 if stopped. To check, run on its machine: ps -f -C raftd")
+        self.wait_for_pictures(10)
+        self.assertGreater(read_silence(), 5)
+        self.wait_for_words("#glance-rate", "The share of node 3 is missing. The share of nodes 1 and 2 is missing before ")
+        self.keep_pictures("silence")
+
+    def test_a_full_quota_without_clients_has_a_duration_and_a_remedy(self):
+        self.start(1, "--max-state-bytes", "1MiB")
+        with self.connect(1) as connection:
+            for number in range(4):
+                self.request(connection, "PUT", f"/v1/kv/{number}", b"1" * 300_000)
+        self.wait_for_verdict("^Storage full for (over )?[0-9]+ s, no requests$")
+        self.wait_for_words(".cause summary", "Delete data; or give each node more memory")
+
     def test_a_share_of_invalid_commands_is_a_hint(self):
         self.start(3)
-        with self.sending(*PUT), self.sending("POST", "/v1/propose", b'{"op":"nope"}', clients=1, pause=0.2, nodes=[self.own]):
+        self.enterContext(self.sending(*PUT))
+        self.wait_for_verdict(FINE)
+        self.wait_for_state("fine")
+        self.browser.run("const { dataset } = document.getElementById('banner'); window.states = new Set();"
+                         "setInterval(() => states.add(dataset.state), 20)")
+        with self.sending("POST", "/v1/propose", b'{"op":"nope"}', clients=1, pause=0.2, nodes=[self.own]):
             wait_for(lambda: "some requests fail: 422" in self.run_doctor()[1], PATIENCE, "the doctor reports the errors")
             self.assertEqual(0, self.run_doctor()[0])
             wait_for(lambda: "1 hint" in self.browser.text("body"), PATIENCE, "the page has the hint")
             self.wait_for_verdict("^3 of 3 nodes up, [0-9.,]+ requests/s, [0-9.]+/s failing$")
             self.assertTrue(self.browser.run("return document.getElementById('doctor').hidden"))
+        wait_for(lambda: self.browser.run("return document.getElementById('hints').hidden"), PATIENCE, "the end of the hint")
+        self.wait_for_pictures(3)
+        self.assertEqual(["fine"], self.browser.run("return [...states]"))
 
     def test_stray_requests_are_no_alarm_but_a_wrong_host_and_timeouts_are(self):
         self.start(3)
@@ -225,7 +264,7 @@ class FailingClients(PageCase):
         with self.sending("PUT", "/v1/kv/key?timeout=100ms", b"1", clients=1, nodes=[self.own]):
             self.cluster.kill(first)
             self.wait_for_verdict(f"^Node {first} is missing")
-            self.wait_for_words("#findings", f"Node {first} does not respond")
+            self.wait_for_words("#findings", f"Start node {first} if stopped")
             self.assertNotRegex(self.browser.text("#doctor"), "DELETE|--replace|Replace")
             self.keep_pictures("missing")
             self.cluster.kill(second)

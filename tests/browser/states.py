@@ -139,7 +139,7 @@ class DesignedStates(PageCase):
         self.assertEqual([], self.findings())
         self.stand_in.state = "unreachable"
         found = wait_for(self.findings, PATIENCE, "what is wrong")
-        self.assertEqual("problemNode 3 does not answer. Run on its machine: systemctl status raftd", self.browser.text(".cause summary"))
+        self.assertEqual("problemStart node 3 if stopped. To check, run on its machine: systemctl status raftd", self.browser.text(".cause summary"))
         for words in ("connection refused", "On its machinesystemctl status raftd",
                       "If it does not run, or hangssystemctl restart raftd", "42\xa0s ago", "menu ⋯ › Replace"):
             self.assertIn(words, found[0]["text"])
@@ -310,7 +310,7 @@ class DesignedStates(PageCase):
         self.stand_in.state = "failing"
         self.wait_for_words('#banner[data-tone="bad"]', "Nodes are up, but all requests fail: 401, unknown token")
         self.stand_in.state = "unreachable"
-        for principal, words in ((unlimited, "Node 3 does not answer"), (limited, "Advice needs a login that is not limited.")):
+        for principal, words in ((unlimited, "Start node 3"), (limited, "Advice needs a login that is not limited.")):
             self.stand_in.principal = principal
             self.browser.run("document.getElementById('token').value = 'other'; document.getElementById('token-form').requestSubmit()")
             self.wait_for_words("#findings", words)

@@ -163,6 +163,13 @@ class Verdicts(PageCase):
         bottom = "return document.querySelector('footer').getBoundingClientRect().bottom"
         wait_for(lambda: 750 < self.browser.run(bottom) <= 800, PATIENCE, "the page ends with the window")
 
+    def test_sql_text_differs_from_a_number_and_from_null(self):
+        self.open_page()
+        cells = self.browser.run_async(
+            "const [rows, done] = arguments; import(`${location.origin}/data/sql.js`).then(({ showRows }) =>"
+            " done([...showRows({ columns: '[]', rows })[0].querySelectorAll('td')].map((one) => one.textContent)))", '[[5,"5",null,"NULL","5a"]]')
+        self.assertEqual(["5", "'5'", "NULL", "'NULL'", "5a"], cells)
+
     def test_the_prompt_for_a_token_stands_alone(self):
         self.stand_in.state = "token"
         self.open_page()
@@ -312,7 +319,8 @@ class Advice(PageCase):
         self.stand_in.state = "unreachable"  # This discards the findings.
         self.wait_for_state("unreachable")
         self.pass_time(1000)
-        self.wait_for_causes("Node 3 does not answer. Run on its machine: systemctl status raftd", "The disk of node 1 is slow (also node 2)")
+        self.wait_for_causes("Start node 3 if stopped. To check, run on its machine: systemctl status raftd",
+                             "The disk of node 1 is slow (also node 2)")
         self.assertEqual([False, True], self.browser.run("return [...document.querySelectorAll('.cause')].map((one) => one.open)"))
 
     def test_a_limit_that_is_hit_below_the_alarm_does_not_wait_for_the_next_minute(self):
