@@ -40,7 +40,7 @@ class Nodes(PageCase):
         self.stand_in.state = "disk-full"
         self.wait_for_words("#findings", "has no room")
         self.browser.click(".cause summary")
-        self.wait_for_words("#findings code", "df -h DIR")
+        self.wait_for_words(".finding code", "df -h DIR")
         self.assertIsNone(self.browser.run("return document.querySelector('#findings .copy')"), "a placeholder is not offered to copy")
 
     def test_failover_is_drawn_in_proportion_and_a_short_election_is_magnified(self):

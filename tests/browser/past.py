@@ -1,5 +1,6 @@
 """Tests that the timeline shows events from before the page was opened."""
 
+import re
 import time
 
 from faults import ClusterPage
@@ -16,14 +17,15 @@ class PastOfCluster(ClusterPage):
         self.cluster.kill(killed)
         wait_for(lambda: "silent" in self.event_kinds(self.leader), PATIENCE, "that the leader notes it")
         self.open_page()
-        self.await_event(f"node {killed} stops responding")
+        stop = f"node {killed} (stops responding|does not respond)"  # The latter soon after an election.
+        wait_for(lambda: re.search(stop, str(self.events())), PATIENCE, stop)
         self.assertEqual(1, self.browser.run("return document.querySelectorAll('.spell.silent').length"))
         self.browser.go("about:blank")
         self.cluster.start(killed)
         wait_for(lambda: "answers" in self.event_kinds(self.leader), PATIENCE, "that it is back")
         self.open_page()
         self.await_event(f"node {killed} responds again")
-        events = [event for event in self.events() if f"node {killed} stops responding" in event or f"node {killed} responds again" in event]
+        events = [event for event in self.events() if re.search(stop, event) or f"node {killed} responds again" in event]
         self.assertEqual(2, len(events), events)
         self.keep_picture("past-silent")
         self.assert_quiet_console()

@@ -73,7 +73,7 @@ class Places(PageCase):
         self.wait_for_words("#findings", "The disk of node 1 is slow")
         self.browser.click(".cause summary")
         self.wait_for_words("#findings", "node1:8001 <b>wrote</b> 109,888 bytes, 42%")
-        self.assertEqual("mv DIR DIR.old\nraftd --id 4 --replace", self.browser.text("#findings code"))
+        self.assertEqual("mv DIR DIR.old\nraftd --id 4 --replace", self.browser.text(".finding code"))
 
     def test_other_tabs_name_the_warnings_and_link_to_them(self):
         findings = [make_finding("warning", node_id) for node_id in (1, 2, 3)]

@@ -679,7 +679,7 @@ class DesignedStates(PageCase):
         self.stand_in.state = "unheard"
         self.open_page()
         self.assertEqual(["up to date", "up to date", "no contact"], [lane["note"] for lane in self.lanes()])
-        self.assertIn("silent for 48 s", self.rows()[2]["Lag"])
+        self.assertIn("silent for over 48 s", self.rows()[2]["Lag"])
 
     def test_what_is_kept_does_not_grow_with_the_updates(self):
         self.open_page()

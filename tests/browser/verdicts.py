@@ -128,12 +128,12 @@ class Verdicts(PageCase):
     def test_silent_nodes_keep_their_durations_when_the_leader_is_lost(self):
         self.stand_in.state = "unheard"
         self.open_page(place="#/", still=True)
-        self.wait_for_words('#nodes [data-key="3"]', "silent for 48 s")
+        self.wait_for_words('#nodes [data-key="3"]', "silent for over 48 s")
         self.stand_in.state = "majority-lost"
         self.wait_for_state("majority-lost")
         self.pass_time(3000)
         self.wait_for_words("h1", "Majority lost for 3 s")
-        self.assertEqual(["3 s", "51 s"], [row["Lag"].partition("silent for ")[2] for row in self.rows()[1:]])
+        self.assertEqual(["3 s", "over 51 s"], [row["Lag"].partition("silent for ")[2] for row in self.rows()[1:]])
 
     def test_a_node_that_only_the_leader_reaches_has_a_growing_silence(self):
         def make_cut(last):
