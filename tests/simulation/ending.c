@@ -211,8 +211,13 @@ void ending_run(struct simulation *simulation) {
         restart_stranded(simulation);
         await_leader(simulation);
     }
+    const size_t contact = cluster_leader(cluster);
     mend(simulation);
     const char *why = await_rest(simulation);
+    if (why != NULL && contact != CLUSTER_MAX && is_left_out(simulation, contact)) { /* --join names a removed node. */
+        mend(simulation);
+        why = await_rest(simulation);
+    }
     if (why != NULL && faults_hopeless(simulation)) {
         TELL(simulation, "too many disks were lost: %s", why);
         return;
