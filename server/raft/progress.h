@@ -54,6 +54,7 @@ struct progress {
     raft_round snapshot_round;  /* Of the RAFT_INSTALL_SNAPSHOT without an end; 0: none. Only in SNAPSHOT. */
     uint64_t progress_ms;       /* When some of a snapshot last arrived there; 0: never in this term. */
     uint64_t last_contact_ms;   /* Its last answer in this term. */
+    uint64_t tried_ms;          /* The deadline of an unfit leader's last transfer to it; 0: none in this term. */
     uint64_t lease_until_ms;    /* It votes for nobody else before, its clock's drift taken off (§6.4.1). */
     raft_round confirmed_round; /* The newest request of this term it has answered. */
 

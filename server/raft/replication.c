@@ -27,7 +27,6 @@ void replication_become_leader(struct raft *raft) {
     raft->commit_notice_due_ms = UINT64_MAX;
     raft->read_widen_ms = UINT64_MAX;
     raft->lease_over = false;
-    raft->transfer_last = 0;
     raft->transfer_retry_ms = raft->now_ms;
     raft->term_first_index = log_last_index(&raft->log) + 1;
     struct raft_entry noop = {.id = {raft->term_first_index, raft->hard_state.term}, .type = RAFT_NOOP};

@@ -68,7 +68,6 @@ struct raft {
     raft_round transfer_round; /* Of the TimeoutNow sent to it; 0: not yet. */
     uint64_t transfer_deadline_ms;
     uint64_t transfer_retry_ms; /* An unfit leader tries again then. */
-    raft_node_id transfer_last; /* Whom it tried last. */
     bool lease_over;            /* A TimeoutNow was sent in this term: no lease any more. */
 
     /* Leader (membership.c). What it may append next, of configurations. */

@@ -11,12 +11,14 @@ static bool is_heard_voter(struct raft *raft, const struct progress *peer) {
            raft->now_ms < peer->last_contact_ms + raft->options.election_timeout_ms;
 }
 
-/* The voter that needs the least to have the whole log. */
-static raft_node_id furthest_voter(struct raft *raft, raft_node_id but) {
+/* Returns the responding voter with the longest log, or 0. With `rotates`, the least recently tried ones go first. */
+static raft_node_id choose_successor(struct raft *raft, bool rotates) {
     const struct progress *best = NULL;
     for (size_t i = 0; i < raft->peer_count; i++) {
         const struct progress *peer = &raft->peers[i];
-        if (peer->id != but && is_heard_voter(raft, peer) && (best == NULL || peer->match_index > best->match_index)) {
+        bool by_turn = rotates && best != NULL && peer->tried_ms != best->tried_ms;
+        if (is_heard_voter(raft, peer) &&
+            (best == NULL || (by_turn ? peer->tried_ms < best->tried_ms : peer->match_index > best->match_index))) {
             best = peer;
         }
     }
@@ -28,7 +30,7 @@ bool transfer_start(struct raft *raft, raft_node_id to) {
         return false;
     }
     if (to == 0) {
-        to = furthest_voter(raft, 0);
+        to = choose_successor(raft, false);
     }
     const struct progress *peer = raft_progress(raft, to);
     if (peer == NULL || !quorum_has_voter(raft_current_configuration(raft, NULL), to)) {
@@ -52,20 +54,15 @@ static void give_up(struct raft *raft) {
     transfer_end(raft);
 }
 
-/* Another one than last time, if there is another: that one may be no better off. */
+/* Tries all voters in turn, because any number of them may be unfit too. */
 void transfer_start_unfit(struct raft *raft) {
     assert(raft->role == RAFT_LEADER && raft->unfit);
     if (election_is_sole_voter(raft) || raft->transfer_to != 0) {
         return;
     }
-    raft_node_id to = furthest_voter(raft, raft->transfer_last);
-    if (to == 0) {
-        to = furthest_voter(raft, 0);
-    }
-    if (to != 0) {
-        bool started = transfer_start(raft, to);
-        assert(started);
-        raft->transfer_last = started ? to : 0;
+    raft_node_id to = choose_successor(raft, true);
+    if (to != 0 && transfer_start(raft, to)) {
+        raft_progress(raft, to)->tried_ms = raft->transfer_deadline_ms;
     }
     raft->transfer_retry_ms = raft->now_ms + raft->options.heartbeat_ms;
 }

@@ -6,7 +6,7 @@
 
 /* As raft_transfer. */
 bool transfer_start(struct raft *raft, raft_node_id to);
-/* The leader must not lead: hands over to the furthest voter that was heard lately, if there is one. */
+/* The leader must not lead: starts a transfer to the next responding voter, if there is one. */
 void transfer_start_unfit(struct raft *raft);
 /* The voter whose log is the furthest, heard or not; 0: there is no other. */
 raft_node_id transfer_furthest(const struct raft *raft);
