@@ -27,7 +27,7 @@ struct custom_store {
     struct directory *directory;
     const struct log_store *table;
     void *log;
-    pthread_mutex_t reading;         /* Held during the table's `read`: a write that looks up a term reads, too. */
+    pthread_mutex_t reading;         /* Held during the table's `read`: a write also reads, to find a term. */
     uint64_t number;                 /* Of the newest batch. */
     struct log_store_bytes *records; /* Of a batch; kept from batch to batch. */
     size_t record_capacity;

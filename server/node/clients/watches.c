@@ -127,7 +127,7 @@ static bool must_end(struct node *node, size_t at, raft_index first, struct prob
         waiting_shutting_down_problem(node, false, out_problem);
     } else if (node->core == NULL) {
         problem_set(out_problem, PROBLEM_NOT_READY, false, "node %" PRIu64 " is not in a cluster yet", node->options.id);
-    } else if (own_membership_is_removed(node)) { /* Nothing would follow, and nobody would know. */
+    } else if (own_membership_is_removed(node)) { /* The watch would stall silently. */
         own_membership_removed_problem(node, out_problem);
     } else if (node_is_new(node) && outage != NULL) { /* A watch has no timeout of its own. */
         *out_problem = outage->problem;

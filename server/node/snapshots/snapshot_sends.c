@@ -131,7 +131,7 @@ static void on_piece_read(void *context, bool ran) {
     free(reading);
 }
 
-/* A file's pieces are read one after the other, whoever they are for: the short lane is one thread. */
+/* A file's pieces are read one at a time for all followers, because the short lane is one thread. */
 static void read_file(struct node *node, struct snapshot_sends_file *file, uint64_t serial, uint64_t offset, size_t size) {
     assert(file->reader != NULL && size > 0);
     file->uses++;
