@@ -176,8 +176,9 @@ void gateway_fail_machine(struct gateway_call *call, const struct etcd_error *er
 }
 
 void gateway_fail_problem(struct gateway_call *call, const struct problem *problem) {
-    if ((problem->code == PROBLEM_NO_LEADER || node_outage(call->api->node) != NULL) && gateway_can_respond_alone(call)) {
-        gateway_respond_without_users(call);
+    if (call->fallback != NULL && (problem->code == PROBLEM_NO_LEADER || node_outage(call->api->node) != NULL) &&
+        !gateway_needs_cluster(call->api, call->method, NULL)) {
+        call->fallback(call);
         return;
     }
     api_record_limit_of_problem(call->api, problem);

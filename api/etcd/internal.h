@@ -87,6 +87,7 @@ struct gateway_call {
     uint64_t begun_ms;                       /* The start of the call, on the API's clock. */
     struct submission pending;
     void (*on_readable)(struct gateway_call *call); /* The callback of gateway_read. */
+    void (*fallback)(struct gateway_call *call);    /* Responds without a leader if no users are known; may be NULL. */
     /* Locks and elections: continues the call after a command. */
     void (*on_outcome)(struct gateway_call *call, const struct message_outcome *outcome);
     void *state;                                   /* Private to the handler. */
@@ -411,8 +412,6 @@ static inline const struct etcd_message *gateway_choose_schema(const struct api 
     const bool ignores = method->machine_call >= ETCD_CALL_AUTH_STATUS && !user_access_is_possible(api);
     return ignores ? etcd_request_schema(ETCD_CALL_AUTH_STATUS) : gateway_request_schema(method);
 }
-/* Returns true for an Auth call that needs no majority, because this node has never seen users. */
-bool gateway_can_respond_alone(const struct gateway_call *call);
 void gateway_authenticate(struct gateway_call *call, const void *message);
 /* Handles all other Auth calls. */
 void gateway_manage_users(struct gateway_call *call, const void *message);

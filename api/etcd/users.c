@@ -12,20 +12,16 @@
 
 enum { DIGEST_SIZE = 32, DIGESTS_MAX = 8192 };
 
-/* A member that is cut off may have missed the first user. So it must not report a user or role as gone to a call that
- * withdraws access. */
-bool gateway_can_respond_alone(const struct gateway_call *call) {
-    return call->method->needs == GATEWAY_NEEDS_USERS && call->method->machine_call <= ETCD_CALL_AUTH_DISABLE &&
-           !gateway_needs_cluster(call->api, call->method, NULL);
-}
-
-/* Returns true if auth.c serves the call. */
-static bool lacks_users(const struct gateway_call *call) {
+/* Returns true if auth.c serves the call, and sets the call's fallback. A call that withdraws access gets none: a member
+ * that is cut off may have missed the first user, and must not report a user or role as gone. */
+static bool choose_without_users(struct gateway_call *call) {
     struct node_brief brief;
     node_brief(call->api->node, &brief);
-    const bool reads_alone = brief.leader == 0 && call->method->machine_call <= ETCD_CALL_ROLE_LIST;
+    const enum etcd_call kind = call->method->machine_call;
+    const bool is_alone = (brief.leader == 0 && kind <= ETCD_CALL_ROLE_LIST) || node_outage(call->api->node) != NULL;
+    call->fallback = kind <= ETCD_CALL_AUTH_DISABLE ? gateway_respond_without_users : NULL;
     return !user_access_is_possible(call->api) ||
-           ((reads_alone || node_outage(call->api->node) != NULL) && gateway_can_respond_alone(call));
+           (is_alone && call->fallback != NULL && !gateway_needs_cluster(call->api, call->method, NULL));
 }
 
 /* -- Managing users -- */
@@ -51,7 +47,7 @@ void gateway_manage_users(struct gateway_call *call, const void *message) {
                                 ? request.options == NULL || !request.options->no_password
                                 : request.password.size > 0;
     call->request_json = (struct json_span){0}; /* Any member of it may hold a password. */
-    if (lacks_users(call)) {
+    if (choose_without_users(call)) {
         gateway_respond_without_users(call);
     } else if (!needs_hash) {
         request.password = (struct json_span){0};
@@ -167,7 +163,7 @@ void gateway_authenticate(struct gateway_call *call, const void *message) {
     const struct etcd_user_request *request = message;
     if (call->api->options.tokens != NULL) {
         gateway_authenticate_by_token_file(call, request);
-    } else if (lacks_users(call)) {
+    } else if (choose_without_users(call)) {
         gateway_respond_without_users(call);
     } else {
         (void)password_job_create(call, PASSWORD_JOB_VERIFY, request->name, request->password);

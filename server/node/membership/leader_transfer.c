@@ -160,5 +160,6 @@ static void on_peer_request_done(void *context, const struct node_transfer_answe
 void leader_transfer_receive(struct node *node, const struct message_request *request, uint64_t ticket) {
     uint64_t own = node_transfer(node, request->transfer.to, waiting_peer_wait(request->transfer.timeout_ms),
                                  on_peer_request_done, waiting_peer_create(node, request, ticket));
-    node_set_anonymous(node, own, request->is_anonymous);
+    struct pending *pending = pending_find(&node->leader_transfer->requests, own);
+    pending->is_anonymous = request->is_anonymous;
 }

@@ -246,5 +246,6 @@ void member_requests_receive(struct node *node, const struct message_request *re
     wait.forward = wanted->forward;
     uint64_t own =
         node_change(node, &wanted->change, wait, on_peer_request_done, waiting_peer_create(node, request, ticket));
-    node_set_anonymous(node, own, request->is_anonymous);
+    struct pending *pending = pending_find(&node->member_requests->requests, own);
+    pending->is_anonymous = request->is_anonymous;
 }
