@@ -246,7 +246,7 @@ void starts_run(const struct simulation_options *options) {
     }
     world.has_root = choose(3) != 0;
     world.has_auth = world.has_root && choose(3) != 0;
-    world.tokens = choose(TOKENS_OPTIONAL + 1);
+    world.tokens = (unsigned)choose(TOKENS_OPTIONAL + 1);
     if (world.has_auth && world.tokens == TOKENS_OPTIONAL) {
         ck_assert_msg(!start_member(options, started) && strstr(started->message.text, "authentication enabled") != NULL,
                       "the member would serve protected data without a login");
