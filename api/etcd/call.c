@@ -73,13 +73,17 @@ static const struct node_outage *find_blocking_outage(const struct api *api) {
 }
 
 /* A serializable read waits only if this node has responded to a write that it has not applied yet, or is new. */
+static bool may_have_users(const struct api *api, const struct gateway_method *method) {
+    return user_access_is_possible(api) &&
+           (node_knows_users(api->node) || (node_is_new(api->node) && method->machine_call >= ETCD_CALL_AUTH_ENABLE));
+}
+
 bool gateway_needs_cluster(const struct api *api, const struct gateway_method *method, const void *message) {
     if (method->needs == GATEWAY_NEEDS_MEMBERS) {
         return ((const struct etcd_member_list_request *)message)->linearizable || node_is_new(api->node);
     }
     if (method->needs == GATEWAY_NEEDS_USERS) {
-        return user_access_is_possible(api) &&
-               (node_knows_users(api->node) || (node_is_new(api->node) && method->machine_call >= ETCD_CALL_AUTH_ENABLE));
+        return may_have_users(api, method);
     }
     bool is_serializable = method->machine_call == ETCD_CALL_RANGE
                                ? ((const struct etcd_range *)message)->serializable
@@ -177,7 +181,7 @@ void gateway_fail_machine(struct gateway_call *call, const struct etcd_error *er
 
 void gateway_fail_problem(struct gateway_call *call, const struct problem *problem) {
     if (call->fallback != NULL && (problem->code == PROBLEM_NO_LEADER || node_outage(call->api->node) != NULL) &&
-        !gateway_needs_cluster(call->api, call->method, NULL)) {
+        !may_have_users(call->api, call->method)) {
         call->fallback(call);
         return;
     }
