@@ -72,12 +72,12 @@ static const struct node_outage *find_blocking_outage(const struct api *api) {
     return outage != NULL && outage->cause != NODE_OUTAGE_DISK_LOW ? outage : NULL;
 }
 
-/* A serializable read waits only if this node has responded to a write that it has not applied yet, or is new. */
 static bool may_have_users(const struct api *api, const struct gateway_method *method) {
     return user_access_is_possible(api) &&
            (node_knows_users(api->node) || (node_is_new(api->node) && method->machine_call >= ETCD_CALL_AUTH_ENABLE));
 }
 
+/* A serializable read waits only if this node has responded to a write that it has not applied yet, or is new. */
 bool gateway_needs_cluster(const struct api *api, const struct gateway_method *method, const void *message) {
     if (method->needs == GATEWAY_NEEDS_MEMBERS) {
         return ((const struct etcd_member_list_request *)message)->linearizable || node_is_new(api->node);
