@@ -52,7 +52,7 @@ class KeysTest(ClusterTest):
     def ctl(self, *arguments, given=b"", code=DONE):
         """Returns standard output, or standard error if the expected exit code is not 0."""
         ran = subprocess.run([RAFTCTL, *arguments], input=given, capture_output=True, timeout=120, check=False, env=self.environment)
-        self.assertIn(ran.returncode, code if isinstance(code, tuple) else (code,), (arguments, ran.stderr))
+        self.assertEqual(ran.returncode, code, (arguments, ran.stderr))
         return ran.stdout if code == DONE else ran.stderr
 
     def spawn(self, *arguments, **options):
@@ -179,8 +179,7 @@ class KeysTest(ClusterTest):
         self.assertIn(b"quota", self.ctl("import", "-", "--dry-run", given=text + pad(space + 1), code=FAILED))
         self.ctl("import", "-", given=pad(space - 1000))
         excess = lines_of((f"z{number}", "") for number in range(1000))
-        # The timeout may also end an attempt, which leaves its outcome unknown.
-        self.assertIn(b"--max-state-bytes", self.ctl("import", "-", "--timeout", "1s", given=excess, code=(FAILED, UNKNOWN)))
+        self.assertIn(b"--max-state-bytes", self.ctl("import", "-", "--timeout", "3s", given=excess, code=FAILED))
         self.assertLess(measure_state(), 1.02 * (1 << 20))
 
     def test_etcd_import_has_lease_ids_that_only_its_token_derives(self):
