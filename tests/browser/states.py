@@ -677,7 +677,7 @@ class DesignedStates(PageCase):
 
     def test_what_a_new_leader_does_not_know_is_no_lag(self):
         self.stand_in.state = "unheard"
-        self.open_page()
+        self.open_page(still=True)
         self.assertEqual(["up to date", "up to date", "no contact"], [lane["note"] for lane in self.lanes()])
         self.assertIn("silent for over 48 s", self.rows()[2]["Lag"])
 
