@@ -152,7 +152,8 @@ class KeysTest(ClusterTest):
         self.assertTrue(first["lease"] == second["lease"] != own["lease"])
         self.assertTrue(all(3600000 < line["ttl_ms"] <= 7200000 for line in (first, second, own)))
 
-    def test_etcd_import_repeats_without_new_leases_and_counts_as_the_quota_does(self):
+    def import_beyond_quota(self):
+        """Fills a new node by imports. Returns the exit code and standard error of the one that exceeds the quota."""
         node = self.begin("etcd", extra=SMALL_LIMITS).nodes[0]
 
         def measure_state():
@@ -179,8 +180,17 @@ class KeysTest(ClusterTest):
         self.assertIn(b"quota", self.ctl("import", "-", "--dry-run", given=text + pad(space + 1), code=FAILED))
         self.ctl("import", "-", given=pad(space - 1000))
         excess = lines_of((f"z{number}", "") for number in range(1000))
-        self.assertIn(b"--max-state-bytes", self.ctl("import", "-", "--timeout", "3s", given=excess, code=FAILED))
+        process = self.spawn("import", "-", "--timeout", "3s", stdin=subprocess.PIPE)
+        _, error = process.communicate(excess, timeout=DEADLINE)
         self.assertLess(measure_state(), 1.02 * (1 << 20))
+        return process.returncode, error
+
+    def test_etcd_import_repeats_without_new_leases_and_counts_as_the_quota_does(self):
+        code, error = self.import_beyond_quota()
+        if code == UNKNOWN and b"no answer came in time" in error:  # Pauses are random, so the timeout can interrupt a retry.
+            code, error = self.import_beyond_quota()
+        self.assertEqual(code, FAILED, error)
+        self.assertIn(b"--max-state-bytes", error)
 
     def test_etcd_import_has_lease_ids_that_only_its_token_derives(self):
         self.begin("etcd")
