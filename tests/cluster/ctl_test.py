@@ -31,6 +31,16 @@ def ctl(*arguments, endpoints=None, given=None, environment=None, code=DONE):
     return ran.stdout, ran.stderr
 
 
+def assert_healthy(node, token=None):
+    """Returns the doctor's report. A busy host's disk can be slow at any time, so only that warning is allowed."""
+    ran = subprocess.run([RAFTCTL, "doctor", "--endpoints", url(node)], capture_output=True, text=True, timeout=60, check=False,
+                         env={"RAFTCTL_TOKEN": token} if token else {})
+    warnings = re.findall(r"^(?:WARNING|PROBLEM) +(.*)", ran.stdout, re.MULTILINE)
+    assert all(re.fullmatch(r"the disk of node \S+ is slow", warning) for warning in warnings), ran
+    assert ran.returncode == (FAILED if warnings else DONE), ran
+    return ran.stdout
+
+
 def url(node):
     return f"http://127.0.0.1:{node.port}"
 

@@ -12,7 +12,7 @@ import threading
 import time
 import unittest
 
-from ctl_test import FAILED, ctl, url
+from ctl_test import FAILED, assert_healthy, ctl, url
 from harness import RAFTD, Client, ClusterTest, Node, free_ports, wait_for
 
 PREVIOUS = os.environ.get("PREVIOUS_RAFTD")
@@ -272,7 +272,7 @@ class RollingTest(ClusterTest):
         self.lead(first)
         if known == 0:
             self.assertIn("raftctl upgrade adds keys that expire", ctl("status", endpoints=url(second))[0])
-            self.assertIn("that adds keys that expire", ctl("doctor", endpoints=url(second))[0])
+            self.assertIn("that adds keys that expire", assert_healthy(second))
             # The first command that needs it raises the level as far as it needs, and from here on there is none.
             answer = second.propose({"op": "set", "key": "leased", "value": 1, "ttl_ms": 600000})
             self.assertEqual(answer.json()["result"], {"done": True}, answer)

@@ -14,6 +14,7 @@ import unittest
 
 from switch_test import RAFTCTL, VERSIONS, encode, put
 from switching import ALL, REFERENCE, Installation, call, run
+from ctl_test import assert_healthy
 from harness import RAFTD, free_ports, wait_for
 
 PASSWORD = 'a "b": ü\\'
@@ -241,7 +242,8 @@ class SwitchUsersTest(unittest.TestCase):
         backup, command = f"{installation.directory}/backup", json.dumps({"put": {"key": encode("app/a")}})
         of_users = [["put", "app/a", "1"], ["get", "app/a"], ["ls", "app/"], ["export", "app/"], ["del", "app/a"], ["import", "-"], ["status"],
                     ["propose", command], ["query", command.replace("put", "range")]]
-        of_root = [["members"], ["snapshot", "save", backup], ["upgrade"], ["doctor"], ["transfer"],
+        assert_healthy(node, "root:" + PASSWORD)
+        of_root = [["members"], ["snapshot", "save", backup], ["upgrade"], ["transfer"],
                    ["bench", "--connections", "2", "--seconds", "1", "--command", command]]
         for token, commands in ("app:secret", of_users), ("root:" + PASSWORD, of_users + of_root):
             for arguments in commands:
