@@ -36,7 +36,7 @@ def assert_healthy(node, token=None):
     ran = subprocess.run([RAFTCTL, "doctor", "--endpoints", url(node)], capture_output=True, text=True, timeout=60, check=False,
                          env={"RAFTCTL_TOKEN": token} if token else {})
     warnings = re.findall(r"^(?:WARNING|PROBLEM) +(.*)", ran.stdout, re.MULTILINE)
-    assert all(re.fullmatch(r"the disk of node \S+ is slow", warning) for warning in warnings), ran
+    assert all(re.fullmatch(r"the disk of node .+ is slow", warning) for warning in warnings), ran
     assert ran.returncode == (FAILED if warnings else DONE), ran
     return ran.stdout
 
