@@ -130,7 +130,8 @@ enum {
     MACHINE_LEVEL_STAMPS = 4, /* Commands carry a stamp. `sqlite`: scripts, time, randomness and higher limits. */
     MACHINE_LEVEL_SQL = 5,    /* `sqlite`: real transactions in scripts, checked schemas, and a cost for long texts. */
     MACHINE_LEVEL_SORTS = 5,  /* `etcd`: a txn may sort more keys. */
-    MACHINE_LEVEL_USERS = 5   /* `etcd`: users and roles. */
+    MACHINE_LEVEL_USERS = 5,  /* `etcd`: users and roles. */
+    MACHINE_LEVEL_DIGESTS = 6 /* The nodes compare `digest`. */
 };
 
 enum { MACHINE_SEED_BYTES = 16 };
@@ -231,6 +232,11 @@ struct machine {
     /* Reports the parts of a command or query that have no effect, for the response header Raft-Ignored: one name with each
      * `append`. It may run beside any other call, and for a request that `check` rejects. NULL: none are reported. */
     void (*ignored)(const char *request, size_t size, bool is_query, struct machine_output names);
+
+    /* Returns a hash of everything that the last `apply` or `expire` has changed. The nodes compare it as they compare
+     * results, so they also detect a difference that appears in no result. It is not called after a rejected command.
+     * NULL: only results are compared. */
+    uint64_t (*digest)(const void *state);
 };
 
 /* What a shared library exports: its table, which stays where it is. */

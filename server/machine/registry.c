@@ -19,6 +19,14 @@ const struct machine *machine_by_name(const char *name) {
     return NULL;
 }
 
+static void *(*custom_create)(void);
+static const struct machine_traits *custom_traits;
+
+void machine_set_traits(const struct machine *machine, const struct machine_traits *traits) {
+    custom_create = machine->create;
+    custom_traits = traits;
+}
+
 /* `create` determines the type of the state, so a copy of a built-in table has the same traits. */
 const struct machine_traits *machine_traits_of(const struct machine *machine) {
     static const struct machine_traits none;
@@ -27,7 +35,12 @@ const struct machine_traits *machine_traits_of(const struct machine *machine) {
             return built_in[i];
         }
     }
-    return &none;
+    return custom_traits != NULL && machine->create == custom_create ? custom_traits : &none;
+}
+
+const char *machine_failure(const struct machine *machine, const void *state) {
+    const struct machine_traits *traits = machine_traits_of(machine);
+    return traits->failure != NULL ? traits->failure(state) : NULL;
 }
 
 bool machine_may_block(const struct machine *machine) {

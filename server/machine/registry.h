@@ -16,6 +16,9 @@ const struct machine *machine_etcd(void);
 enum machine_verdict machine_query(const struct machine *machine, const void *state, struct json_span query,
                                    struct machine_output result);
 
+/* Calls `failure` of traits.h. Returns NULL for a state machine that cannot lose its state. */
+const char *machine_failure(const struct machine *machine, const void *state);
+
 /* Returns the bytes of a command that a retry must repeat. They exclude the prefixes that a node adds for a limited token
  * (etcd/scope.h), which may change between two attempts. */
 struct json_span machine_skip_scope(const struct machine *machine, struct json_span command);

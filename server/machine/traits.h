@@ -1,4 +1,4 @@
-/* The abilities of a built-in state machine beyond machine.h, which is installed and must stay stable. The node tests these
+/* The abilities of a state machine beyond machine.h, which is installed and must stay stable. The node tests these
  * instead of a state machine's name. A member is NULL or 0 if the state machine lacks the ability. */
 #ifndef RAFTD_MACHINE_TRAITS_H
 #define RAFTD_MACHINE_TRAITS_H
@@ -20,8 +20,17 @@ struct machine_outcome {
     int64_t lease;          /* The lease whose ID the state machine has chosen for the command; 0: none. */
 };
 
+/* The arguments of one `apply`, with those of the `advance` and `stamp` before it. */
+struct machine_command {
+    uint64_t index;
+    uint64_t time_ms;
+    bool has_stamp;
+    struct machine_stamp stamp;
+    struct json_span text;
+};
+
 struct machine_traits {
-    const struct machine *machine;
+    const struct machine *machine; /* NULL unless the state machine is built in. */
     /* Returns a number that increases whenever a key or value of the state changes. */
     uint64_t (*revision)(const void *state);
     const struct key_source *key_source;
@@ -76,6 +85,22 @@ struct machine_traits {
     /* Returns an upper bound for the number of stored values that a command copies. It is much cheaper than `growth`. */
     uint64_t (*count_copies)(struct json_span command);
 
+    /* Programs, whose states are processes. */
+
+    /* Returns why the state is lost, such as "the program has ended with exit code 1", or NULL if it is intact. Any call
+     * may lose it, `create` included. The output of that call is meaningless, and later calls return at once. The text
+     * lasts as long as the state. */
+    const char *(*failure)(const void *state);
+    /* Returns the version that this state runs, or NULL if it has none. It differs from `version` in machine.h if the
+     * program was edited after the node had started. */
+    const char *(*state_version)(const void *state);
+    /* Runs several commands in one exchange. The caller then passes exactly these to `apply`, which returns their results
+     * at once, and makes no `query`, `growth`, `expire` or `freeze` in between. If the state is lost, `failure` reports
+     * that from the first command without a result on. A later one of these commands may have been the cause. */
+    void (*apply_ahead)(void *state, const struct machine_command *commands, size_t count);
+    /* Examples for the console: a JSON object with the arrays "commands" and "queries". */
+    struct json_span operations;
+
     /* The feature level that every raftd with this state machine supports, so that no member must be probed for it. */
     uint32_t founding_level;
     /* The benefit of each feature level for the state machine's users. */
@@ -86,7 +111,9 @@ extern const struct machine_traits hashmap_traits;
 extern const struct machine_traits register_traits;
 extern const struct machine_traits etcd_traits;
 
-/* Returns the traits of a built-in state machine, and empty ones for a library or a program. */
+/* Returns the traits of a state machine. Those of a library are empty. */
 const struct machine_traits *machine_traits_of(const struct machine *machine);
+/* Sets the traits of the process's own state machine. Call it before any other thread uses that. `traits` is borrowed. */
+void machine_set_traits(const struct machine *machine, const struct machine_traits *traits);
 
 #endif

@@ -70,6 +70,14 @@ struct node_lineage {
     char version[65];   /* Empty if there is no record. */
 };
 
+/* The crash of a library that has ended this node's last run. */
+struct node_crash {
+    raft_index index;              /* The entry that it was applying; 0: none. */
+    bool is_repeated;              /* The same library had crashed at that entry before, so the node halts before it. */
+    bool was_restoring;            /* The same library crashed in `restore`. */
+    char error[NODE_FAILURE_SIZE]; /* Such as "the library has crashed with signal 11". */
+};
+
 struct node_options {
     raft_node_id id;
     const char *url;        /* --advertise. Borrowed for the node's life, like all pointers here. */
@@ -102,7 +110,8 @@ struct node_options {
 
     struct node_provisional provisional; /* The record on disk. */
     struct node_lineage lineage;         /* The record on disk. */
-    bool can_start_over;                 /* The driver acts on node_must_start_over. */
+    struct node_crash crash;
+    bool can_start_over; /* The driver acts on node_must_start_over. */
 };
 
 /* Keeps the node running during a call of the state machine that may take long: apply, query, expire or freeze. Between

@@ -57,6 +57,19 @@ struct node_quota_status {
     uint64_t rejected; /* Commands that this node has rejected as the leader since it started. */
 };
 
+enum { NODE_VERSION_SIZE = 65, NODE_FAILURE_SIZE = 512 };
+
+/* The condition of a library or a program. */
+struct node_machine_status {
+    char version[NODE_VERSION_SIZE]; /* The running version; empty if it has none. */
+    bool is_rebuilding;              /* The program has lost its state, and the node is restoring it. */
+    bool is_halted;                  /* The state machine has failed repeatedly, so the node applies nothing. */
+    raft_index halted_at;            /* The entry at which it fails; 0 if it fails to start or to restore a snapshot. */
+    uint64_t failures;               /* The number of failures since the node started. */
+    char failure[NODE_FAILURE_SIZE]; /* The last error, as one line of UTF-8; empty if there was none. */
+    raft_index replay_differs_at;    /* A replay up to this index gave other results than the first run; 0: none did. */
+};
+
 struct node_status {
     raft_node_id id;
     enum node_role role;
@@ -96,13 +109,16 @@ struct node_status {
     struct node_waiting waiting[RAFT_MEMBERS_MAX];
     struct node_disk_status disk;
     struct node_quota_status quota;
+    struct node_machine_status machine;
     struct state_hash_report state_hash; /* The newest report; index 0: none yet. */
     bool is_suspended;                   /* See server/node/snapshots/lineage.h. */
     raft_index diverged_since;           /* This node's state differs from the majority's; 0: not that it knows. */
-    bool divergence_alarm;               /* It leads, and no majority of voters agrees on the state. */
-    uint32_t level;                      /* Of the cluster, as far as this node has applied the log. */
-    uint32_t newest_level;               /* That its program knows. */
-    const char *upgrade_adds;            /* What that would add for users of this machine, in words; NULL: nothing. */
+    uint64_t repairs;          /* The number of times that its state differed and was repaired, since it started. */
+    raft_index repaired_since; /* `diverged_since` before the last repair. */
+    bool divergence_alarm;     /* It leads, and no majority of voters agrees on the state. */
+    uint32_t level;            /* Of the cluster, as far as this node has applied the log. */
+    uint32_t newest_level;     /* That its program knows. */
+    const char *upgrade_adds;  /* What that would add for users of this machine, in words; NULL: nothing. */
 };
 
 #endif

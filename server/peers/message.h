@@ -106,7 +106,9 @@ struct message_request {
     raft_index diverged_since;
     /* APPEND_ENTRIES, with a lineage: the leader's state hash, of which 53 bits are sent. */
     struct state_hash_report leader_hash;
-    uint64_t lineage;   /* APPEND_ENTRIES: the leader's (server/node/snapshots/lineage.h); 0: none. */
+    uint64_t lineage;        /* APPEND_ENTRIES: the leader's (server/node/snapshots/lineage.h); 0: none. */
+    raft_index replay_floor; /* APPEND_ENTRIES: a replay of the entries up to this index would give other results. */
+    bool is_sealed; /* APPEND_ENTRIES: the leader is handing its state over, and `leader_hash` covers its last command. */
     bool majority_full; /* APPEND_ENTRIES: no majority of the voters has room for commands. */
     bool state_full;    /* APPEND_ENTRIES: the leader's state has reached its quota. */
     bool has_users;     /* APPEND_ENTRIES: the leader's node_knows_users. */
@@ -177,9 +179,10 @@ struct message_answer {
     bool storage_full; /* APPEND_ENTRIES: its sender's disk has no room for commands. */
     struct state_hash_report state_hash; /* APPEND_ENTRIES: what its sender reports of its state; index 0: nothing. */
     bool diverged;                       /* APPEND_ENTRIES: its sender has been told that its state differs. */
-    raft_index suspended_at;  /* APPEND_ENTRIES: its sender is suspended, and has applied no command from here on. */
-    uint64_t retry_bytes;     /* APPEND_ENTRIES: its sender's `retry_bytes` (server/base/limits.h). */
-    size_t cannot_call_count; /* APPEND_ENTRIES: the number of voters that its sender cannot call. */
+    raft_index suspended_at;   /* APPEND_ENTRIES: its sender is suspended, and has applied no command from here on. */
+    raft_index unconfirmed_at; /* APPEND_ENTRIES: its sender runs another version, and may have drifted from here on. */
+    uint64_t retry_bytes;      /* APPEND_ENTRIES: its sender's `retry_bytes` (server/base/limits.h). */
+    size_t cannot_call_count;  /* APPEND_ENTRIES: the number of voters that its sender cannot call. */
     raft_node_id cannot_call[RAFT_MEMBERS_MAX];
     uint64_t leaderless; /* APPEND_ENTRIES: the number of voters without a leader that its sender is linked with. */
     union {

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { FIELDS_MAX = 4 + 13, HASH_DIGITS = 16, PROMISE_MS_MAX = 90 * 1000 };
+enum { FIELDS_MAX = 4 + 14, HASH_DIGITS = 16, PROMISE_MS_MAX = 90 * 1000 };
 
 static const struct message_place top = {NULL, 0};
 
@@ -54,6 +54,7 @@ static void write_append(const struct message_answer *answer, struct json_writer
     }
     json_write_optional_bool(writer, "diverged", answer->diverged);
     json_write_optional_uint64(writer, "suspended_at", answer->suspended_at);
+    json_write_optional_uint64(writer, "unconfirmed_at", answer->unconfirmed_at);
     json_write_optional_uint64(writer, "retry_bytes", answer->retry_bytes);
     json_write_optional_uint64(writer, "leaderless", answer->leaderless);
     message_ids_write("cannot_call", answer->cannot_call, answer->cannot_call_count, writer);
@@ -212,6 +213,7 @@ static bool read_append(struct json_span value, struct head *head, struct raft_m
     add_field(head, "retry_bytes", MESSAGE_FIELD_NUMBER, true, &out_answer->retry_bytes);
     add_field(head, "leaderless", MESSAGE_FIELD_NUMBER, true, &out_answer->leaderless);
     add_field(head, "suspended_at", MESSAGE_FIELD_NUMBER, true, &out_answer->suspended_at);
+    add_field(head, "unconfirmed_at", MESSAGE_FIELD_NUMBER, true, &out_answer->unconfirmed_at);
     struct json_span ids = {0};
     add_field(head, "cannot_call", MESSAGE_FIELD_ARRAY, true, &ids);
     if (!read_fields(value, head) ||
@@ -356,7 +358,7 @@ bool message_answer_read(enum message_kind kind, unsigned status, struct json_sp
     memset(answer.incarnation, 0, sizeof answer.incarnation);
     answer.problem = (struct problem){0};
     answer.storage_full = answer.diverged = false;
-    answer.retry_bytes = answer.suspended_at = 0;
+    answer.retry_bytes = answer.suspended_at = answer.unconfirmed_at = 0;
     answer.state_hash.index = 0;
     answer.leaderless = 0;
     answer.cannot_call_count = 0;

@@ -10,7 +10,7 @@
 
 enum {
     HEAD_FIELDS = 6,
-    FIELDS_MAX = HEAD_FIELDS + 17 /* Of AppendEntries. */
+    FIELDS_MAX = HEAD_FIELDS + 19 /* Of AppendEntries. */
 };
 
 /* What all requests begin with, and the table that is being made for one object. */
@@ -223,6 +223,8 @@ static void write_append_entries(const struct message_request *request, struct m
     json_write_optional_uint64(writer, "lineage", request->lineage);
     json_write_optional_uint64(writer, "hash_index", request->leader_hash.index);
     json_write_optional_uint64(writer, "hash", request->leader_hash.hash & RAFT_NUMBER_MAX);
+    json_write_optional_uint64(writer, "replay_floor", request->replay_floor);
+    json_write_optional_bool(writer, "sealed", request->is_sealed);
     json_write_optional_bool(writer, "majority_full", request->majority_full);
     json_write_optional_bool(writer, "state_full", request->state_full);
     json_write_optional_bool(writer, "survey", request->survey);
@@ -412,6 +414,8 @@ static bool read_append_entries(struct json_span value, struct head *head, struc
     add_field(head, "lineage", MESSAGE_FIELD_NUMBER, true, &request->lineage);
     add_field(head, "hash_index", MESSAGE_FIELD_NUMBER, true, &request->leader_hash.index);
     add_field(head, "hash", MESSAGE_FIELD_NUMBER, true, &request->leader_hash.hash);
+    add_field(head, "replay_floor", MESSAGE_FIELD_NUMBER, true, &request->replay_floor);
+    add_field(head, "sealed", MESSAGE_FIELD_BOOL, true, &request->is_sealed);
     add_field(head, "state_full", MESSAGE_FIELD_BOOL, true, &request->state_full);
     add_field(head, "survey", MESSAGE_FIELD_BOOL, true, &request->survey);
     add_field(head, "has_users", MESSAGE_FIELD_BOOL, true, &request->has_users);
@@ -556,7 +560,8 @@ bool message_request_read(enum message_kind kind, struct json_span value, struct
     request.kind = kind;
     request.state = STATE_VOTES_UNKNOWN;
     request.diverged_since = request.lineage = request.leader_hash.index = request.leader_hash.hash = 0;
-    request.majority_full = false;
+    request.replay_floor = 0;
+    request.majority_full = request.is_sealed = false;
     request.full_count = 0;
     request.state_full = request.survey = request.has_users = request.is_anonymous = false;
     request.awaiting[0] = '\0';

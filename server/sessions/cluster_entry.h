@@ -27,6 +27,9 @@ enum {
     CLUSTER_LEVEL_PIECES = 4,                /* A long request is forwarded in pieces (server/node/clients/forwards.h). */
     CLUSTER_LEVEL_ONE_TERM = 5,              /* A forwarded command enters the log only in the term that it names. */
     CLUSTER_LEVEL_BUDGET = 5,                /* The table of sessions has a budget, and keys outlast their results. */
+    CLUSTER_LEVEL_IDLE_HASH = 6,             /* Idle nodes report their state hash at any index. */
+    CLUSTER_LEVEL_HANDOVER = 6,    /* While versions are mixed, the leader serves all queries and hands its state over. */
+    CLUSTER_LEVEL_CHECKPOINTS = 6, /* A state machine with a version may depend on a checkpoint. */
     CLUSTER_LEVEL_NEWEST = LEVEL_NEWEST
 };
 

@@ -210,6 +210,8 @@ void lineage_adopt(struct node *node, raft_term term) {
 /* -- The leader -- */
 
 void lineage_complete_request(const struct node *node, struct message_request *request) {
+    request->replay_floor = 0;
+    request->is_sealed = false;
     request->lineage = node->state_differs->is_suspended ? UNDECIDED : node->lineage->stored.id;
     request->leader_hash = (struct state_hash_report){node->applier.applied.index, node->applier.hash.chain};
     if (request->lineage == 0 || state_differs_differs(node)) {
