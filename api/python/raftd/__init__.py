@@ -7,7 +7,7 @@ from ._mirror import Mirror
 from ._types import Consistency, Delete, Entry, Event, Put, Reset, Response, Synced
 from ._watch import Watch
 
-__version__ = "0.5.0"
+__version__ = "0.6.0"
 
 __all__ = [
     "Client", "Lock", "Mirror", "Watch",
