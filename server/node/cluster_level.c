@@ -27,6 +27,9 @@ const char *cluster_level_adds(const struct node *node) {
         if (level == CLUSTER_LEVEL_BUDGET) {
             return "idempotency keys that outlast large results, and fit the memory";
         }
+        if (level == CLUSTER_LEVEL_IDLE_HASH) {
+            return "a comparison of the state between idle nodes";
+        }
     }
     return NULL;
 }
