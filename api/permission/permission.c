@@ -219,16 +219,40 @@ bool permission_hold_query(struct request *request, struct json_span query, stru
 
 /* -- Status -- */
 
-void permission_hide_hashes(const struct access_principal *principal, char *json, size_t size) {
+static void hide_hashes(char *json, size_t size) {
     static const char member[] = "\"state_hash\":{";
     const char *end = json + size;
     char *at = json;
-    while (principal->prefixes != NULL && (at = memmem(at, (size_t)(end - at), member, strlen(member))) != NULL) {
+    while ((at = memmem(at, (size_t)(end - at), member, strlen(member))) != NULL) {
         at += strlen(member) - 1;
         const char *last = memchr(at, '}', (size_t)(end - at));
         if (last != NULL && last - at >= 3) {
             memset(at, ' ', (size_t)(last - at) + 1);
             memcpy(at, (const char[]){'n', 'u', 'l', 'l'}, 4);
         }
+    }
+}
+
+/* Returns the new size. `json` must be valid. */
+static size_t remove_machine_errors(char *json, size_t size) {
+    static const char member[] = ",\"machine_error\":\"";
+    const char *end = json + size;
+    char *at = json;
+    while ((at = memmem(at, (size_t)(end - at), member, strlen(member))) != NULL) {
+        const char *rest = at + strlen(member);
+        while (*rest != '"') {
+            rest += *rest == '\\' ? 2 : 1;
+        }
+        rest++;
+        memmove(at, rest, (size_t)(end - rest));
+        end -= rest - at;
+    }
+    return (size_t)(end - json);
+}
+
+void permission_redact_status(const struct access_principal *principal, struct json_writer *writer, size_t begin) {
+    if (principal->prefixes != NULL) {
+        writer->size = begin + remove_machine_errors(writer->data + begin, writer->size - begin);
+        hide_hashes(writer->data + begin, writer->size - begin);
     }
 }

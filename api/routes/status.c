@@ -9,6 +9,7 @@
 #include "server/json/base64.h"
 #include "server/machine/prefixes.h"
 #include "server/machine/registry.h"
+#include "server/machine/traits.h"
 #include "server/base/now.h"
 
 #include <inttypes.h>
@@ -194,6 +195,17 @@ static void write_state(const struct node_status *status, struct json_writer *wr
     }
     json_write_member_bool(writer, "divergence_alarm", status->divergence_alarm);
     json_write_optional_bool(writer, "suspended", status->is_suspended);
+    json_write_optional_uint64(writer, "repairs", status->repairs);
+    json_write_optional_uint64(writer, "repaired_since", status->repaired_since);
+}
+
+static void write_machine_failures(const struct node_machine_status *machine, struct json_writer *writer) {
+    json_write_optional_bool(writer, "rebuilding", machine->is_rebuilding);
+    json_write_optional_bool(writer, "halted", machine->is_halted);
+    json_write_optional_uint64(writer, "halted_at", machine->halted_at);
+    json_write_optional_uint64(writer, "machine_failures", machine->failures);
+    json_write_optional_text(writer, "machine_error", machine->failure);
+    json_write_optional_uint64(writer, "replay_differs_at", machine->replay_differs_at);
 }
 
 /* What others compare with theirs. */
@@ -249,7 +261,8 @@ static void write_token_warnings(const struct tokens *tokens, struct json_writer
     json_write_object_end(writer);
 }
 
-/* Writes the limits for the caller's commands, so that a client can check a file before its first write. */
+/* Writes the limits for the caller's commands, so that a client can check a file before its first write, and a program's
+ * example requests. */
 static void write_accepts(const struct request *request, struct json_writer *writer) {
     const struct api_options *options = &request->api->options;
     const struct prefixes *prefixes = request->who.prefixes;
@@ -267,6 +280,12 @@ static void write_accepts(const struct request *request, struct json_writer *wri
         }
         json_write_array_end(writer);
     }
+    /* Other nodes poll the status often, and a limited token cannot use a program. */
+    const struct json_span operations = machine_traits_of(options->machine)->operations;
+    if (operations.size > 0 && request->route->role != TOKENS_PEER && prefixes == NULL) {
+        json_write_name(writer, "operations");
+        json_write_value_one_line(writer, operations);
+    }
     json_write_object_end(writer);
 }
 
@@ -282,9 +301,7 @@ static void write_members(const struct api *api, const struct node_status *statu
     json_write_member_text(writer, "incarnation", status->incarnation);
     json_write_member_text(writer, "version", RAFTD_VERSION);
     json_write_member_text(writer, "machine", api->options.machine->name);
-    if (api->options.machine->version != NULL) {
-        json_write_member_text(writer, "machine_version", api->options.machine->version());
-    }
+    json_write_optional_text(writer, "machine_version", status->machine.version);
     json_write_member_text(writer, "role", node_role_name(status->role));
     json_write_member_uint64(writer, "term", status->raft.hard_state.term);
     json_write_member_uint64(writer, "voted_for", status->raft.hard_state.voted_for);
@@ -297,6 +314,7 @@ static void write_members(const struct api *api, const struct node_status *statu
     write_disk(&status->disk, writer);
     write_quota(&status->quota, writer);
     write_state(status, writer);
+    write_machine_failures(&status->machine, writer);
     write_log_terms(status, writer);
     write_proposals(api, status, writer);
     if (status->key_retention_ms < SESSIONS_EXPIRY_MS) {
@@ -346,6 +364,6 @@ void status_handle(struct request *request) {
     write_accepts(request, &writer);
     json_write_object_end(&writer);
     free(status);
-    permission_hide_hashes(&request->who, writer.data, writer.size);
+    permission_redact_status(&request->who, &writer, 0);
     answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON}, &writer);
 }

@@ -47,7 +47,7 @@ static void respond_with_cluster(struct request *request, const struct node_requ
     json_write_array_end(&writer);
     json_write_object_end(&writer);
     free(status);
-    permission_hide_hashes(&request->who, writer.data, writer.size);
+    permission_redact_status(&request->who, &writer, 0);
     answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON}, &writer);
 }
 

@@ -40,7 +40,7 @@ static void write_update(struct follower *follower) {
     json_write_raw(&follower->out, "event: cluster\ndata: ");
     struct json_span view = members_live_view(api, follower->inside);
     json_write_value(&follower->out, view);
-    permission_hide_hashes(&follower->request->who, follower->out.data + follower->out.size - view.size, view.size);
+    permission_redact_status(&follower->request->who, &follower->out, follower->out.size - view.size);
     json_write_raw(&follower->out, "\n\n");
     members_live_send_events(api, follower->told, tell_events, follower);
     follower->begun = true;

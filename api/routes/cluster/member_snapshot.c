@@ -19,7 +19,7 @@ static void read_problem(raft_node_id id, unsigned status, struct json_span body
         code[0] = detail[0] = '\0';
     }
     enum problem_code known = problem_by_name(code, strlen(code));
-    if (status > 500 && known != PROBLEM_NONE) {
+    if ((status > 500 && known != PROBLEM_NONE) || known == PROBLEM_INVALID_COMMAND) {
         problem_set(out_problem, known, true, "node %" PRIu64 ": %s", id, detail);
     } else if (status == 404) {
         problem_set(out_problem, PROBLEM_CONFLICT, false,

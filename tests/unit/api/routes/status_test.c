@@ -1,9 +1,11 @@
 #include "api/routes/status.h"
 
 #include "api/metrics/http_metrics.h"
+#include "api/permission/permission.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/api/harness.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #define SELF "{\"id\":1,\"url\":\"http://node1.test:8001\",\"client_url\":\"http://client1.test:8001\","
@@ -105,6 +107,41 @@ START_TEST(the_hash_of_the_state_is_told_and_that_it_differs) {
 }
 END_TEST
 
+START_TEST(status_reports_failures_and_repairs) {
+    struct harness *harness = harness_begin();
+    struct node_status *status = &harness->node->status;
+    status->machine = (struct node_machine_status){.version = "2.1",
+                                                   .is_rebuilding = true,
+                                                   .is_halted = true,
+                                                   .halted_at = 41,
+                                                   .failures = 2,
+                                                   .failure = "no \"pear\"",
+                                                   .replay_differs_at = 32};
+    status->repairs = 3;
+    status->repaired_since = 7;
+    struct reply reply = get(harness, "/v1/status");
+    ck_assert_ptr_nonnull(strstr(reply.body, "\"machine_version\":\"2.1\","));
+    ck_assert_ptr_nonnull(strstr(reply.body, "\"repairs\":3,\"repaired_since\":7,\"rebuilding\":true,\"halted\":true,"
+                                             "\"halted_at\":41,\"machine_failures\":2,"
+                                             "\"machine_error\":\"no \\\"pear\\\"\",\"replay_differs_at\":32,"));
+    reply_free(&reply);
+    harness_end(harness);
+}
+END_TEST
+
+START_TEST(limited_principal_sees_no_machine_error) {
+    const struct access_principal limited = {.prefixes = &(struct prefixes){0}};
+    struct json_writer writer = {0};
+    json_write_raw(&writer, "data: [{\"id\":1,\"machine_error\":\"a\\\",\\\"b\\\\\",\"term\":7},"
+                            "{\"id\":2,\"machine_error\":\"c\"}]");
+    permission_redact_status(&limited, &writer, strlen("data: "));
+    size_t size;
+    char *text = json_writer_take(&writer, &size);
+    ck_assert_str_eq(text, "data: [{\"id\":1,\"term\":7},{\"id\":2}]");
+    free(text);
+}
+END_TEST
+
 START_TEST(a_leader_tells_of_its_peers) {
     struct harness *harness = harness_begin();
     struct raft_status *raft = &harness->node->status.raft;
@@ -160,6 +197,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, how_long_proposals_took_is_told_until_it_is_old);
     tcase_add_test(tcase, the_snapshot_that_counts_is_told);
     tcase_add_test(tcase, the_hash_of_the_state_is_told_and_that_it_differs);
+    tcase_add_test(tcase, status_reports_failures_and_repairs);
+    tcase_add_test(tcase, limited_principal_sees_no_machine_error);
     tcase_add_test(tcase, a_leader_tells_of_its_peers);
     tcase_add_test(tcase, a_node_that_waits_says_for_whom);
 }
