@@ -2,6 +2,7 @@
 
 #include "server/base/min_max.h"
 #include "server/node/node_state.h"
+#include "server/sessions/cluster_entry.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -41,13 +42,14 @@ static void end_divergence(struct node *node) {
                       "of this node agrees with the majority's again, after it differed since index %" PRIu64
                       ": it is in service",
                       node->state_differs->since);
+    node->state_differs->repairs++;
+    node->state_differs->repaired_since = node->state_differs->since;
     node->state_differs->since = 0;
 }
 
-void state_differs_agrees(struct node *node) {
+void state_differs_agrees(struct node *node, raft_index index) {
     const struct state_differs *own = node->state_differs;
-    if (own->since != 0 && node->applier.applied.index >= own->reached &&
-        state_hash_newest(&node->applier.hash).index >= own->since) {
+    if (own->since != 0 && node->applier.applied.index >= own->reached && index >= own->since) {
         end_divergence(node);
     }
 }
@@ -72,8 +74,22 @@ bool state_differs_told(struct node *node, const struct message_request *request
     if (request->state == STATE_VOTES_DIFFERS) {
         return state_differs_begin(node, request->diverged_since == 0 ? 1 : request->diverged_since);
     }
-    state_differs_agrees(node);
+    state_differs_agrees(node, own->reported);
     return false;
+}
+
+/* Returns a hash that other nodes are likely to report, too. In an idle cluster, all nodes are at the same index. */
+static struct state_hash_report choose_report(struct node *node) {
+    struct state_differs *own = node->state_differs;
+    const struct applier *applier = &node->applier;
+    const raft_index applied = applier->applied.index;
+    const bool is_idle = applied == own->applied_at_report && applied == raft_commit_index(node->core);
+    own->applied_at_report = applied;
+    if (is_idle && applier->level >= CLUSTER_LEVEL_IDLE_HASH) {
+        return (struct state_hash_report){applied, applier->hash.chain};
+    }
+    own->report_round = !own->report_round && own->since == 0;
+    return own->report_round ? state_hash_roundest(&applier->hash) : state_hash_newest(&applier->hash);
 }
 
 void state_differs_complete_answer(struct node *node, struct message_answer *response) {
@@ -84,10 +100,11 @@ void state_differs_complete_answer(struct node *node, struct message_answer *res
         return;
     }
     own->report_ms = node->now_ms;
-    /* A diverged node reports only its newest hash: one from before the divergence would make it seem healthy. */
-    own->report_round = !own->report_round && !response->diverged;
-    const struct state_hash *hash = &node->applier.hash;
-    response->state_hash = own->report_round ? state_hash_roundest(hash) : state_hash_newest(hash);
+    const struct state_hash_report report = choose_report(node);
+    if (report.index >= own->since) { /* A hash from before the divergence would make the node seem healthy. */
+        response->state_hash = report;
+        own->reported = report.index;
+    }
 }
 
 void state_differs_step_back(struct node *node) {

@@ -23,6 +23,11 @@ struct state_differs {
     bool is_suspended;     /* The node is out of service after a change of version (snapshots/lineage.h). */
     bool forwards_queries; /* The leader runs another version, so it serves this node's queries (snapshots/lineage.h). */
     bool report_round;     /* Which one is to go next: the roundest, or the newest. */
+
+    raft_index applied_at_report; /* The applied index at `report_ms`. */
+    raft_index reported;          /* The index of the last report. */
+    uint64_t repairs;             /* The number of divergences that have ended. */
+    raft_index repaired_since;    /* The value of `since` in the last of them. */
 };
 
 /* Returns true if the node is out of service: its state differs, or it is suspended. */
@@ -31,8 +36,8 @@ void state_differs_problem(const struct node *node, struct problem *out_problem)
 
 /* This node's state differs since that index. True: that is new, and its snapshots are not to be trusted either. */
 bool state_differs_begin(struct node *node, raft_index since);
-/* The newest that it has reported is the majority's. */
-void state_differs_agrees(struct node *node);
+/* Records that this node's state hash at `index` is the majority's. */
+void state_differs_agrees(struct node *node, raft_index index);
 /* What an append_entries of the leader says of it, if anything. True as above. */
 bool state_differs_told(struct node *node, const struct message_request *request);
 /* What an append answer reports, now and then. */

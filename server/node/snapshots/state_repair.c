@@ -66,9 +66,9 @@ void state_repair_on_response(struct node *node, raft_node_id from, raft_round r
         return;
     }
     const struct raft_configuration *configuration = raft_current_configuration(node->core, NULL);
-    struct state_hash_report own;
+    struct state_hash_report own = {node->applier.applied.index, node->applier.hash.chain};
     state_votes_note(&repair->judged, configuration, from, response->state_hash);
-    if (state_hash_at(&node->applier.hash, response->state_hash.index, &own)) {
+    if (own.index == response->state_hash.index || state_hash_at(&node->applier.hash, response->state_hash.index, &own)) {
         state_votes_note(&repair->judged, configuration, node->options.id, own);
     }
 }
@@ -113,6 +113,9 @@ static void update_peer_verdict(struct node *node, struct state_repair_peer *pee
 
 static void watch_dispute(struct node *node) {
     struct state_repair *repair = node->state_repair;
+    if (repair->judged.disputed != 0 && node_members(node)->count == 1) { /* No response will end the dispute. */
+        repair->judged.disputed = 0;
+    }
     if (repair->judged.disputed == 0) {
         if (repair->alarm) {
             diagnostics_write(node->io.diagnostics, DIAGNOSTICS_ERROR, "state", "a majority of voters agrees again");
@@ -169,8 +172,9 @@ void state_repair_turn(struct node *node) {
         if (state_differs_begin(node, since)) {
             snapshots_distrust(node);
         }
-    } else if (own == STATE_VOTES_AGREES) {
-        state_differs_agrees(node);
+    } else if (own == STATE_VOTES_AGREES && node->state_differs->since != 0) {
+        const struct state_votes_server *self = state_votes_find(&repair->judged, node->options.id);
+        state_differs_agrees(node, self->reports[self->count - 1].report.index);
     }
     for (size_t i = 0; i < repair->peer_count; i++) {
         struct state_repair_peer *peer = &repair->peers[i];

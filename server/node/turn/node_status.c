@@ -123,6 +123,8 @@ void node_status(const struct node *node, struct node_status *out_status) {
     out_status->state_hash = state_hash_newest(&node->applier.hash);
     out_status->is_suspended = node->state_differs->is_suspended;
     out_status->diverged_since = node->state_differs->since;
+    out_status->repairs = node->state_differs->repairs;
+    out_status->repaired_since = node->state_differs->repaired_since;
     out_status->divergence_alarm = node->state_repair->alarm;
     out_status->level = node->applier.level;
     out_status->newest_level = cluster_level_known(node);
