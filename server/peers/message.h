@@ -68,6 +68,20 @@ struct message_propose {
     bool continues;             /* The commands are a later piece of a request that a leader has admitted. */
 };
 
+/* A query or the read of a session, which the leader is to run. The members are those of struct node_query. */
+struct message_read {
+    struct json_span query; /* Points into the body; size 0: none. */
+    uint64_t session;       /* 0: none. */
+    uint64_t owner;
+    raft_index min_index;
+    uint64_t timeout_ms;
+};
+
+/* Returns true if the sender requests only a read index. */
+static inline bool message_read_is_empty(const struct message_read *read) {
+    return read->query.size == 0 && read->session == 0;
+}
+
 struct message_transfer {
     raft_node_id to; /* 0: whoever is the furthest. */
     uint64_t timeout_ms;
@@ -123,9 +137,12 @@ struct message_request {
     raft_index traced[MESSAGE_TRACED_MAX];
     union {
         struct raft_message
-            raft;   /* REQUEST_VOTE, APPEND_ENTRIES. from, to, round as above; entries' array and their configurations owned
-                       after decoding, their data and keys inside the body, their `buffer` the body's (not counted). */
-        bool lease; /* READ_INDEX: the leader's lease will do (§6.4.1). */
+            raft; /* REQUEST_VOTE, APPEND_ENTRIES. from, to, round as above; entries' array and their configurations owned
+                     after decoding, their data and keys inside the body, their `buffer` the body's (not counted). */
+        struct {
+            bool lease; /* READ_INDEX: the leader's lease will do (§6.4.1). */
+            struct message_read read;
+        };
         struct message_propose propose;
         struct message_transfer transfer;
         struct message_change change;
@@ -187,7 +204,11 @@ struct message_answer {
     uint64_t leaderless; /* APPEND_ENTRIES: the number of voters without a leader that its sender is linked with. */
     union {
         struct raft_message raft;
-        raft_index read_index; /* READ_INDEX. */
+        struct {
+            raft_index read_index;        /* READ_INDEX. With a result: the applied index at which the query has run. */
+            raft_term read_term;          /* With a result: the term of that entry. */
+            struct json_span read_result; /* The result of a struct message_read, inside the body; size 0: none. */
+        };
         struct {
             raft_node_id leader;
             raft_term term;

@@ -93,6 +93,10 @@ static void write_kind(const struct message_answer *answer, struct json_writer *
         break;
     case MESSAGE_READ_INDEX:
         json_write_member_uint64(writer, "read_index", answer->read_index);
+        if (answer->read_result.size > 0) {
+            json_write_member_uint64(writer, "read_term", answer->read_term);
+            json_write_member_value(writer, "result", answer->read_result);
+        }
         break;
     case MESSAGE_PROPOSE:
         json_write_name(writer, "lines");
@@ -325,6 +329,10 @@ static bool read_kind(struct json_span value, struct head *head, struct message_
         return read_raft(answer->kind, value, head, answer);
     case MESSAGE_READ_INDEX:
         add_field(head, "read_index", MESSAGE_FIELD_NUMBER, false, &answer->read_index);
+        answer->read_term = 0;
+        answer->read_result = (struct json_span){0};
+        add_field(head, "read_term", MESSAGE_FIELD_NUMBER, true, &answer->read_term);
+        add_field(head, "result", MESSAGE_FIELD_VALUE, true, &answer->read_result);
         return read_fields(value, head);
     case MESSAGE_PROPOSE:
         return read_propose(value, head, answer);
@@ -347,7 +355,7 @@ static bool read_kind(struct json_span value, struct head *head, struct message_
     return false;
 }
 
-_Static_assert(sizeof(struct raft_message) >= 2 * sizeof(uint64_t), "it is the largest response without members");
+_Static_assert(sizeof(struct raft_message) >= 4 * sizeof(uint64_t), "it is the largest response without members");
 
 bool message_answer_read(enum message_kind kind, unsigned status, struct json_span value,
                          struct message_answer *out_answer) {

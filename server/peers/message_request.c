@@ -259,6 +259,23 @@ static void write_propose(const struct message_propose *propose, struct json_wri
     json_write_optional_bool(writer, "continues", propose->continues);
 }
 
+static void write_read_index(const struct message_request *request, struct json_writer *writer) {
+    const struct message_read *read = &request->read;
+    json_write_member_bool(writer, "lease", request->lease);
+    if (message_read_is_empty(read)) {
+        return;
+    }
+    if (read->query.size > 0) {
+        json_write_member_value(writer, "query", read->query);
+    }
+    json_write_optional_uint64(writer, "session", read->session);
+    /* The owner has 64 bits, and a number in a message at most 53. */
+    json_write_optional_uint64(writer, "owner_high", read->owner >> 32);
+    json_write_optional_uint64(writer, "owner_low", read->owner & UINT32_MAX);
+    json_write_optional_uint64(writer, "min_index", read->min_index);
+    json_write_member_uint64(writer, "timeout_ms", read->timeout_ms);
+}
+
 /* Only a probe leaves out what it does not know: any other request is for somebody, if perhaps for nobody here. */
 static void write_whose(enum message_kind kind, const char *name, const char *id, struct json_writer *writer) {
     if (kind != MESSAGE_PROBE || id[0] != '\0') {
@@ -283,7 +300,7 @@ void message_request_write_body(const struct message_request *request, struct me
         write_append_entries(request, out_body);
         break;
     case MESSAGE_READ_INDEX:
-        json_write_member_bool(writer, "lease", request->lease);
+        write_read_index(request, writer);
         break;
     case MESSAGE_TIMEOUT_NOW:
         write_timeout_now(request, writer);
@@ -497,6 +514,29 @@ static bool read_propose(struct json_span value, struct head *head, struct messa
     return true;
 }
 
+static bool read_read_index(struct json_span value, struct head *head, struct message_request *request,
+                            struct problem *out_problem) {
+    struct message_read *read = &request->read;
+    uint64_t owner_high = 0;
+    uint64_t owner_low = 0;
+    request->lease = false;
+    *read = (struct message_read){0};
+    add_field(head, "lease", MESSAGE_FIELD_BOOL, true, &request->lease);
+    add_field(head, "query", MESSAGE_FIELD_VALUE, true, &read->query);
+    add_field(head, "session", MESSAGE_FIELD_ID, true, &read->session);
+    add_field(head, "owner_high", MESSAGE_FIELD_NUMBER, true, &owner_high);
+    add_field(head, "owner_low", MESSAGE_FIELD_NUMBER, true, &owner_low);
+    add_field(head, "min_index", MESSAGE_FIELD_NUMBER, true, &read->min_index);
+    add_field(head, "timeout_ms", MESSAGE_FIELD_NUMBER, true, &read->timeout_ms);
+    if (!read_fields(value, head, out_problem)) {
+        return false;
+    }
+    read->owner = (owner_high & UINT32_MAX) << 32 | (owner_low & UINT32_MAX);
+    /* A message may have more levels than a state machine expects. */
+    return read->query.size == 0 || json_scan(read->query.data, read->query.size, &read->query, NULL) ||
+           message_field_refuse(out_problem, top, "query", "is nested too deeply");
+}
+
 static bool read_change(struct json_span value, struct head *head, struct message_change *change,
                         struct problem *out_problem) {
     struct json_span wanted = {0};
@@ -575,9 +615,7 @@ bool message_request_read(enum message_kind kind, struct json_span value, struct
         good = read_raft(value, &head, body, &request, out_problem);
         break;
     case MESSAGE_READ_INDEX:
-        request.lease = false;
-        add_field(&head, "lease", MESSAGE_FIELD_BOOL, true, &request.lease);
-        good = read_fields(value, &head, out_problem);
+        good = read_read_index(value, &head, &request, out_problem);
         break;
     case MESSAGE_TRANSFER:
         add_field(&head, "anonymous", MESSAGE_FIELD_BOOL, true, &request.is_anonymous);

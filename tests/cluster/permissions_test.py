@@ -110,6 +110,8 @@ class PermissionsTest(AuditChecks, LimitedChecks, UsersChecks, ClusterTest):
             if use.effect and client.may(use.role):
                 continue
             ways = [(self.random.choice([fixture.leader, fixture.follower]), call.spellings[0], None)]
+            if use.at:
+                ways.append((getattr(fixture, use.at), call.spellings[0], None))
             if thorough and use is call.uses[0] and not (call.is_slow and client.may(use.role)):
                 nodes = itertools.cycle([fixture.leader, fixture.follower])
                 ways = [(next(nodes), call.spellings[0], presentation) for presentation in presentations_of(call)]

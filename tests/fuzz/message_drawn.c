@@ -184,6 +184,7 @@ static void same(const struct message_request *left, const struct message_reques
         break;
     case MESSAGE_READ_INDEX:
         require(left->lease == right->lease, "another lease");
+        require(left->read.session == right->read.session && left->read.owner == right->read.owner, "another session");
         break;
     case MESSAGE_TRANSFER:
         require(left->transfer.to == right->transfer.to && left->transfer.timeout_ms == right->transfer.timeout_ms,
@@ -288,6 +289,8 @@ void message_drawn_check(enum message_kind kind, const uint8_t *data, size_t siz
         break;
     case MESSAGE_READ_INDEX:
         request.lease = (draw_byte(&draw) & 1) != 0;
+        request.read.session = draw_number(&draw, 0);
+        request.read.owner = request.read.session != 0 ? ~draw_number(&draw, 0) : 0;
         break;
     case MESSAGE_TRANSFER:
         request.transfer.to = draw_number(&draw, 0);

@@ -18,6 +18,7 @@
 void reads_clear(struct reads *reads) {
     for (size_t i = 0; i < reads->count; i++) {
         buffer_release(reads->list[i].body);
+        free(reads->list[i].response);
     }
     free(reads->list);
     free(reads->peers);
@@ -43,6 +44,7 @@ static struct reads_query *add(struct node *node, const struct node_query *query
         .ticket = node_new_number(node),
         .state = query->consistency == NODE_STALE ? READS_WAITING : READS_NEW,
         .lease = query->consistency == NODE_LEASE,
+        .is_stale = query->consistency == NODE_STALE,
         .forward = query->wait.forward,
         .index = query->min_index,
         .deadline_ms = node->now_ms + (node->shutting_down ? 0 : query->wait.timeout_ms),
@@ -55,6 +57,8 @@ static struct reads_query *add(struct node *node, const struct node_query *query
     };
     if (query->consistency == NODE_STALE) {
         wait_for_served(node, query, added);
+    } else if (node->state_differs->forwards_queries) {
+        added->is_for_leader = query_forwards_accepts(added);
     }
     node->work = true;
     return added;
@@ -118,10 +122,10 @@ static void try_to_park(struct node *node, const struct reads_query *query) {
 /* Unparks all queries if one may request its index, be ready or be over, or if most are cancelled. Must cover is_over. */
 static void unpark_if_due(struct node *node) {
     struct reads_parked *parked = &node->reads->parked;
-    if (parked->count > 0 &&
-        (node->applier.applied.index >= parked->index || node_leader(node) != parked->leader ||
-         node_is_due(node, parked->deadline_ms) || parked->cancelled > parked->count / 2 || node->shutting_down ||
-         state_differs_differs(node) || own_membership_is_removed(node) || node->outage.cause == NODE_OUTAGE_DISK_FULL)) {
+    if (parked->count > 0 && (node->applier.applied.index >= parked->index || node_leader(node) != parked->leader ||
+                              node_is_due(node, parked->deadline_ms) || parked->cancelled > parked->count / 2 ||
+                              node->shutting_down || node->state_differs->forwards_queries || state_differs_differs(node) ||
+                              own_membership_is_removed(node) || node->outage.cause == NODE_OUTAGE_DISK_FULL)) {
         *parked = (struct reads_parked){0};
     }
 }
@@ -130,7 +134,7 @@ static void unpark_if_due(struct node *node) {
 
 /* Here they may be asked for: on the leader all, elsewhere those that may be passed on. */
 static bool may_ask(const struct reads_query *query, bool lease, bool leading) {
-    return query->state == READS_NEW && query->lease == lease && (leading || query->forward);
+    return query->state == READS_NEW && query->lease == lease && (leading || query->forward) && !query->is_for_leader;
 }
 
 static bool any_to_ask(const struct reads *reads, bool lease, bool leading) {
@@ -177,6 +181,7 @@ static void ask_leader(struct node *node, const struct members_member *leader, b
     request.kind = MESSAGE_READ_INDEX;
     request.round = 0;
     request.lease = lease;
+    request.read = (struct message_read){0};
     requests_in_flight_forward(node, leader, &request, question, 2 * node->options.election_timeout_ms, 0);
 }
 
@@ -221,6 +226,7 @@ static void answer_peer(struct node *node, const struct reads_peer *peer, bool o
     struct message_answer answer;
     node_init_response(node, MESSAGE_READ_INDEX, peer->round, &answer);
     answer.read_index = index;
+    answer.read_result.size = 0;
     node_reply(node, peer->ticket, &answer);
 }
 
@@ -266,7 +272,7 @@ void reads_confirmed(struct node *node, const struct raft_read_answer *answer) {
     node->work = node->work || !answer->ok; /* They ask anew in the next turn. */
 }
 
-void reads_leader_answered(struct node *node, uint64_t question, bool ok, raft_index index) {
+static void end_index_request(struct node *node, uint64_t question, bool ok, raft_index index) {
     struct reads *reads = node->reads;
     size_t at = 0;
     while (at < reads->ask_count && reads->asks[at].question != question) {
@@ -279,6 +285,18 @@ void reads_leader_answered(struct node *node, uint64_t question, bool ok, raft_i
     }
     settle(reads, question, ok, index);
     node->work = true;
+}
+
+void reads_on_response(struct node *node, uint64_t context, const struct message_answer *response) {
+    if (!query_forwards_release(&node->reads->forwards, context)) {
+        bool ok = response != NULL && response->problem.code == PROBLEM_NONE;
+        end_index_request(node, context, ok, ok ? response->read_index : 0);
+        return;
+    }
+    struct reads_query *query = find_query(node->reads, context);
+    if (query != NULL) {
+        query_forwards_on_response(node, query, response);
+    }
 }
 
 void reads_receive(struct node *node, const struct message_request *request, uint64_t ticket) {
@@ -374,7 +392,8 @@ static void overdue_problem(const struct node *node, const struct reads_query *q
     } else if (query->state == READS_WAITING && node_is_busy(node)) {
         problem_set(out_problem, PROBLEM_TIMEOUT, false,
                     "the state machine of node %" PRIu64 " is busy with a long request", node->options.id);
-    } else if (node->core != NULL && query->state == READS_WAITING) {
+    } else if (node->core != NULL &&
+               (query->state == READS_WAITING || (query->is_for_leader && query->index > raft_commit_index(node->core)))) {
         problem_set(out_problem, PROBLEM_TIMEOUT, false,
                     "node %" PRIu64 " has applied index %" PRIu64 " and did not reach %" PRIu64 " in time",
                     node->options.id, node->applier.applied.index,
@@ -396,7 +415,7 @@ static bool is_over(const struct node *node, const struct reads_query *query, st
         overdue_problem(node, query, out_problem);
         return true;
     }
-    if (state_differs_differs(node)) {
+    if (state_differs_differs(node) && !query->is_for_leader) {
         state_differs_problem(node, out_problem);
         return true;
     }
@@ -483,6 +502,53 @@ static void deliver_one(struct node *node, size_t at, const struct reads_query *
     query->done(query->context, &answer);
 }
 
+/* Delivers the leader's response to the query at position `at`. It needs no state, so the node may be busy. */
+static void deliver_returned(struct node *node, size_t at) {
+    struct reads *reads = node->reads;
+    struct reads_query *query = &reads->list[at];
+    struct node_query_answer *response = query->response;
+    const size_t outer = reads->delivering;
+    query->response = NULL;
+    query->state = READS_ENDED;
+    reads->delivering = at;
+    if (query->done != NULL) {
+        query->done(query->context, response);
+    }
+    reads->delivering = outer;
+    free(response);
+    query = &reads->list[at];
+    if (query->state == READS_ENDED) {
+        buffer_release(query->body);
+        query->body = NULL;
+    } else {
+        query->state = READS_NEW; /* It was postponed, and has no read index. */
+    }
+}
+
+/* Decides whether the leader runs the query at position `at`, and if so takes the next step. */
+static void route_query(struct node *node, size_t at) {
+    struct reads_query *query = &node->reads->list[at];
+    if (query->state == READS_RETURNED) {
+        deliver_returned(node, at);
+        return;
+    }
+    bool is_pending = query->state == READS_NEW || query->state == READS_ASKING || query->state == READS_WAITING;
+    if (!is_pending || query->done == NULL || !query_forwards_accepts(query)) {
+        return;
+    }
+    if (node->state_differs->forwards_queries) {
+        query->is_for_leader = true;
+        query->state = READS_NEW; /* With its read index, it would run here as soon as the leader is lost. */
+        query->question = 0;
+        if (!is_ending(node) && !is_postponed(node, query)) {
+            query_forwards_send(node, query);
+        }
+    } else if (node_leader(node) != 0) {
+        query->is_for_leader = false;
+        node->work = true;
+    }
+}
+
 /* Responds in order of arrival, until a slice is over. Callbacks may add queries, which may move the list, and cancel
  * others. So the list keeps its order, and a query that has ended stays in it until the end. While the node is busy,
  * perhaps with a query of an outer call, queries only fail and the list is not compacted. */
@@ -495,6 +561,9 @@ void reads_deliver(struct node *node) {
     for (size_t i = reads->parked.count; i < reads->count; i++) {
         if (is_slice_over && !reads->list[i].is_urgent) {
             continue;
+        }
+        if (node->state_differs->forwards_queries || reads->list[i].is_for_leader) {
+            route_query(node, i);
         }
         struct reads_query query = reads->list[i];
         struct problem problem;

@@ -8,6 +8,7 @@
 #ifndef RAFTD_READS_H
 #define RAFTD_READS_H
 
+#include "server/node/clients/query_forwards.h"
 #include "server/node/node.h"
 
 enum {
@@ -16,11 +17,13 @@ enum {
 };
 
 enum reads_state {
-    READS_NEW,     /* Its index has not been requested. */
-    READS_ASKING,  /* Part of the question `question`. */
-    READS_WAITING, /* `index` must be applied. */
-    READS_RUNNING, /* The state machine is running the query. */
-    READS_ENDED    /* Only during reads_deliver. */
+    READS_NEW,       /* Its index has not been requested. */
+    READS_ASKING,    /* Part of the question `question`. */
+    READS_WAITING,   /* `index` must be applied. */
+    READS_FORWARDED, /* The leader is running the query (query_forwards.h). */
+    READS_RETURNED,  /* `response` is set. */
+    READS_RUNNING,   /* The state machine is running the query. */
+    READS_ENDED      /* Only during reads_deliver. */
 };
 
 struct reads_query {
@@ -30,6 +33,8 @@ struct reads_query {
     bool forward;
     bool mark;      /* There is no query, and no callback. */
     bool is_urgent; /* Is delivered even after the slice is over. */
+    bool is_stale;
+    bool is_for_leader; /* The leader is to run it, so this node's state does not matter. */
     uint64_t question;
     raft_index index;    /* The larger of read index and min_index. */
     raft_index served;   /* A best-effort stale read waits for this index, too; 0: for none. */
@@ -41,8 +46,9 @@ struct reads_query {
     struct json_span query;
     node_query_done done; /* NULL: the client is gone. */
     void *context;
-    struct account_client *client; /* As passed to node_postpone_query. Borrowed while `done` is set. */
-    size_t response_bytes;         /* As passed to node_postpone_query; 0: the query was not postponed. */
+    struct account_client *client;      /* As passed to node_postpone_query. Borrowed while `done` is set. */
+    size_t response_bytes;              /* As passed to node_postpone_query; 0: the query was not postponed. */
+    struct node_query_answer *response; /* The leader's response to the forwarded query, or NULL. Owned. */
 };
 
 /* A question to the leader that has no answer yet. */
@@ -83,6 +89,8 @@ struct reads {
     struct reads_ask asks[2 * READS_ASKS_MAX];
     size_t ask_count;
     uint64_t retry_ms; /* The leader refused or was not reached: not asked again before. */
+    struct query_forwards forwards;
+    size_t peer_query_count; /* The number of queries in `list` that followers have forwarded. */
 };
 
 void reads_clear(struct reads *reads);
@@ -104,8 +112,8 @@ void reads_deliver(struct node *node);
 
 /* The consensus module's answer to raft_read. */
 void reads_confirmed(struct node *node, const struct raft_read_answer *answer);
-/* The leader's answer to our question; `ok` false: none. */
-void reads_leader_answered(struct node *node, uint64_t question, bool ok, raft_index index);
+/* Ends this node's MESSAGE_READ_INDEX with that context. `response` is NULL if there was none. */
+void reads_on_response(struct node *node, uint64_t context, const struct message_answer *response);
 /* A peer's MESSAGE_READ_INDEX. */
 void reads_receive(struct node *node, const struct message_request *request, uint64_t ticket);
 /* Returns true if a response or an event of `bytes` must wait for memory, and then schedules a turn to check again. */

@@ -1,6 +1,7 @@
 /* Peers' requests and the ends of our own: checked at the door, then handed to whom they are for. */
 #include "server/node/clients/state_quota.h"
 #include "server/node/clients/forwards.h"
+#include "server/node/clients/peer_queries.h"
 #include "server/node/clients/reads.h"
 #include "server/node/contacts.h"
 #include "server/node/disk_space.h"
@@ -181,7 +182,7 @@ void node_receive(struct node *node, const struct message_request *request, stru
         receive_raft(node, request, ticket);
         break;
     case MESSAGE_READ_INDEX:
-        reads_receive(node, request, ticket);
+        (message_read_is_empty(&request->read) ? reads_receive : peer_queries_receive)(node, request, ticket);
         break;
     case MESSAGE_PROPOSE:
         if (!refuse_absurd_term(node, request, request->propose.term, ticket)) {
@@ -285,11 +286,9 @@ static void dispatch_end(struct node *node, const struct call *call, enum transp
     case MESSAGE_TIMEOUT_NOW:
         raft_call_ended(node, call, answer);
         break;
-    case MESSAGE_READ_INDEX: {
-        bool ok = answer != NULL && answer->problem.code == PROBLEM_NONE;
-        reads_leader_answered(node, call->context, ok, ok ? answer->read_index : 0);
+    case MESSAGE_READ_INDEX:
+        reads_on_response(node, call->context, answer);
         break;
-    }
     case MESSAGE_PROPOSE:
         forwards_ended(node, call->context, end, answer, why);
         break;

@@ -33,6 +33,10 @@ def forwarded_command(f, node):
     return peer_message(f, node, term=f.term, run=f.random.randrange(1, 1 << 50), sequence=1, timeout_ms=25000, commands=f.machine.commands()[:1])
 
 
+def forwarded_query(f, node):
+    return peer_message(f, node, query=f.machine.queries()[0], timeout_ms=25000)
+
+
 def snapshot_chunk(f, node):
     return {"?": peer_message(f, node, term=f.term + 1, snapshot_index=1000000, snapshot_term=f.term, length=1000, crc=1, offset=0, done="false")}
 
@@ -75,7 +79,7 @@ ROUTES = {
         f, node, term=f.term + 1, leader_id="sender", prev_log_index=0, prev_log_term=0, leader_commit=0, entries=[]))],
     "POST /raft/v1/install_snapshot": [Use("peer", "term", snapshot_chunk)],
     "POST /raft/v1/snapshot": [Use("peer", "snapshot")],
-    "POST /raft/v1/read_index": [Use("peer", None, peer_message)],
+    "POST /raft/v1/read_index": [Use("peer", None, peer_message), Use("peer", None, forwarded_query, at="leader")],
     "POST /raft/v1/probe": [Use("peer", None, lambda f, node: peer_message(f, node, machine="any", list=f.members([1], [])))],
     **{f"GET /raft/v1/{name}": [Use("peer")] for name in ("status", "events", "reach", "trace/{id}", "failover")},
 

@@ -1,0 +1,69 @@
+#include "server/node/clients/peer_queries.h"
+
+#include "server/node/clients/reads.h"
+#include "server/node/node_state.h"
+
+#include <inttypes.h>
+
+static bool check_leadership(const struct node *node, struct problem *out_problem) {
+    return node_is_leader(node) ||
+           problem_reject(out_problem, PROBLEM_NOT_LEADER, "node %" PRIu64 " is not the leader", node->options.id);
+}
+
+static bool check_request(const struct node *node, const struct message_request *request, struct problem *out_problem) {
+    const struct message_address *address = &request->address;
+    const uint64_t bytes_max = node->options.limits.query_bytes_max;
+    /* This excludes the built-in state machines, whose users and prefixes only the API checks. */
+    if (node->options.machine->version == NULL) {
+        return problem_reject(out_problem, PROBLEM_CONFLICT,
+                              "the leader runs no forwarded queries, because its state machine has no version");
+    }
+    if (members_history_self(&node->members_history, address->from, address->from_incarnation) == NULL) {
+        return problem_reject(out_problem, PROBLEM_NOT_READY, "the leader does not have node %" PRIu64 " as a member",
+                              address->from);
+    }
+    if (bytes_max != 0 && request->read.query.size > bytes_max) {
+        problem_set(out_problem, PROBLEM_TOO_LARGE, false,
+                    "the query has %zu bytes, but the leader allows at most %" PRIu64, request->read.query.size, bytes_max);
+        out_problem->cause.limit = LIMIT_QUERY_BYTES;
+        return false;
+    }
+    return node->reads->peer_query_count < PEER_QUERIES_MAX ||
+           problem_reject(out_problem, PROBLEM_OVERLOADED, "too many forwarded queries are waiting");
+}
+
+static void on_query_done(void *context, const struct node_query_answer *outcome) {
+    struct waiting_peer *peer = context;
+    struct message_answer response = waiting_peer_response(peer, &outcome->problem);
+    /* A former leader may have applied its successor's commands with another version. */
+    if (check_leadership(peer->node, &response.problem)) {
+        response.read_index = outcome->index;
+        response.read_term = outcome->term;
+        response.read_result = outcome->result;
+    }
+    peer->node->reads->peer_query_count--;
+    waiting_peer_end(peer, &response);
+}
+
+void peer_queries_receive(struct node *node, const struct message_request *request, uint64_t ticket) {
+    const struct message_read *read = &request->read;
+    struct problem problem;
+    if (!check_leadership(node, &problem) || !check_request(node, request, &problem)) {
+        node_reply_problem(node, ticket, request->kind, request->round, &problem);
+        return;
+    }
+    struct node_query query = {
+        .session = read->session,
+        .owner = read->owner,
+        .consistency = request->lease ? NODE_LEASE : NODE_LINEARIZABLE,
+        .min_index = read->min_index,
+        .wait = waiting_peer_wait(read->timeout_ms),
+    };
+    if (read->query.size > 0) { /* A copy, because the request's body may be much larger. */
+        query.body = buffer_copy(read->query.data, read->query.size);
+        query.query = (struct json_span){query.body->data, query.body->size};
+    }
+    node->reads->peer_query_count++;
+    node_query(node, &query, on_query_done, waiting_peer_create(node, request, ticket));
+    buffer_release(query.body);
+}
