@@ -65,6 +65,7 @@ class Page {
             refused: (status, body) => this.showRefusal(status, body),
             lost: () => {
                 this.refused = false;
+                this.console.expireOperations();
             },
         });
         this.leaving = new Leaving(() => performance.now() - this.heardMs);
@@ -83,6 +84,7 @@ class Page {
     onVisibility() {
         clearInterval(this.timer);
         this.stream.close();
+        this.console.expireOperations();
         if (document.hidden) return;
         this.hear();
         this.timer = setInterval(() => this.look(), lookMs);
@@ -244,7 +246,7 @@ class Page {
         setNumber(element("figure-commit"), findCommit(nodes));
     }
 
-    setBanner({ tone, state, headline, sentence, figures = "", mark = marks[tone], notes = [] }) {
+    setBanner({ tone, state, headline, sentence, figures = "", mark = marks[tone], notes = [], error = "" }) {
         const banner = element("banner");
         for (const one of [banner, element("pulse")]) setAttribute(one, "data-tone", tone);
         setAttribute(banner, "data-state", state);
@@ -252,6 +254,8 @@ class Page {
         say("headline", headline);
         setPlain(element("clients"), figures);
         say("sentence", sentence);
+        setPlain(element("machine-error"), error);
+        element("machine-error").hidden = error === "";
         element("to-data").hidden = state !== "full";
         updateChildren(element("notes"), notes.map((words, id) => ({ id, words })), () => make("li"), (item, { words }) => setText(item, words));
         const title = `${withNames(headline, false)} · raftd`;

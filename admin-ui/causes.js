@@ -21,6 +21,7 @@ function nameCause({ code, severity, command }, status, hasLeader) {
 function makeTitle([first, ...rest]) {
 	if (first.code === "clients_failing" && first.severity !== "hint") return first.command;
 	if (first.code === "state_full" && first.problem.endsWith("are rejected")) return first.command;
+	if (first.code === "halted") return first.command.split("; ")[0];
 	if (first.code === "no_leader" && /^(start|bring|fix) /.test(first.command)) return first.command.split(/; | {3}#/)[0];
 	const listNodes = (codes) => [...new Set(rest.filter(({ code, node }) => codes.includes(code) && node && node !== first.node).map(({ node }) => node))];
 	const ids = listNodes(first.code === "no_leader" ? absences : [first.code]);

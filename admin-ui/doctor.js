@@ -4,7 +4,7 @@
 
 import { groupFindings, nameFinding } from "./causes.js";
 import { isHint } from "./clients.js";
-import { element, make, say, setAttribute, setText, updateChildren } from "./dom.js";
+import { element, make, say, setAttribute, setPlain, setText, updateChildren } from "./dom.js";
 import { duration, plural, prose } from "./format.js";
 import { withNames } from "./names.js";
 import { makeCommand, makeTag } from "./parts.js";
@@ -16,7 +16,11 @@ const changedMs = 3000;
 const wrongMs = 10000;
 const fineMs = 60000;
 const linksShown = 5;
+// The members of a status that change the findings about the state machine.
+const machineMembers = ["halted_at", "rebuilding", "suspended", "machine_failures", "replay_differs_at", "repairs"];
 const tones = { problem: "bad", warning: "warn", hint: "idle" };
+// The evidence of these findings quotes a program, so its numbers are not formatted.
+const quoting = ["halted", "machine_failed"];
 
 // Where a command begins in a sentence of the doctor's.
 const command = /^(?:(.*?): )?((?:cat|curl|df|dmesg|docker|du|etcdctl|iostat|journalctl|kubectl|mv|ping|pidstat|ps|raftctl|systemctl|timedatectl|raftd(?= (?:--|doctor|recover)))(?: .*?)?)(?: {3}# (.*))?$/;
@@ -26,7 +30,7 @@ export class DoctorPanel {
         this.askedMs = -Infinity;
         this.answeredMs = -Infinity;
         this.seen = ""; // The state of the nodes in the newest update.
-        this.load = ""; // The state of the clients and the limits. It can change in every second, so the findings outlast it.
+        this.load = ""; // The state of clients, limits and state machines. It can change in every second, so the findings outlast it.
         this.findings = null; // Null until the doctor responds.
         this.causes = null; // The findings, grouped.
         this.opened = new Set(); // The causes that the user has opened.
@@ -43,7 +47,8 @@ export class DoctorPanel {
         const seen = [state === "full" ? "fine" : state, cluster.leader, own?.configuration?.index, ...away].join();
         const limits = cluster.nodes.flatMap((node) => node.status?.limits ?? []).filter((limit) => limit.last_hit_ms < fineMs);
         const isRejecting = state === "full" || Boolean(clients?.amount);
-        this.load = [state, clients?.amount, clients?.cause?.id, own?.state?.nearly_full, ...limits.map((limit) => limit.name)].join();
+        const machines = cluster.nodes.map(({ status }) => machineMembers.map((name) => status?.[name]));
+        this.load = [state, clients?.amount, clients?.cause?.id, own?.state?.nearly_full, machines, ...limits.map((limit) => limit.name)].join();
         this.isBarred = principal() !== null && !may("all"); // The doctor rejects a token that is limited to prefixes.
         if (seen !== this.seen || this.isBarred || (this.isRejecting && !isRejecting)) this.forget();
         Object.assign(this, { seen, leader, causes: this.findings && groupFindings(this.findings, clients) });
@@ -117,8 +122,8 @@ export class DoctorPanel {
 }
 
 // Leaves a text as it is while the user has selected a part of it.
-function setUnselected(target, text) {
-    if (!target.textContent || getSelection().isCollapsed || !getSelection().containsNode(target, true)) setText(target, text);
+function setUnselected(target, text, set = setText) {
+    if (!target.textContent || getSelection().isCollapsed || !getSelection().containsNode(target, true)) set(target, text);
 }
 
 function formatSentence(text) {
@@ -137,7 +142,8 @@ function fillCause({ firstChild: summary, lastChild: body }, { id, severity, tit
     updateChildren(body, findings, makeFinding, ({ children: [heading, evidence, advice] }, finding, at) => {
         heading.hidden = finding.problem === title;
         setUnselected(heading, formatSentence(finding.problem));
-        setUnselected(evidence, prose(withNames(finding.evidence)).replace(/(?<=\d) (?=(m?s|.iB)\b)/g, "\u00a0"));
+        if (quoting.includes(finding.code)) setUnselected(evidence, finding.evidence, setPlain);
+        else setUnselected(evidence, prose(withNames(finding.evidence)).replace(/(?<=\d) (?=(m?s|.iB)\b)/g, "\u00a0"));
         // Several nodes often need the same steps.
         const steps = findings.slice(0, at).some(({ command }) => command === finding.command) ? [] : readSteps(finding.command);
         updateChildren(advice, steps.map((step, place) => ({ ...step, id: place + JSON.stringify(step) })), makeStep);

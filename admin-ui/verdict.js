@@ -18,7 +18,8 @@ export function judge(cluster, selfId, led = 0, before = null, now = 0) {
     const fullMs = findLeader(cluster.nodes)?.status.state?.full ? now : before?.fullMs;
     const isFull = now - fullMs < holdMs || (before?.state === "full" && clients?.cause?.status === 507);
     const [tone, state, headline, sentence] = findState(cluster, configuration, own, led, isFull);
-    return { tone, state, headline, sentence, notes, fullMs, clients: stopped.includes(state) ? coverPause(clients, before?.clients, now) : clients };
+    const error = state === "halted" ? findHalted(cluster.nodes)[0].status.machine_error : "";
+    return { tone, state, headline, sentence, notes, error, fullMs, clients: stopped.includes(state) ? coverPause(clients, before?.clients, now) : clients };
 }
 
 // Adds the clients and the doctor to the verdict on the nodes. causes is null until the doctor responds.
@@ -60,6 +61,7 @@ function findState({ nodes, leader, term }, configuration, own, led, isFull) {
     const missing = `${nameNodes(away)} ${away.length === 1 ? "is" : "are"} missing`;
     if (spare < 0)
         return ["bad", "majority-lost", "Majority lost", `${counted}: writes need ${number(-spare)} more. Stale queries still work.`];
+    if (findHalted(nodes).length > 0) return ["bad", "halted", ...describeHalt(nodes, away.length > 0 ? ` ${missing}.` : "")];
     const differing = findDivergence(nodes);
     if (differing !== "") return ["bad", "diverged", "Replicas differ", `${differing} ${safety}`];
     if (leader === 0 && nodes.some((node) => node.id === led && node.reachable))
@@ -87,6 +89,9 @@ export function newestConfiguration(nodes) {
 }
 
 export function troubleWords(status) {
+    if (status?.halted) return "halted";
+    if (status?.rebuilding) return "rebuilding";
+    if (status?.suspended) return "suspended";
     if (status?.diverged) return "out of service";
     return status?.disk?.full ? "disk full" : status?.disk?.stalled ? "disk stalled" : "";
 }
@@ -126,6 +131,18 @@ function diskWords({ id, status }) {
 
 function diskNotes(nodes) {
     return nodes.map(diskWords).filter((words) => words !== "");
+}
+
+function findHalted(nodes) {
+    return nodes.filter((node) => node.status?.halted);
+}
+
+// Returns the headline and the sentence.
+function describeHalt(nodes, missing) {
+    const halted = findHalted(nodes);
+    const names = halted.length > 1 && halted.length === nodes.length ? `All ${nodes.length} nodes` : nameNodes(halted.map(({ id }) => id));
+    const places = new Set(halted.map(({ status }) => (status.halted_at ? `at entry ${number(status.halted_at)}` : "to start, or to restore a snapshot")));
+    return [`${names} ${halted.length === 1 ? "is" : "are"} halted`, `The state machine fails ${listWords([...places])}.${missing}`];
 }
 
 function findDivergence(nodes) {

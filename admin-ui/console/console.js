@@ -9,14 +9,16 @@ import { SlowMotion } from "../motion.js";
 import { makeButton } from "../parts.js";
 import { may, principal } from "../principal.js";
 import { items, members, reveal } from "../raw.js";
+import { fetchApi } from "../token.js";
 import { decodeResponse, encodeRequest, findKind } from "./etcd.js";
-import { findExamples } from "./examples.js";
+import { findExamples, readOperations } from "./examples.js";
 
 // Longer than the node's own timeout, so that its response, which has the outcome, arrives first.
 const giveUpMs = 8000;
 // A second click this soon after the response reuses the idempotency key.
 const doubleClickMs = 1000;
 const slowMs = 500;
+const retryMs = 2000;
 const historyKept = 20;
 const historyLabel = 60;
 
@@ -39,6 +41,8 @@ export class Console {
 		this.view = new AnswerView(element("console"), giveUpMs, element("console-exchange"));
 		this.motion = new SlowMotion();
 		this.examples = findExamples(null);
+		this.operations = { propose: [], query: [] };
+		this.operationsDueMs = 0;
 		this.history = []; // {kind, text} of what was sent, newest first.
 		this.wanted = "propose"; // A token that may not write gets "query" regardless.
 		this.offered = ""; // The example in the text area. Any other text is the user's, and is kept.
@@ -88,8 +92,27 @@ export class Console {
 	}
 
 	useMachine(machine) {
-		if (machine === this.machine) return;
-		this.machine = machine;
+		if (machine !== this.machine) {
+			this.machine = machine;
+			this.update();
+		}
+		const isOwn = !this.examples.first;
+		if (isOwn && performance.now() >= this.operationsDueMs) this.loadOperations();
+	}
+
+	// Called when the stream ends, because the node may come back with another program.
+	expireOperations() {
+		this.operationsDueMs = 0;
+	}
+
+	async loadOperations() {
+		this.operationsDueMs = Infinity;
+		const status = await fetchApi("v1/status").then((response) => (response.ok ? response.text() : "")).catch(() => "");
+		if (status === "") {
+			this.operationsDueMs = performance.now() + retryMs;
+			return;
+		}
+		this.operations = readOperations(status);
 		this.update();
 	}
 
@@ -98,7 +121,7 @@ export class Console {
 		const prefixes = principal()?.prefixes;
 		const own = prefixes?.find(({ access }) => access !== "read") ?? prefixes?.[0];
 		this.examples = findExamples(this.machine, own?.prefix ?? own?.key);
-		const examples = Object.entries(this.examples[kind]);
+		const examples = [...Object.entries(this.examples[kind]), ...this.operations[kind]];
 		for (const one of Object.keys(kinds)) setAttribute(element(one), "aria-pressed", one === kind);
 		say("console-words", kinds[kind].words);
 		say("console-label", `${kinds[kind].noun}: ${this.examples.language}`);

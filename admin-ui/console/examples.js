@@ -1,8 +1,10 @@
-// Example commands and queries for the state machines that ship with raftd.
+// Example commands and queries for the state machines that ship with raftd, and those that a program declares.
 
 import { shellQuote } from "../format.js";
+import { items, members } from "../raw.js";
 
 const json = JSON.stringify;
+const longestLabel = 24;
 
 // Each function takes the key prefix that the token may use. `first` is the command of the invitation to slow motion: it is sent with
 // one click, so it never overwrites anything.
@@ -44,4 +46,20 @@ const machines = {
 export function findExamples(machine, prefix = "") {
 	const name = machine?.split("-")[0];
 	return { propose: {}, query: {}, language: "any JSON value", ...(Object.hasOwn(machines, name) && machines[name](prefix)) };
+}
+
+// Returns the "op" of an example, or else the start of its text.
+function makeLabel(example) {
+	const op = JSON.parse(example)?.op;
+	const letters = [...(typeof op === "string" && op !== "" ? op : example)];
+	return letters.slice(0, longestLabel).join("") + (letters.length > longestLabel ? "…" : "");
+}
+
+// Returns a program's examples from the text of /v1/status, as {propose, query}. Each is a list of [label, text].
+export function readOperations(status) {
+	const { accepts = "{}" } = members(status);
+	const { operations = "{}" } = members(accepts);
+	const { commands = "[]", queries = "[]" } = members(operations);
+	const listExamples = (array) => items(array).map((example) => [makeLabel(example), example]);
+	return { propose: listExamples(commands), query: listExamples(queries) };
 }

@@ -48,7 +48,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has no leader, or has not caught up"
+          summary: "{{ $labels.instance }} has no leader, has not caught up, or is halted"
           description: "`curl {{ $labels.instance }}/readyz` says why."
 
       # Fires if the leader changed more than 3 times in 15 minutes.
@@ -174,7 +174,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: its state differs from the majority's"
-          description: "No action is needed: a snapshot repairs it, and until then it answers no queries. If it happens again, test that machine's memory."
+          description: "A snapshot repairs it, and until then it serves no queries. The state machine is not deterministic, or memory is faulty; raftd doctor gives advice."
 
       # Fires if no majority agrees on a state.
       - alert: RaftdDivergenceAlarm

@@ -76,8 +76,21 @@ static const struct finding_kind finding_state_nearly_full = {"state_nearly_full
 static const struct finding_kind finding_quota_extended = {"quota_extended", CHECKUP_WARNING};
 /* There are so many [idempotency keys](limits.md#idempotency-keys-and-sessions) that they last less than five minutes. */
 static const struct finding_kind finding_idempotency_keys_dropped = {"idempotency_keys_dropped", CHECKUP_WARNING};
+
+/* -- The state machine -- */
+
+/* The [state machine keeps failing](troubleshooting.md#when-your-state-machine-fails), so a node applies nothing. Nodes
+ * that are halted at the same entry share one finding. */
+static const struct finding_kind finding_halted = {"halted", CHECKUP_PROBLEM};
+/* The state machine has failed since a node started, and the node has rebuilt its state or is doing so. */
+static const struct finding_kind finding_machine_failed = {"machine_failed", CHECKUP_WARNING};
+/* Since a node started, a replay of its log gave other results than the first run. The state machine is not deterministic,
+ * or [was changed](upgrade.md#change-your-state-machine) without a new version. */
+static const struct finding_kind finding_replay_differs = {"replay_differs", CHECKUP_WARNING};
 /* The [state of a node differs](troubleshooting.md#when-a-nodes-state-differs) from that of the majority. */
 static const struct finding_kind finding_diverged = {"diverged", CHECKUP_PROBLEM};
+/* Since a node started, its state has differed and was repaired. */
+static const struct finding_kind finding_repaired = {"repaired", CHECKUP_WARNING};
 /* States differ, and no majority agrees on one. */
 static const struct finding_kind finding_divergence_alarm = {"divergence_alarm", CHECKUP_PROBLEM};
 
@@ -102,9 +115,11 @@ static const struct finding_kind finding_tls_optional = {"tls_optional", CHECKUP
 static const struct finding_kind finding_bad_setting = {"bad_setting", CHECKUP_HINT};
 /* Nodes run different versions: an upgrade is not finished. */
 static const struct finding_kind finding_mixed_versions = {"mixed_versions", CHECKUP_WARNING};
-/* Nodes run different [versions of the state machine](upgrade.md#upgrade-the-system-under-sqlite). */
+/* Nodes run different versions of [your state machine](upgrade.md#change-your-state-machine) or of
+ * [SQLite](upgrade.md#upgrade-the-system-under-sqlite). */
 static const struct finding_kind finding_mixed_machines = {"mixed_machine_versions", CHECKUP_WARNING};
-/* A node [waits for another member's state](upgrade.md#if-a-node-stays-suspended), because that version has changed. */
+/* A node [waits for another member's state](upgrade.md#if-a-node-stays-suspended), because the state machine has changed.
+ */
 static const struct finding_kind finding_suspended = {"suspended", CHECKUP_PROBLEM};
 /* A node runs an older version than others, so an upgrade cannot be finished. */
 static const struct finding_kind finding_level_too_low = {"level_too_low", CHECKUP_WARNING};

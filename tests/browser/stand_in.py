@@ -332,6 +332,14 @@ def picture_out_of_service(last):
     return picture
 
 
+def picture_halted(last):
+    picture = picture_fine(last)
+    error = "the program has ended with exit code 1: KeyError: '<b>12345678901234</b>'"
+    for node in picture["nodes"]:
+        node["status"].update(suspended=True, halted=True, halted_at=1_284_001, applied_index=1_284_000, machine_error=error)
+    return picture
+
+
 def picture_disk_full(last):
     picture = picture_fine(last)
     picture["nodes"][1]["status"]["disk"] = {"full": True, "stalled": False, "free_bytes": 3_400_000, "oldest_write_ms": 0}

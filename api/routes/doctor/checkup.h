@@ -105,6 +105,15 @@ struct checkup_node {
     uint64_t level;        /* The newest of the cluster's levels that its program knows. */
     char upgrade_adds[96]; /* What `raftctl upgrade` would add; empty: nothing. */
 
+    bool is_rebuilding;
+    bool is_halted;
+    raft_index halted_at; /* 0 if the state machine fails to start or to restore a snapshot. */
+    uint64_t machine_failures;
+    char machine_error[CHECKUP_TEXT_SIZE];
+    raft_index replay_differs_at;
+    uint64_t repairs;
+    raft_index repaired_since;
+
     bool drops_keys;           /* Idempotency keys expire before their hour is over. */
     uint64_t key_retention_ms; /* The age at which they expire, if `drops_keys`. */
 
@@ -113,6 +122,7 @@ struct checkup_node {
     char waits_for[CHECKUP_TEXT_SIZE - 64]; /* While it waits; of a member of a restored cluster: who is to join. */
     uint64_t term;
     uint64_t last_index;
+    uint64_t applied_index;
     double write_p99_ms;
     uint64_t write_count; /* Since its start; 0 as well when it does not say. */
     uint64_t oldest_write_ms;
@@ -262,6 +272,7 @@ struct checkup_voters {
     size_t majority; /* So many of them are. */
     size_t here;     /* Take part. */
     size_t lost;     /* Answer, and have lost their disks. */
+    size_t halted;   /* The voters that take part, and are halted. */
     size_t elsewhere;
     size_t refusing;     /* Run, but refuse a token or certificate, or theirs is refused. */
     size_t without_name; /* Do not answer, because of that. */
@@ -284,6 +295,7 @@ struct checkup_flag checkup_name_flag(const struct checkup *checkup, const char 
 /* Returns the command that performs an action on the node of a finding. */
 struct service_command checkup_command(const struct checkup *checkup, const struct checkup_finding *found,
                                        enum service_action action);
+void checkup_machine(const struct checkup *checkup, struct checkup_findings *findings);
 void checkup_clocks(const struct checkup *checkup, struct checkup_findings *findings);
 void checkup_clients(const struct checkup *checkup, struct checkup_findings *findings);
 void checkup_limits(const struct checkup *checkup, struct checkup_findings *findings);

@@ -52,6 +52,11 @@ static bool is_application_error(const struct checkup_failure *failure) {
     return failure->status == 400 || failure->status == 404 || failure->status == 410 || failure->status == 422;
 }
 
+/* Returns true for a failure that a halted node causes: it is not ready, so requests wait, pile up and time out. */
+static bool follows_from_halt(const struct checkup_failure *failure) {
+    return failure->status == 429 || failure->status == 499 || failure->status == 503 || failure->status == 504;
+}
+
 /* Returns the most frequent failure, or one without a rate if there is none. */
 static const struct checkup_failure *find_cause(const struct checkup_clients *const *all, size_t count,
                                                 bool skips_application_errors) {
@@ -94,6 +99,9 @@ void checkup_clients(const struct checkup *checkup, struct checkup_findings *fin
     const struct checkup_failure *cause = find_cause(all, count, true);
     if (is_most || sum_rate(all, count, cause) <= stray_per_second) {
         cause = find_cause(all, count, false);
+    }
+    if (longest->is_halted && follows_from_halt(cause)) {
+        return;
     }
     struct checkup_finding *found = checkup_add(findings, &finding_clients_failing, 0);
     if (is_most) {

@@ -88,6 +88,9 @@ static void look_at_leader(const struct checkup *checkup, struct checkup_finding
     if (checkup->cluster_id[0] == '\0' || checkup->leader != 0 || voters.all == 0) {
         return;
     }
+    if (voters.halted >= voters.majority && voters.halted == voters.here) { /* No leader could apply a write. */
+        return;
+    }
     struct checkup_finding *found = checkup_add(findings, &finding_no_leader, 0);
     checkup_say(found->problem, "there is no leader, so nothing can be written");
     snprintf(found->evidence, sizeof found->evidence,
@@ -284,7 +287,8 @@ static void look_at_versions(const struct checkup *checkup, struct checkup_findi
         struct checkup_finding *found = checkup_add(findings, &finding_mixed_machines, 0);
         checkup_say(found->problem, "nodes run different versions of the state machine: a write may differ between them");
         checkup_say(found->evidence, "%s", list);
-        checkup_say(found->command, "upgrade the others, one at a time; all nodes then receive the leader's state");
+        checkup_say(found->command,
+                    "restart the others with the new version, one at a time; all nodes then receive the leader's state");
     }
     if (list_versions(checkup, false, list)) {
         struct checkup_finding *found = checkup_add(findings, &finding_mixed_versions, 0);

@@ -210,34 +210,6 @@ static void check_extended_quota(const struct checkup *checkup, struct checkup_f
     }
 }
 
-static void look_at_state(const struct checkup *checkup, const struct checkup_node *node,
-                          struct checkup_findings *findings) {
-    if (node->diverged_since != 0) {
-        struct checkup_finding *found = checkup_add(findings, &finding_diverged, node->id);
-        checkup_say(found->problem, "the state of node %s differs from the majority's; it answers no queries",
-                    node->label.text);
-        checkup_say(found->evidence, "it differs since index %" PRIu64 " or before", node->diverged_since);
-        checkup_say(found->command, "nothing: a snapshot repairs it; if it happens again, test the memory of its machine "
-                                    "(memtest86+)");
-    }
-    if (node->is_suspended) {
-        struct checkup_finding *found = checkup_add(findings, &finding_suspended, node->id);
-        checkup_say(found->problem, "node %s waits for another member's state, and serves no queries", node->label.text);
-        checkup_say(found->evidence, "the state machine's version has changed; this node runs %s", node->machine_version);
-        checkup_say(found->command,
-                    "start all voters; if it lasts, see its log, and docs/upgrade.md: \"If a node stays suspended\"");
-    }
-    if (node->divergence_alarm) {
-        struct checkup_finding *found = checkup_add(findings, &finding_divergence_alarm, 0);
-        checkup_say(found->problem, "states differ, and no majority agrees on one");
-        checkup_say(found->evidence, "the leader, node %s, reports this; state_hash in each status shows which nodes agree",
-                    node->label.text);
-        checkup_say(found->command,
-                    "curl %s/v1/cluster   # stop writing; docs/troubleshooting.md: \"When a node's state differs\"",
-                    checkup->client_url);
-    }
-}
-
 static void look_at_certificate(const struct checkup *checkup, const struct checkup_node *node,
                                 struct checkup_findings *findings) {
     uint64_t expires_s = node->certificate_expires_s;
@@ -397,7 +369,6 @@ void checkup_nodes(const struct checkup *checkup, struct checkup_findings *findi
         look_at_speed(node, findings);
         look_at_files(checkup, node, findings);
         look_at_room(node, findings);
-        look_at_state(checkup, node, findings);
         look_at_certificate(checkup, node, findings);
         look_at_tokens(checkup, node, findings);
         check_token_file(checkup, node, findings);
@@ -406,7 +377,7 @@ void checkup_nodes(const struct checkup *checkup, struct checkup_findings *findi
         check_options(node, findings);
         if (has_forgotten(checkup, node)) {
             tell_forgotten(checkup, node, findings);
-        } else {
+        } else if (!node->is_halted) {
             look_at_progress(checkup, node, findings);
         }
     }

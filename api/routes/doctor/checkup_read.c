@@ -47,6 +47,22 @@ static void read_disk(const cJSON *status, struct checkup_node *node) {
     node->state_nearly_full = response_json_is_true(part, "nearly_full");
 }
 
+static void read_machine(const cJSON *status, struct checkup_node *node) {
+    read_text(status, "machine", node->machine, sizeof node->machine);
+    read_text(status, "machine_version", node->machine_version, sizeof node->machine_version);
+    node->is_suspended = response_json_is_true(status, "suspended");
+    node->is_rebuilding = response_json_is_true(status, "rebuilding");
+    node->is_halted = response_json_is_true(status, "halted");
+    node->halted_at = response_json_uint64(status, "halted_at");
+    node->applied_index = response_json_uint64(status, "applied_index");
+    node->replay_differs_at = response_json_uint64(status, "replay_differs_at");
+    node->repairs = response_json_uint64(status, "repairs");
+    node->repaired_since = response_json_uint64(status, "repaired_since");
+    node->machine_failures = response_json_uint64(status, "machine_failures");
+    /* Unlike read_text, this keeps the letters of any language. response_json_print removes control characters. */
+    checkup_say(node->machine_error, "%s", response_json_text(status, "machine_error"));
+}
+
 /* Replaces `phrase` in another node's message with the counterpart of the option `name`. Nodes name raftd's flags. */
 static void translate_flag(const struct checkup *checkup, char why[PROBLEM_DETAIL_SIZE], const char *phrase,
                            const char *name) {
@@ -160,9 +176,7 @@ bool checkup_take_status(struct checkup *checkup, size_t place, size_t time, con
     read_text(status, "cluster_id", node->cluster_id, sizeof node->cluster_id);
     read_text(status, "incarnation", node->said_incarnation, sizeof node->said_incarnation);
     read_text(status, "version", node->version, sizeof node->version);
-    read_text(status, "machine", node->machine, sizeof node->machine);
-    read_text(status, "machine_version", node->machine_version, sizeof node->machine_version);
-    node->is_suspended = response_json_is_true(status, "suspended");
+    read_machine(status, node);
     read_text(status, "url_problem", node->url_problem, sizeof node->url_problem);
     read_text(status, "role", node->role, sizeof node->role);
     node->level = response_json_uint64(response_json_object(status, "level"), "known");

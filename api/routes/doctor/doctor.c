@@ -48,6 +48,7 @@ void checkup_judge(const struct checkup *checkup, struct checkup_findings *out_f
         checkup_cluster(checkup, out_findings);
         checkup_contacts(checkup, out_findings);
         checkup_nodes(checkup, out_findings);
+        checkup_machine(checkup, out_findings);
         checkup_unstarted(checkup, out_findings);
         checkup_clocks(checkup, out_findings);
         checkup_clients(checkup, out_findings);

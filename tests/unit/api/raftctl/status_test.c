@@ -63,6 +63,8 @@ END_TEST
 
 START_TEST(each_trouble_is_named) {
     static const char *const cases[][2] = {{"\"divergence_alarm\":true", "states differ"},
+                                           {"\"halted\":true,\"rebuilding\":true", "halted"},
+                                           {"\"rebuilding\":true", "rebuilding its state"},
                                            {"\"disk\":{\"full\":true}", "disk full"},
                                            {"\"disk\":{\"stalled\":true}", "disk stalled"},
                                            {"\"state\":{\"full\":true}", "quota reached"},

@@ -773,6 +773,98 @@ START_TEST(states_that_differ_are_problems) {
 }
 END_TEST
 
+/* Adds members to the status of a node that has applied the log up to index 30. */
+static void take_members(size_t place, const char *members) {
+    char text[1024];
+    snprintf(text, sizeof text, "{\"id\":%zu,\"last_index\":40,\"applied_index\":30,%s}", place + 1, members);
+    take_status(place, 1, text, &(struct checkup_clock){0}, true);
+}
+
+#define FAILED "\"machine_failures\":2,\"machine_error\":\"KeyError: 'Käse'\""
+#define HALTED FAILED ",\"suspended\":true,\"halted\":true"
+
+static void halt_all_nodes(void) {
+    given_a_healthy_cluster();
+    for (size_t i = 0; i < 3; i++) {
+        take_members(i, HALTED ",\"halted_at\":31");
+    }
+}
+
+START_TEST(nodes_halted_at_one_entry_share_a_finding) {
+    halt_all_nodes();
+    const struct checkup_finding *finding = found("halted", CHECKUP_PROBLEM, 0);
+    ck_assert_str_eq(finding->problem, "all 3 nodes are halted: the state machine fails at entry 31");
+    ck_assert_str_eq(finding->evidence, "node 1: KeyError: 'Käse'");
+    says(finding->command, "fix the state machine, and restart the nodes");
+    says(finding->command, "-d from=31 ");
+    says(finding->command, "raftctl snapshot save");
+
+    take_members(1, HALTED);
+    checkup_judge(checkup, findings);
+    ck_assert_uint_eq(findings->count, 2);
+    says(findings->list[0].problem, "nodes 1, 3 are halted");
+    says(findings->list[1].problem, "node 2 is halted: the state machine fails to start");
+    end();
+}
+END_TEST
+
+START_TEST(halt_hides_only_its_consequences) {
+    halt_all_nodes();
+    checkup->peers[0][0].match_index = checkup->peers[1][0].match_index = 35;
+    struct checkup_clients *clients = &checkup->nodes[1].clients;
+    *clients = (struct checkup_clients){.failed_per_second = 9, .are_failing = true, .failures = {{503, "not ready", 9}}};
+    found("halted", CHECKUP_PROBLEM, 0);
+    checkup->leader = 0;
+    found("halted", CHECKUP_PROBLEM, 0);
+
+    clients->failures[0].status = 401;
+    checkup_judge(checkup, findings);
+    ck_assert_uint_eq(findings->count, 2);
+    checkup->nodes[1].answered = checkup->nodes[2].answered = false;
+    checkup_judge(checkup, findings);
+    ck_assert_str_eq(findings->list[0].code, "no_leader");
+    end();
+}
+END_TEST
+
+START_TEST(applied_entry_is_never_to_be_discarded) {
+    given_a_healthy_cluster();
+    take_members(1, HALTED ",\"halted_at\":31");
+    checkup->nodes[2].applied_index = 31;
+    const struct checkup_finding *finding = found("halted", CHECKUP_PROBLEM, 2);
+    says(finding->command, "node 3 has applied the entry");
+    ck_assert_ptr_null(strstr(finding->command, "snapshot save"));
+    end();
+}
+END_TEST
+
+START_TEST(past_failures_replays_and_repairs_are_warnings) {
+    given_a_healthy_cluster();
+    take_members(1, FAILED ",\"rebuilding\":true");
+    says(found("machine_failed", CHECKUP_WARNING, 2)->problem, "is being rebuilt");
+    take_members(1, FAILED);
+    take_members(2, FAILED);
+    says(found("machine_failed", CHECKUP_WARNING, 0)->evidence, "failure 2 since node 2 started: KeyError");
+
+    given_a_healthy_cluster();
+    take_members(1, "\"replay_differs_at\":17");
+    says(found("replay_differs", CHECKUP_WARNING, 2)->evidence, "index 17");
+    take_members(1, "\"repairs\":1,\"repaired_since\":23");
+    says(found("repaired", CHECKUP_WARNING, 2)->evidence, "index 23");
+    checkup->nodes[1].diverged_since = 29;
+    found("diverged", CHECKUP_PROBLEM, 2);
+    end();
+}
+END_TEST
+
+START_TEST(suspended_node_may_have_no_version) {
+    given_a_healthy_cluster();
+    take_members(1, "\"suspended\":true");
+    says(found("suspended", CHECKUP_PROBLEM, 2)->evidence, "without a version");
+    end();
+}
+END_TEST
+
 START_TEST(certificates_are_told_of_in_time) {
     given_a_healthy_cluster();
     uint64_t *expires_s = &checkup->nodes[1].certificate_expires_s;
@@ -1157,6 +1249,11 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_removed_node_that_runs_is_warned_of);
     tcase_add_test(tcase, disks_are_judged_by_speed_and_room);
     tcase_add_test(tcase, states_that_differ_are_problems);
+    tcase_add_test(tcase, nodes_halted_at_one_entry_share_a_finding);
+    tcase_add_test(tcase, halt_hides_only_its_consequences);
+    tcase_add_test(tcase, applied_entry_is_never_to_be_discarded);
+    tcase_add_test(tcase, past_failures_replays_and_repairs_are_warnings);
+    tcase_add_test(tcase, suspended_node_may_have_no_version);
     tcase_add_test(tcase, certificates_are_told_of_in_time);
     tcase_add_test(tcase, who_lags_and_does_not_move_is_stuck);
     tcase_add_test(tcase, who_has_not_got_what_was_written_a_moment_ago_is_not_stuck);

@@ -1,0 +1,197 @@
+/* The findings about a state machine that fails, or whose states differ. All nodes run the same code on the same commands,
+ * so nodes that fail in the same way share one finding. */
+#include "api/routes/doctor/checkup.h"
+
+#include "server/base/text.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#define FAILURE_DOCS "docs/troubleshooting.md, \"When your state machine fails\""
+#define CHANGE_DOCS  "docs/upgrade.md, \"Change your state machine\""
+#define DIVERGENCE_ADVICE                                                                                                  \
+    "if the state machine is your own, check that it reads no clock or random source, and that each change of its code "   \
+    "has a new version"
+#define MEMORY_ADVICE "otherwise, if it happens again, test the node's memory (memtest86+)"
+
+static bool has_status(const struct checkup *checkup, const struct checkup_node *node) {
+    return !node->awaited && checkup_is_ours(checkup, node);
+}
+
+/* -- Nodes that share a finding -- */
+
+struct group {
+    size_t count;
+    raft_node_id only_id;              /* The ID of the only node; 0 if there are several. */
+    char names[CHECKUP_TEXT_SIZE / 2]; /* "node 2", "nodes 1, 3" or "all 3 nodes". */
+};
+
+/* Returns true if `other` has the condition, and in the same way as `node`. */
+typedef bool (*group_test)(const struct checkup_node *node, const struct checkup_node *other);
+
+/* Collects the nodes that share a condition with `node`. Returns true if `node` is the first of them. */
+static bool collect_group(const struct checkup *checkup, const struct checkup_node *node, group_test is_alike,
+                          struct group *out_group) {
+    const struct checkup_node *first = NULL;
+    char labels[CHECKUP_TEXT_SIZE] = "";
+    size_t count = 0;
+    for (const struct checkup_node *other = checkup->nodes; other < checkup->nodes + checkup->count; other++) {
+        if (has_status(checkup, other) && is_alike(node, other)) {
+            first = first != NULL ? first : other;
+            text_append(labels, sizeof labels, "%s%s", count > 0 ? ", " : "", other->label.text);
+            count++;
+        }
+    }
+    *out_group = (struct group){.count = count, .only_id = count == 1 ? node->id : 0};
+    if (count > 1 && count == checkup->count) {
+        text_append(out_group->names, sizeof out_group->names, "all %zu nodes", count);
+    } else {
+        text_append(out_group->names, sizeof out_group->names, "%s %s", count == 1 ? "node" : "nodes", labels);
+    }
+    return first == node;
+}
+
+/* -- Failures -- */
+
+static bool is_halted_alike(const struct checkup_node *node, const struct checkup_node *other) {
+    return other->is_halted && other->halted_at == node->halted_at;
+}
+
+/* Returns a node in service that has applied the entry, or NULL. */
+static const struct checkup_node *find_node_beyond(const struct checkup *checkup, raft_index index) {
+    for (const struct checkup_node *node = checkup->nodes; node < checkup->nodes + checkup->count; node++) {
+        if (checkup_takes_part(checkup, node) && !node->is_halted && !node->is_suspended && node->applied_index >= index) {
+            return node;
+        }
+    }
+    return NULL;
+}
+
+/* A backup that ends before the entry is no way out if another node has applied it: clients may have seen its result. */
+static void advise_on_entry(const struct checkup *checkup, raft_index index, struct checkup_finding *found) {
+    const struct checkup_node *beyond = find_node_beyond(checkup, index);
+    if (beyond != NULL) {
+        checkup_say(found->command,
+                    "wait for the leader's snapshot, since node %s has applied the entry; if a node stays halted, give it "
+                    "the same code and memory as node %s, and restart it (" FAILURE_DOCS ")",
+                    beyond->label.text, beyond->label.text);
+        return;
+    }
+    checkup_say(found->command,
+                "fix the state machine, and restart the nodes; to see the entry: curl -G %s/v1/log -d from=%" PRIu64
+                " -d limit=1; or, to discard it and all later entries: raftctl snapshot save FILE   # then restore that "
+                "backup (" FAILURE_DOCS ")",
+                checkup->client_url, index);
+}
+
+static void check_halt(const struct checkup *checkup, const struct checkup_node *node, struct checkup_findings *findings) {
+    struct group group;
+    if (!collect_group(checkup, node, is_halted_alike, &group)) {
+        return;
+    }
+    struct checkup_finding *found = checkup_add(findings, &finding_halted, group.only_id);
+    checkup_say(found->problem, "%s %s halted: the state machine fails ", group.names, group.count == 1 ? "is" : "are");
+    checkup_say(found->evidence, "node %s: %s", node->label.text, node->machine_error);
+    if (node->halted_at != 0) {
+        text_append(found->problem, sizeof found->problem, "at entry %" PRIu64, node->halted_at);
+        advise_on_entry(checkup, node->halted_at, found);
+    } else {
+        text_append(found->problem, sizeof found->problem, "to start, or to restore a snapshot");
+        checkup_say(found->command, "fix the state machine, and restart %s; see " FAILURE_DOCS, group.names);
+    }
+}
+
+static bool has_failed_alike(const struct checkup_node *node, const struct checkup_node *other) {
+    return !other->is_halted && other->machine_failures > 0 && other->is_rebuilding == node->is_rebuilding &&
+           strcmp(other->machine_error, node->machine_error) == 0;
+}
+
+static void check_failures(const struct checkup *checkup, const struct checkup_node *node,
+                           struct checkup_findings *findings) {
+    struct group group;
+    if (!collect_group(checkup, node, has_failed_alike, &group)) {
+        return;
+    }
+    struct checkup_finding *found = checkup_add(findings, &finding_machine_failed, group.only_id);
+    checkup_say(found->problem, "the state machine has failed on %s, and its state %s", group.names,
+                node->is_rebuilding ? "is being rebuilt" : "was rebuilt");
+    checkup_say(found->evidence, "failure %" PRIu64 " since node %s started: %s", node->machine_failures, node->label.text,
+                node->machine_error);
+    checkup_say(found->command, "fix the error, and restart the nodes one at a time; the log has the details: %s",
+                checkup_command(checkup, found, SERVICE_LOG).text);
+}
+
+/* -- States that differ -- */
+
+static bool has_replayed_alike(const struct checkup_node *node, const struct checkup_node *other) {
+    (void)node; /* The index depends on when each node stopped. */
+    return other->replay_differs_at != 0;
+}
+
+static void check_replay(const struct checkup *checkup, const struct checkup_node *node,
+                         struct checkup_findings *findings) {
+    struct group group;
+    if (!collect_group(checkup, node, has_replayed_alike, &group)) {
+        return;
+    }
+    struct checkup_finding *found = checkup_add(findings, &finding_replay_differs, group.only_id);
+    checkup_say(found->problem, "a replay of the log on %s gave other results, so past writes may have changed",
+                group.names);
+    checkup_say(found->evidence, "on node %s, the results differ at index %" PRIu64 " or before", node->label.text,
+                node->replay_differs_at);
+    checkup_say(found->command, "verify the data; " DIVERGENCE_ADVICE " (" CHANGE_DOCS ")");
+}
+
+static void check_divergence(const struct checkup_node *node, struct checkup_findings *findings) {
+    if (node->diverged_since != 0) {
+        struct checkup_finding *found = checkup_add(findings, &finding_diverged, node->id);
+        checkup_say(found->problem, "the state of node %s differs from the majority's; it serves no queries",
+                    node->label.text);
+        checkup_say(found->evidence, "it differs since index %" PRIu64 " or before", node->diverged_since);
+        checkup_say(found->command, "wait: a snapshot repairs it; " DIVERGENCE_ADVICE "; " MEMORY_ADVICE);
+    } else if (node->repairs > 0) {
+        struct checkup_finding *found = checkup_add(findings, &finding_repaired, node->id);
+        checkup_say(found->problem, "the state of node %s differed from the majority's, and was repaired",
+                    node->label.text);
+        checkup_say(found->evidence, "repair %" PRIu64 " since it started; it differed since index %" PRIu64 " or before",
+                    node->repairs, node->repaired_since);
+        checkup_say(found->command, DIVERGENCE_ADVICE "; " MEMORY_ADVICE "; a restart of the node clears this warning");
+    }
+}
+
+static void check_alarm(const struct checkup *checkup, const struct checkup_node *node, struct checkup_findings *findings) {
+    if (node->divergence_alarm) {
+        struct checkup_finding *found = checkup_add(findings, &finding_divergence_alarm, 0);
+        checkup_say(found->problem, "states differ, and no majority agrees on one");
+        checkup_say(found->evidence, "the leader, node %s, reports this; state_hash in each status shows which nodes agree",
+                    node->label.text);
+        checkup_say(found->command,
+                    "stop writing; " DIVERGENCE_ADVICE "; compare the nodes: curl %s/v1/cluster   # then choose a state "
+                    "(docs/troubleshooting.md, \"When a node's state differs\")",
+                    checkup->client_url);
+    }
+}
+
+static void check_suspension(const struct checkup_node *node, struct checkup_findings *findings) {
+    if (node->is_suspended && !node->is_halted) {
+        struct checkup_finding *found = checkup_add(findings, &finding_suspended, node->id);
+        checkup_say(found->problem, "node %s waits for another member's state, and serves no queries", node->label.text);
+        checkup_say(found->evidence, "the state machine has changed, here or on the leader; this node runs %s",
+                    node->machine_version[0] != '\0' ? node->machine_version : "code without a version");
+        checkup_say(found->command,
+                    "start all voters; if it lasts, see its log, and docs/upgrade.md: \"If a node stays suspended\"");
+    }
+}
+
+void checkup_machine(const struct checkup *checkup, struct checkup_findings *findings) {
+    for (const struct checkup_node *node = checkup->nodes; node < checkup->nodes + checkup->count; node++) {
+        if (has_status(checkup, node)) {
+            check_halt(checkup, node, findings);
+            check_failures(checkup, node, findings);
+            check_replay(checkup, node, findings);
+            check_divergence(node, findings);
+            check_suspension(node, findings);
+            check_alarm(checkup, node, findings);
+        }
+    }
+}
