@@ -1,0 +1,72 @@
+/**
+ * A state machine for `raftd --machine 'exec:node FILE'`. It needs Node.
+ *
+ * Handlers must be deterministic: they use only `state` and their arguments, and keep nothing in other variables.
+ */
+export class Machine {
+  /**
+   * The name and the version have 1 to 64 letters, digits, '.', '_' or '-'. The default version is a hash of the source files that
+   * the program has loaded when it calls `run`, except for its dependencies in node_modules.
+   */
+  constructor(name: string, options?: { version?: string });
+
+  /** Adds the handler of the commands with this `op`. If it throws, the state is unchanged and the client gets 422. */
+  command<Arguments = any>(op: string, handler: Handler<Arguments>): void;
+  /** Adds the handler of the queries with this `op`. Its changes to the state are dropped. */
+  query<Arguments = any>(op: string, handler: Handler<Arguments>): void;
+
+  /**
+   * Serves the node until it stops, and then ends the process. Timers and promises do not run meanwhile.
+   * Does nothing in a file that is only imported, for example by a test.
+   */
+  run(): void;
+  /** Returns an empty state for tests without a node. */
+  sandbox(): Sandbox;
+}
+
+/**
+ * Gets the request without its `op`, and returns the result. It must not be async. A member that the parameter list destructures
+ * without a default is required. Types are not checked at run time.
+ */
+export type Handler<Arguments = any> = (state: State, args: Arguments) => unknown;
+
+/** Rejects a request. The client gets 422 with the message. */
+export class Refused extends Error {}
+
+/** A sorted map from strings to JSON values, valid during one call of a handler. Integers beyond 2^53 are `bigint`. */
+export interface State extends Iterable<[string, any]> {
+  /** Returns the value, or `undefined` if the key is absent. A command may change the value in place. */
+  get<T = any>(key: string): T | undefined;
+  /** Stores a value. The key keeps its expiry. */
+  set(key: string, value: unknown): void;
+  has(key: string): boolean;
+  /** Deletes a key and its expiry. Returns whether it existed. */
+  delete(key: string): boolean;
+  /** The number of keys. */
+  readonly size: number;
+
+  /** Yields the keys that have the prefix and are at least `start`, in the order of `<`. The loop may set and delete keys. */
+  keys(prefix?: string, start?: string): IterableIterator<string>;
+  values<T = any>(prefix?: string, start?: string): IterableIterator<T>;
+  entries<T = any>(prefix?: string, start?: string): IterableIterator<[string, T]>;
+
+  /** Deletes an existing key after `ms` of cluster time. `null` cancels that. */
+  expire(key: string, ms: number | null): void;
+
+  /** The leader's `Date.now()` for this command. It can go back. Throws in a query. */
+  readonly now: number;
+  /** The log index of this command. Throws in a query. */
+  readonly index: number;
+  /** Returns a number from 0 up to, but excluding, 1. It is the same on every node, and no secret. Throws in a query. */
+  random(): number;
+}
+
+/** A state without a node. Requests and results pass through JSON. `now` starts at 2030-01-01T00:00:00Z, and `index` at 1. */
+export interface Sandbox {
+  /** Applies a command, and returns its result. Throws `Refused` or the handler's exception, with the state unchanged. */
+  propose<T = any>(command: unknown): T;
+  /** Returns the result of a query. Throws as `propose` does. */
+  query<T = any>(query: unknown): T;
+  /** Moves the time forward, and deletes the keys that are due. */
+  advance(ms: number): void;
+}

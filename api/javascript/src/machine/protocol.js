@@ -1,0 +1,102 @@
+// The responses to the node's messages. docs/machine-interface.md describes the protocol.
+import { formatRefusal, Refused } from "./refusal.js";
+import { Store } from "./store.js";
+
+/** @typedef {import("./handlers.js").Handlers} Handlers */
+
+const EXTENSIONS = { stamp: true, time: true, size: true, digest: true, pipeline: true, chunks: true };
+
+export class Protocol {
+  #store = new Store();
+  #commands;
+  #queries;
+  #hello;
+
+  /** @param {string} name @param {string} version @param {Handlers} commands @param {Handlers} queries */
+  constructor(name, version, commands, queries) {
+    this.#commands = commands;
+    this.#queries = queries;
+    const operations = { commands: commands.listExamples(), queries: queries.listExamples() };
+    this.#hello = JSON.stringify({ name, version: 1, machine_version: version, ...EXTENSIONS, operations });
+  }
+
+  /**
+   * Returns the response as JSON.
+   * @param {any} message
+   */
+  respond(message) {
+    switch (message.do) {
+      case "apply":
+        return this.#callHandler(this.#commands, message.command, message);
+      case "query":
+        return this.#callHandler(this.#queries, message.query);
+      case "hello":
+        return this.#hello;
+      case "expire": {
+        const changes = this.#store.listExpired(message.time_ms);
+        return this.#commitChanges(`{"expired":${changes.length}}`, changes);
+      }
+      case "freeze":
+        this.#store.freeze();
+        return '{"frozen":true}';
+      case "chunk": {
+        const chunk = this.#store.readChunk();
+        return JSON.stringify(chunk ? { chunk } : { done: true });
+      }
+      case "release":
+        this.#store.release();
+        return '{"released":true}';
+      case "restore_chunk":
+        return this.#restoreChunks([message.chunk]);
+      case "restore_end":
+        return this.#restoreChunks([]);
+      case "snapshot": // A node of 0.5.0 takes the snapshot in one message.
+        return JSON.stringify({ snapshot: this.#readAllChunks() });
+      case "restore":
+        return this.#restoreChunks([message.snapshot].flat());
+      default:
+        throw new Error(`unknown message from the node: ${message.do}`);
+    }
+  }
+
+  /** @param {Handlers} handlers @param {any} request @param {import("./transaction.js").Stamp} [stamp] */
+  #callHandler(handlers, request, stamp) {
+    let outcome;
+    try {
+      outcome = handlers.dispatch(this.#store, request, stamp);
+    } catch (error) {
+      return JSON.stringify({ refused: formatRefusal(error, request?.op) });
+    }
+    return stamp ? this.#commitChanges(outcome.result, outcome.changes) : `{"result":${outcome.result}}`;
+  }
+
+  /** @param {string} result @param {import("./store.js").Change[]} changes */
+  #commitChanges(result, changes) {
+    const digest = changes.length > 0 ? `,"digest":"${this.#store.commit(changes)}"` : "";
+    return `{"result":${result}${digest}${this.#formatSizeAndDue()}}`;
+  }
+
+  #formatSizeAndDue() {
+    const due = this.#store.nextDeadline;
+    return `,"size_bytes":${this.#store.bytes}${due === null ? "" : `,"due_ms":${due}`}`;
+  }
+
+  #readAllChunks() {
+    const chunks = [];
+    this.#store.freeze();
+    for (let chunk; (chunk = this.#store.readChunk()); ) chunks.push(chunk);
+    this.#store.release();
+    return chunks;
+  }
+
+  /** @param {unknown[]} chunks */
+  #restoreChunks(chunks) {
+    try {
+      for (const chunk of chunks) this.#store.restoreChunk(chunk);
+    } catch (error) {
+      if (error instanceof Refused) return JSON.stringify({ refused: error.message });
+      throw error;
+    }
+    return `{"restored":true${this.#formatSizeAndDue()}}`;
+  }
+}

@@ -1,0 +1,65 @@
+// Turns exceptions into refusals. Nodes compare refusals, so the text must not depend on the host or on the version of Node.
+import { inspect } from "node:util";
+import { isOwnFile, parseStack } from "./sources.js";
+import { writeLog } from "./stdio.js";
+
+const REFUSAL_BYTES_MAX = 1000;
+const TRACE_BYTES_MAX = 4096;
+const TRACES_PER_PERIOD = 10;
+const TRACE_PERIOD_MS = 10000;
+
+let periodEnd = 0;
+let tracesLeft = 0;
+
+export class Refused extends Error {
+  name = "Refused";
+}
+
+/**
+ * Returns the text for the client, and logs an unexpected exception. Rethrows one that other nodes may not have had.
+ * @param {unknown} error @param {string} op
+ */
+export function formatRefusal(error, op) {
+  if (dependsOnHost(error)) throw error;
+  if (!(error instanceof Refused) || error.cause) logException(error, op);
+  const text = error instanceof Refused ? String(error.message) : describeException(error, op);
+  return truncateText(text.replace(/[\p{Cc}\p{Cs}\p{Zl}\p{Zp}]/gu, " "), REFUSAL_BYTES_MAX) || "refused";
+}
+
+/** @param {unknown} error */
+export function isStackOverflow(error) {
+  return error instanceof RangeError && error.message === "Maximum call stack size exceeded";
+}
+
+/** @param {unknown} error */
+function dependsOnHost(error) {
+  if (!(error instanceof Error) || error instanceof Refused) return false;
+  if (error instanceof RangeError && error.message === "Array buffer allocation failed") return true;
+  return Reflect.has(error, "syscall") || Reflect.get(error, "code") === "ERR_MEMORY_ALLOCATION_FAILED";
+}
+
+/** @param {unknown} error @param {string} op */
+function describeException(error, op) {
+  if (!(error instanceof Error)) return `exception in ${op}`;
+  const type = error.constructor.name;
+  // The place at which the stack overflows depends on which functions V8 has optimized.
+  const frame = isStackOverflow(error) ? undefined : parseStack(error).find(({ file }) => isOwnFile(file));
+  return frame ? `${type} in ${frame.name ?? op}, line ${frame.line}` : `${type} in ${op}`;
+}
+
+/** @param {unknown} error @param {string} op */
+function logException(error, op) {
+  if (performance.now() >= periodEnd) {
+    periodEnd = performance.now() + TRACE_PERIOD_MS;
+    tracesLeft = TRACES_PER_PERIOD;
+  }
+  if (tracesLeft-- <= 0) return;
+  // The message may contain a client's text, which must not pass for a line of the node.
+  const trace = inspect(error).replace(/\p{Cc}/gu, (character) => (character === "\n" ? "\n  " : " "));
+  writeLog(truncateText(`${op} failed: ${trace}`, TRACE_BYTES_MAX) + "\n");
+}
+
+/** @param {string} text @param {number} bytes */
+function truncateText(text, bytes) {
+  return Buffer.byteLength(text) <= bytes ? text : text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(bytes)).read);
+}

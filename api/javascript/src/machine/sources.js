@@ -1,0 +1,101 @@
+// Finds the program's own source files, for its version and for the place of an exception.
+import { createHash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { basename } from "node:path";
+import { fileURLToPath } from "node:url";
+
+const require = createRequire(import.meta.url);
+/** The file that Node was started with, or "" for `node --eval`. */
+const MAIN_FILE = findMainFile();
+const LIBRARY = fileURLToPath(new URL("../../", import.meta.url));
+const IS_BUNDLED = !import.meta.url.endsWith("/src/machine/sources.js");
+
+/**
+ * Returns false for the files of Node, of this library and of the program's dependencies.
+ * @param {string} file
+ */
+export function isOwnFile(file) {
+  if (file === MAIN_FILE) return true;
+  if (!file.startsWith("/") || (!IS_BUNDLED && file.startsWith(LIBRARY))) return false;
+  const installedPackage = /^.*\/node_modules\/(@[^/]+\/)?[^/]+\//.exec(file)?.[0];
+  return installedPackage === undefined || MAIN_FILE.startsWith(installedPackage);
+}
+
+/** Returns false if the caller runs because another file imports it. */
+export function isCalledFromMainFile() {
+  const { prepareStackTrace, stackTraceLimit } = Error;
+  // The text of a stack would have the file names of source maps.
+  Error.prepareStackTrace = (_, sites) => sites.map((site) => convertToPath(site.getFileName() ?? "")).join("\0");
+  Error.stackTraceLimit = Infinity;
+  const files = String(new Error().stack).split("\0");
+  Object.assign(Error, { prepareStackTrace, stackTraceLimit });
+  return files.find((file) => file === MAIN_FILE || file.startsWith("node:internal/modules/")) === MAIN_FILE;
+}
+
+/**
+ * Returns the frames of an exception, innermost first.
+ * @param {Error} error
+ */
+export function parseStack(error) {
+  const lines = String(error.stack).split("\n").slice(String(error.message).split("\n").length);
+  return lines.flatMap((text) => {
+    const [, callee = "", location, line] = /^ {4}at (?:([^/]*) \()?((?:file:)?\/.*):(\d+):\d+\)?$/.exec(text) ?? [];
+    return location ? [{ name: /[\p{ID_Continue}$#]+$/u.exec(callee)?.[0], file: convertToPath(location), line }] : [];
+  });
+}
+
+/** Returns a hash of the program's loaded files. It does not depend on their directories. */
+export function hashSources() {
+  const sources = readCompiledSources();
+  // V8 does not know JSON files, and may already have freed the script of a CommonJS file.
+  for (const file of Object.keys(require.cache).filter(isOwnFile)) sources.set(file, readFileSync(file, "utf8"));
+  const hashes = Array.from(sources, ([file, source]) => hashText(file === MAIN_FILE ? source : `${basename(file)}\0${source}`));
+  return hashText(hashes.sort().join()).slice(0, 16);
+}
+
+/**
+ * Returns the sources by file. Only the inspector can list ES modules; a session within the process opens no port. It has the text
+ * that runs, even if the file has been edited since.
+ */
+function readCompiledSources() {
+  /** @type {Map<string, string>} */
+  const sources = new Map();
+  /** @type {{ url: string, scriptId: string }[]} */
+  const scripts = [];
+  const session = new (require("node:inspector").Session)();
+  session.connect();
+  session.on("Debugger.scriptParsed", (/** @type {any} */ event) => scripts.push(event.params));
+  session.post("Debugger.enable");
+  for (const { url, scriptId } of scripts) {
+    const file = convertToPath(url);
+    if (!isOwnFile(file)) continue;
+    session.post("Debugger.getScriptSource", { scriptId }, (/** @type {unknown} */ _, /** @type {any} */ { scriptSource }) => {
+      sources.set(file, scriptSource.replace(/^\/\/# source(Mapping)?URL=.*/gm, "")); // Loaders of TypeScript add absolute paths.
+    });
+  }
+  session.disconnect();
+  return sources;
+}
+
+function findMainFile() {
+  try {
+    return require.resolve(process.argv[1]);
+  } catch {
+    return "";
+  }
+}
+
+/** @param {string} location */
+function convertToPath(location) {
+  try {
+    return location.startsWith("file:") ? fileURLToPath(location) : location;
+  } catch {
+    return location; // A handler can put any text into a stack.
+  }
+}
+
+/** @param {string} text */
+function hashText(text) {
+  return createHash("sha256").update(text).digest("hex");
+}

@@ -1,0 +1,190 @@
+// The state as one call of a handler sees it. It never writes to the store, so an exception leaves nothing to undo.
+import { createHash } from "node:crypto";
+import { decode } from "../json.js";
+import { getSuccessor, SortedMap } from "./sorted-map.js";
+
+/** @typedef {import("./store.js").Store} Store */
+/** @typedef {{ index: number, time_ms: number, utc_ms?: number, seed?: string }} Stamp The members of an `apply` message. */
+/**
+ * @typedef {object} Draft A key that the handler has changed, or may have changed in place.
+ * @property {import("./store.js").Entry | undefined} before The entry in the store.
+ * @property {boolean} exists
+ * @property {any} value
+ * @property {number | null} deadline
+ * @property {string} [skipTo] End of a run of stored keys that begins here and has only drafts.
+ */
+
+export class Transaction {
+  #store;
+  #drafts;
+  #stamp;
+  #size;
+  #randomCalls = 0;
+  /** @type {SortedMap | undefined} Keys of the drafts that exist. The first iteration builds it. */
+  #draftKeys;
+
+  /**
+   * Records the handler's changes in `drafts`. A query has no stamp.
+   * @param {Store} store @param {Map<string, Draft>} drafts @param {Stamp} [stamp]
+   */
+  constructor(store, drafts, stamp) {
+    this.#store = store;
+    this.#drafts = drafts;
+    this.#stamp = stamp;
+    this.#size = store.size;
+  }
+
+  get size() {
+    return this.#size;
+  }
+
+  /** @param {string} key */
+  has(key) {
+    return this.#drafts.get(checkKey(key))?.exists ?? this.#store.get(key) !== undefined;
+  }
+
+  /** @param {string} key */
+  get(key) {
+    return this.#readValue(checkKey(key), true);
+  }
+
+  /** @param {string} key @param {unknown} value */
+  set(key, value) {
+    const draft = this.#openDraft(checkKey(key));
+    if (!draft.exists) {
+      this.#draftKeys?.set(key, "");
+      this.#size++;
+    }
+    draft.exists = true;
+    draft.value = value;
+  }
+
+  /** @param {string} key */
+  delete(key) {
+    const draft = this.#openDraft(checkKey(key));
+    if (!draft.exists) return false;
+    this.#draftKeys?.set(key, undefined);
+    this.#size--;
+    Object.assign(draft, { exists: false, value: undefined, deadline: null });
+    return true;
+  }
+
+  /** @param {string} key @param {number | null} ms */
+  expire(key, ms) {
+    const deadline = ms === null ? null : addDuration(this.#stamp?.time_ms ?? 0, ms);
+    if (!this.has(key)) throw new RangeError(`the key ${JSON.stringify(key)} does not exist`);
+    const value = this.get(key);
+    Object.assign(this.#openDraft(key), { value, deadline });
+  }
+
+  *keys(prefix = "", start = "") {
+    let key = this.#findKey(checkKey(start) > checkKey(prefix) ? start : prefix);
+    for (; key?.startsWith(prefix); key = this.#findKey(getSuccessor(key))) yield key;
+  }
+
+  *values(prefix = "", start = "") {
+    for (const [, value] of this.entries(prefix, start)) yield value;
+  }
+
+  /** @returns {Generator<[string, any]>} */
+  *entries(prefix = "", start = "") {
+    const isCommand = this.#stamp !== undefined; // A query may scan the whole state, so it does not keep the values.
+    for (const key of this.keys(prefix, start)) yield [key, this.#readValue(key, isCommand)];
+  }
+
+  [Symbol.iterator]() {
+    return this.entries();
+  }
+
+  get now() {
+    return this.#stamp?.utc_ms ?? throwUnavailable("now");
+  }
+
+  get index() {
+    return this.#stamp?.index ?? throwUnavailable("index");
+  }
+
+  random() {
+    const seed = this.#stamp?.seed ?? throwUnavailable("random");
+    const hash = createHash("sha256").update(`${seed}:${this.#randomCalls++}`).digest();
+    return Number(hash.readBigUInt64BE(0) >> BigInt(11)) / 2 ** 53;
+  }
+
+  /** @param {string} key @param {boolean} trackChanges */
+  #readValue(key, trackChanges) {
+    const draft = this.#drafts.get(key);
+    if (draft) return draft.value;
+    const entry = this.#store.get(key);
+    const value = entry && decode(entry.json);
+    if (trackChanges && typeof value === "object") this.#addDraft(key, entry).value = value;
+    return value;
+  }
+
+  /**
+   * Returns the draft of a key. The caller sets its value.
+   * @param {string} key
+   */
+  #openDraft(key) {
+    return this.#drafts.get(key) ?? this.#addDraft(key, this.#store.get(key));
+  }
+
+  /** @param {string} key @param {Draft["before"]} before @returns {Draft} */
+  #addDraft(key, before) {
+    const draft = { before, exists: before !== undefined, value: undefined, deadline: before?.deadline ?? null };
+    this.#drafts.set(key, draft);
+    if (before) this.#draftKeys?.set(key, "");
+    return draft;
+  }
+
+  /**
+   * Returns the first key that is at least `start`, or `undefined`.
+   * @param {string} start
+   */
+  #findKey(start) {
+    if (!this.#draftKeys) {
+      this.#draftKeys = new SortedMap();
+      for (const [key, draft] of this.#drafts) if (draft.exists) this.#draftKeys.set(key, "");
+    }
+    const drafted = this.#draftKeys.findKey(start);
+    const stored = this.#findKeyWithoutDraft(start);
+    return stored === undefined || (drafted !== undefined && drafted < stored) ? drafted : stored;
+  }
+
+  /**
+   * Returns the first stored key from `start` on that has no draft. Without `skipTo`, a handler that repeatedly deletes the first
+   * key would take quadratic time.
+   * @param {string} start
+   */
+  #findKeyWithoutDraft(start) {
+    const skipped = [];
+    let key, draft;
+    while ((key = this.#store.findKey(start)) !== undefined && (draft = this.#drafts.get(key))) {
+      skipped.push(draft);
+      start = draft.skipTo ?? getSuccessor(key);
+    }
+    for (const each of skipped) each.skipTo = start;
+    return key;
+  }
+}
+
+/**
+ * Returns the time `ms` later, in whole milliseconds.
+ * @param {number} time @param {number} ms
+ */
+export function addDuration(time, ms) {
+  if (typeof ms !== "number") throw new TypeError(`a duration must be a number, not ${typeof ms}`);
+  const later = time + Math.ceil(ms);
+  if (ms < 0 || !Number.isSafeInteger(later)) throw new RangeError(`a duration of ${ms} ms is out of range`);
+  return later;
+}
+
+/** @param {unknown} key */
+function checkKey(key) {
+  if (typeof key !== "string") throw new TypeError(`a key must be a string, not ${typeof key}`);
+  return key;
+}
+
+/** @param {string} name @returns {never} */
+function throwUnavailable(name) {
+  throw new TypeError(`state.${name} is available only in a command`);
+}

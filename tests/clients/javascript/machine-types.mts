@@ -1,0 +1,18 @@
+// Compiled, never run: the same checks as in types.mts, for raftd-client/machine.
+import * as declared from "../../../api/javascript/machine.js";
+import { Machine } from "../../../api/javascript/src/machine/machine.js";
+import { Refused } from "../../../api/javascript/src/machine/refusal.js";
+import { Transaction } from "../../../api/javascript/src/machine/transaction.js";
+
+export const implemented: typeof declared = { Machine, Refused };
+export const allMembersAreDeclared = (name: keyof Transaction): keyof declared.State => name;
+
+const bank = new declared.Machine("bank", { version: "2" });
+bank.command("deposit", (state, { to, amount }) => state.set(to, (state.get(to) ?? 0) + amount));
+bank.query("total", (state) => [...state.values<number>()].reduce((sum, balance) => sum + balance, 0));
+export const total: number = bank.sandbox().query({ op: "total" });
+
+// @ts-expect-error: A key is a string.
+bank.query("balance", (state, { account }: { account: number }) => state.get(account));
+// @ts-expect-error: The key may be absent.
+bank.query("length", (state) => state.get<string>("key").length);
