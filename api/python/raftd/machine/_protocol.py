@@ -1,0 +1,103 @@
+"""Responds to the node's messages, which docs/machine-interface.md describes."""
+
+import re
+from collections.abc import Iterator, Sequence
+from hashlib import blake2s
+
+from ._errors import Refused, TracebackLog, depends_on_host
+from ._handlers import Handlers
+from ._json import MAX_DIGITS, decode, encode, limit_digits
+from ._sources import Sources
+from ._state import Message
+from ._store import FOREIGN_SNAPSHOT, Chunk, Store
+
+EXTENSIONS = ("stamp", "time", "size", "digest", "pipeline", "chunks")
+MAX_REFUSAL_BYTES = 1000
+UNPRINTABLE = re.compile("[\0-\x1f\x7f-\x9f\ud800-\udfff]")
+
+
+class Protocol:
+    def __init__(self, name: str, version: str, commands: Handlers, queries: Handlers, sources: Sources) -> None:
+        limit_digits()
+        self._commands = commands
+        self._queries = queries
+        self._sources = sources
+        self._store = Store()
+        self._frozen: Iterator[Chunk] = iter(())
+        self._log = TracebackLog()
+        self._hello = {
+            "name": name,
+            "version": 1,
+            "machine_version": version,
+            "operations": {"commands": commands.make_examples(), "queries": queries.make_examples()},
+            **dict.fromkeys(EXTENSIONS, True),
+        }
+
+    def respond(self, request: str) -> str:
+        try:
+            message = decode(request)
+        except ValueError:  # The node sends only valid JSON.
+            return _format_refusal(f"an integer has more than {MAX_DIGITS} digits")
+        try:
+            return self._dispatch(message)
+        except Refused as error:
+            return _format_refusal(str(error))
+        except BaseException as error:  # Includes SystemExit, which would end the program on every node.
+            if message["do"] not in ("apply", "query") or depends_on_host(error):
+                raise
+            self._log.write(error)
+            return _format_refusal(self._sources.describe_exception(error))
+
+    def _dispatch(self, message: Message) -> str:
+        match message["do"]:
+            case "apply":
+                result, changes = self._commands.call(self._store, message)
+                return self._format_update(f'"result":{result}', changes)
+            case "query":
+                result, _ = self._queries.call(self._store, message)
+                return f'{{"result":{result}}}'
+            case "expire":
+                expired = self._store.delete_expired(message["time_ms"])
+                return self._format_update(f'"result":{{"expired":{len(expired)}}}', expired)
+            case "hello":
+                return encode(self._hello)
+            case "freeze":
+                self._frozen = self._store.freeze()
+                return '{"frozen":true}'
+            case "chunk":
+                chunk = next(self._frozen, None)
+                return encode({"done": True} if chunk is None else {"chunk": chunk})
+            case "release":
+                self._frozen = iter(())
+                return '{"released":true}'
+            case "restore_chunk":
+                return self._restore_chunks([message["chunk"]])
+            case "restore_end":
+                return self._restore_chunks([])
+            case "snapshot":  # Nodes before 0.6.0 ignore "chunks".
+                return encode({"snapshot": list(self._store.freeze())})
+            case "restore":
+                return self._restore_chunks(message["snapshot"])
+        raise Refused(f"unknown request {encode(message['do'])}")
+
+    def _restore_chunks(self, chunks: object) -> str:
+        if not isinstance(chunks, list):
+            raise Refused(FOREIGN_SNAPSHOT)
+        for chunk in chunks:
+            self._store.restore_chunk(chunk)
+        return self._format_update('"restored":true', ())
+
+    def _format_update(self, members: str, changes: Sequence[object]) -> str:
+        """Returns a response with these members, and those that the node needs after a change of the state."""
+        if changes:
+            members += f',"digest":"{blake2s(ascii(changes).encode()).hexdigest()[:16]}"'
+        deadline = self._store.get_next_deadline()
+        if deadline is not None:
+            members += f',"due_ms":{deadline}'
+        return f'{{{members},"size_bytes":{self._store.get_size()}}}'
+
+
+def _format_refusal(reason: str) -> str:
+    """Returns a refusal that the node passes on: one line of valid Unicode."""
+    line = UNPRINTABLE.sub(" ", reason).encode()[:MAX_REFUSAL_BYTES].decode(errors="ignore")
+    return encode({"refused": line or "refused"})

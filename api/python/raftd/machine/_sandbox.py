@@ -1,0 +1,48 @@
+"""Runs a machine without a node."""
+
+import json
+from typing import Any
+
+from ._handlers import Handlers
+from ._json import decode, limit_digits
+from ._store import Store
+
+START_UTC_MS = 1_893_456_000_000  # 2030-01-01.
+
+
+class Sandbox:
+    """A state for unit tests, from `Machine.sandbox`. Its times and random numbers are the same in every run."""
+
+    def __init__(self, commands: Handlers, queries: Handlers) -> None:
+        limit_digits()
+        self._commands = commands
+        self._queries = queries
+        self._store = Store()
+        self._index = 0
+        self._time_ms = 0
+
+    def propose(self, command: object) -> Any:
+        """Applies a command, and returns its result. Where a client would get 422, raises Refused or the handler's exception."""
+        self._index += 1
+        result, _ = self._commands.call(self._store, {
+            "do": "apply",
+            "index": self._index,
+            "time_ms": self._time_ms,
+            "utc_ms": START_UTC_MS + self._time_ms,
+            "seed": f"{self._index:032x}",
+            "command": decode(json.dumps(command)),
+        })
+        return decode(result)
+
+    def query(self, query: object) -> Any:
+        """Returns the result of a query, or raises as `propose` does."""
+        result, _ = self._queries.call(self._store, {"do": "query", "time_ms": self._time_ms, "query": decode(json.dumps(query))})
+        return decode(result)
+
+    def advance(self, seconds: float) -> None:
+        """Lets time pass, and deletes the keys that expire meanwhile."""
+        if seconds < 0:
+            raise ValueError("seconds must not be negative")
+        self._time_ms += round(seconds * 1000)
+        while self._store.delete_expired(self._time_ms):
+            pass

@@ -1,0 +1,63 @@
+"""The program's own source files, as opposed to the standard library and installed packages."""
+
+import os
+import re
+import sys
+import traceback
+from collections.abc import Iterable, Iterator, Sequence
+from hashlib import sha256
+from importlib.machinery import PathFinder, SourceFileLoader
+from types import ModuleType
+from typing import Any
+
+STANDARD_LIBRARY = os.path.dirname(os.__file__) + os.sep
+INSTALLED = re.compile("/(site|dist)-packages/")
+
+
+class Sources:
+    def __init__(self, handler_modules: Iterable[str]) -> None:
+        # These count as the program's own even if they are installed.
+        self._packages = {"__main__", *(name.partition(".")[0] for name in handler_modules)}
+
+    def compute_version(self) -> str:
+        """Returns a hash of the imported files as they are now. Their directory does not affect it."""
+        files = []
+        for name, path, loader in self._list_modules():
+            source = re.sub(rb"\A#!.*", b"", loader.get_data(path))  # pip writes the interpreter's path there.
+            files.append(f"{name} {sha256(source).hexdigest()}\n")
+        if not files:
+            sys.exit("raftd.machine: the program has no source file, so it needs Machine(name, version=...)")
+        return sha256("".join(files).encode()).hexdigest()[:16]
+
+    def has_stale_bytecode(self) -> bool:
+        """Returns whether __pycache__ hides an edit. Python misses one that keeps a file's size and its time in seconds."""
+        return any(loader.get_code(loader.name) != loader.source_to_code(loader.get_data(path), path)
+                   for _, path, loader in self._list_modules()
+                   if isinstance(loader, SourceFileLoader) and loader.name != "__main__")
+
+    def find_spec(self, name: str, path: Sequence[str] | None, target: ModuleType | None = None) -> None:
+        """Rejects the import of a file that the version does not cover. This is the interface of `sys.meta_path`."""
+        spec = PathFinder.find_spec(name, path, target)
+        if spec and spec.origin and self._is_own(name, spec.origin):
+            raise ImportError(f"import {name} before run(), so that the state machine's version covers it")
+
+    def describe_exception(self, error: BaseException) -> str:
+        """Returns the type and the innermost line of the program. The message may differ between nodes, so it is left out."""
+        place = ""
+        for frame, line in traceback.walk_tb(error.__traceback__):
+            code = frame.f_code
+            is_generated = code.co_filename.startswith("<") or code.co_name.startswith("<")
+            if not is_generated and self._is_own(frame.f_globals.get("__name__", ""), code.co_filename):
+                place = f" in {code.co_name}, line {line}"
+        return type(error).__name__ + place
+
+    def _list_modules(self) -> Iterator[tuple[str, str, Any]]:
+        for name, module in sorted(sys.modules.items()):
+            path = getattr(module, "__file__", None)
+            loader = getattr(module, "__loader__", None)
+            if isinstance(path, str) and hasattr(loader, "get_data") and self._is_own(name, path):
+                yield name, path, loader
+
+    def _is_own(self, module: str, path: str) -> bool:
+        package = module.partition(".")[0]
+        return package in self._packages or not (package == "raftd" or path.startswith(STANDARD_LIBRARY) or INSTALLED.search(path))

@@ -1,0 +1,191 @@
+"""The state as one handler sees it: a transaction that leaves the store untouched until it commits."""
+
+import math
+from bisect import bisect_left, insort
+from collections.abc import Iterator
+from hashlib import sha256
+from typing import Any
+
+from ._json import InvalidValue, decode, encode, encode_checked
+from ._store import Store
+
+MAX_EXPIRY_SECONDS = 10**12  # Keeps every deadline below 2^53 ms.
+
+Message = dict[str, Any]  # A request of the node.
+Changes = list[tuple[str, str | int | None]]  # Keys with their new value or deadline.
+
+_ABSENT: Any = object()
+
+
+class State:
+    """A sorted map from strings to JSON values. A command may change the values that it gets in place."""
+
+    __slots__ = ("_store", "_message", "_touched", "_stored", "_added", "_deadlines", "_count", "_draws")
+
+    def __init__(self, store: Store, message: Message) -> None:
+        self._store = store
+        self._message = message
+        self._touched: dict[str, Any] = {}  # Values that may have changed; _ABSENT after a deletion.
+        self._stored: dict[str, str | None] = {}  # The store's text for each key that was looked up.
+        self._added: list[str] = []  # The touched keys that the store lacks, sorted.
+        self._deadlines: dict[str, int | None] = {}
+        self._count = store.values.count
+        self._draws = 0
+
+    @property
+    def index(self) -> int:
+        """The log index of the command."""
+        return int(self._get_stamp("index"))
+
+    @property
+    def now(self) -> float:
+        """The leader's `time.time()` when it accepted the command. It can go back, so use `expire` for timeouts."""
+        return float(self._get_stamp("utc_ms")) / 1000
+
+    def random(self) -> float:
+        """Returns a number from 0 to below 1, the same on every node. Any reader of the log can compute it."""
+        digest = sha256(f"{self._get_stamp('seed')}:{self._draws}".encode()).digest()
+        self._draws += 1
+        return math.ldexp(int.from_bytes(digest[:8], "big") >> 11, -53)
+
+    def expire(self, key: str, seconds: float | None) -> None:
+        """Deletes an existing key after that much cluster time; None cancels this. Later writes keep the expiry."""
+        key = _normalize_key(key)
+        if not self._has_key(key):
+            raise KeyError(key)
+        if seconds is None:
+            self._deadlines[key] = None
+        elif 0 <= seconds <= MAX_EXPIRY_SECONDS:
+            self._deadlines[key] = self._message["time_ms"] + round(seconds * 1000)
+        else:
+            raise ValueError(f"seconds must be from 0 to {MAX_EXPIRY_SECONDS}")
+
+    def get(self, key: str, default: Any = None) -> Any:
+        key = _normalize_key(key)
+        if key in self._touched:
+            value = self._touched[key]
+            return default if value is _ABSENT else value
+        text = self._stored[key] = self._store.values.get(key)
+        if text is None:
+            return default
+        value = decode(text)
+        if text[0] in "[{":
+            self._touched[key] = value
+        return value
+
+    def setdefault(self, key: str, default: Any = None) -> Any:
+        if key not in self:
+            self[key] = default
+        return self[key]
+
+    def pop(self, key: str, default: Any = _ABSENT) -> Any:
+        if default is not _ABSENT and key not in self:
+            return default
+        value = self[key]
+        del self[key]
+        return value
+
+    def keys(self, prefix: str = "", start: str = "") -> Iterator[str]:
+        """Yields the keys with the prefix in sorted order, from `start` on. The caller may write and delete meanwhile."""
+        return (key for key, _ in self._scan(prefix, start))
+
+    def values(self, prefix: str = "", start: str = "") -> Iterator[Any]:
+        return (value for _, value in self.items(prefix, start))
+
+    def items(self, prefix: str = "", start: str = "") -> Iterator[tuple[str, Any]]:
+        is_query = self._message["do"] == "query"
+        for key, text in self._scan(prefix, start):
+            # A query stores nothing, so its scan need not keep the whole state decoded.
+            yield key, decode(text) if is_query and key not in self._touched else self.get(key)
+
+    def __getitem__(self, key: str) -> Any:
+        value = self.get(key, _ABSENT)
+        if value is _ABSENT:
+            raise KeyError(key)
+        return value
+
+    def __setitem__(self, key: str, value: Any) -> None:
+        key = _normalize_key(key)
+        if not self._has_key(key):
+            if key not in self._touched:
+                insort(self._added, key)
+            self._count += 1
+        self._touched[key] = value
+
+    def __delitem__(self, key: str) -> None:
+        self.expire(key, None)
+        self._touched[_normalize_key(key)] = _ABSENT
+        self._count -= 1
+
+    def __contains__(self, key: str) -> bool:
+        return self._has_key(_normalize_key(key))
+
+    def __iter__(self) -> Iterator[str]:
+        return self.keys()
+
+    def __len__(self) -> int:
+        return self._count
+
+    def _has_key(self, key: str) -> bool:
+        if key in self._touched:
+            return self._touched[key] is not _ABSENT
+        if key not in self._stored:
+            self._stored[key] = self._store.values.get(key)
+        return self._stored[key] is not None
+
+    def _get_stamp(self, name: str) -> Any:
+        if name not in self._message:
+            raise RuntimeError("only a command has state.now, state.random and state.index")
+        return self._message[name]
+
+    def _scan(self, prefix: str, start: str) -> Iterator[tuple[str, str]]:
+        """Merges the store's keys with the added ones. Yields each with the store's text, or "" if it has none."""
+        prefix = _normalize_key(prefix)
+        cursor = max(prefix, _normalize_key(start))
+        entries = self._store.values.scan(cursor)
+        entry = next(entries, None)
+        while True:
+            slot = bisect_left(self._added, cursor)
+            if slot < len(self._added) and (entry is None or self._added[slot] < entry[0]):
+                key, text = self._added[slot], ""
+            elif entry is not None:
+                key, text = entry
+                entry = next(entries, None)
+            else:
+                return
+            if not key.startswith(prefix):
+                return
+            cursor = key + "\0"
+            if self._touched.get(key) is not _ABSENT:
+                yield key, text
+
+
+def commit(state: State) -> Changes:
+    """Stores all changes and returns them, or raises InvalidValue and stores none."""
+    writes = []
+    for key, value in state._touched.items():
+        try:
+            text = None if value is _ABSENT else encode_checked(value)
+        except InvalidValue as error:
+            raise InvalidValue(f"the value of {encode(key)} {error}") from error.__cause__
+        if text != state._stored[key]:
+            writes.append((key, text))
+
+    store = state._store
+    for key, text in writes:
+        if text is None:
+            store.values.delete(key)
+        else:
+            store.values.put(key, text)
+    for key, time_ms in state._deadlines.items():
+        store.set_deadline(key, time_ms)
+    return [*writes, *state._deadlines.items()]
+
+
+def _normalize_key(key: str) -> str:
+    """Returns the key as a snapshot would restore it: JSON joins adjacent surrogates, and drops the class of an enum."""
+    if type(key) is str and key.isascii():
+        return key
+    if not isinstance(key, str):
+        raise TypeError(f"a key must be a str, not {type(key).__name__}")
+    return str(decode(encode(key)))

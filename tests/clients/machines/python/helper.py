@@ -1,0 +1,3 @@
+"""A second source file of the probe. The tests edit copies of it."""
+
+STEP = 1
