@@ -47,14 +47,25 @@ static size_t read_state(void *file, void *bytes, size_t capacity) {
     return snapshot_file_read(file, SNAPSHOT_STATE, bytes, capacity);
 }
 
-static bool write_state(void *writer, const void *bytes, size_t size) {
-    return snapshot_file_write(writer, SNAPSHOT_STATE, bytes, size);
+struct state_output {
+    struct snapshot_writer_file *writer;
+    bool has_failed;
+};
+
+static bool write_state(void *context, const void *bytes, size_t size) {
+    struct state_output *output = context;
+    output->has_failed |= !snapshot_file_write(output->writer, SNAPSHOT_STATE, bytes, size);
+    return !output->has_failed;
 }
 
-void new_cluster_write_state(const struct machine *machine, void *state, struct snapshot_writer_file *writer) {
+bool new_cluster_write_state(const struct machine *machine, void *state, struct snapshot_writer_file *writer,
+                             struct storage_message *out_message) {
+    struct state_output output = {.writer = writer};
     void *frozen = machine->freeze(state);
-    (void)machine->write(frozen, (struct machine_output){write_state, writer});
+    bool is_written = machine->write(frozen, (struct machine_output){write_state, &output});
     machine->release(state, frozen);
+    return is_written || output.has_failed ||
+           fail(out_message, "the state machine %s failed to write its snapshot", machine->name);
 }
 
 /* Copies the state as adopted by `cluster_id`. Returns false with a message if the state is invalid. */
@@ -65,7 +76,7 @@ static bool copy_adopted_state(const struct machine *machine, struct snapshot_fi
     bool valid = machine->restore(state, (struct machine_input){read_state, from}, applier_output(&why));
     if (valid) {
         machine_traits_of(machine)->adopt(state, cluster_id);
-        new_cluster_write_state(machine, state, to);
+        valid = new_cluster_write_state(machine, state, to, out_message);
     } else {
         snprintf(out_message->text, sizeof out_message->text, "the state in the snapshot cannot be read: %.*s",
                  (int)why.size, why.size == 0 ? "" : why.data);

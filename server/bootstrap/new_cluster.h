@@ -16,8 +16,10 @@ enum storage_error new_cluster_create_file(struct snapshot_head head, const char
                                            struct snapshot_directory *directory, struct snapshot_writer_file **out_writer,
                                            struct storage_message *out_message);
 
-/* Writes the state section. snapshot_file_finish reports write errors. */
-void new_cluster_write_state(const struct machine *machine, void *state, struct snapshot_writer_file *writer);
+/* Writes the state section. Returns false with a message if the state machine fails. snapshot_file_finish reports errors of
+ * the file. */
+bool new_cluster_write_state(const struct machine *machine, void *state, struct snapshot_writer_file *writer,
+                             struct storage_message *out_message);
 
 /* Copies `file` into `directory` with the given cluster ID. The copy takes effect with the storage_write that names it.
  * Unless `members` is NULL, the snapshot's index moves far ahead, and `members` is the configuration from that index on.

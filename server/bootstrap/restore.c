@@ -211,7 +211,11 @@ static bool write_loaded(const struct restore_request *request, const char *clus
     } else {
         write_empty_sessions(writer);
     }
-    new_cluster_write_state(request->machine, import != NULL ? import->store : request->check->database, writer);
+    void *state = import != NULL ? import->store : request->check->database;
+    if (!new_cluster_write_state(request->machine, state, writer, out_message)) {
+        snapshot_file_abandon(writer);
+        return false;
+    }
     return snapshot_file_finish(writer, out_snapshot, out_message) == STORAGE_OK;
 }
 

@@ -1,6 +1,5 @@
 #include "server/machine/plugin/machine_guard.h"
 
-#include "server/base/fatal_message.h"
 #include "server/base/memory.h"
 #include "server/json/json.h"
 #include "server/json/utf8.h"
@@ -141,12 +140,6 @@ static bool append_watched(void *context, const void *bytes, size_t size) {
 static bool write_snapshot(const void *frozen, struct machine_output snapshot) {
     struct watched_output watched = {.output = snapshot};
     bool written = inner->write(frozen, (struct machine_output){append_watched, &watched});
-    if (!written && !watched.refused) {
-        fatal_message_print(
-            "raftd: the state machine %s failed to write its snapshot, although no write to the file failed\n",
-            inner->name);
-        abort();
-    }
     return written && !watched.refused;
 }
 

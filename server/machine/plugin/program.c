@@ -4,6 +4,7 @@
 #include "server/base/memory.h"
 #include "server/base/now.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -30,7 +31,10 @@ struct program {
     int to;   /* Its standard input, */
     int from; /* its standard output. Both do not block. */
     struct json_writer question;
-    char *bytes; /* Owned; what came of the answer. */
+    size_t written;  /* Bytes of `question` that were sent. */
+    size_t pending;  /* Requests without a response. */
+    char *bytes;     /* Owned; what came of the answer. */
+    size_t consumed; /* Bytes of the responses that were returned. */
     size_t size;
     size_t capacity;
 };
@@ -174,15 +178,6 @@ static bool tell_end(const struct program *program, struct program_message *out_
                                       : fail(out_message, "was ended by signal %d", info.si_status);
 }
 
-bool program_has_ended(const struct program *program, struct program_message *out_message) {
-    struct pollfd output = {.fd = program->from};
-    if (poll(&output, 1, 0) <= 0) {
-        return false;
-    }
-    tell_end(program, out_message);
-    return true;
-}
-
 /* -- One question -- */
 
 struct patience {
@@ -199,18 +194,19 @@ static bool has_time(struct patience *patience) {
     return patience->passed_ms < patience->deadline_ms;
 }
 
-/* Until the program can be written to (if there is something to write) or has said something, but not for long. */
-static void wait_for(const struct program *program, bool to_write, const struct patience *patience) {
+/* Until the program can be written to (if there is something to write) or has said something, but not for long.
+ * Returns true if there is something to read. */
+static bool wait_for(const struct program *program, bool to_write, const struct patience *patience) {
     struct pollfd both[2] = {{.fd = program->from, .events = POLLIN}, {.fd = program->to, .events = POLLOUT}};
     uint32_t left = patience->deadline_ms - patience->passed_ms;
-    poll(both, to_write ? 2 : 1, left < SLICE_MS ? (int)left : SLICE_MS);
+    return poll(both, to_write ? 2 : 1, left < SLICE_MS ? (int)left : SLICE_MS) > 0 && both[0].revents != 0;
 }
 
 /* Writes what the pipe takes. False: nobody reads it. */
-static bool write_some(struct program *program, size_t *written) {
-    ssize_t size = write(program->to, program->question.data + *written, program->question.size - *written);
+static bool write_some(struct program *program) {
+    ssize_t size = write(program->to, program->question.data + program->written, program->question.size - program->written);
     if (size > 0) {
-        *written += (size_t)size;
+        program->written += (size_t)size;
     }
     return size >= 0 || errno == EAGAIN || errno == EINTR;
 }
@@ -218,6 +214,11 @@ static bool write_some(struct program *program, size_t *written) {
 enum reading { READING_MORE, READING_NOTHING, READING_END };
 
 static enum reading read_some(struct program *program) {
+    if (program->consumed > 0) {
+        program->size -= program->consumed;
+        memmove(program->bytes, program->bytes + program->consumed, program->size);
+        program->consumed = 0;
+    }
     program->bytes = memory_grow(program->bytes, &program->capacity, program->size + READ_SIZE, 1);
     ssize_t size = read(program->from, program->bytes + program->size, READ_SIZE);
     if (size > 0) {
@@ -227,99 +228,106 @@ static enum reading read_some(struct program *program) {
     return size < 0 && (errno == EAGAIN || errno == EINTR) ? READING_NOTHING : READING_END;
 }
 
-/* Looks at the frame's first line. False: it is none; `*out_whole` is the size of the whole frame, 0: not known yet. */
-static bool read_head(const struct program *program, size_t *out_start, size_t *out_whole,
-                      struct program_message *out_message) {
-    uint64_t size = 0;
-    *out_whole = 0;
-    for (size_t i = 0; i < program->size && i < PROGRAM_HEAD_SIZE_MAX; i++) {
-        char byte = program->bytes[i];
-        if (byte == '\n' && i > 0) {
-            *out_start = i + 1;
-            *out_whole = i + 1 + (size_t)size + 1;
-            return size <= PROGRAM_FRAME_BYTES_MAX ||
-                   fail(out_message, "answers with a frame of %" PRIu64 " bytes, but the limit is %d", size,
-                        PROGRAM_FRAME_BYTES_MAX);
-        }
-        if (byte < '0' || byte > '9') {
-            return fail(out_message,
-                        "answers with an invalid frame: it must begin with its length in bytes and a line feed");
-        }
-        size = size * 10 + (uint64_t)(byte - '0');
-    }
-    return program->size < PROGRAM_HEAD_SIZE_MAX ||
-           fail(out_message, "answers with a frame whose length has too many digits");
+static struct json_span get_unread(const struct program *program) {
+    return (struct json_span){program->bytes + program->consumed, program->size - program->consumed};
 }
 
-static bool check_frame(const struct program *program, size_t start, size_t whole, struct json_span *out_answer,
-                        struct program_message *out_message) {
-    size_t offset;
-    if (program->size > whole) {
+/* Describes unread output that responds to no request. Returns false. */
+static bool fail_stray(struct program *program, struct program_message *out_message) {
+    struct patience timeout = {.deadline_ms = FAREWELL_MS, .looked_ms = now_us(CLOCK_MONOTONIC) / 1000};
+    /* An unbuffered print arrives word by word. */
+    while (program->bytes[program->size - 1] != '\n' && get_unread(program).size < READ_SIZE && has_time(&timeout) &&
+           wait_for(program, false, &timeout) && read_some(program) == READING_MORE) {
+    }
+    struct frame frame;
+    if (frame_parse(get_unread(program), &frame, out_message) == FRAME_COMPLETE) {
         return fail(out_message, "writes output that was not requested");
     }
-    if (program->bytes[whole - 1] != '\n') {
-        return fail(out_message, "answers with a frame that does not end in a line feed after its declared length");
-    }
-    if (!json_scan_message(program->bytes + start, whole - start - 1, out_answer, &offset)) {
-        return fail(out_message, "answers with invalid JSON at byte %zu%s", offset,
-                    memchr("IN", program->bytes[start + offset], 2) != NULL ? " (JSON has no Infinity or NaN)" : "");
-    }
-    return json_type(*out_answer) == JSON_OBJECT || fail(out_message, "answers with JSON that is not an object");
+    frame_describe_stray(get_unread(program), out_message);
+    return false;
 }
 
-static void write_question(struct program *program, const struct json_span *pieces, size_t count) {
+bool program_check_idle(struct program *program, struct program_message *out_message) {
+    if (program->capacity > KEPT_SIZE) {
+        free(program->bytes);
+        program->bytes = NULL;
+        program->capacity = program->size = program->consumed = 0;
+    }
+    enum reading reading = read_some(program);
+    if (reading == READING_END) {
+        return tell_end(program, out_message);
+    }
+    return reading == READING_NOTHING || fail_stray(program, out_message);
+}
+
+void program_enqueue(struct program *program, const struct json_span *parts, size_t count) {
     size_t size = 0;
     for (size_t i = 0; i < count; i++) {
-        size += pieces[i].size;
+        size += parts[i].size;
     }
     char head[32];
     int head_size = snprintf(head, sizeof head, "%zu\n", size);
+    json_write_bytes(&program->question, head, (size_t)head_size);
+    for (size_t i = 0; i < count; i++) {
+        json_write_bytes(&program->question, parts[i].data, parts[i].size);
+    }
+    json_write_bytes(&program->question, "\n", 1);
+    program->pending++;
+}
+
+/* Consumes a response. Returns false with a message if it is the last one, but input or output is left over. */
+static bool consume_frame(struct program *program, const struct frame *frame, struct program_message *out_message) {
+    program->consumed += frame->size;
+    if (--program->pending > 0) {
+        return true;
+    }
+    if (program->written < program->question.size) {
+        return fail(out_message, "answers before it has read the whole request");
+    }
     if (program->question.capacity > KEPT_SIZE) {
         json_writer_discard(&program->question);
     }
-    program->question.size = 0;
-    json_write_bytes(&program->question, head, (size_t)head_size);
-    for (size_t i = 0; i < count; i++) {
-        json_write_bytes(&program->question, pieces[i].data, pieces[i].size);
+    program->question.size = program->written = 0;
+    return program->consumed == program->size || fail_stray(program, out_message);
+}
+
+bool program_receive(struct program *program, uint32_t deadline_ms, struct json_span *out_response,
+                     struct program_message *out_message) {
+    struct patience patience = {.deadline_ms = deadline_ms, .looked_ms = now_us(CLOCK_MONOTONIC) / 1000};
+    assert(program->pending > 0);
+    if (program->written == 0 && !program_check_idle(program, out_message)) { /* Older output would pass for a response. */
+        return false;
     }
-    json_write_bytes(&program->question, "\n", 1);
+    /* Read as well while writing: both would wait for ever for a program that answers before it has read all. */
+    for (bool listening = true, in_time = true;;) {
+        struct frame frame;
+        switch (frame_parse(get_unread(program), &frame, out_message)) {
+        case FRAME_COMPLETE:
+            *out_response = frame.object;
+            return consume_frame(program, &frame, out_message);
+        case FRAME_STRAY:
+            return fail_stray(program, out_message);
+        case FRAME_INVALID:
+            return false;
+        case FRAME_PARTIAL:
+            break;
+        }
+        if (!in_time) {
+            return fail(out_message, "has not answered within %" PRIu32 " ms", deadline_ms);
+        }
+        if (program->written < program->question.size && listening) {
+            listening = write_some(program);
+        }
+        if (wait_for(program, program->written < program->question.size && listening, &patience) &&
+            read_some(program) == READING_END) {
+            return tell_end(program, out_message);
+        }
+        in_time = has_time(&patience);
+    }
 }
 
 bool program_ask(struct program *program, const struct json_span *pieces, size_t count, uint32_t deadline_ms,
                  struct json_span *out_answer, struct program_message *out_message) {
-    struct patience patience = {.deadline_ms = deadline_ms, .looked_ms = now_us(CLOCK_MONOTONIC) / 1000};
-    size_t written = 0, start = 0, whole = 0;
-    program->size = 0;
-    if (program->capacity > KEPT_SIZE) {
-        free(program->bytes);
-        program->bytes = NULL;
-        program->capacity = 0;
-    }
-    if (read_some(program) == READING_MORE) { /* It would be taken for the answer to what is asked now. */
-        return fail(out_message, "writes output that was not requested");
-    }
-    write_question(program, pieces, count);
-    /* Read as well while writing: both would wait for ever for a program that answers before it has read all. */
-    for (bool listening = true;;) {
-        if (written < program->question.size && listening) {
-            listening = write_some(program, &written);
-        }
-        enum reading reading = read_some(program);
-        if (reading == READING_END) {
-            return tell_end(program, out_message);
-        }
-        if (!read_head(program, &start, &whole, out_message)) {
-            return false;
-        }
-        if (whole > 0 && program->size >= whole) {
-            return written < program->question.size ? fail(out_message, "answers before it has read the whole request")
-                                                    : check_frame(program, start, whole, out_answer, out_message);
-        }
-        if (!has_time(&patience)) {
-            return fail(out_message, "has not answered within %" PRIu32 " ms", deadline_ms);
-        }
-        if (reading == READING_NOTHING) {
-            wait_for(program, written < program->question.size && listening, &patience);
-        }
-    }
+    program_enqueue(program, pieces, count);
+    return program_receive(program, deadline_ms, out_answer, out_message);
 }

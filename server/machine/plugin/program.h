@@ -1,7 +1,7 @@
-/* A program that runs beside the node and is asked questions, one after the other, over its standard input and output.
+/* A program that runs beside the node and is asked questions over its standard input and output.
  *
- * Framing. A question and an answer are each a frame: the number of bytes in decimal digits, a line feed, so many bytes of
- * JSON, a line feed. Each question has one answer; the program says nothing unasked. It ends when its input does.
+ * Framing. A request and a response are each a frame (frame.h). Each request has one response, in order, and the program
+ * writes nothing else. It ends when its input does.
  *
  * The program runs with raftd's rights, environment and standard error, in a process group of its own (so that a Ctrl-C
  * meant for raftd leaves it alone), and with no other descriptor of raftd's.
@@ -15,21 +15,11 @@
 #ifndef RAFTD_MACHINE_PROGRAM_H
 #define RAFTD_MACHINE_PROGRAM_H
 
-#include "server/json/json.h"
+#include "server/machine/plugin/frame.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-
-enum {
-    PROGRAM_FRAME_BYTES_MAX = 1024 * 1024 * 1024,
-    PROGRAM_HEAD_SIZE_MAX = 12, /* Bytes of a frame's first line, its line feed included. */
-    PROGRAM_MESSAGE_SIZE = 512
-};
-
-struct program_message {
-    char text[PROGRAM_MESSAGE_SIZE]; /* One line: what went wrong. Does not name the program. */
-};
 
 struct program;
 
@@ -38,15 +28,19 @@ struct program;
 struct program *program_start(const char *command, struct program_message *out_message);
 /* Ends it, and whatever it has started in its process group, at once. NULL is a no-op. */
 void program_end(struct program *program);
-/* The same without a wait or a free: for a process that ends itself next. */
+/* The same without a wait or a free: any thread may call it. */
 void program_kill(const struct program *program);
 
-/* Between two questions. True: nobody is there any more who could answer, and `out_message` says why. Takes a system call.
- */
-bool program_has_ended(const struct program *program, struct program_message *out_message);
+/* Returns false with a message if the program has ended, or has written something, while no request was pending. */
+bool program_check_idle(struct program *program, struct program_message *out_message);
 
-/* Sends `pieces`, together one JSON value, and waits for the answer: an object, borrowed from `program` until the next
- * call. False: it has ended, did not answer in time, or what it said is no answer. */
+/* Adds a request, the concatenation of `parts`, which program_receive will send. */
+void program_enqueue(struct program *program, const struct json_span *parts, size_t count);
+/* Sends the enqueued requests, and waits for the next response: an object, borrowed from `program` until the next call.
+ * Returns false with a message if the program has ended, has missed the deadline, or has written anything else. */
+bool program_receive(struct program *program, uint32_t deadline_ms, struct json_span *out_response,
+                     struct program_message *out_message);
+/* Calls program_enqueue and program_receive. */
 bool program_ask(struct program *program, const struct json_span *pieces, size_t count, uint32_t deadline_ms,
                  struct json_span *out_answer, struct program_message *out_message);
 

@@ -3,7 +3,6 @@
 #include "tests/support/check_main.h"
 #include "tests/unit/server/machine/driver.h"
 
-#include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -139,58 +138,64 @@ START_TEST(results_that_clients_cannot_read_are_replaced) {
 }
 END_TEST
 
-static const char *const ends[] = {"\"exit\"", "\"die\"", "\"hang\"", "\"junk\"", "\"mute\""};
+static const char *const ends[][2] = {
+    {"\"exit\"", "the program has ended with exit code 7"},
+    {"\"die\"", "the program was ended by signal 9"},
+    {"\"hang\"", "the program has not answered within 200 ms"},
+    {"\"junk\"", "the program has written \"no frame\" to standard output"},
+    {"\"mute\"", "the program answers neither a result nor a refusal"},
+};
 enum { ENDS = sizeof ends / sizeof ends[0] };
 
-START_TEST(a_program_that_fails_ends_the_node) {
-    setenv("TEST_FAULT", strcmp(ends[_i % ENDS], "\"hang\"") == 0 ? "hasty" : "", 1);
-    const struct machine *machine = opened(FAULTY);
+/* Checks that the state is lost, and that no call succeeds or changes the reason. Destroys the state. */
+static void expect_lost(const struct machine *machine, void *state, const char *reason) {
+    const char *failure = machine_failure(machine, state);
+    ck_assert_ptr_nonnull(failure);
     struct bytes sink = bytes_empty();
-    tell(machine, machine->create(), _i < ENDS, ends[_i % ENDS], &sink);
+    ck_assert_int_eq(tell(machine, state, true, "1", &sink), MACHINE_REFUSED);
+    ck_assert_int_eq(tell(machine, state, false, "1", &sink), MACHINE_REFUSED);
+    machine_exec_look(state);
+    void *frozen = machine->freeze(state);
+    ck_assert(!machine->write(frozen, bytes_output(&sink)));
+    machine->release(state, frozen);
+    bytes_free(&sink);
+    struct source source = {"[]", 2, 0, 100};
+    ck_assert(!machine->restore(state, source_input(&source), bytes_output(&sink)));
+    ck_assert_str_eq(sink.data, failure);
+    ck_assert_msg(strncmp(failure, reason, strlen(reason)) == 0, "%s", failure);
+    bytes_free(&sink);
+    machine->destroy(state);
+}
+
+START_TEST(failed_program_is_killed_and_loses_its_state) {
+    const char *const *end = ends[_i % ENDS];
+    setenv("TEST_FAULT", strcmp(end[0], "\"hang\"") == 0 ? "hasty" : "", 1);
+    const struct machine *machine = opened(FAULTY);
+    void *state = machine->create();
+    ck_assert_ptr_null(machine_failure(machine, state));
+    struct bytes sink = bytes_empty();
+    tell(machine, state, _i < ENDS, end[0], &sink);
+    bytes_free(&sink);
+    siginfo_t child;
+    ck_assert_int_eq(waitid(P_ALL, 0, &child, WEXITED | WNOWAIT), 0);
+    ck_assert_int_eq(child.si_status, _i % ENDS == 0 ? 7 : SIGKILL);
+    expect_lost(machine, state, end[1]);
 }
 END_TEST
 
-/* What it has inherited of its node is standard error: that ends when both have. */
-START_TEST(a_program_that_hangs_does_not_outlive_its_node) {
-    enum { PATIENCE_MS = 20000 }; /* It would hang for 100 s. */
-    int said[2];
-    ck_assert_int_eq(pipe(said), 0);
-    pid_t node = fork();
-    ck_assert_int_ge(node, 0);
-    if (node == 0) {
-        dup2(said[1], STDERR_FILENO);
-        close(said[0]);
-        close(said[1]);
-        setenv("TEST_FAULT", "hasty", 1);
-        const struct machine *machine = opened(FAULTY);
-        struct bytes sink = bytes_empty();
-        tell(machine, machine->create(), true, "\"hang\"", &sink);
-        _exit(EXIT_SUCCESS);
-    }
-    close(said[1]);
-    char text[1024];
-    struct pollfd end = {.fd = said[0], .events = POLLIN};
-    do {
-        ck_assert_msg(poll(&end, 1, PATIENCE_MS) == 1, "the program goes on");
-    } while (read(said[0], text, sizeof text) > 0);
-    close(said[0]);
-    int status;
-    ck_assert_int_eq(waitpid(node, &status, 0), node);
-    ck_assert(WIFEXITED(status) && WEXITSTATUS(status) == MACHINE_EXEC_EXIT);
-}
-END_TEST
-
-START_TEST(a_program_without_a_snapshot_ends_the_node) {
+START_TEST(response_without_a_snapshot_loses_the_state) {
     setenv("TEST_FAULT", "snapshot", 1);
     const struct machine *machine = opened(FAULTY);
-    machine->freeze(machine->create());
+    void *state = machine->create();
+    machine->release(state, machine->freeze(state));
+    expect_lost(machine, state, "the program answers without a snapshot");
 }
 END_TEST
 
-START_TEST(a_program_that_calls_itself_otherwise_ends_the_node) {
+START_TEST(second_process_with_an_invalid_hello_is_lost) {
     const struct machine *machine = opened(FAULTY);
     setenv("TEST_FAULT", "name", 1);
-    machine->create();
+    expect_lost(machine, machine->create(), "the program does not report a name");
 }
 END_TEST
 
@@ -243,6 +248,7 @@ START_TEST(a_snapshot_that_cannot_be_restored_is_refused_with_its_reason) {
     struct bytes sink = bytes_empty();
     ck_assert(!machine->restore(state, source_input(&source), bytes_output(&sink)));
     ck_assert_str_eq(sink.data, bad_snapshots[_i][1]);
+    ck_assert_ptr_null(machine_failure(machine, state));
     bytes_free(&sink);
     machine->destroy(state);
 }
@@ -254,7 +260,11 @@ START_TEST(a_program_that_fails_to_restore_is_no_verdict_on_the_snapshot) {
     const struct machine *machine = opened(FAULTY);
     struct source source = {snapshots[_i], strlen(snapshots[_i]), 0, 100};
     struct bytes sink = bytes_empty();
-    machine->restore(machine->create(), source_input(&source), bytes_output(&sink));
+    void *state = machine->create();
+    ck_assert(!machine->restore(state, source_input(&source), bytes_output(&sink)));
+    ck_assert_pstr_eq(sink.data, machine_failure(machine, state));
+    bytes_free(&sink);
+    expect_lost(machine, state, _i == 0 ? "the program has ended with exit code 7" : "the program answers with neither");
 }
 END_TEST
 
@@ -386,13 +396,12 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_program_that_wants_time_is_told_it);
     tcase_add_test(tcase, a_program_without_time_hears_nothing_of_it);
     tcase_add_test(tcase, results_that_clients_cannot_read_are_replaced);
-    tcase_add_loop_exit_test(tcase, a_program_that_fails_ends_the_node, MACHINE_EXEC_EXIT, 0, 2 * ENDS);
-    tcase_add_test(tcase, a_program_that_hangs_does_not_outlive_its_node);
-    tcase_add_exit_test(tcase, a_program_without_a_snapshot_ends_the_node, MACHINE_EXEC_EXIT);
-    tcase_add_exit_test(tcase, a_program_that_calls_itself_otherwise_ends_the_node, MACHINE_EXEC_EXIT);
+    tcase_add_loop_test(tcase, failed_program_is_killed_and_loses_its_state, 0, 2 * ENDS);
+    tcase_add_test(tcase, response_without_a_snapshot_loses_the_state);
+    tcase_add_test(tcase, second_process_with_an_invalid_hello_is_lost);
     tcase_add_test(tcase, a_snapshot_is_what_the_program_says);
     tcase_add_loop_test(tcase, a_snapshot_that_cannot_be_restored_is_refused_with_its_reason, 0, 3);
-    tcase_add_loop_exit_test(tcase, a_program_that_fails_to_restore_is_no_verdict_on_the_snapshot, MACHINE_EXEC_EXIT, 0, 2);
+    tcase_add_loop_test(tcase, a_program_that_fails_to_restore_is_no_verdict_on_the_snapshot, 0, 2);
     tcase_add_test(tcase, the_example_keeps_tags);
     tcase_add_test(tcase, the_example_with_time_frees_what_is_not_paid_for);
     tcase_add_test(tcase, no_json_ends_the_example);

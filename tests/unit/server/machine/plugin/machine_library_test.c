@@ -4,7 +4,6 @@
 #include "tests/unit/server/machine/driver.h"
 
 #include <limits.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -50,8 +49,8 @@ END_TEST
 START_TEST(a_table_that_does_not_fit_is_refused) {
     static const char *const faults[][2] = {
         {"version", "compiled for version 2 of the machine interface, this raftd has version 1"},
-        {"size", "has a table of 80 bytes, but version 1 of the machine interface needs 88 to 192"},
-        {"later", "has a table of 200 bytes, but version 1 of the machine interface needs 88 to 192"},
+        {"size", "has a table of 80 bytes, but version 1 of the machine interface needs 88 to 200"},
+        {"later", "has a table of 208 bytes, but version 1 of the machine interface needs 88 to 200"},
         {"name", "name must be 1 to 64"},
         {"long", "name must be 1 to 64"},
         {"empty", "name must be 1 to 64"},
@@ -186,11 +185,12 @@ START_TEST(a_file_that_takes_no_more_is_no_fault_of_the_machine) {
 }
 END_TEST
 
-START_TEST(a_snapshot_that_is_not_finished_ends_the_process) {
+START_TEST(a_snapshot_that_is_not_finished_fails) {
     setenv("TEST_FAULT", "write", 1);
     const struct machine *machine = opened("faulty");
     struct bytes sink = bytes_empty();
-    machine->write(machine, bytes_output(&sink));
+    ck_assert(!machine->write(machine, bytes_output(&sink)));
+    bytes_free(&sink);
 }
 END_TEST
 
@@ -265,7 +265,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, good_answers_pass_as_they_are);
     tcase_add_test(tcase, answers_that_are_none_are_replaced_by_what_says_so);
     tcase_add_test(tcase, a_file_that_takes_no_more_is_no_fault_of_the_machine);
-    tcase_add_test_raise_signal(tcase, a_snapshot_that_is_not_finished_ends_the_process, SIGABRT);
+    tcase_add_test(tcase, a_snapshot_that_is_not_finished_fails);
     tcase_add_test(tcase, a_snapshot_refused_without_a_word_gets_one);
     tcase_add_test(tcase, the_counter_counts);
     tcase_add_loop_test(tcase, queue_rejects_a_snapshot_with_an_invalid_size, 0, 2);

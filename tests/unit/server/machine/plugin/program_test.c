@@ -98,6 +98,10 @@ START_TEST(command_is_split_into_words_without_expansion) {
 }
 END_TEST
 
+#define STRAY(text)                                                                                                        \
+    "has written \"" text                                                                                                  \
+    "\" to standard output, which is only for responses, each after a line with its length; print to standard error instead"
+
 static const struct {
     const char *lines;
     const char *why;
@@ -105,16 +109,20 @@ static const struct {
     {"exit 7", "has ended with exit code 7"},
     {"kill -9 $$", "was ended by signal 9"},
     {"exec >&-; read line; sleep 60", "has closed its input or output"},
-    {"read line; echo x", "answers with an invalid frame: it must begin with its length in bytes and a line feed"},
-    {"read line; echo; sleep 60", "answers with an invalid frame: it must begin with its length in bytes and a line feed"},
-    {"read line; printf 123456789012345; sleep 60", "answers with a frame whose length has too many digits"},
+    {"read line; echo x", STRAY("x")},
+    {"echo starting; sleep 60", STRAY("starting")},
+    {"read line; echo; sleep 60", STRAY("")},
+    {"read line; printf 123456789012345; sleep 60", STRAY("123456789012345")},
+    {"read line; printf '1000\\n2\\n{}\\n'; sleep 60", STRAY("1000")},
+    {"read line; printf '2\\n{}\\ndone\\n'; sleep 60", STRAY("done")},
+    {"read line; printf '\\n\\033\\377\"\\r\\nmore\\n'; sleep 60", STRAY("\\u001b\xEF\xBF\xBD\\\"\\r")},
     {"read line; echo 1073741825; sleep 60", "answers with a frame of 1073741825 bytes, but the limit is 1073741824"},
-    {"read line; read line; echo 2; echo '{}x'; sleep 60", "writes output that was not requested"},
+    {"read line; read line; printf '2\\n{}\\n2\\n{}\\n'; sleep 60", "writes output that was not requested"},
     {"read line; read line; printf '2\\n{}x'; sleep 60",
      "answers with a frame that does not end in a line feed after its declared length"},
     {"read line; read line; echo 4; echo '{\"a}'; sleep 60", "answers with invalid JSON at byte 4"},
     {"read line; read line; echo 0; echo; sleep 60", "answers with invalid JSON at byte 0"},
-    {"read line; read line; echo 1; echo 5; sleep 60", "answers with JSON that is not an object"},
+    {"read line; read line; echo 2; echo '[]'; sleep 60", "answers with JSON that is not an object"},
 };
 
 START_TEST(what_is_no_answer_is_told) {
@@ -196,13 +204,43 @@ END_TEST
 START_TEST(that_it_has_ended_is_seen_unasked) {
     struct program *program = started("exec cat");
     answered(program, "{}");
-    ck_assert(!program_has_ended(program, &message));
+    ck_assert(program_check_idle(program, &message));
     program_end(program);
     program = started("exit 7");
-    while (!program_has_ended(program, &message)) {
+    while (program_check_idle(program, &message)) {
         sched_yield();
     }
     ck_assert_str_eq(message.text, "has ended with exit code 7");
+    program_end(program);
+}
+END_TEST
+
+START_TEST(print_while_idle_is_quoted) {
+    struct program *program = started("echo tick; sleep 60");
+    while (program_check_idle(program, &message)) {
+        sched_yield();
+    }
+    ck_assert_str_eq(message.text, STRAY("tick"));
+    program_end(program);
+}
+END_TEST
+
+START_TEST(pipelined_requests_may_exceed_both_pipes) {
+    enum { COUNT = 50000 };
+    struct program *program = started("exec cat");
+    char text[32];
+    for (int i = 0; i < COUNT; i++) {
+        const struct json_span request = {text, (size_t)snprintf(text, sizeof text, "{\"n\":%d}", i)};
+        program_enqueue(program, &request, 1);
+    }
+    uint64_t received = 0, number;
+    struct json_span response;
+    while (received < COUNT && program_receive(program, 5000, &response, &message) &&
+           json_member_uint64(response, "n", COUNT, &number) && number == received) {
+        received++;
+    }
+    ck_assert_uint_eq(received, COUNT);
+    answered(program, "{}");
     program_end(program);
 }
 END_TEST
@@ -219,6 +257,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, an_answer_has_its_time_however_it_comes, 0, (int)(sizeof slow / sizeof slow[0]));
     tcase_add_test(tcase, it_ends_with_all_that_it_has_started);
     tcase_add_test(tcase, that_it_has_ended_is_seen_unasked);
+    tcase_add_test(tcase, print_while_idle_is_quoted);
+    tcase_add_test(tcase, pipelined_requests_may_exceed_both_pipes);
 }
 
 CHECK_MAIN(add_tests)
