@@ -89,9 +89,8 @@ static const char *check_database(const struct snapshot_file *backup, const char
 /* Reduces the downloaded backup to its state, which is a database file. Returns an exit code. */
 static int extract_database(struct save *save, const char *path) {
     struct snapshot_file *backup = NULL;
-    struct storage_snapshot snapshot;
     struct storage_message message;
-    const char *error = snapshot_file_open_path(save->temporary, &backup, &snapshot, &message) == STORAGE_OK
+    const char *error = snapshot_file_open_any_version(save->temporary, &backup, &message) == STORAGE_OK
                             ? check_database(backup, path)
                             : message.text;
     if (error != NULL) {

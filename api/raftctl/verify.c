@@ -129,13 +129,12 @@ static const char *load_state(struct snapshot_file *file, const struct machine *
     return loaded ? NULL : error;
 }
 
-/* Opens the file as a restore does, and loads the state of a built-in state machine. Returns NULL, or the error. */
+/* Opens the file at any feature level, and loads the state of a built-in state machine. Returns NULL, or the error. */
 static const char *check_contents(const char *path, struct backup *backup) {
     static char error[sizeof(struct storage_message) + 32];
     struct snapshot_file *file;
-    struct storage_snapshot snapshot;
     struct storage_message message;
-    if (snapshot_file_open_path(path, &file, &snapshot, &message) != STORAGE_OK) {
+    if (snapshot_file_open_any_version(path, &file, &message) != STORAGE_OK) {
         snprintf(error, sizeof error, "cannot be restored: %s", message.text);
         return error;
     }

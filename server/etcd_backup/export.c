@@ -203,6 +203,9 @@ static bool write_compaction(void *context, size_t index, char *out_value) {
 
 /* -- The bucket `raftd`: the header, an expiry time for each lease, and the chunks of the sessions -- */
 
+_Static_assert((int)STORE_LEVEL_MAX <= (int)SNAPSHOT_FORMAT_HEAD_LEVEL_MAX,
+               "the header records the level that the state needs");
+
 static void describe_raftd_record(void *context, size_t index, struct bolt_record *out_record) {
     const struct etcd_export *export = context;
     uint64_t number = 0;

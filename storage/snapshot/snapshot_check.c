@@ -23,6 +23,7 @@ struct scan {
     size_t at; /* In the piece, of the same byte. */
     size_t filled;
     uint32_t crc;
+    bool accepts_newer;
     int error; /* errno of a failed read. */
 };
 
@@ -66,6 +67,16 @@ static bool take(struct scan *scan, char *out_bytes, uint64_t size) {
     return true;
 }
 
+/* Passes over the first frame of the sessions, which may begin with the level record. */
+static bool take_level(struct scan *scan, uint32_t size, struct snapshot_head *head) {
+    char record[SNAPSHOT_FORMAT_LEVEL_RECORD];
+    if (size >= sizeof record && take(scan, record, sizeof record)) {
+        snapshot_format_parse_level(record, head);
+        return take(scan, NULL, size - sizeof record);
+    }
+    return take(scan, NULL, size);
+}
+
 /* Passes over one section with the empty frame that ends it. */
 static bool take_section(struct scan *scan, struct snapshot_layout *layout, int section) {
     for (;;) {
@@ -77,7 +88,9 @@ static bool take_section(struct scan *scan, struct snapshot_layout *layout, int 
         if (size == 0) {
             return true;
         }
-        if (size > SNAPSHOT_FORMAT_FRAME_MAX || !take(scan, NULL, size)) {
+        bool may_have_level = section == SNAPSHOT_SESSIONS && layout->sizes[section] == 0;
+        if (size > SNAPSHOT_FORMAT_FRAME_MAX ||
+            !(may_have_level ? take_level(scan, size, &layout->head) : take(scan, NULL, size))) {
             return false;
         }
         layout->has_short_frames = layout->has_short_frames || layout->sizes[section] % SNAPSHOT_FORMAT_FRAME_MAX != 0;
@@ -90,6 +103,9 @@ static const char *walk(struct scan *scan, struct snapshot_layout *layout, bool 
     char head[SNAPSHOT_FORMAT_HEAD];
     if (!take(scan, head, sizeof head)) {
         return "is too short";
+    }
+    if (scan->accepts_newer) {
+        snapshot_format_lower_version(head);
     }
     enum snapshot_format_error error = snapshot_format_parse_head(head, &layout->head);
     for (int section = 0; error == SNAPSHOT_FORMAT_OK && section < SNAPSHOT_SECTION_COUNT; section++) {
@@ -116,6 +132,9 @@ static const char *walk(struct scan *scan, struct snapshot_layout *layout, bool 
     if (layout->snapshot.crc != scan->crc) {
         return "fails its checksum";
     }
+    if (layout->head.level > LEVEL_NEWEST && !scan->accepts_newer) {
+        error = SNAPSHOT_FORMAT_VERSION;
+    }
     *out_is_newer = error == SNAPSHOT_FORMAT_VERSION;
     return error == SNAPSHOT_FORMAT_OK        ? NULL
            : error == SNAPSHOT_FORMAT_VERSION ? "was written by a newer version of raftd"
@@ -123,14 +142,18 @@ static const char *walk(struct scan *scan, struct snapshot_layout *layout, bool 
 }
 
 enum storage_error snapshot_check(struct snapshot_blob *blob, const char *name, const struct storage_snapshot *expected,
-                                  struct snapshot_layout *out_layout, struct storage_message *out_message) {
+                                  enum snapshot_versions versions, struct snapshot_layout *out_layout,
+                                  struct storage_message *out_message) {
     if (blob->size < SNAPSHOT_FORMAT_MIN) {
         return failure_tell(out_message, STORAGE_DAMAGED, "the snapshot %.200s is too short", name);
     }
     if (expected != NULL && expected->length != blob->size) {
         return failure_tell(out_message, STORAGE_DAMAGED, "the snapshot %.200s does not have its recorded length", name);
     }
-    struct scan scan = {.blob = blob, .end = blob->size - SNAPSHOT_FORMAT_END, .piece = memory_alloc(PIECE_BYTES)};
+    struct scan scan = {.blob = blob,
+                        .end = blob->size - SNAPSHOT_FORMAT_END,
+                        .piece = memory_alloc(PIECE_BYTES),
+                        .accepts_newer = versions == SNAPSHOT_ANY_VERSION};
     struct snapshot_layout layout = {.sections = {0}};
     bool is_newer = false;
     start_progress_begin("checking the snapshot", blob->size, 0, blob->size);

@@ -32,9 +32,12 @@ void snapshot_directory_remove(struct snapshot_directory *directory,
                                                    const struct storage_snapshot *snapshot),
                                void *context);
 
+enum snapshot_versions { SNAPSHOT_KNOWN_VERSION, SNAPSHOT_ANY_VERSION };
+
 /* Reads every byte: head, frames, checksum, and that it is `expected` (NULL: whatever it is). `name` is for messages.
  * STORAGE_DAMAGED, STORAGE_UNUSABLE (whole, but of a newer version) or STORAGE_FAILED. */
 enum storage_error snapshot_check(struct snapshot_blob *blob, const char *name, const struct storage_snapshot *expected,
-                                  struct snapshot_layout *out_layout, struct storage_message *out_message);
+                                  enum snapshot_versions versions, struct snapshot_layout *out_layout,
+                                  struct storage_message *out_message);
 
 #endif

@@ -88,6 +88,10 @@ enum storage_error snapshot_file_open(struct snapshot_directory *directory, cons
 /* The same for a file anywhere (a backup); tells what it is. */
 enum storage_error snapshot_file_open_path(const char *path, struct snapshot_file **out_file,
                                            struct storage_snapshot *out_snapshot, struct storage_message *out_message);
+/* Like snapshot_file_open_path, but also accepts a newer raftd's file if it has the same layout. The caller may only read
+ * the state, which names its own format. A node must never run with it. */
+enum storage_error snapshot_file_open_any_version(const char *path, struct snapshot_file **out_file,
+                                                  struct storage_message *out_message);
 void snapshot_file_close(struct snapshot_file *file); /* NULL is a no-op. */
 const struct snapshot_head *snapshot_file_head(const struct snapshot_file *file);
 /* Reads on in the section, from its beginning the first time; up to `capacity` bytes, 0 at its end. The bytes were checked

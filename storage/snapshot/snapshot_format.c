@@ -6,14 +6,16 @@
 #include <assert.h>
 #include <string.h>
 
-/* The version says the level of the cluster, too: one more than that. What a program cannot go on from, it is to call
- * newer. */
+/* The version is VERSION plus the feature level, as far as the header records that. */
 enum { VERSION = 1, MAGIC_SIZE = 8, NUMBERS_AT = MAGIC_SIZE + 1, NUMBER_COUNT = 6 };
+enum { VERSION_NEWEST = VERSION + SNAPSHOT_FORMAT_HEAD_LEVEL_MAX };
 enum { CLUSTER_AT = NUMBERS_AT + 8 * NUMBER_COUNT, MACHINE_AT = CLUSTER_AT + STORAGE_CLUSTER_ID_SIZE };
 
 _Static_assert(MACHINE_AT + SNAPSHOT_MACHINE_NAME_SIZE == SNAPSHOT_FORMAT_HEAD, "the head has no gap");
 
 static const char magic[MAGIC_SIZE] = {'r', 'a', 'f', 't', 's', 'n', 'a', 'p'};
+/* The table of sessions has the same magic, so raftd 0.5.0 takes the level for an unsupported version of that table. */
+static const char level_magic[MAGIC_SIZE] = {'r', 'a', 'f', 't', 'd', 's', 'e', 's'};
 
 static bool is_index(uint64_t number) {
     return number <= RAFT_NUMBER_MAX;
@@ -32,7 +34,7 @@ void snapshot_format_head(const struct snapshot_head *head, char out_bytes[SNAPS
                                             head->chain,    head->hash_index, head->hash};
     memset(out_bytes, 0, SNAPSHOT_FORMAT_HEAD);
     memcpy(out_bytes, magic, MAGIC_SIZE);
-    out_bytes[MAGIC_SIZE] = (char)(VERSION + head->level);
+    out_bytes[MAGIC_SIZE] = (char)(head->level < SNAPSHOT_FORMAT_HEAD_LEVEL_MAX ? VERSION + head->level : VERSION_NEWEST);
     for (size_t i = 0; i < NUMBER_COUNT; i++) {
         bytes_put_u64(out_bytes + NUMBERS_AT + 8 * i, numbers[i]);
     }
@@ -52,7 +54,7 @@ enum snapshot_format_error snapshot_format_parse_head(const char bytes[SNAPSHOT_
         return SNAPSHOT_FORMAT_MAGIC;
     }
     char version = bytes[MAGIC_SIZE];
-    if (version < VERSION || version > VERSION + LEVEL_NEWEST) {
+    if (version < VERSION || version > VERSION_NEWEST) {
         return SNAPSHOT_FORMAT_VERSION;
     }
     uint64_t numbers[NUMBER_COUNT];
@@ -73,6 +75,29 @@ enum snapshot_format_error snapshot_format_parse_head(const char bytes[SNAPSHOT_
     memcpy(found.machine, bytes + MACHINE_AT, SNAPSHOT_MACHINE_NAME_SIZE);
     *out_head = found;
     return SNAPSHOT_FORMAT_OK;
+}
+
+void snapshot_format_lower_version(char bytes[SNAPSHOT_FORMAT_HEAD]) {
+    if (bytes[MAGIC_SIZE] > VERSION_NEWEST) {
+        bytes[MAGIC_SIZE] = VERSION_NEWEST;
+    }
+}
+
+void snapshot_format_level(uint32_t level, char out_bytes[SNAPSHOT_FORMAT_LEVEL_RECORD]) {
+    memcpy(out_bytes, level_magic, MAGIC_SIZE);
+    bytes_put_u32(out_bytes + MAGIC_SIZE, level);
+}
+
+void snapshot_format_parse_level(const char bytes[SNAPSHOT_FORMAT_LEVEL_RECORD], struct snapshot_head *head) {
+    uint32_t level = bytes_get_u32(bytes + MAGIC_SIZE);
+    if (head->level == SNAPSHOT_FORMAT_HEAD_LEVEL_MAX && memcmp(bytes, level_magic, MAGIC_SIZE) == 0 &&
+        level > head->level) {
+        head->level = level;
+    }
+}
+
+uint32_t snapshot_format_level_size(const struct snapshot_head *head, enum snapshot_section section) {
+    return section == SNAPSHOT_SESSIONS && head->level > SNAPSHOT_FORMAT_HEAD_LEVEL_MAX ? SNAPSHOT_FORMAT_LEVEL_RECORD : 0;
 }
 
 const char *snapshot_format_unpacker(const char bytes[SNAPSHOT_FORMAT_HEAD]) {

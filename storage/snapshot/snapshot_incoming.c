@@ -126,7 +126,7 @@ static enum storage_error check_whole(struct snapshot_directory *directory, cons
     struct snapshot_layout layout;
     char name[SNAPSHOT_NAME_SIZE];
     snapshot_name_whole(snapshot, name);
-    enum storage_error error = snapshot_check(blob, name, snapshot, &layout, out_message);
+    enum storage_error error = snapshot_check(blob, name, snapshot, SNAPSHOT_KNOWN_VERSION, &layout, out_message);
     blob->operations->close_blob(blob);
     if (error == STORAGE_DAMAGED) {
         directory->medium->operations->remove(directory->medium, name);
@@ -153,7 +153,7 @@ enum storage_error snapshot_incoming_finish(struct snapshot_directory *directory
     char name[SNAPSHOT_NAME_SIZE];
     snapshot_name_incoming(snapshot, incoming_name);
     snapshot_name_whole(snapshot, name);
-    error = snapshot_check(directory->incoming, incoming_name, snapshot, &layout, out_message);
+    error = snapshot_check(directory->incoming, incoming_name, snapshot, SNAPSHOT_KNOWN_VERSION, &layout, out_message);
     if (error == STORAGE_DAMAGED || error == STORAGE_UNUSABLE) {
         remove_incoming(directory, snapshot);
     } else if (error == STORAGE_OK && (!directory->incoming->operations->sync(directory->incoming) ||

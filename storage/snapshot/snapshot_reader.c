@@ -34,14 +34,15 @@ struct snapshot_file {
 
 /* Takes the blob; NULL: it could not be opened, errno says why. */
 static enum storage_error open_blob(struct snapshot_blob *blob, const char *name, const struct storage_snapshot *expected,
-                                    struct snapshot_file **out_file, struct storage_message *out_message) {
+                                    enum snapshot_versions versions, struct snapshot_file **out_file,
+                                    struct storage_message *out_message) {
     if (blob == NULL) {
         return errno == ENOENT ? failure_tell(out_message, STORAGE_DAMAGED, "the snapshot %.200s " FAILURE_MISSING, name)
                                : failure_tell(out_message, STORAGE_FAILED, "cannot open the snapshot %.200s: %s", name,
                                               strerror(errno));
     }
     struct snapshot_layout layout;
-    enum storage_error error = snapshot_check(blob, name, expected, &layout, out_message);
+    enum storage_error error = snapshot_check(blob, name, expected, versions, &layout, out_message);
     if (error != STORAGE_OK) {
         blob->operations->close_blob(blob);
         return error;
@@ -62,7 +63,7 @@ enum storage_error snapshot_file_open(struct snapshot_directory *directory, cons
     char name[SNAPSHOT_NAME_SIZE];
     snapshot_name_whole(snapshot, name);
     struct snapshot_blob *blob = directory->medium->operations->open(directory->medium, name, false);
-    return open_blob(blob, name, snapshot, out_file, out_message);
+    return open_blob(blob, name, snapshot, SNAPSHOT_KNOWN_VERSION, out_file, out_message);
 }
 
 /* Of one that etcdctl has saved, only the file in it counts. */
@@ -75,14 +76,26 @@ static struct snapshot_blob *unwrap(struct snapshot_blob *blob) {
     return blob;
 }
 
+static enum storage_error open_backup(const char *path, enum snapshot_versions versions, struct snapshot_file **out_file,
+                                      struct storage_message *out_message) {
+    enum storage_error error =
+        open_blob(unwrap(snapshot_files_open_path(path)), path, NULL, versions, out_file, out_message);
+    const char *cause = error == STORAGE_DAMAGED ? shell_damage_explain(path, NULL) : NULL;
+    return cause != NULL ? failure_tell(out_message, error, "%.200s %s", path, cause) : error;
+}
+
 enum storage_error snapshot_file_open_path(const char *path, struct snapshot_file **out_file,
                                            struct storage_snapshot *out_snapshot, struct storage_message *out_message) {
-    enum storage_error error = open_blob(unwrap(snapshot_files_open_path(path)), path, NULL, out_file, out_message);
+    enum storage_error error = open_backup(path, SNAPSHOT_KNOWN_VERSION, out_file, out_message);
     if (error == STORAGE_OK) {
         *out_snapshot = (*out_file)->layout.snapshot;
     }
-    const char *cause = error == STORAGE_DAMAGED ? shell_damage_explain(path, NULL) : NULL;
-    return cause != NULL ? failure_tell(out_message, error, "%.200s %s", path, cause) : error;
+    return error;
+}
+
+enum storage_error snapshot_file_open_any_version(const char *path, struct snapshot_file **out_file,
+                                                  struct storage_message *out_message) {
+    return open_backup(path, SNAPSHOT_ANY_VERSION, out_file, out_message);
 }
 
 void snapshot_file_close(struct snapshot_file *file) {
@@ -104,7 +117,8 @@ static void read_or_end(struct snapshot_file *file, uint64_t offset, void *bytes
 }
 
 /* Goes to the next frame; false at the end of the section. */
-static bool next_frame(struct snapshot_file *file, struct cursor *cursor) {
+static bool next_frame(struct snapshot_file *file, enum snapshot_section section) {
+    struct cursor *cursor = &file->cursors[section];
     if (cursor->has_ended) {
         return false;
     }
@@ -112,11 +126,13 @@ static bool next_frame(struct snapshot_file *file, struct cursor *cursor) {
     start_progress_advance(cursor->next);
     read_or_end(file, cursor->next, head, sizeof head);
     uint32_t size = bytes_get_u32(head);
-    if (size > SNAPSHOT_FORMAT_FRAME_MAX) {
+    uint32_t skipped = cursor->size == 0 ? snapshot_format_level_size(&file->layout.head, section) : 0;
+    if (size > SNAPSHOT_FORMAT_FRAME_MAX || size < skipped) {
         fatal_message_print("raftd: a snapshot changed after it was checked\n");
         abort();
     }
-    *cursor = (struct cursor){.frame = cursor->next + SNAPSHOT_FORMAT_FRAME_HEAD, .size = size, .has_ended = size == 0};
+    *cursor = (struct cursor){
+        .frame = cursor->next + SNAPSHOT_FORMAT_FRAME_HEAD, .size = size, .at = skipped, .has_ended = size == 0};
     cursor->next = cursor->frame + size;
     return size > 0;
 }
@@ -133,7 +149,7 @@ size_t snapshot_file_read(struct snapshot_file *file, enum snapshot_section sect
     struct cursor *cursor = &file->cursors[section];
     char *to = bytes;
     size_t filled = 0;
-    while (filled < capacity && (cursor->at < cursor->size || next_frame(file, cursor))) {
+    while (filled < capacity && (cursor->at < cursor->size || next_frame(file, section))) {
         size_t here = cursor->size - cursor->at;
         here = capacity - filled < here ? capacity - filled : here;
         if (here == cursor->size) { /* A whole frame needs no buffer. */
@@ -149,11 +165,12 @@ size_t snapshot_file_read(struct snapshot_file *file, enum snapshot_section sect
 }
 
 uint64_t snapshot_file_section_size(const struct snapshot_file *file, enum snapshot_section section) {
-    return file->layout.sizes[section];
+    return file->layout.sizes[section] - snapshot_format_level_size(&file->layout.head, section);
 }
 
 bool snapshot_file_read_at(struct snapshot_file *file, enum snapshot_section section, uint64_t offset, void *bytes,
                            size_t size) {
+    offset += snapshot_format_level_size(&file->layout.head, section);
     assert(offset <= file->layout.sizes[section] && size <= file->layout.sizes[section] - offset);
     bool ok = !file->layout.has_short_frames;
     for (char *to = bytes; ok && size > 0;) {

@@ -16,7 +16,7 @@ struct snapshot_writer_file {
     struct snapshot_medium *medium;
     struct snapshot_blob *blob; /* NULL after a failure. */
     char name[SNAPSHOT_NAME_SIZE];
-    struct raft_entry_id id;
+    struct snapshot_head head;
     int section;
     uint32_t crc;
     int error;                                                          /* errno of what failed. */
@@ -57,13 +57,17 @@ static void end_section(struct snapshot_writer_file *writer) {
     if (end_frame(writer)) {
         append(writer, empty_frame, sizeof empty_frame);
     }
+    writer->filled = snapshot_format_level_size(&writer->head, (enum snapshot_section)writer->section);
+    if (writer->filled > 0) {
+        snapshot_format_level(writer->head.level, writer->frame + SNAPSHOT_FORMAT_FRAME_HEAD);
+    }
 }
 
 enum storage_error snapshot_file_create(struct snapshot_directory *directory, const struct snapshot_head *head,
                                         struct snapshot_writer_file **out_writer, struct storage_message *out_message) {
     struct snapshot_writer_file *writer = memory_zalloc(sizeof *writer);
     writer->medium = directory->medium;
-    writer->id = head->id;
+    writer->head = *head;
     snapshot_name_writing(atomic_fetch_add(&directory->next_writer, 1), writer->name);
     writer->blob = writer->medium->operations->create(writer->medium, writer->name);
     if (writer->blob == NULL) {
@@ -105,7 +109,7 @@ enum storage_error snapshot_file_finish(struct snapshot_writer_file *writer, str
         end_section(writer);
     }
     char end[SNAPSHOT_FORMAT_END];
-    struct storage_snapshot snapshot = {.id = writer->id, .crc = writer->crc};
+    struct storage_snapshot snapshot = {.id = writer->head.id, .crc = writer->crc};
     bytes_put_u32(end, writer->crc);
     if (append(writer, end, sizeof end)) {
         char name[SNAPSHOT_NAME_SIZE];

@@ -1,6 +1,5 @@
 #include "server/machine/etcd/snapshot.h"
 
-#include "server/base/level.h"
 #include "server/base/memory.h"
 #include "server/machine/btree/cow_cursor.h"
 #include "server/machine/etcd/txn_check.h"
@@ -15,7 +14,7 @@
 static const char format_name[] = "raftdetc";
 enum {
     VERSION_OLDEST = 1,
-    VERSION_NEWEST = LEVEL_NEWEST,
+    VERSION_NEWEST = STORE_LEVEL_MAX,
     KEY_SIZE_WIDTH = 2,
     WIDTH = 8,
     KEY_HEADER_SIZE = KEY_SIZE_WIDTH + (5 * WIDTH), /* The numbers of a `key` record. */

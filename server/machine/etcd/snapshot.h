@@ -25,7 +25,8 @@
  * A placeholder (history.h) is written as the deletion of its pair, which older versions can read. Those versions wrote it
  * as the creation of a missing key, which the reader accepts too.
  *
- * The version is the cluster's feature level, and at least 1, so an older raftd can read the snapshots of its own level. */
+ * The version is the feature level, from 1 to STORE_LEVEL_MAX, so an older raftd can read the snapshots of its own level.
+ */
 #ifndef RAFTD_MACHINE_ETCD_SNAPSHOT_H
 #define RAFTD_MACHINE_ETCD_SNAPSHOT_H
 

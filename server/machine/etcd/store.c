@@ -26,6 +26,7 @@ const struct store_limits *store_limits(const struct store *store) {
 }
 
 void store_raise(struct store *store, uint32_t level) {
+    level = level < STORE_LEVEL_MAX ? level : STORE_LEVEL_MAX;
     if (level < STORE_LEVEL || level <= store->level) {
         return;
     }

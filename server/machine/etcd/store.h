@@ -18,7 +18,8 @@
 #include "server/machine/machine.h"
 
 enum {
-    STORE_LEVEL = MACHINE_LEVEL_LIMITS, /* The feature level that raises the limits. */
+    STORE_LEVEL = MACHINE_LEVEL_LIMITS,    /* The feature level that raises the limits. */
+    STORE_LEVEL_MAX = MACHINE_LEVEL_USERS, /* The last feature level that changes this state machine. */
     STORE_CLUSTER_SIZE_MAX = 64,
     STORE_SECRET_SIZE = 32,
     /* A deletion blocks the node. These are the keys that one operation may delete below MACHINE_LEVEL_EVENTS, and the keys
@@ -48,7 +49,7 @@ struct store_savepoint {
 struct store {
     struct cow_tree keys;
     uint64_t key_bytes; /* The sum of store_pair_bytes over `keys`. */
-    uint32_t level;     /* Feature level of the cluster. All levels below STORE_LEVEL are stored as 0. */
+    uint32_t level;     /* Feature level, at most STORE_LEVEL_MAX. All levels below STORE_LEVEL are stored as 0. */
     int64_t revision;   /* 1 until the first write. */
     int64_t compacted;  /* Older revisions cannot be read. -1 until the first compaction. */
     /* The history may lack events of revision `compacted`: see store_compact. Below MACHINE_LEVEL_EVENTS snapshots do not

@@ -44,7 +44,7 @@ static enum storage_error check(struct scene *scene, size_t size, const struct s
     struct snapshot_layout layout;
     ck_assert(blob->operations->append(blob, scene->bytes, size));
     out_message->text[0] = '\0';
-    enum storage_error error = snapshot_check(blob, "it", expected, &layout, out_message);
+    enum storage_error error = snapshot_check(blob, "it", expected, SNAPSHOT_KNOWN_VERSION, &layout, out_message);
     blob->operations->close_blob(blob);
     medium->operations->close(medium);
     return error;
@@ -146,11 +146,43 @@ END_TEST
 
 START_TEST(a_whole_file_of_a_newer_version_is_not_called_damage) {
     struct scene scene = scene_create(100);
-    scene.bytes[8] = 2 + LEVEL_NEWEST;
+    scene.bytes[8] = 7;
     expect(&scene, scene.size, STORAGE_DAMAGED, "fails its checksum");
     reseal(&scene, scene.size);
     expect(&scene, scene.size, STORAGE_UNUSABLE, "was written by a newer version of raftd");
     scene_destroy(&scene);
+}
+END_TEST
+
+/* The record shifts the table, so one of these sizes just fills the first frame. */
+static const size_t table_sizes[] = {0, 1, 65524, 65536, 140000};
+
+START_TEST(level_record_is_hidden_from_the_reader) {
+    static char table[140000];
+    static char copy[sizeof table + 1];
+    const size_t size = table_sizes[_i];
+    for (size_t i = 0; i < size; i++) {
+        table[i] = (char)(i % 251);
+    }
+    struct snapshots snapshots = snapshots_create(1);
+    const struct snapshot_head head = {.id = {9, 1}, .level = LEVEL_NEWEST};
+    struct snapshot_writer_file *writer;
+    struct storage_snapshot snapshot;
+    struct storage_message message;
+    ck_assert_int_eq(snapshot_file_create(snapshots.directory, &head, &writer, &message), STORAGE_OK);
+    ck_assert(snapshot_file_write(writer, SNAPSHOT_SESSIONS, table, size));
+    ck_assert_int_eq(snapshot_file_finish(writer, &snapshot, &message), STORAGE_OK);
+
+    struct snapshot_file *file;
+    ck_assert_int_eq(snapshot_file_open(snapshots.directory, &snapshot, &file, &message), STORAGE_OK);
+    ck_assert_uint_eq(snapshot_file_head(file)->level, LEVEL_NEWEST);
+    ck_assert_uint_eq(snapshot_file_section_size(file, SNAPSHOT_SESSIONS), size);
+    ck_assert_uint_eq(snapshot_file_read(file, SNAPSHOT_SESSIONS, copy, sizeof copy), size);
+    ck_assert(memcmp(copy, table, size) == 0);
+    ck_assert(snapshot_file_read_at(file, SNAPSHOT_SESSIONS, size / 2, copy, size / 2));
+    ck_assert(memcmp(copy, table + (size / 2), size / 2) == 0);
+    snapshot_file_close(file);
+    snapshots_destroy(&snapshots);
 }
 END_TEST
 
@@ -199,6 +231,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, bytes_behind_the_end_are_refused);
     tcase_add_test(tcase, a_file_of_another_kind_is_told_so);
     tcase_add_test(tcase, a_whole_file_of_a_newer_version_is_not_called_damage);
+    tcase_add_loop_test(tcase, level_record_is_hidden_from_the_reader, 0, sizeof table_sizes / sizeof *table_sizes);
     tcase_add_test(tcase, a_field_outside_its_range_is_refused);
     tcase_add_test(tcase, a_frame_larger_than_any_is_refused);
     tcase_add_test(tcase, a_whole_file_under_another_name_is_refused);

@@ -20,7 +20,7 @@ START_TEST(a_head_comes_back_as_it_went_in) {
         ck_assert_str_eq(out.machine, in.machine);
         ck_assert_str_eq(out.cluster_id, in.cluster_id);
         ck_assert_uint_eq(out.level, in.level);
-        in = (struct snapshot_head){.id = {.index = 1}, .level = LEVEL_NEWEST}; /* Everything that may be empty is. */
+        in = (struct snapshot_head){.id = {.index = 1}, .level = 5}; /* Everything that may be empty is. */
     }
 }
 END_TEST
@@ -62,6 +62,9 @@ START_TEST(before_a_level_is_raised_files_are_those_of_older_programs) {
     head.level = 1;
     snapshot_format_head(&head, bytes);
     ck_assert_int_eq(bytes[8], 2);
+    head.level = LEVEL_NEWEST;
+    snapshot_format_head(&head, bytes);
+    ck_assert_int_eq(bytes[8], 6);
 }
 END_TEST
 
@@ -69,7 +72,7 @@ START_TEST(other_files_and_versions_are_told_apart) {
     char bytes[SNAPSHOT_FORMAT_HEAD];
     struct snapshot_head head = head_at(9);
     snapshot_format_head(&head, bytes);
-    bytes[8] = 2 + LEVEL_NEWEST;
+    bytes[8] = 7;
     ck_assert_int_eq(snapshot_format_parse_head(bytes, &head), SNAPSHOT_FORMAT_VERSION);
     bytes[0] = 'R';
     ck_assert_int_eq(snapshot_format_parse_head(bytes, &head), SNAPSHOT_FORMAT_MAGIC);

@@ -8,7 +8,7 @@ START_TEST(snapshot_version_is_the_feature_level) {
     struct driver etcd = etcd_driver_at((uint32_t)_i);
     struct bytes snapshot = driver_snapshot(&etcd);
     ck_assert_mem_eq(snapshot.data, "raftdetc\0\0\0", 11);
-    ck_assert_int_eq(snapshot.data[11], _i);
+    ck_assert_int_eq(snapshot.data[11], _i < 5 ? _i : 5); /* No later level changes the format. */
     struct driver other = etcd_driver();
     ck_assert(driver_restore(&other, snapshot.data, snapshot.size, 1000));
     ck_assert_ptr_eq(store_limits(other.state), store_limits(etcd.state));
