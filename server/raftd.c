@@ -1,6 +1,7 @@
 #include "server/raftd.h"
 
 #include "server/backup/backups.h"
+#include "server/machine/library_level.h"
 #include "server/machine/plugin/machine_library.h"
 #include "server/subcommands/local_node.h"
 #include "server/base/memory.h"
@@ -24,6 +25,7 @@
 
 #include <assert.h>
 #include <curl/curl.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <pthread.h>
 #include <signal.h>
@@ -92,6 +94,12 @@ static enum raftd_end open_machine(struct raftd *node, const struct machine *giv
         return *machine != NULL ? RAFTD_ENDED : fail(node, RAFTD_WRONG_OPTION, "--machine: %s", program.text);
     }
     *machine = strchr(path, '/') != NULL ? machine_library_open(path, &library) : machine_shipped_open(path, &library);
+    if (*machine != NULL && library_level_newest(*machine) < LEVEL_NEWEST) {
+        diagnostics_write(&node->diagnostics, DIAGNOSTICS_WARNING, "upgrade",
+                          "this node counts as an older raftd, because its library supports only feature level %" PRIu32
+                          ": " LIBRARY_LEVEL_CURE,
+                          library_level_newest(*machine));
+    }
     return *machine != NULL ? RAFTD_ENDED : fail(node, RAFTD_WRONG_OPTION, "--machine: %s", library.text);
 }
 

@@ -1,12 +1,13 @@
 #include "server/node/cluster_level.h"
 
+#include "server/machine/library_level.h"
 #include "server/machine/registry.h"
 #include "server/node/node_state.h"
 
 #include <inttypes.h>
 
 uint32_t cluster_level_known(const struct node *node) {
-    return CLUSTER_LEVEL_NEWEST - node->options.levels_unknown;
+    return library_level_newest(node->options.machine) - node->options.levels_unknown;
 }
 
 const char *cluster_level_adds(const struct node *node) {

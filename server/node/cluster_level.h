@@ -16,7 +16,7 @@ struct cluster_level {
     uint32_t logged;  /* The level of that entry. */
 };
 
-/* Returns the newest level that this node supports. */
+/* Returns the newest level that this node and its state machine support. */
 uint32_t cluster_level_known(const struct node *node);
 /* Returns a description of what an upgrade would add for users of this state machine, or NULL if it adds nothing. */
 const char *cluster_level_adds(const struct node *node);

@@ -2,6 +2,7 @@
 
 #include "server/base/fail.h"
 #include "server/base/memory.h"
+#include "server/machine/library_level.h"
 #include "server/machine/plugin/machine_guard.h"
 #include "server/machine/registry.h"
 
@@ -117,6 +118,8 @@ static const struct machine *load(const char *path, struct machine_library_messa
     }
     if (machine == NULL) {
         dlclose(library);
+    } else {
+        library_level_record(machine, dlsym(library, LIBRARY_LEVEL_SYMBOL));
     }
     return machine;
 }

@@ -13,6 +13,7 @@
 #include "image.h"
 #include "restored.h"
 #include "script.h"
+#include "server/base/level.h"
 #include "server/base/memory.h"
 #include "server/base/now.h"
 #include "statement.h"
@@ -589,6 +590,9 @@ static void set_up_process(void) {
     setenv("TZ", "UTC0", 1);
     tzset();
 }
+
+/* A node reports no higher feature level than this (server/machine/library_level.h). */
+__attribute__((visibility("default"))) const uint32_t raftd_sqlite_level = LEVEL_NEWEST;
 
 const struct machine *raftd_machine(void) {
     static pthread_once_t once = PTHREAD_ONCE_INIT;

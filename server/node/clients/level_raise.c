@@ -1,7 +1,7 @@
 #include "server/node/clients/level_raise.h"
 
 #include "server/base/text.h"
-#include "server/machine/traits.h"
+#include "server/machine/registry.h"
 #include "server/node/clients/cluster_time.h"
 #include "server/node/clients/proposals.h"
 #include "server/node/disk_space.h"
@@ -87,10 +87,16 @@ static void reject_held(struct node *node, uint32_t level, const struct problem 
     }
 }
 
+/* Returns the reason why a member lacks a level. */
+static const char *describe_old_member(const struct node *node) {
+    bool has_library = machine_is_shipped_library(machine_find_argument(node->options.machine->name));
+    return has_library ? "runs an older raftd or sqlite.so" : "runs an older raftd";
+}
+
 static void reject_unsupported(struct node *node, uint32_t wanted) {
     struct problem problem;
-    problem_set(&problem, PROBLEM_LEVEL_TOO_LOW, false,
-                "this needs feature level %" PRIu32 ", but node %" PRIu64 " runs an older raftd", wanted, node->options.id);
+    problem_set(&problem, PROBLEM_LEVEL_TOO_LOW, false, "this needs feature level %" PRIu32 ", but node %" PRIu64 " %s",
+                wanted, node->options.id, describe_old_member(node));
     reject_held(node, wanted, &problem);
 }
 
@@ -174,13 +180,14 @@ static void start_probing(struct node *node, uint32_t wanted) {
     raise->give_up_ms = node->now_ms + LEVEL_RAISE_TIMEOUT_MS;
 }
 
-static void describe_blockers(const struct member_levels *levels, uint32_t wanted, struct problem *out_problem) {
+static void describe_blockers(const struct node *node, const struct member_levels *levels, uint32_t wanted,
+                              struct problem *out_problem) {
     char names[PROBLEM_DETAIL_SIZE] = "";
     for (size_t i = 0; i < levels->count; i++) {
         const struct member_levels_member *member = &levels->list[i];
         if (!member->responded || member->level < wanted) {
             text_append(names, sizeof names, "%snode %" PRIu64 " %s", names[0] == '\0' ? "" : ", ", member->id,
-                        member->responded ? "runs an older raftd" : "does not respond");
+                        member->responded ? describe_old_member(node) : "does not respond");
         }
     }
     problem_set(out_problem, PROBLEM_LEVEL_TOO_LOW, false, "this needs feature level %" PRIu32 ", but %s", wanted, names);
@@ -217,7 +224,7 @@ static void continue_probing(struct node *node) {
         append_level_entry(node);
     } else if (!all && node_is_due(node, raise->give_up_ms)) {
         struct problem problem;
-        describe_blockers(&levels, wanted, &problem);
+        describe_blockers(node, &levels, wanted, &problem);
         raise->probed_level = 0;
         reject_held(node, wanted, &problem);
     }

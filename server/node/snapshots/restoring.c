@@ -5,6 +5,7 @@
 #include "server/base/fatal_message.h"
 #include "server/base/memory.h"
 #include "server/common/heap.h"
+#include "server/machine/library_level.h"
 #include "server/machine/registry.h"
 #include "server/node/node_state.h"
 #include "server/node/snapshots/lineage.h"
@@ -81,6 +82,10 @@ static bool judge_head(const struct restored *restored, const char *cluster_id, 
     if (strcmp(head->cluster_id, cluster_id) != 0) {
         return fail(out_message, SNAPSHOT " is from cluster %s, but this node belongs to %s", head->id.index,
                     head->cluster_id, cluster_id);
+    }
+    if (!library_level_can_open(restored->machine, head->level)) {
+        return fail(out_message, SNAPSHOT " has feature level %" PRIu32 ": " LIBRARY_LEVEL_CURE, head->id.index,
+                    head->level);
     }
     if (head->hash_index > head->id.index) {
         return fail(out_message, SNAPSHOT " has the hash of a later state", head->id.index);
@@ -330,6 +335,9 @@ struct raft *restoring_start(struct node *node, struct storage *storage, const s
         start_progress_begin("reading the log", log_bytes, state->base.index, state->last.index);
         reading.deadline_us = node_metrics_now_us(node) + REPLAY_MS_MAX * UINT64_C(1000);
         well = storage_visit(storage, state->base.index + 1, restore_entry, &reading, out_message) == STORAGE_OK;
+    }
+    if (well && !library_level_can_open(node->options.machine, cluster_level_newest(node))) {
+        well = fail(out_message, "the log has feature level %" PRIu32 ": " LIBRARY_LEVEL_CURE, cluster_level_newest(node));
     }
     if (well && !reading.ok) {
         well = fail(out_message, "a configuration entry of the log cannot be read" FAILURE_CURE);
