@@ -1,4 +1,4 @@
-# A tag such as v0.5.0 creates a draft release with the files of `make dist`, `make dist-clients` and `make dist-image`.
+# A tag such as v0.6.0 creates a draft release with the files of `make dist`, `make dist-clients` and `make dist-image`.
 # .ci/run tests each target of make here.
 name: Release
 

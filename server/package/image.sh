@@ -1,6 +1,6 @@
 #!/bin/sh
 # Builds the container image: server/package/image.sh VERSION [PLATFORM...]. Without a platform it builds the engine's own. That image is called
-# raftd, raftd:0.5 and raftd:0.5.0. The image of each platform that you name is called raftd:VERSION-ARCHITECTURE. For another architecture the
+# raftd, raftd:0.6 and raftd:0.6.0. The image of each platform that you name is called raftd:VERSION-ARCHITECTURE. For another architecture the
 # engine needs its emulator (Debian: qemu-user-static). DEBIAN=trixie takes another release than the Dockerfile does.
 set -eu
 version=$1

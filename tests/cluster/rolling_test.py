@@ -16,6 +16,8 @@ from ctl_test import FAILED, assert_healthy, ctl, url
 from harness import RAFTD, Client, ClusterTest, Node, free_ports, wait_for
 
 PREVIOUS = os.environ.get("PREVIOUS_RAFTD")
+# The second text is that of 0.5.0 for the level record in a snapshot.
+NEWER_FORMAT = "written by a newer version of raftd|table of sessions, or its version is not supported"
 
 
 class Caller(threading.Thread):
@@ -288,7 +290,7 @@ class RollingTest(ClusterTest):
         third.program = PREVIOUS
         third.start()
         self.assertEqual(third.wait_exit(), 1)
-        self.assertIn("written by a newer version of raftd", third.log())
+        self.assertRegex(third.log(), NEWER_FORMAT)
         self.call_on(callers)
         third.program = RAFTD
         third.start()

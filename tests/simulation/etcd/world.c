@@ -73,12 +73,12 @@ struct bytes world_pick_end(struct world *world, struct bytes key) {
 
 /* -- Feature levels -- */
 
-/* Lets some members begin with feature level 2 or 3. The cluster then stays below the newest until an upgrade. */
+/* Lets some members begin with feature level 2 or 4. The cluster then stays below the newest until an upgrade. */
 static void draw_levels(struct world *world) {
     struct simulation *simulation = world->simulation;
     bool mixed = simulation->plan.rate[FAULT_LEVELS] != 0 && draw(simulation, FAULT_LEVELS, 3) > 0;
-    uint32_t levels_unknown =
-        mixed && draw(simulation, FAULT_LEVELS, 4) == 0 ? 1 : CLUSTER_LEVEL_NEWEST - MACHINE_LEVEL_LIMITS;
+    uint32_t levels_unknown = mixed && draw(simulation, FAULT_LEVELS, 4) == 0 ? CLUSTER_LEVEL_NEWEST - MACHINE_LEVEL_LEASES
+                                                                              : CLUSTER_LEVEL_NEWEST - MACHINE_LEVEL_LIMITS;
     for (size_t i = 0; i < world->cluster->count; i++) {
         bool is_old = mixed && (i == 0 || draw(simulation, FAULT_LEVELS, 2) == 0);
         world->cluster->members[i].options.levels_unknown = is_old ? levels_unknown : 0;
