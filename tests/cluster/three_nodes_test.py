@@ -1,13 +1,15 @@
 """Tests a new user's first commands: `make -n` writes nothing, and `make cluster` starts three nodes, also on custom ports."""
 
+import json
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
 import tempfile
 import unittest
 
-from harness import ROOT, free_ports
+from harness import ROOT, Client, free_ports
 
 SCRIPT = os.path.join(ROOT, "server", "make", "three-nodes")
 
@@ -49,6 +51,30 @@ class ThreeNodesTest(unittest.TestCase):
         output, _ = first.communicate(timeout=30)
         self.assertEqual(first.returncode, 0, output)
         self.assertEqual(os.listdir(self.folder), [f"cluster-data-{port}"])
+
+    def test_the_example_keeps_its_data_through_edits(self):
+        port = three_free_ports()
+        program = pathlib.Path(shutil.copy(f"{ROOT}/server/machine/examples/jobs/jobs.py", self.folder))
+        source = program.read_text()
+
+        def start_with(expression):
+            program.write_text(source.replace('"task": task', f'"task": {expression}'))
+            return self.start(str(port), "exec:python3 -B jobs.py")
+
+        def add_job_and_stop(process):
+            self.assertTrue(any("3 of 3 nodes are running" in line for line in process.stdout))
+            client = Client(port)
+            self.assertEqual(client.ask("POST", "/v1/propose", json.dumps({"op": "add", "task": "dishes"})).status, 200)
+            jobs = client.ask("POST", "/v1/query", json.dumps({"op": "show"})).json()["result"]
+            client.close()
+            process.send_signal(signal.SIGINT)
+            process.communicate(timeout=30)
+            return [job["task"] for job in jobs]
+
+        self.assertEqual(add_job_and_stop(start_with("task")), ["dishes"])
+        self.assertIn("SyntaxError", start_with("task.").communicate(timeout=30)[0])
+        self.assertEqual(add_job_and_stop(start_with("task.upper()")), ["dishes", "DISHES"])
+        self.assertCountEqual(os.listdir(self.folder), ["jobs.py", f"cluster-data-{port}-jobs.py"])
 
     def test_invalid_port_is_rejected(self):
         for port in ("0", "x", "65534", "8001; true"):

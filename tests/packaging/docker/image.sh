@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A change to the manual or to a compose file compiles nothing. The test builds a copy of the tree, and changes no tag.
+# A change to the manual, a compose file or Python code compiles nothing. The test builds a copy of the tree, and changes no tag.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 # shellcheck source=tests/packaging/docker/common.sh
@@ -18,7 +18,7 @@ cp -a Dockerfile .dockerignore Makefile VERSION README.md .ci admin-ui api docs 
 cd "$copy"
 before=$(build_layers) || fail "the image builds"
 find . -name '*.md' -print0 | xargs -0 sed -i '1i changed'
-echo '# changed' | tee -a server/package/{.env,*.yml,man/*.in} >/dev/null
+echo '# changed' | tee -a server/package/{.env,*.yml,man/*.in} api/python/raftd/__init__.py server/machine/examples/jobs/jobs.py >/dev/null
 [ "$(build_layers)" = "$before" ] || fail "a changed page of the manual compiles nothing"
 check "a changed page of the manual compiles nothing"
 echo "the image: $checks checks passed"

@@ -28,7 +28,7 @@ tests/packaging/docker/single.sh # It builds the image, which the others find.
 # They mostly wait, so they run side by side: those that need the ports 8001 to 8003, and those that take any.
 others=$(mktemp -d)
 trap 'rm -rf "$others"' EXIT
-in_turn tests/packaging/docker/{scale,etcd}.sh tests/packaging/debian/systemd.sh >"$others/1" 2>&1 &
+in_turn tests/packaging/docker/{scale,etcd,jobs}.sh tests/packaging/debian/systemd.sh >"$others/1" 2>&1 &
 first=$!
 { tests/packaging/docker/resize.sh && with_compose_2 tests/packaging/docker/{resize,scale}.sh; } >"$others/2" 2>&1 &
 status=0
