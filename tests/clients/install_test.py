@@ -10,20 +10,24 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from rig import Rig
+from rig import Rig  # Also puts tests/cluster on the path.
+
+import manual
+from harness import ClusterTest
 
 ROOT = Path(__file__).resolve().parents[2]
 VERSION = (ROOT / "VERSION").read_text().strip()
+TUTORIAL = "docs/own-state-machine.md"
 LICENSE = (ROOT / "LICENSE").read_text()
 
 
-def examples(language):
-    """Returns the manual's ten lines, and the later examples, which use a client `db`."""
-    first, *others = re.findall(rf"^```{language}\n(.*?)^```$", (ROOT / "docs/clients.md").read_text(), re.MULTILINE | re.DOTALL)
+def examples(language, page="docs/clients.md"):
+    """Returns a page's first example, and the later ones, which build on it."""
+    first, *others = re.findall(rf"^```{language}\n(.*?)^```$", (ROOT / page).read_text(), re.MULTILINE | re.DOTALL)
     return first, others
 
 
-class InstallTest(unittest.TestCase):
+class InstallTest(ClusterTest):
     def setUp(self):
         self.folder = Path(tempfile.mkdtemp(prefix="raftd-install-"))
         self.addCleanup(shutil.rmtree, self.folder)
@@ -49,6 +53,14 @@ class InstallTest(unittest.TestCase):
         output = self.call(interpreter, self.write(name, text))
         self.assertRegex(output, r"\A\{ ?'?workers'?: 8, '?debug'?: [Tt]rue ?\} 1\n0 (\d+)\n1 \1\n2 \1\n\Z")
 
+    def check_bank(self, interpreter, language, suffix):
+        bank, [test] = examples(language, TUTORIAL)
+        self.assertLessEqual(len(bank.splitlines()), 15)
+        program = self.folder / self.write("bank" + suffix, bank)
+        self.call(interpreter, self.write("bank_test" + suffix, test))
+        cluster = self.cluster(extra=["--machine", f"exec:{interpreter} {program}"], environment={"PYTHONPATH": ""}).start()
+        manual.check(self, manual.page(TUTORIAL, "A bank in fifteen lines"), cluster.nodes, 2)
+
     def install_python(self, source):
         """Installs into a virtual environment that uses the system's pip and setuptools. Returns its interpreter."""
         self.call(sys.executable, "-m", "venv", "--without-pip", "--system-site-packages", "venv")
@@ -65,6 +77,14 @@ class InstallTest(unittest.TestCase):
         self.write("wrong.py", "import raftd\nraftd.Client().put('k', 1, ttl='1s')\n")
         errors = self.call("mypy", "--strict", "--no-error-summary", "--python-executable", python, "first.py", "others.py", "wrong.py", status=1)
         self.assertRegex(errors, r"\Awrong.py:2: .*ttl.*\n\Z")
+
+        self.check_bank(python, "python", ".py")
+        shutil.copytree(ROOT / "server/machine/examples/jobs", self.folder / "copy")
+        self.assertRegex(self.call(python, "-m", "unittest", "discover", "copy"), "Ran [1-9]")
+        self.call("mypy", "--strict", "--python-executable", python, "copy")
+
+    def test_the_readme_has_the_bank_of_the_tutorial(self):
+        self.assertEqual(examples("python", "README.md")[0], examples("python", TUTORIAL)[0])
 
     def test_python_from_a_git_url(self):
         shutil.copytree(ROOT / "api/python", self.folder / "clone/api/python")
@@ -87,6 +107,7 @@ class InstallTest(unittest.TestCase):
         errors = self.call("tsc", "--strict", "--noEmit", "--skipDefaultLibCheck", "--module", "node16", "--target", "es2022",
                            self.write("first.mts", first), self.write("others.mts", start + "".join(others)), "wrong.mts", status=2)
         self.assertEqual(re.findall(r"^(\S+)\((\d+),", errors, re.MULTILINE), [("wrong.mts", "3")], errors)
+        self.check_bank("node", "js", ".mjs")
 
     def test_no_package_is_built_with_another_version(self):
         errors = self.make("-k", "dist-clients", "VERSION=9.9.9", f"BUILD={self.folder}/build", status=2)

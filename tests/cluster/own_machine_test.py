@@ -16,7 +16,7 @@ QUEUE = os.path.join(ROOT, "server", "machine", "examples", "queue.c")
 
 
 def chapter():
-    return manual.page("docs/own-state-machine.md", "Build a queue")
+    return manual.page("docs/own-state-machine.md", "In C")
 
 
 def run(*command, code=0):
