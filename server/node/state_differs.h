@@ -16,9 +16,9 @@ struct node;
 
 struct state_differs {
     raft_index since;      /* 0: it does not, for all that is known. */
-    raft_index reached;    /* Applied before a snapshot took the state's place: up to here everybody has been answered. */
-    raft_term term;        /* Of the leader that last said how it is, */
-    raft_round round;      /* in this request of its. */
+    raft_index reached;    /* The applied index before a repair. Clients have got their responses up to it. */
+    raft_term term;        /* The term of the leader's last verdict. */
+    raft_round round;      /* The round of the request with that verdict. */
     uint64_t report_ms;    /* When the last report went to a leader. */
     bool is_suspended;     /* The node is out of service after a change of version (snapshots/lineage.h). */
     bool forwards_queries; /* The leader runs another version, so it serves this node's queries (snapshots/lineage.h). */

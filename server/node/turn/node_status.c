@@ -98,6 +98,15 @@ static void omit_unstarted_peers(const struct node *node, struct raft_status *st
     status->peer_count = kept;
 }
 
+static void describe_divergence(const struct node *node, struct node_status *out_status) {
+    out_status->state_hash = state_hash_newest(&node->applier.hash);
+    out_status->is_suspended = node->state_differs->is_suspended;
+    out_status->diverged_since = node->state_differs->since;
+    out_status->repairs = node->state_differs->repairs;
+    out_status->repaired_since = node->state_differs->repaired_since;
+    out_status->divergence_alarm = node->state_repair->alarm;
+}
+
 void node_status(const struct node *node, struct node_status *out_status) {
     *out_status = (struct node_status){
         .id = node->options.id,
@@ -120,12 +129,7 @@ void node_status(const struct node *node, struct node_status *out_status) {
     out_status->leader_changes = node->events->leader_changes;
     out_status->elections = node->events->elections;
     out_status->events = node->events->count;
-    out_status->state_hash = state_hash_newest(&node->applier.hash);
-    out_status->is_suspended = node->state_differs->is_suspended;
-    out_status->diverged_since = node->state_differs->since;
-    out_status->repairs = node->state_differs->repairs;
-    out_status->repaired_since = node->state_differs->repaired_since;
-    out_status->divergence_alarm = node->state_repair->alarm;
+    describe_divergence(node, out_status);
     out_status->level = node->applier.level;
     out_status->newest_level = cluster_level_known(node);
     out_status->upgrade_adds = node_is_taking_in(node) ? NULL : cluster_level_adds(node);
