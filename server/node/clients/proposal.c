@@ -78,6 +78,15 @@ size_t proposal_request_end(const struct proposal *proposal, size_t line) {
     return end;
 }
 
+/* Returns the highest feature level that a command can need. From there on, the node need not call `level`, which parses
+ * the command and waits for a long call. */
+static uint32_t find_command_level_max(const struct machine *machine) {
+    if (machine_by_name(machine->name) != NULL) {
+        return machine_traits_of(machine)->has_users ? MACHINE_LEVEL_USERS : MACHINE_LEVEL_EVENTS;
+    }
+    return machine_is_shipped_library(machine_find_argument(machine->name)) ? MACHINE_LEVEL_SQL : CLUSTER_LEVEL_NEWEST;
+}
+
 /* Returns the feature level that the proposal's commands need, or that it requests. */
 static uint32_t find_level(const struct node *node, const struct proposal *proposal) {
     const struct machine *machine = node->options.machine;
@@ -87,10 +96,7 @@ static uint32_t find_level(const struct node *node, const struct proposal *propo
     }
     uint32_t implied = machine->stamp != NULL ? MACHINE_LEVEL_STAMPS : machine->advance != NULL ? CLUSTER_LEVEL_TIME : 0;
     uint32_t highest = 0;
-    /* Among the built-in state machines, only commands for users need a later level than MACHINE_LEVEL_EVENTS. */
-    if (node->applier.level >= CLUSTER_LEVEL_NEWEST ||
-        (node->applier.level >= MACHINE_LEVEL_EVENTS && !machine_traits_of(machine)->has_users &&
-         machine_by_name(machine->name) != NULL)) {
+    if (node->applier.level >= CLUSTER_LEVEL_NEWEST || node->applier.level >= find_command_level_max(machine)) {
         return 0;
     }
     for (size_t i = 0; proposal->origins != NULL && i < proposal->count; i++) {
