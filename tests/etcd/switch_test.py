@@ -217,7 +217,7 @@ class SwitchTest(unittest.TestCase):
         self.assertLessEqual(read_ttl(new), remaining)
         self.assertEqual(retry(new), index)
         self.assertEqual(read_contents(new), (revision + JUMP, contents))
-        self.assertEqual(new.status()["level"], old.status()["level"])
+        wait_for(lambda: new.status()["level"] == old.status()["level"], "the restored cluster has the newest level")
 
         for programs, *options in [*zip(VERSIONS), (REFERENCE, "--bump-revision", "1000", "--mark-compacted")]:
             begun = time.monotonic()
