@@ -1,6 +1,7 @@
 #include "server/reactor.h"
 
 #include "server/base/fatal_message.h"
+#include "server/base/min_max.h"
 #include "server/common/heap.h"
 #include "server/bootstrap/marks.h"
 #include "server/machine/etcd/users.h"
@@ -429,6 +430,9 @@ static void run_turn(struct reactor *reactor, uint64_t until_ms) {
     end_founding(reactor);
     heap_rest(now_ms);
     shut_down_when_drained(reactor, now_ms);
+    if (reactor->shutting_down && node_is_handing_over(reactor->node)) {
+        reactor->shutdown_deadline_ms = MAX(reactor->shutdown_deadline_ms, now_ms + REACTOR_SHUTDOWN_MAX_MS);
+    }
     bool at_once = end_when_handed_over(reactor, now_ms) || finished(reactor, now_ms) || node_has_work(reactor->node);
     await(reactor, at_once ? 0 : (int)shorten_wait((uint64_t)wait_ms(reactor, now_ms), until_ms, now_ms));
 }

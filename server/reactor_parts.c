@@ -178,8 +178,9 @@ static bool open_descriptors(struct reactor *reactor, const sigset_t *signals, s
 static bool open_snapshots(struct reactor *reactor, struct storage_message *out_message) {
     struct storage_state state;
     storage_state(reactor->storage, &state);
-    return snapshot_directory_open(storage_directory(reactor->storage), &state.snapshot, &reactor->snapshots,
-                                   out_message) == STORAGE_OK;
+    const struct node_checkpoint checkpoint = marks_read_checkpoint(reactor->storage);
+    return snapshot_directory_open(storage_directory(reactor->storage), &state.snapshot, &checkpoint.file,
+                                   &reactor->snapshots, out_message) == STORAGE_OK;
 }
 
 static bool start_io(struct reactor *reactor, struct storage_message *out_message) {
@@ -223,6 +224,8 @@ static bool start_node(struct reactor *reactor, uint64_t now_ms, struct storage_
         .founding_delay_ms = options->member.founding_delay_ms,
         .backup_version = options->backup_version,
         .lineage = marks_read_lineage(storage_directory(reactor->storage)),
+        .checkpoint = marks_read_checkpoint(reactor->storage),
+        .applied = marks_read_applied(reactor->storage),
         .can_start_over = reactor->owns_process,
         .machine = options->machine,
         .founding_level = machine_traits_of(options->machine)->founding_level,
@@ -250,6 +253,8 @@ static bool start_node(struct reactor *reactor, uint64_t now_ms, struct storage_
         .free_memory_bytes = heap_free_bytes,
         .store_provisional = store_provisional,
         .store_lineage = marks_store_lineage,
+        .store_checkpoint = marks_store_checkpoint,
+        .store_applied = marks_store_applied,
         .store_context = reactor->storage,
     };
     peers_attach(reactor->peers, answered, reactor);

@@ -2,6 +2,7 @@
 
 #include "server/base/fail.h"
 #include "server/base/fatal_message.h"
+#include "server/base/text.h"
 #include "server/machine/registry.h"
 #include "storage/directory.h"
 #include "storage/file.h"
@@ -19,7 +20,8 @@ enum { NAME_MAX_BYTES = 100, LINE_MAX_BYTES = 4096, MEMBERS_MAX_BYTES = 1 << 20 
 static const char *const names[] = {[MARK_RENUMBER] = DIRECTORY_RENUMBER,   [MARK_RECOVERED] = DIRECTORY_RECOVERED,
                                     [MARK_RESTORING] = DIRECTORY_RESTORING, [MARK_PROVISIONAL] = "raftd-provisional",
                                     [MARK_AWAITED] = "raftd-awaited",       [MARK_TAKEOVER] = "raftd-takeover",
-                                    [MARK_LINEAGE] = "raftd-lineage",       [MARK_MACHINE] = DIRECTORY_MACHINE};
+                                    [MARK_LINEAGE] = "raftd-lineage",       [MARK_MACHINE] = DIRECTORY_MACHINE,
+                                    [MARK_CHECKPOINT] = "raftd-checkpoint", [MARK_APPLIED] = "raftd-applied"};
 
 static int open_directory(const char *path) {
     return path == NULL ? -1 : open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -31,9 +33,10 @@ bool marks_has(const char *directory, enum mark mark) {
 
 bool marks_set_text(const char *directory, enum mark mark, struct json_span text, struct storage_message *out_message) {
     int descriptor = open_directory(directory);
-    const char *temporary = mark == MARK_LINEAGE   ? "raftd-lineage.new"
-                            : mark == MARK_MACHINE ? DIRECTORY_MACHINE_NEW
-                                                   : "raftd-mark.new";
+    const char *temporary = mark == MARK_LINEAGE      ? "raftd-lineage.new"
+                            : mark == MARK_CHECKPOINT ? "raftd-checkpoint.new"
+                            : mark == MARK_MACHINE    ? DIRECTORY_MACHINE_NEW
+                                                      : "raftd-mark.new";
     bool set = descriptor >= 0 && file_replace(descriptor, names[mark], temporary, text.data, text.size);
     file_close(descriptor);
     return set || fail(out_message, "%.300s/%s cannot be written: %s", directory, names[mark], strerror(errno));
@@ -71,13 +74,18 @@ static char *read_mark(const char *directory, enum mark mark, size_t *out_size) 
     return exists ? text : NULL;
 }
 
-/* Reads the marker's first line, as far as it fits, or "" if the marker is missing. */
-static void read_line(const char *directory, enum mark mark, char *out_line, size_t capacity) {
+/* Reads the marker's first line, as far as it fits, or "" if the marker is missing. Returns the text after that line. */
+static const char *read_line(const char *directory, enum mark mark, char *out_line, size_t capacity) {
     size_t size;
     char *text = read_mark(directory, mark, &size);
     snprintf(out_line, capacity, "%.*s", text != NULL ? (int)size : 0, text != NULL ? text : "");
-    out_line[strcspn(out_line, "\n")] = '\0';
     free(text);
+    char *end = strchr(out_line, '\n');
+    if (end == NULL) {
+        return "";
+    }
+    *end = '\0';
+    return end + 1;
 }
 
 bool marks_has_text(const char *directory, enum mark mark, const char *expected) {
@@ -159,27 +167,83 @@ void marks_load(const char *directory, struct storage *storage, bool has_list, s
     }
 }
 
-void marks_store_lineage(void *storage, const struct node_lineage *record) {
-    char line[LINE_MAX_BYTES];
+/* -- The records of a library or a program -- */
+
+static void store_or_exit(void *storage, enum mark mark, const char *text) {
     struct storage_message message;
     const char *directory = storage_directory(storage);
-    snprintf(line, sizeof line, "%" PRIu64 " %" PRIu64 " %s\n", record->id, record->reached, record->version);
-    if (directory != NULL && !marks_set_text(directory, MARK_LINEAGE, json_span_of(line), &message)) {
+    if (directory != NULL && !marks_set_text(directory, mark, json_span_of(text), &message)) {
         fatal_message_print("raftd: this node stops: %s\n", message.text);
         _exit(1);
     }
 }
 
+void marks_store_lineage(void *storage, const struct node_lineage *record) {
+    char text[LINE_MAX_BYTES];
+    snprintf(text, sizeof text, "%" PRIu64 " %" PRIu64 " %s\n", record->id, record->reached, record->version);
+    if (record->unconfirmed_at != 0) { /* Version 0.5.0 reads only the first line. */
+        text_append(text, sizeof text, "%" PRIu64 "\n", record->unconfirmed_at);
+    }
+    store_or_exit(storage, MARK_LINEAGE, text);
+}
+
 struct node_lineage marks_read_lineage(const char *directory) {
     char line[LINE_MAX_BYTES];
     char *rest;
-    read_line(directory, MARK_LINEAGE, line, sizeof line);
-    struct node_lineage record = {.id = strtoull(line, &rest, 10)};
+    const char *second_line = read_line(directory, MARK_LINEAGE, line, sizeof line);
+    struct node_lineage record = {.id = strtoull(line, &rest, 10), .unconfirmed_at = strtoull(second_line, NULL, 10)};
     record.reached = strtoull(rest, &rest, 10);
     snprintf(record.version, sizeof record.version, "%s", *rest == ' ' ? rest + 1 : "");
     bool is_damaged =
-        marks_has(directory, MARK_LINEAGE) && (!machine_name_valid(record.version) || record.id > RAFT_NUMBER_MAX);
+        marks_has(directory, MARK_LINEAGE) &&
+        (!machine_name_valid(record.version) || record.id > RAFT_NUMBER_MAX || record.unconfirmed_at > RAFT_NUMBER_MAX);
     return is_damaged ? (struct node_lineage){.reached = UINT64_MAX, .version = "(unknown)"} : record;
+}
+
+/* Reads a line of the store's incarnation and `count` numbers. Without such a line, they are 0. */
+static void read_numbers(struct storage *storage, enum mark mark, uint64_t *out_numbers, size_t count) {
+    char line[LINE_MAX_BYTES];
+    struct storage_state state;
+    storage_state(storage, &state);
+    read_line(storage_directory(storage), mark, line, sizeof line);
+    const bool is_own = strncmp(line, state.identity.incarnation, STORAGE_INCARNATION_SIZE) == 0;
+    char *rest = line + STORAGE_INCARNATION_SIZE;
+    for (size_t i = 0; i < count; i++) {
+        out_numbers[i] = is_own ? strtoull(rest, &rest, 10) : 0;
+    }
+}
+
+void marks_store_checkpoint(void *storage, const char *incarnation, const struct node_checkpoint *record) {
+    char line[LINE_MAX_BYTES];
+    snprintf(line, sizeof line, "%s %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu32 " %" PRIu64 "\n", incarnation,
+             record->file.id.index, record->file.id.term, record->file.length, record->file.crc, record->replay_floor);
+    store_or_exit(storage, MARK_CHECKPOINT, line);
+}
+
+struct node_checkpoint marks_read_checkpoint(struct storage *storage) {
+    uint64_t numbers[5];
+    read_numbers(storage, MARK_CHECKPOINT, numbers, sizeof numbers / sizeof *numbers);
+    return (struct node_checkpoint){
+        .file = {.id = {.index = numbers[0], .term = numbers[1]}, .length = numbers[2], .crc = (uint32_t)numbers[3]},
+        .replay_floor = numbers[4]};
+}
+
+void marks_store_applied(void *storage, const char *incarnation, struct state_hash_report record) {
+    char line[LINE_MAX_BYTES];
+    snprintf(line, sizeof line, "%s %020" PRIu64 " %020" PRIu64 "\n", incarnation, record.index, record.hash);
+    int directory = open_directory(storage_directory(storage));
+    int file = directory < 0 ? -1 : openat(directory, names[MARK_APPLIED], O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (file >= 0) {
+        (void)file_write_at(file, line, strlen(line), 0);
+    }
+    file_close(file);
+    file_close(directory);
+}
+
+struct state_hash_report marks_read_applied(struct storage *storage) {
+    uint64_t numbers[2];
+    read_numbers(storage, MARK_APPLIED, numbers, sizeof numbers / sizeof *numbers);
+    return (struct state_hash_report){.index = numbers[0], .hash = numbers[1]};
 }
 
 /* -- The state machine's name -- */

@@ -16,6 +16,8 @@ enum mark {
     MARK_AWAITED,     /* `raftd-awaited`: the founder's list. Unlike one in `restoring`, any given list overrides it. */
     MARK_MACHINE,     /* `machine`: the name of the state machine. */
     MARK_LINEAGE,     /* `raftd-lineage`: struct node_lineage. */
+    MARK_CHECKPOINT,  /* `raftd-checkpoint`: struct node_checkpoint. */
+    MARK_APPLIED,     /* `raftd-applied`: an applied index and its state hash. */
     MARK_TAKEOVER /* `raftd-takeover`: identifies the database of etcd that was taken over (server/bootstrap/takeover.h). */
 };
 
@@ -39,6 +41,13 @@ bool marks_read_members(const char *directory, enum mark mark, struct members *o
 void marks_store_lineage(void *storage, const struct node_lineage *record);
 /* Returns the record, which is empty if the marker is missing. A damaged one names a version that no machine has. */
 struct node_lineage marks_read_lineage(const char *directory);
+/* Like marks_store_lineage, for MARK_CHECKPOINT. */
+void marks_store_checkpoint(void *storage, const char *incarnation, const struct node_checkpoint *record);
+/* Overwrites MARK_APPLIED without a sync, and ignores a failure. It may run beside the other functions. */
+void marks_store_applied(void *storage, const char *incarnation, struct state_hash_report record);
+/* These return the record, which is empty if the marker is missing or belongs to another store. */
+struct node_checkpoint marks_read_checkpoint(struct storage *storage);
+struct state_hash_report marks_read_applied(struct storage *storage);
 /* Removes the marker if it exists. A failure only logs a warning: the next start finds the marker again. */
 void marks_remove(const char *directory, enum mark mark, const struct diagnostics *diagnostics);
 

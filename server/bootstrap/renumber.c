@@ -1,5 +1,7 @@
 #include "server/bootstrap/renumber.h"
 
+#include "server/base/fail.h"
+#include "server/machine/registry.h"
 #include "server/node/node_state.h"
 #include "server/node/snapshots/snapshot_taking.h"
 #include "server/bootstrap/marks.h"
@@ -37,6 +39,13 @@ static bool take_snapshot(const struct node_options *options, const struct node_
     if (node == NULL) {
         return false;
     }
+    if (node->applier.applied.index < node->applier.last_at_start) {
+        const char *failure = machine_failure(options->machine, node->applier.state);
+        fail(out_message, "the state machine cannot apply the entry at index %" PRIu64 ": %.300s",
+             node->applier.applied.index + 1, failure != NULL ? failure : options->crash.error);
+        node_destroy(node);
+        return false;
+    }
     *out_members = members_history_current(&node->members_history)->members;
     snapshot_taking_begin(node, on_snapshot_taken);
     renumbering.job.work(renumbering.job.context);
@@ -65,7 +74,7 @@ static bool move_ahead(const struct node_options *options, const struct node_io 
         return false;
     }
     if (!is_sole_member(&members, options->id)) {
-        snapshot_directory_clean(io->snapshots, &state.snapshot);
+        snapshot_directory_clean(io->snapshots, &state.snapshot, &options->checkpoint.file);
         return true;
     }
     if (snapshot_file_open(io->snapshots, &whole, &file, out_message) != STORAGE_OK) {
@@ -78,7 +87,7 @@ static bool move_ahead(const struct node_options *options, const struct node_io 
     write.replaced_by = write.snapshot.id;
     done = done && storage_write(storage, &write, out_message) == STORAGE_OK;
     if (done) {
-        snapshot_directory_clean(io->snapshots, &write.snapshot);
+        snapshot_directory_clean(io->snapshots, &write.snapshot, NULL);
     }
     *out_index = write.snapshot.id.index;
     return done;

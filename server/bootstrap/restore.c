@@ -431,7 +431,8 @@ static enum restore_end found_cluster(const struct restore_request *request, str
     struct storage_snapshot snapshot;
     struct node_provisional record = {.version = request->cluster->count > 1 ? request->check->revision : 0};
     if (!new_cluster_id(record.cluster_id, out_message) ||
-        snapshot_directory_open(storage_directory(storage), &state->snapshot, &directory, out_message) != STORAGE_OK) {
+        snapshot_directory_open(storage_directory(storage), &state->snapshot, NULL, &directory, out_message) !=
+            STORAGE_OK) {
         return RESTORE_FAILED;
     }
     bool copied = copy_backup(request, state, record.cluster_id, directory, &snapshot, out_message);

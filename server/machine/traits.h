@@ -91,12 +91,14 @@ struct machine_traits {
      * may lose it, `create` included. The output of that call is meaningless, and later calls return at once. The text
      * lasts as long as the state. */
     const char *(*failure)(const void *state);
+    /* Updates `failure` if the process has ended since the last call. It takes a system call. */
+    void (*poll)(const void *state);
     /* Returns the version that this state runs, or NULL if it has none. It differs from `version` in machine.h if the
      * program was edited after the node had started. */
     const char *(*state_version)(const void *state);
-    /* Runs several commands in one exchange. The caller then passes exactly these to `apply`, which returns their results
-     * at once, and makes no `query`, `growth`, `expire` or `freeze` in between. If the state is lost, `failure` reports
-     * that from the first command without a result on. A later one of these commands may have been the cause. */
+    /* Queues several commands, which the program then runs without waiting for the node. The caller passes exactly these to
+     * `apply`, until `failure` is set, and makes no `query`, `growth`, `expire` or `freeze` in between. The cause of a
+     * failure may be a later one of these commands. */
     void (*apply_ahead)(void *state, const struct machine_command *commands, size_t count);
     /* Examples for the console: a JSON object with the arrays "commands" and "queries". */
     struct json_span operations;

@@ -1,9 +1,11 @@
 #include "server/node/applier.h"
 
+#include "server/base/min_max.h"
 #include "server/base/work.h"
 #include "server/machine/registry.h"
 #include "server/machine/operation.h"
 #include "server/node/node_state.h"
+#include "server/node/pipeline.h"
 #include "server/sessions/stamp.h"
 
 #include <assert.h>
@@ -20,8 +22,47 @@ struct machine_output applier_output(struct json_writer *writer) {
 }
 
 void applier_init(struct applier *applier, const struct machine *machine, applier_applied applied) {
-    *applier =
-        (struct applier){.state = machine->create(), .sessions = sessions_create(), .limit = UINT64_MAX, .tell = applied};
+    *applier = (struct applier){.state = machine->create(),
+                                .sessions = sessions_create(),
+                                .limit = UINT64_MAX,
+                                .tell = applied,
+                                .failure = machine_traits_of(machine)->failure};
+    (void)applier_check(applier);
+}
+
+void applier_init_rebuild(struct applier *applier, const struct applier *original) {
+    *applier = (struct applier){
+        .limit = UINT64_MAX, .suspect = original->suspect, .last_at_start = UINT64_MAX, .failure = original->failure};
+}
+
+void applier_exchange(struct applier *applier, struct applier *rebuilt) {
+    void *state = applier->state;
+    struct sessions *sessions = applier->sessions;
+    applier->state = rebuilt->state;
+    applier->sessions = rebuilt->sessions;
+    applier->applied = rebuilt->applied;
+    applier->level = rebuilt->level;
+    applier->hash = rebuilt->hash;
+    applier->pause_at = rebuilt->pause_at;
+    applier->is_lost = false;
+    applier->failed_at = 0;
+    applier->replaced++;
+    rebuilt->state = state;
+    rebuilt->sessions = sessions;
+}
+
+bool applier_check(struct applier *applier) {
+    applier->is_lost = applier->failure != NULL && applier->failure(applier->state) != NULL;
+    return !applier->is_lost;
+}
+
+bool applier_poll(struct node *node) {
+    struct applier *applier = &node->applier;
+    if (applier->failure != NULL && !applier->is_lost) {
+        machine_traits_of(node->options.machine)->poll(applier->state);
+        node->work |= !applier_check(applier);
+    }
+    return !applier->is_lost;
 }
 
 static void drop_loaded(struct applier *applier) {
@@ -68,6 +109,16 @@ void applier_end_call(struct node *node) {
     node->applier.is_busy = false;
 }
 
+void applier_begin_restore(struct node *node) {
+    node->applier.is_replaying = true;
+    applier_begin_call(node);
+}
+
+void applier_end_restore(struct node *node) {
+    applier_end_call(node);
+    node->applier.is_replaying = false;
+}
+
 bool node_is_busy(const struct node *node) {
     return node->applier.is_busy;
 }
@@ -112,15 +163,21 @@ static void refuse(const struct raft_entry *entry, enum sessions_verdict verdict
 }
 
 /* Returns the bytes that an idempotency key is bound to. */
-static struct json_span find_compared_bytes(const struct node *node, const struct raft_entry *entry) {
+static struct json_span find_compared_bytes(const struct node *node, const struct applier *applier,
+                                            const struct raft_entry *entry) {
     const struct json_span command = {entry->data, entry->size};
-    bool may_have_scope = entry->key_size > 0 && node->applier.level >= MACHINE_LEVEL_EVENTS;
+    bool may_have_scope = entry->key_size > 0 && applier->level >= MACHINE_LEVEL_EVENTS;
     return may_have_scope ? machine_skip_scope(node->options.machine, command) : command;
 }
 
-static void run_machine(struct node *node, const struct raft_entry *entry, const struct sessions_origin *origin,
-                        struct message_outcome *outcome) {
-    struct applier *applier = &node->applier;
+static void add_digest(struct applier *applier, const struct machine *machine) {
+    if (machine->digest != NULL && applier->level >= MACHINE_LEVEL_DIGESTS) {
+        state_hash_add_digest(&applier->hash, machine->digest(applier->state));
+    }
+}
+
+static void run_machine(struct node *node, struct applier *applier, const struct raft_entry *entry,
+                        const struct sessions_origin *origin, struct message_outcome *outcome) {
     applier->result.size = 0;
     struct operation_reply reply = {.writer = &applier->result};
     struct machine_stamp stamp;
@@ -131,37 +188,35 @@ static void run_machine(struct node *node, const struct raft_entry *entry, const
     enum machine_verdict verdict =
         node->options.machine->apply(applier->state, entry->id.index, entry->data, entry->size, operation_output(&reply));
     applier_end_call(node);
+    if (!applier_check(applier)) {
+        return;
+    }
     struct json_span result = {applier->result.data, applier->result.size};
     work_count(1, entry->size + result.size);
     bool refused = verdict == MACHINE_REFUSED;
-    sessions_end(applier->sessions, origin, find_compared_bytes(node, entry), entry->id, refused, result);
+    sessions_end(applier->sessions, origin, find_compared_bytes(node, applier, entry), entry->id, refused, result);
     if (refused) {
         problem_set_invalid(&outcome->problem, reply.cause, result.data, result.size);
     } else {
         outcome->result = result;
         outcome->problem.cause = reply.cause;
+        add_digest(applier, node->options.machine);
     }
 }
 
-static void apply_command(struct node *node, const struct raft_entry *entry, struct message_outcome *outcome) {
+static void apply_command(struct node *node, struct applier *applier, const struct raft_entry *entry,
+                          struct message_outcome *outcome) {
     const struct origin given = origin_of_entry(entry);
     struct origin_key key;
-    key.size = 0; /* An initializer would clear all its bytes. */
-    if (given.key.size > 0 && entry->session == 0) {
-        key = origin_read_key(given.key);
-    }
-    const struct sessions_origin origin = {.time_ms = entry->time_ms,
-                                           .session = origin_session_id(&given, entry->id.index),
-                                           .sequence = entry->sequence,
-                                           .key = key.size == 0 ? NULL : key.bytes,
-                                           .key_size = key.size};
+    struct sessions_origin origin = origin_decode(&given, entry->id.index, &key);
+    origin.time_ms = entry->time_ms;
     struct sessions_answer first;
     enum sessions_verdict verdict =
-        sessions_begin(node->applier.sessions, &origin, find_compared_bytes(node, entry), &first);
+        sessions_begin(applier->sessions, &origin, find_compared_bytes(node, applier, entry), &first);
     if (verdict == SESSIONS_APPLY) {
-        run_machine(node, entry, &origin, outcome);
+        run_machine(node, applier, entry, &origin, outcome);
     } else if (applier_denies(node, (struct json_span){entry->data, entry->size})) { /* It gets no stored result. */
-        run_machine(node, entry, &(struct sessions_origin){.time_ms = entry->time_ms}, outcome);
+        run_machine(node, applier, entry, &(struct sessions_origin){.time_ms = entry->time_ms}, outcome);
     } else if (verdict == SESSIONS_DUPLICATE) {
         outcome->id = first.id;
         outcome->result = first.result;
@@ -204,8 +259,7 @@ static void add_to_hash(struct applier *applier, const struct raft_entry *entry,
                    (struct json_span){entry->data, entry->size}, result);
 }
 
-static void apply_session(struct node *node, const struct raft_entry *entry, struct message_outcome *outcome) {
-    struct sessions *sessions = node->applier.sessions;
+static void apply_session(struct sessions *sessions, const struct raft_entry *entry, struct message_outcome *outcome) {
     outcome->result = (struct json_span){"null", 4};
     const struct origin given = origin_of_entry(entry);
     if (entry->session == 0) {
@@ -231,8 +285,8 @@ static void begin_budget(const struct applier *applier) {
 }
 
 /* What the cluster itself does at this index. The bytes were looked at before they got into the log. */
-static void apply_cluster_entry(struct node *node, const struct raft_entry *entry, struct message_outcome *outcome) {
-    struct applier *applier = &node->applier;
+static void apply_cluster_entry(struct node *node, struct applier *applier, const struct raft_entry *entry,
+                                struct message_outcome *outcome) {
     const struct machine *machine = node->options.machine;
     struct cluster_entry known;
     bool read = cluster_entry_read((struct json_span){entry->data, entry->size}, &known);
@@ -258,6 +312,9 @@ static void apply_cluster_entry(struct node *node, const struct raft_entry *entr
         applier_begin_call(node);
         machine->expire(applier->state, entry->id.index, applier_output(&applier->result));
         applier_end_call(node);
+        if (applier_check(applier)) {
+            add_digest(applier, machine);
+        }
     } else {
         json_write_bytes(&applier->result, "null", 4);
     }
@@ -283,6 +340,8 @@ void applier_replace(struct applier *applier, const struct machine *machine, voi
     applier->sessions = sessions;
     applier->applied = head->id;
     applier->level = head->level;
+    applier->pause_at = applier->failed_at = 0;
+    (void)applier_check(applier);
     begin_budget(applier);
     applier->replaced++;
     tell_time(applier, machine); /* Queries may ask for it before the next entry comes. */
@@ -293,8 +352,7 @@ void applier_replace(struct applier *applier, const struct machine *machine, voi
 }
 
 /* Returns true if the result was large. Its client should then get it before the next entry is applied. */
-static bool apply(struct node *node, const struct raft_entry *entry) {
-    struct applier *applier = &node->applier;
+static bool apply(struct node *node, struct applier *applier, const struct raft_entry *entry) {
     assert(entry->id.index == applier->applied.index + 1);
     assert(entry->id.term >= applier->applied.term);
     assert(node->core == NULL || raft_term_at(node->core, entry->id.index) == entry->id.term);
@@ -302,18 +360,24 @@ static bool apply(struct node *node, const struct raft_entry *entry) {
     sessions_advance(applier->sessions, entry->time_ms);
     tell_time(applier, node->options.machine);
     if (entry->type == RAFT_COMMAND) {
-        apply_command(node, entry, &outcome);
+        apply_command(node, applier, entry, &outcome);
     } else if (cluster_entry_is(entry)) {
-        apply_cluster_entry(node, entry, &outcome);
+        apply_cluster_entry(node, applier, entry, &outcome);
     } else if (entry->type == RAFT_SESSION) {
-        apply_session(node, entry, &outcome);
+        apply_session(applier->sessions, entry, &outcome);
+    }
+    if (applier->is_lost) {
+        applier->failed_at = entry->id.index;
+        return false;
     }
     if (entry->type == RAFT_COMMAND || entry->type == RAFT_SESSION) {
         add_to_hash(applier, entry, &outcome);
     }
     state_hash_applied(&applier->hash, entry->id.index);
     applier->applied = entry->id;
-    applier->tell(node, entry, &outcome);
+    if (applier->tell != NULL) {
+        applier->tell(node, entry, &outcome);
+    }
     bool is_large = applier->result.size > OPERATION_LARGE_BYTES;
     if (is_large) {
         json_writer_discard(&applier->result);
@@ -323,11 +387,10 @@ static bool apply(struct node *node, const struct raft_entry *entry) {
 
 void applier_replay(struct node *node, const struct raft_entry *entry) {
     assert(node->core == NULL);
-    apply(node, entry);
+    apply(node, &node->applier, entry);
 }
 
-static void load(struct node *node, raft_index commit_index) {
-    struct applier *applier = &node->applier;
+static void load(struct node *node, struct applier *applier, raft_index commit_index) {
     raft_index first = applier->applied.index + 1;
     raft_index last = entry_cache_first(&node->cache) - 1;
     applier->load_token = node_new_number(node);
@@ -335,41 +398,79 @@ static void load(struct node *node, raft_index commit_index) {
                        APPLIER_READ_BYTES);
 }
 
-/* Returns the entry that is to be applied next, or NULL if it is only on the disk. */
-static const struct raft_entry *find_next_entry(struct node *node) {
-    struct applier *applier = &node->applier;
-    raft_index next = applier->applied.index + 1;
-    if (applier->loaded_count > 0 && next - applier->loaded[0].id.index < applier->loaded_count) {
-        return &applier->loaded[next - applier->loaded[0].id.index];
-    }
-    if (applier->loaded != NULL) { /* They are applied, or a snapshot has replaced the state. */
-        drop_loaded(applier);
-    }
-    return next < entry_cache_first(&node->cache) ? NULL : entry_cache_range(&node->cache, next, 1);
+static bool is_loaded(const struct applier *applier, raft_index index) {
+    return applier->loaded_count > 0 && index - applier->loaded[0].id.index < applier->loaded_count;
 }
 
-static void run(struct node *node, raft_index commit_index) {
-    struct applier *applier = &node->applier;
-    uint64_t turn_us = applier->applied.index < commit_index ? node_metrics_now_us(node) : 0;
+/* Returns a committed entry, or NULL if it is only on the disk. */
+static inline const struct raft_entry *find_entry(const struct node *node, const struct applier *applier,
+                                                  raft_index index) {
+    if (is_loaded(applier, index)) {
+        return &applier->loaded[index - applier->loaded[0].id.index];
+    }
+    return index < entry_cache_first(&node->cache) ? NULL : entry_cache_range(&node->cache, index, 1);
+}
+
+/* Applies the next commands up to `last` in one exchange with the program. Returns false if it cannot take several. */
+static bool apply_pipeline(struct node *node, struct applier *applier, raft_index last) {
+    const struct machine_traits *traits = machine_traits_of(node->options.machine);
+    if (traits->apply_ahead == NULL || applier->level < CLUSTER_LEVEL_TIME) {
+        return false;
+    }
+    /* The entries of a pipeline that has failed run one by one, which finds the cause. */
+    if (applier->suspect != 0 && applier->applied.index < applier->suspect + PIPELINE_COMMANDS_MAX) {
+        last = MIN(last, applier->suspect - 1);
+    }
+    struct pipeline pipeline;
+    pipeline_init(&pipeline);
+    for (raft_index index = applier->applied.index + 1; index <= last; index++) {
+        const struct raft_entry *entry = find_entry(node, applier, index);
+        if (entry == NULL || !pipeline_add(&pipeline, applier->sessions, entry)) {
+            break;
+        }
+    }
+    const bool has_several = pipeline.count > 1;
+    if (has_several) {
+        applier->running = applier->applied.index + pipeline.count;
+        traits->apply_ahead(applier->state, pipeline.commands, pipeline.count);
+        for (size_t i = 0; i < pipeline.count && !applier->is_lost; i++) {
+            (void)apply(node, applier, &pipeline.entries[i]);
+        }
+    }
+    pipeline_clear(&pipeline);
+    return has_several;
+}
+
+void applier_run_until(struct node *node, struct applier *applier, raft_index last) {
+    last = applier->pause_at != 0 ? MIN(last, applier->pause_at) : last;
+    uint64_t turn_us = applier->applied.index < last ? node_metrics_now_us(node) : 0;
     uint64_t begun_us = turn_us;
     uint64_t slice = work_done;
     bool was_large = false;
-    while (applier->applied.index < commit_index && applier->applied.index < applier->limit && applier->load_token == 0) {
+    while (applier->applied.index < MIN(last, applier->limit) && applier->load_token == 0 && !applier->is_lost) {
         if (was_large || begun_us - turn_us >= APPLIER_TURN_US || work_slice_is_over(slice)) {
             node->work = true;
             return;
         }
-        const struct raft_entry *next = find_next_entry(node);
+        const raft_index index = applier->applied.index + 1;
+        if (applier->loaded != NULL && !is_loaded(applier, index)) { /* They are applied, or the state was replaced. */
+            drop_loaded(applier);
+        }
+        const struct raft_entry *next = find_entry(node, applier, index);
         if (next == NULL) {
-            load(node, commit_index);
+            load(node, applier, last);
             return;
         }
-        const struct raft_entry entry = *next; /* The cache may move or evict it while the node is busy. */
-        struct buffer *kept = node->io.standby.begin != NULL ? buffer_retain(entry.buffer) : NULL;
-        applier->is_replaying = entry.id.index <= applier->last_at_start;
-        was_large = apply(node, &entry);
-        applier->is_replaying = false;
-        buffer_release(kept);
+        node->applier.is_replaying = index <= applier->last_at_start;
+        if (applier->failure == NULL || !apply_pipeline(node, applier, MIN(last, applier->limit))) {
+            const struct raft_entry entry = *next; /* The cache may move or evict it while the node is busy. */
+            struct buffer *kept = node->io.standby.begin != NULL ? buffer_retain(entry.buffer) : NULL;
+            applier->running = index;
+            was_large = apply(node, applier, &entry);
+            buffer_release(kept);
+        }
+        applier->running = 0;
+        node->applier.is_replaying = false;
         begun_us = node_metrics_applied(node, begun_us);
     }
 }
@@ -377,7 +478,7 @@ static void run(struct node *node, raft_index commit_index) {
 void applier_run(struct node *node) {
     struct applier *applier = &node->applier;
     raft_index commit_index = raft_commit_index(node->core);
-    run(node, applier->is_busy ? 0 : commit_index);
+    applier_run_until(node, applier, applier->is_busy ? 0 : commit_index);
     if (applier->applied.index >= commit_index || applier->applied.index >= applier->limit) {
         applier->behind_ms = 0;
     } else if (applier->behind_ms == 0) {
@@ -389,12 +490,12 @@ bool applier_is_slow(const struct node *node) {
     return node->applier.behind_ms != 0 && node->now_ms >= node->applier.behind_ms + APPLIER_BEHIND_MS;
 }
 
-bool applier_loaded(struct node *node, uint64_t token, struct raft_entry *entries, size_t count, struct buffer *buffer) {
-    struct applier *applier = &node->applier;
+bool applier_loaded(struct node *node, struct applier *applier, uint64_t token, struct raft_entry *entries, size_t count,
+                    struct buffer *buffer) {
     if (applier->load_token == 0 || applier->load_token != token) {
         return false;
     }
-    assert(applier->loaded == NULL && (count > 0 || applier->replaced > 0)); /* Only a snapshot removes them. */
+    assert(applier->loaded == NULL && (count > 0 || node->applier.replaced > 0)); /* Only a snapshot removes them. */
     applier->load_token = 0;
     applier->loaded = entries;
     applier->loaded_count = count;

@@ -28,25 +28,39 @@ struct applier {
     struct sessions *sessions;    /* Owned; what was answered (§6.3): the other half of the replicated state. */
     struct raft_entry_id applied; /* {0,0} before the first. */
     raft_index limit;             /* No later entry is applied (server/node/snapshots/lineage.h). */
-    uint64_t replaced;            /* How often a snapshot's state took the place of this one. */
-    uint32_t level;               /* Of the cluster, as of `applied` (server/sessions/cluster_entry.h). */
-    uint64_t load_token;          /* The disk is reading what comes next; 0: it is not. */
-    struct raft_entry *loaded;    /* Owned; committed entries that the disk has read. */
+    raft_index pause_at;          /* The applier waits at this index for checkpoint_verify; 0: nowhere. */
+    raft_index running;        /* The last entry that the state machine has been given, until it is applied; otherwise 0. */
+    bool is_lost;              /* The program has failed (server/node/snapshots/rebuild.h). */
+    raft_index failed_at;      /* The entry that has lost the state; 0 if another call has. */
+    raft_index suspect;        /* The entry of the last failure. In a pipeline, a later one may have been the cause. */
+    uint64_t replaced;         /* How often a snapshot's state took the place of this one. */
+    uint32_t level;            /* Of the cluster, as of `applied` (server/sessions/cluster_entry.h). */
+    uint64_t load_token;       /* The disk is reading what comes next; 0: it is not. */
+    struct raft_entry *loaded; /* Owned; committed entries that the disk has read. */
     size_t loaded_count;
     struct buffer *loaded_buffer; /* One reference; holds their bytes. */
     bool is_busy;                 /* Between applier_begin_call and applier_end_call. */
-    bool is_replaying;            /* A turn is applying an entry up to `last_at_start`. */
+    bool is_replaying;            /* The call restores a state, or applies an entry up to `last_at_start`. */
     raft_index last_at_start;     /* The log's last index when the node started. */
     uint64_t busy_bytes;          /* The state's size when that call began. */
     uint64_t behind_ms;           /* Since when something that is committed waits here; 0: nothing does. */
     struct state_hash hash;       /* Of all answers up to `applied`. */
     struct json_writer result;    /* Of the command being applied; kept to save allocations, unless it is large. */
-    applier_applied tell;
-    const struct key_source *key_source;     /* Set by applier_observe. */
-    const struct key_observer *key_observer; /* Borrowed; NULL if there is none. */
+    applier_applied tell;         /* NULL during a rebuild. */
+    const char *(*failure)(const void *state); /* The trait; NULL unless the state machine is a program. */
+    const struct key_source *key_source;       /* Set by applier_observe. */
+    const struct key_observer *key_observer;   /* Borrowed; NULL if there is none. */
 };
 
 void applier_init(struct applier *applier, const struct machine *machine, applier_applied applied);
+/* Prepares a second applier, which has no state until applier_replace, and reports no outcomes. */
+void applier_init_rebuild(struct applier *applier, const struct applier *original);
+/* Replaces the state of `applier` with that of `rebuilt`, which is then only good for applier_clear. */
+void applier_exchange(struct applier *applier, struct applier *rebuilt);
+/* Updates `is_lost` after a call of the state machine. Returns true if the state is intact. */
+bool applier_check(struct applier *applier);
+/* Like applier_check for the node's applier, but also notices a program that has ended between two calls. */
+bool applier_poll(struct node *node);
 void applier_clear(struct applier *applier, const struct machine *machine);
 /* Reports the changes of keys to `observer`, also in the states that replace the current one. */
 void applier_observe(struct applier *applier, const struct key_source *source, const struct key_observer *observer);
@@ -61,16 +75,22 @@ void applier_replay(struct node *node, const struct raft_entry *entry);
 
 /* Applies up to the commit index, as far as the entries are at hand and time allows. */
 void applier_run(struct node *node);
+/* Like applier_run, for any applier and up to the committed index `last`. The node must not be busy. */
+void applier_run_until(struct node *node, struct applier *applier, raft_index last);
 /* What is committed has waited to be applied for long, without a moment in which all was: a leader like that would answer
  * nobody in time. */
 bool applier_is_slow(const struct node *node);
 /* The disk has read entries. Returns true if they are for the applier, which then owns the array and the reference. */
-bool applier_loaded(struct node *node, uint64_t token, struct raft_entry *entries, size_t count, struct buffer *buffer);
+bool applier_loaded(struct node *node, struct applier *applier, uint64_t token, struct raft_entry *entries, size_t count,
+                    struct buffer *buffer);
 
 /* These enclose a call of the state machine that may take long (struct node_standby). Whole turns may run in between, so
  * the caller uses only the state and its own variables there, and keeps no pointer to what a turn may move or free. */
 void applier_begin_call(struct node *node);
 void applier_end_call(struct node *node);
+/* The same for loading a snapshot, which may take any time. */
+void applier_begin_restore(struct node *node);
+void applier_end_restore(struct node *node);
 /* Returns the size that the state machine reports, or 0 if it reports none. Also while the node is busy. */
 uint64_t applier_state_bytes(const struct node *node);
 /* Calls `denies` of traits.h. Returns false if the state machine has no users. */

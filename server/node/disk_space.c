@@ -2,6 +2,7 @@
 
 #include "server/base/memory.h"
 #include "server/node/disk_watch.h"
+#include "server/node/handover.h"
 #include "server/node/node_state.h"
 
 #include <inttypes.h>
@@ -240,14 +241,14 @@ raft_node_id disk_space_choose_successor(const struct node *node) {
 void disk_space_turn(struct node *node) {
     struct disk_space *space = node->disk_space;
     /* Once per election time-out: after that an attempt has succeeded or is over. */
-    if (!node_is_leader(node) || !disk_space_is_full(node) || raft_transferring(node->core) != 0 ||
+    if (!node_is_leader(node) || !disk_space_is_full(node) || handover_is_pending(node) ||
         (space->handed_over_ms != 0 && node->now_ms < space->handed_over_ms + node->options.election_timeout_ms)) {
         return;
     }
     struct raft_status status;
     raft_status(node->core, &status);
     raft_node_id to = have_majority(node, &status) ? furthest_with_room(node, &status) : 0;
-    if (to != 0 && raft_transfer(node->core, to)) {
+    if (to != 0 && handover_begin(node, to)) {
         space->handed_over_ms = node->now_ms;
     }
 }

@@ -3,6 +3,7 @@
 #include "server/base/min_max.h"
 #include "server/node/contacts.h"
 #include "server/node/disk_space.h"
+#include "server/node/handover.h"
 #include "server/node/node_state.h"
 #include "server/node/requests_in_flight.h"
 
@@ -223,7 +224,7 @@ static void review_leadership(struct node *node) {
     const uint64_t tick_ms = get_tick_ms(node);
     if (to == 0 || links->better_since_ms == 0) {
         links->better_since_ms = to == 0 ? 0 : node->now_ms;
-    } else if (node->now_ms >= links->better_since_ms + (TRANSFER_TICKS * tick_ms) && raft_transfer(node->core, to)) {
+    } else if (node->now_ms >= links->better_since_ms + (TRANSFER_TICKS * tick_ms) && handover_begin(node, to)) {
         get_link(node, to)->retry_ms = node->now_ms + (RETRY_TICKS * tick_ms);
         diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "peers",
                           "not all voters can call this node at %s: it transfers the leadership to node %s",

@@ -65,9 +65,16 @@ struct node_provisional {
 
 /* A node's record of the version that has applied its log (server/node/snapshots/lineage.h). */
 struct node_lineage {
-    uint64_t id;        /* 0: the node is suspended. */
-    raft_index reached; /* The node has applied no later command. UINT64_MAX: it may have applied any. */
-    char version[65];   /* Empty if there is no record. */
+    uint64_t id;                     /* 0: the node is suspended. */
+    raft_index reached;              /* The node has applied no later command. UINT64_MAX: it may have applied any. */
+    raft_index unconfirmed_at;       /* The state may differ from the leader's from this index on; 0: it has its version. */
+    char version[NODE_VERSION_SIZE]; /* Empty if there is no record. */
+};
+
+/* A node's record of its checkpoint (server/node/snapshots/checkpoint.h). */
+struct node_checkpoint {
+    struct storage_snapshot file; /* Length 0: none. */
+    raft_index replay_floor;
 };
 
 /* The crash of a library that has ended this node's last run. */
@@ -110,6 +117,8 @@ struct node_options {
 
     struct node_provisional provisional; /* The record on disk. */
     struct node_lineage lineage;         /* The record on disk. */
+    struct node_checkpoint checkpoint;   /* The record on disk. */
+    struct state_hash_report applied;    /* The record on disk (server/node/snapshots/replay_check.h). */
     struct node_crash crash;
     bool can_start_over; /* The driver acts on node_must_start_over. */
 };
@@ -151,6 +160,10 @@ struct node_io {
     void (*store_provisional)(void *context, const struct node_provisional *record, const struct members *awaited);
     /* Writes and syncs the record before it returns. Only a machine with `version` needs it. */
     void (*store_lineage)(void *context, const struct node_lineage *record);
+    /* The same for any library or program. The record is valid only for the store with that incarnation. */
+    void (*store_checkpoint)(void *context, const char *incarnation, const struct node_checkpoint *record);
+    /* Writes the record without a sync, in a disk job. May be NULL. */
+    void (*store_applied)(void *context, const char *incarnation, struct state_hash_report record);
     void *store_context;
 };
 
@@ -579,7 +592,9 @@ void node_shut_down(struct node *node);
  * committed what it needed this node for; or none of that will be. Until then other nodes must be able to reach this one.
  */
 bool node_may_end(const struct node *node);
-/* Stops applying and takes a last snapshot, if the state machine has a version. Returns true once that is done, has failed
+/* Returns true while a leader hands its state over (server/node/handover.h), which extends a shutdown. */
+bool node_is_handing_over(const struct node *node);
+/* Stops applying and takes a checkpoint, if the state machine is not built in. Returns true once that is done, has failed
  * or is needless. Until then, call it again after each turn. */
 bool node_save_state(struct node *node);
 /* Writes the commit index, so that the next start restores the state that was served. Call it after the last turn, or

@@ -53,6 +53,11 @@ enum { NODE_SHUT_DOWN_GRACE_MS = 2000 };
     PART(state_differs)                                                                                                    \
     PART(state_repair)                                                                                                     \
     PART(lineage)                                                                                                          \
+    PART(handover)                                                                                                         \
+    PART(checkpoint)                                                                                                       \
+    PART(replay_check)                                                                                                     \
+    PART(machine_failures)                                                                                                 \
+    PART(rebuild)                                                                                                          \
     PART(events)                                                                                                           \
     PART(node_metrics)                                                                                                     \
     PART(traces)                                                                                                           \
@@ -62,6 +67,7 @@ struct node {
     struct node_options options;
     struct node_io io;
     struct storage_identity identity;
+    bool has_custom_machine; /* The state machine may fail, or change its behaviour: see turn/custom_machine.h. */
     uint64_t now_ms;
     uint64_t *wake_ms;               /* The time of the next turn: the earliest that any part requested in the last turn. */
     uint64_t next_number;            /* The next ticket or token. Numbers are unique within this run, and never 0. */

@@ -1,6 +1,7 @@
 #include "server/node/state_differs.h"
 
 #include "server/base/min_max.h"
+#include "server/node/machine_failures.h"
 #include "server/node/node_state.h"
 #include "server/sessions/cluster_entry.h"
 
@@ -12,6 +13,10 @@ bool state_differs_differs(const struct node *node) {
 }
 
 void state_differs_problem(const struct node *node, struct problem *out_problem) {
+    if (node->machine_failures->is_halted) {
+        machine_failures_set_halted_problem(node, false, out_problem);
+        return;
+    }
     if (node->state_differs->is_suspended) {
         problem_set(out_problem, PROBLEM_NOT_READY, false,
                     "the version of the state machine has changed, and this node waits for another member's state");

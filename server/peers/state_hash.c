@@ -79,6 +79,10 @@ void state_hash_add(struct state_hash *hash, raft_index index, enum state_hash_v
     hash->chain = take_span(hash, chain, result);
 }
 
+void state_hash_add_digest(struct state_hash *hash, uint64_t digest) {
+    hash->chain = take_word(hash->chain, digest);
+}
+
 void state_hash_applied(struct state_hash *hash, raft_index index) {
     if (index % STATE_HASH_INTERVAL == 0) {
         assert(hash->count == 0 || index > report_at(hash, 0)->index);

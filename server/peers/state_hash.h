@@ -47,6 +47,8 @@ void state_hash_begin(struct state_hash *hash, uint64_t chain, struct state_hash
  * that it is a retry of. */
 void state_hash_add(struct state_hash *hash, raft_index index, enum state_hash_verdict verdict, raft_index first,
                     struct json_span command, struct json_span result);
+/* Adds the `digest` of machine.h, before state_hash_add for the same entry. */
+void state_hash_add_digest(struct state_hash *hash, uint64_t digest);
 /* After each applied entry, whether it had an answer or not: sets a report aside where one is due. */
 void state_hash_applied(struct state_hash *hash, raft_index index);
 

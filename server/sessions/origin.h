@@ -57,6 +57,19 @@ struct buffer *origin_with_key(const char *key, size_t key_size, struct json_spa
 /* The characters of a key whose origin was checked. */
 struct origin_key origin_read_key(struct json_span key);
 
+/* Returns the origin as the table needs it at log index `index`, without a time. It borrows the key from `out_key`. */
+static inline struct sessions_origin origin_decode(const struct origin *origin, uint64_t index,
+                                                   struct origin_key *out_key) {
+    out_key->size = 0;
+    if (origin->key.size > 0 && origin->session == 0) {
+        *out_key = origin_read_key(origin->key);
+    }
+    return (struct sessions_origin){.session = origin_session_id(origin, index),
+                                    .sequence = origin->sequence,
+                                    .key = out_key->size == 0 ? NULL : out_key->bytes,
+                                    .key_size = out_key->size};
+}
+
 /* The origin of an entry, borrowed from it; and the other way round: all fields of the entry but bytes, buffer and time. */
 struct origin origin_of_entry(const struct raft_entry *entry);
 void origin_to_entry(const struct origin *origin, struct raft_entry *entry);

@@ -1,6 +1,7 @@
 #include "server/sessions/sessions.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/sessions/sessions_record.h"
 #include "server/sessions/sessions_table.h"
 
@@ -133,12 +134,12 @@ enum sessions_verdict sessions_begin(struct sessions *sessions, const struct ses
 bool sessions_would_apply(const struct sessions *sessions, const struct sessions_origin *origin) {
     struct sessions_client client;
     struct sessions_key record;
+    const uint64_t now_ms = MAX(sessions->now_ms, origin->time_ms);
     if (origin->session != 0) {
-        return sessions_clients_find(&sessions->clients, origin->session, sessions->now_ms, &client) &&
+        return sessions_clients_find(&sessions->clients, origin->session, now_ms, &client) &&
                origin->sequence > client.sequence;
     }
-    return origin->key == NULL ||
-           !sessions_keys_find(&sessions->keys, origin->key, origin->key_size, sessions->now_ms, &record);
+    return origin->key == NULL || !sessions_keys_find(&sessions->keys, origin->key, origin->key_size, now_ms, &record);
 }
 
 bool sessions_find_first(const struct sessions *sessions, const struct sessions_origin *origin, struct json_span command,

@@ -93,7 +93,7 @@ void sessions_advance(struct sessions *sessions, uint64_t time_ms);
  * alone. In a session, sequence 0 is SESSIONS_STALE. `out_answer` is set for SESSIONS_DUPLICATE. */
 enum sessions_verdict sessions_begin(struct sessions *sessions, const struct sessions_origin *origin,
                                      struct json_span command, struct sessions_answer *out_answer);
-/* Returns true if sessions_begin would return SESSIONS_APPLY at the table's current time. Changes nothing. */
+/* Returns true if sessions_begin would return SESSIONS_APPLY. Changes nothing. */
 bool sessions_would_apply(const struct sessions *sessions, const struct sessions_origin *origin);
 /* Returns true, and sets `out_answer`, if sessions_begin would return SESSIONS_DUPLICATE. Changes nothing. */
 bool sessions_find_first(const struct sessions *sessions, const struct sessions_origin *origin, struct json_span command,

@@ -165,8 +165,10 @@ static bool found(struct storage *storage, const struct inspect_report *report, 
                   struct storage_message *out_message) {
     const struct storage_state *state = &report->state;
     struct snapshot_directory *directory;
+    const struct node_checkpoint checkpoint = marks_read_checkpoint(storage);
     if (!new_cluster_id(write->cluster_id, out_message) ||
-        snapshot_directory_open(storage_directory(storage), &state->snapshot, &directory, out_message) != STORAGE_OK) {
+        snapshot_directory_open(storage_directory(storage), &state->snapshot, &checkpoint.file, &directory, out_message) !=
+            STORAGE_OK) {
         return false;
     }
     const raft_term term = state->hard_state.term + 1;
@@ -182,7 +184,7 @@ static bool found(struct storage *storage, const struct inspect_report *report, 
                 marks_set(storage_directory(storage), MARK_RECOVERED, out_message) &&
                 storage_write(storage, write, out_message) == STORAGE_OK;
     if (done && write->snapshot_changed) {
-        snapshot_directory_clean(directory, &write->snapshot);
+        snapshot_directory_clean(directory, &write->snapshot, &checkpoint.file);
     }
     snapshot_directory_close(directory);
     buffer_release(entry.buffer);

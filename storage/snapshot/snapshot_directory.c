@@ -92,15 +92,23 @@ void snapshot_directory_remove(struct snapshot_directory *directory,
     free(removing.names);
 }
 
-/* At the start: nobody writes any more, and what was being received is only of use when it is newer. */
-static bool is_left_over(void *context, enum snapshot_name kind, const struct storage_snapshot *snapshot) {
-    const struct storage_snapshot *keep = context;
-    return kind == SNAPSHOT_WRITING || (kind == SNAPSHOT_WHOLE && !snapshot_same(snapshot, keep)) ||
-           (kind == SNAPSHOT_INCOMING && snapshot->id.index <= keep->id.index);
-}
+struct kept {
+    const struct storage_snapshot *current;
+    const struct storage_snapshot *checkpoint; /* May be NULL. */
+};
 
 static bool is_superseded(void *context, enum snapshot_name kind, const struct storage_snapshot *snapshot) {
-    return kind == SNAPSHOT_WHOLE && !snapshot_same(snapshot, context);
+    const struct kept *kept = context;
+    const bool is_checkpoint = kept->checkpoint != NULL && snapshot_same(snapshot, kept->checkpoint) &&
+                               snapshot->id.index > kept->current->id.index;
+    return kind == SNAPSHOT_WHOLE && !snapshot_same(snapshot, kept->current) && !is_checkpoint;
+}
+
+/* At the start: nobody writes any more, and what was being received is only of use when it is newer. */
+static bool is_left_over(void *context, enum snapshot_name kind, const struct storage_snapshot *snapshot) {
+    const struct kept *kept = context;
+    return kind == SNAPSHOT_WRITING || is_superseded(context, kind, snapshot) ||
+           (kind == SNAPSHOT_INCOMING && snapshot->id.index <= kept->current->id.index);
 }
 
 struct snapshot_directory *snapshot_directory_create(struct snapshot_medium *medium) {
@@ -111,13 +119,14 @@ struct snapshot_directory *snapshot_directory_create(struct snapshot_medium *med
 }
 
 enum storage_error snapshot_directory_open(const char *storage_directory, const struct storage_snapshot *keep,
+                                           const struct storage_snapshot *checkpoint,
                                            struct snapshot_directory **out_directory, struct storage_message *out_message) {
     struct snapshot_medium *medium = snapshot_files_open(storage_directory, DIRECTORY_SNAPSHOTS);
     if (medium == NULL) {
         return failure_tell(out_message, STORAGE_FAILED, "cannot use %.300s/" DIRECTORY_SNAPSHOTS ": %s", storage_directory,
                             strerror(errno));
     }
-    struct storage_snapshot kept = *keep;
+    struct kept kept = {keep, checkpoint};
     *out_directory = snapshot_directory_create(medium);
     snapshot_directory_remove(*out_directory, is_left_over, &kept);
     return STORAGE_OK;
@@ -134,8 +143,9 @@ void snapshot_directory_close(struct snapshot_directory *directory) {
     free(directory);
 }
 
-void snapshot_directory_clean(struct snapshot_directory *directory, const struct storage_snapshot *keep) {
-    struct storage_snapshot kept = *keep;
+void snapshot_directory_clean(struct snapshot_directory *directory, const struct storage_snapshot *keep,
+                              const struct storage_snapshot *checkpoint) {
+    struct kept kept = {keep, checkpoint};
     snapshot_directory_remove(directory, is_superseded, &kept);
 }
 

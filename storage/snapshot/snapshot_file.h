@@ -44,13 +44,15 @@ struct snapshot_head {
 
 enum snapshot_section { SNAPSHOT_CONFIGURATION, SNAPSHOT_SESSIONS, SNAPSHOT_STATE, SNAPSHOT_SECTION_COUNT };
 
-/* `DIR/snapshots`, made when absent. Removes every file but `keep` (length 0: nothing is kept) and a partly received one.
- */
+/* `DIR/snapshots`, made when absent. Removes every file but `keep` (length 0: nothing is kept), a partly received one,
+ * and `checkpoint` if that is newer than `keep`. `checkpoint` may be NULL. */
 enum storage_error snapshot_directory_open(const char *storage_directory, const struct storage_snapshot *keep,
+                                           const struct storage_snapshot *checkpoint,
                                            struct snapshot_directory **out_directory, struct storage_message *out_message);
 void snapshot_directory_close(struct snapshot_directory *directory); /* NULL is a no-op. */
-/* Removes every whole file but `keep`, which counts now. */
-void snapshot_directory_clean(struct snapshot_directory *directory, const struct storage_snapshot *keep);
+/* Removes every whole file but `keep`, which counts now, and a newer `checkpoint`. */
+void snapshot_directory_clean(struct snapshot_directory *directory, const struct storage_snapshot *keep,
+                              const struct storage_snapshot *checkpoint);
 uint64_t snapshot_directory_size_bytes(const struct snapshot_directory *directory);
 
 /* -- Writing -- */

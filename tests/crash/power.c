@@ -72,7 +72,8 @@ static void look_at_snapshots(const struct looking *looking, struct storage *sto
     char text[600];
     where(looking, text);
     storage_state(storage, &state);
-    enum storage_error error = snapshot_directory_open(storage_directory(storage), &state.snapshot, &directory, &message);
+    enum storage_error error =
+        snapshot_directory_open(storage_directory(storage), &state.snapshot, NULL, &directory, &message);
     ck_assert_msg(error == STORAGE_OK, "%s\nafter %s", message.text, text);
     if (state.snapshot.length > 0) {
         error = snapshot_file_open(directory, &state.snapshot, &file, &message);
@@ -102,7 +103,8 @@ static void go_on_receiving(const struct looking *looking, struct storage *stora
         return;
     }
     const char *bytes = sent->text + sizeof snapshot;
-    enum storage_error error = snapshot_directory_open(storage_directory(storage), &state.snapshot, &directory, &message);
+    enum storage_error error =
+        snapshot_directory_open(storage_directory(storage), &state.snapshot, NULL, &directory, &message);
     ck_assert_msg(error == STORAGE_OK, "%s\nafter %s", message.text, text);
     error = workload_receive(directory, &snapshot, bytes, snapshot.length, &found, &message);
     if (error == STORAGE_DAMAGED && found > 0) {

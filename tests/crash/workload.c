@@ -76,7 +76,8 @@ static bool try_open(struct work *work, struct contents *out_contents, struct st
     }
     if (error == STORAGE_OK) {
         storage_state(work->storage, &state);
-        error = snapshot_directory_open(storage_directory(work->storage), &state.snapshot, &work->snapshots, out_message);
+        error =
+            snapshot_directory_open(storage_directory(work->storage), &state.snapshot, NULL, &work->snapshots, out_message);
         if (error != STORAGE_OK) {
             free(out_contents->text);
         }
@@ -373,7 +374,7 @@ static void step_snapshot(struct work *work) {
             lengthen_info_log(work);
         }
         if (write_all(work, &write)) {
-            snapshot_directory_clean(work->snapshots, &write.snapshot);
+            snapshot_directory_clean(work->snapshots, &write.snapshot, NULL);
         }
     }
 }
@@ -465,7 +466,7 @@ static void step_receive(struct work *work) {
     if (ok && until == work->sent.length) {
         struct storage_write write = workload_install(&state, &work->sent);
         if (write_all(work, &write)) {
-            snapshot_directory_clean(work->snapshots, &write.snapshot);
+            snapshot_directory_clean(work->snapshots, &write.snapshot, NULL);
             snapshot_incoming_drop(work->snapshots, work->sent.id.index);
             end_sending(work);
         }

@@ -112,7 +112,7 @@ static bool read_stored_users(struct storage *storage, struct started *out) {
     struct snapshot_directory *directory;
     struct snapshot_file *file;
     struct restored restored;
-    if (snapshot_directory_open(storage_directory(storage), &out->state.snapshot, &directory, &out->message) !=
+    if (snapshot_directory_open(storage_directory(storage), &out->state.snapshot, NULL, &directory, &out->message) !=
             STORAGE_OK ||
         snapshot_file_open(directory, &out->state.snapshot, &file, &out->message) != STORAGE_OK ||
         !restoring_read(file, machine_etcd(), out->state.identity.cluster_id, &restored, &out->message)) {

@@ -11,7 +11,6 @@
 #include "server/machine/plugin/program.h"
 
 #include <assert.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -21,25 +20,13 @@ static struct machine table;
 static struct machine_traits traits;
 static const struct machine *opened; /* The table behind its guard. */
 
-/* The responses that `apply_ahead` has received, and `apply` has yet to return. */
-struct backlog {
-    struct json_writer responses; /* Each is a struct backlog_head and a JSON object. */
-    size_t offset;                /* The start of the next response. */
-    atomic_size_t commands;       /* The remaining commands. After a failure, the last ones have no response. */
-};
-
-struct backlog_head {
-    uint64_t index;
-    size_t size;
-};
-
 struct exec_state {
     struct exec_process *process;   /* Owned. */
     const struct exec_hello *hello; /* Borrowed from the process. */
     struct machine_command next;    /* The time and the stamp for the next request. */
     struct exec_gauges gauges;
     uint64_t digest;
-    struct backlog backlog;
+    size_t pending; /* The commands that are enqueued, but not yet applied. The process is locked while there are any. */
 };
 
 /* -- States -- */
@@ -56,14 +43,13 @@ static void destroy(void *opaque) {
     struct exec_state *state = opaque;
     if (state != NULL) {
         exec_process_destroy(state->process);
-        json_writer_discard(&state->backlog.responses);
         free(state);
     }
 }
 
 static const char *get_failure(const void *opaque) {
     const struct exec_state *state = opaque;
-    return state->backlog.commands > 0 ? NULL : exec_process_failure(state->process);
+    return exec_process_failure(state->process);
 }
 
 static const char *get_state_version(const void *opaque) {
@@ -119,7 +105,6 @@ static void enqueue_command(const struct exec_state *state, const struct machine
 /* -- Responses -- */
 
 static struct exec_response receive_response(const struct exec_state *state, const char *expected) {
-    assert(state->backlog.commands == 0);
     return exec_process_receive_parsed(state->process, state->hello->deadline_ms, expected);
 }
 
@@ -144,77 +129,41 @@ static void record_change(struct exec_state *state, const struct exec_response *
     state->digest = response->digest.size > 0 ? fnv_add(FNV_BASIS, response->digest.data, response->digest.size) : 0;
 }
 
-static enum machine_verdict finish_command(struct exec_state *state, const struct exec_response *response,
-                                           struct machine_output result) {
-    enum machine_verdict verdict = output_response(state, response, result);
-    if (verdict == MACHINE_DONE) {
-        record_change(state, response);
-    }
-    state->next.has_stamp = false;
-    return verdict;
-}
-
 /* -- Commands and queries -- */
 
 static void apply_ahead(void *opaque, const struct machine_command *commands, size_t count) {
     struct exec_state *state = opaque;
-    assert(state->backlog.commands == 0);
-    if (exec_process_failure(state->process) != NULL) {
+    assert(state->pending == 0 && count > 0);
+    if (!state->hello->has_pipeline) { /* A later process of the program may lack it. */
         return;
     }
-    state->backlog.commands = count;
     exec_process_lock(state->process);
-    size_t sent = 0;
     for (size_t i = 0; i < count; i++) {
-        /* A later process of the program may lack "pipeline". */
-        for (const size_t end = state->hello->has_pipeline ? count : i + 1; sent < end; sent++) {
-            enqueue_command(state, &commands[sent]);
-        }
-        struct json_span object;
-        if (!exec_process_receive(state->process, state->hello->deadline_ms, &object)) {
-            break;
-        }
-        const struct backlog_head head = {.index = commands[i].index, .size = object.size};
-        json_write_bytes(&state->backlog.responses, (const char *)&head, sizeof head);
-        json_write_bytes(&state->backlog.responses, object.data, object.size);
+        enqueue_command(state, &commands[i]);
     }
-    exec_process_unlock(state->process);
-}
-
-static enum machine_verdict apply_from_backlog(struct exec_state *state, uint64_t index, struct machine_output result) {
-    struct backlog *backlog = &state->backlog;
-    struct exec_response response = {0};
-    if (backlog->offset < backlog->responses.size) {
-        const char *stored = backlog->responses.data + backlog->offset;
-        struct backlog_head head;
-        memcpy(&head, stored, sizeof head);
-        assert(head.index == index);
-        response = exec_response_parse((struct json_span){stored + sizeof head, head.size}, "result");
-        backlog->offset += sizeof head + head.size;
-    }
-    enum machine_verdict verdict = finish_command(state, &response, result);
-    bool is_lost = response.value.size == 0 && response.refused.size == 0;
-    backlog->commands = is_lost ? 0 : backlog->commands - 1;
-    if (backlog->commands == 0) {
-        json_writer_discard(&backlog->responses);
-        backlog->offset = 0;
-    }
-    return verdict;
+    state->pending = count;
 }
 
 static enum machine_verdict apply(void *opaque, uint64_t index, const char *command, size_t size,
                                   struct machine_output result) {
     struct exec_state *state = opaque;
-    if (state->backlog.commands > 0) {
-        return apply_from_backlog(state, index, result);
+    if (state->pending == 0) {
+        state->next.index = index;
+        state->next.text = (struct json_span){command, size};
+        exec_process_lock(state->process);
+        enqueue_command(state, &state->next);
+        state->pending = 1;
     }
-    state->next.index = index;
-    state->next.text = (struct json_span){command, size};
-    exec_process_lock(state->process);
-    enqueue_command(state, &state->next);
     const struct exec_response response = receive_response(state, "result");
-    enum machine_verdict verdict = finish_command(state, &response, result);
-    exec_process_unlock(state->process);
+    enum machine_verdict verdict = output_response(state, &response, result);
+    if (verdict == MACHINE_DONE) {
+        record_change(state, &response);
+    }
+    state->next.has_stamp = false;
+    state->pending = get_failure(state) == NULL ? state->pending - 1 : 0;
+    if (state->pending == 0) {
+        exec_process_unlock(state->process);
+    }
     return verdict;
 }
 
@@ -292,7 +241,7 @@ static uint64_t request_growth(const void *opaque, const char *command, size_t s
 
 static void *freeze(void *opaque) {
     const struct exec_state *state = opaque;
-    assert(state->backlog.commands == 0);
+    assert(state->pending == 0);
     return exec_snapshot_freeze(state->process);
 }
 
@@ -369,6 +318,7 @@ const struct machine *machine_exec_open(const char *path, struct machine_exec_me
     };
     traits = (struct machine_traits){
         .failure = get_failure,
+        .poll = machine_exec_look,
         .state_version = get_state_version,
         .apply_ahead = first_hello.has_pipeline ? apply_ahead : NULL,
         .operations = {operations.data, operations.size},

@@ -2,6 +2,7 @@
 
 #include "server/base/min_max.h"
 #include "server/node/disk_space.h"
+#include "server/node/handover.h"
 #include "server/node/membership/admission.h"
 #include "server/node/node_state.h"
 
@@ -16,7 +17,8 @@ static bool can_expire_something(const struct node *node) {
 }
 
 static bool rejects_commands(const struct node *node) {
-    return node->shutting_down || admission_blocks_commands(node) || disk_space_bars_commands(node);
+    return node->shutting_down || admission_blocks_commands(node) || disk_space_bars_commands(node) ||
+           node->handover->is_active || node->applier.is_lost || node->applier.applied.index >= node->applier.limit;
 }
 
 void cluster_time_turn(struct node *node) {

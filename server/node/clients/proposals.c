@@ -8,6 +8,8 @@
 #include "server/node/clients/cluster_time.h"
 #include "server/node/clients/state_quota.h"
 #include "server/node/disk_space.h"
+#include "server/node/handover.h"
+#include "server/node/machine_failures.h"
 #include "server/node/membership/admission.h"
 #include "server/node/node_state.h"
 #include "server/node/traces.h"
@@ -273,7 +275,7 @@ static void reject_request(struct node *node, const struct problem *problem) {
     struct proposal *proposal = proposals->queued.head;
     const struct message_outcome outcome = {.problem = *problem};
     size_t end = proposal_request_end(proposal, proposal->resolved);
-    node->state_quota->rejected += end - proposal->resolved;
+    node->state_quota->rejected += problem->code == PROBLEM_STORAGE_FULL ? end - proposal->resolved : 0;
     while (proposal->resolved < end) {
         proposals_resolve(proposals, proposal, &outcome);
     }
@@ -289,7 +291,15 @@ static bool append_first(struct node *node, uint64_t time_ms, struct proposal_li
     struct proposal *proposal = proposals->queued.head;
     struct state_quota_decision decision;
     struct problem problem;
+    if (node->has_custom_machine && node->options.machine->growth != NULL && !applier_poll(node)) {
+        return false;
+    }
     state_quota_decide(node, proposal, &decision);
+    if (decision.verdict == STATE_QUOTA_FAIL) {
+        machine_failures_set_request_problem(node, &problem);
+        reject_request(node, &problem);
+        return true;
+    }
     if (decision.verdict == STATE_QUOTA_WAIT) {
         proposal_list_push(waiting, proposal_list_pop(&proposals->queued));
         return true;
@@ -320,7 +330,7 @@ static void append_all(struct node *node) {
     struct proposal_list waiting = {0};
     struct proposal *proposal;
     uint64_t time_ms = cluster_time_stamp(node);
-    while ((proposal = proposals->queued.head) != NULL) {
+    while ((proposal = proposals->queued.head) != NULL && !node->applier.is_lost) {
         if (proposal_raises(proposal)) {
             proposal_list_push(&proposals->held, proposal_list_pop(&proposals->queued));
         } else if (admission_blocks_commands(node)) { /* It was queued before this node became the leader. */
@@ -371,6 +381,14 @@ static void reject_unforwardable(struct node *node, struct proposal *proposal) {
     proposals_fail(node, proposal, &problem);
 }
 
+static void reject_halted(struct node *node) {
+    struct problem problem;
+    machine_failures_set_halted_problem(node, false, &problem);
+    while (node->proposals->queued.head != NULL) {
+        proposals_fail(node, proposal_list_pop(&node->proposals->queued), &problem);
+    }
+}
+
 void proposals_turn(struct node *node) {
     if (node->proposals->has_withdrawn) {
         node->proposals->has_withdrawn = false;
@@ -382,7 +400,9 @@ void proposals_turn(struct node *node) {
         /* Also while the node is busy: followers rely on it that no forwarded command waits for a later term. */
         proposal_list_take_if(node, &node->proposals->queued, must_not_be_forwarded, reject_unforwardable);
         proposal_list_take_if(node, &node->proposals->held, must_not_be_forwarded, reject_unforwardable);
-    } else if (has_queued && raft_accepts(node->core) && !node_is_busy(node)) {
+    } else if (has_queued && node->machine_failures->is_halted) {
+        reject_halted(node);
+    } else if (has_queued && raft_accepts(node->core) && !node_is_busy(node) && !node->handover->is_active) {
         /* Otherwise they stay queued: during a leadership transfer (§3.10), and while this leader leaves the cluster
          * (§4.2.2). They soon go to the next leader, or into this log after all. */
         append_all(node);
@@ -429,7 +449,8 @@ static bool is_resolved(const struct node *node, const struct proposal *proposal
 static void continue_proposal(struct node *node, struct proposal *proposal) {
     if (proposal->resolved == proposal->count) {
         proposals_finish(node, proposal);
-    } else if (proposal->outcomes[proposal->resolved - 1].problem.code == PROBLEM_LEADERSHIP_LOST) {
+    } else if (proposal->outcomes[proposal->resolved - 1].problem.code == PROBLEM_LEADERSHIP_LOST ||
+               proposal->outcomes[proposal->resolved - 1].problem.code == PROBLEM_NOT_READY) {
         struct problem problem;
         problem_set(&problem, PROBLEM_LEADERSHIP_LOST, false,
                     "node %" PRIu64 " lost leadership before this command of the request was in its log", node->options.id);
@@ -463,11 +484,16 @@ void proposals_applied(struct node *node, const struct raft_entry *entry, const 
 }
 
 void proposals_passed_over(struct node *node, raft_index through) {
-    struct message_outcome outcome = {.problem = {.code = PROBLEM_NONE}};
-    problem_set(&outcome.problem, PROBLEM_LEADERSHIP_LOST, true,
+    struct problem problem;
+    problem_set(&problem, PROBLEM_LEADERSHIP_LOST, true,
                 "node %" PRIu64 " lost leadership, and a snapshot has replaced the entry that would show what became of "
                 "the command",
                 node->options.id);
+    proposals_abandon(node, through, &problem);
+}
+
+void proposals_abandon(struct node *node, raft_index through, const struct problem *problem) {
+    const struct message_outcome outcome = {.problem = *problem};
     for (struct proposal *proposal = node->proposals->appended.head; proposal != NULL; proposal = proposal->next) {
         while (!is_resolved(node, proposal) && proposal->next_index <= through) {
             resolve_in_log(node->proposals, proposal, &outcome);

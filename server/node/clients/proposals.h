@@ -116,6 +116,8 @@ void proposals_end_overdue(struct node *node);
 void proposals_applied(struct node *node, const struct raft_entry *entry, const struct message_outcome *outcome);
 /* A snapshot has taken the place of the log up to `through`: what became of entries there is not known here. */
 void proposals_passed_over(struct node *node, raft_index through);
+/* Ends the commands in the log up to `through` with `problem`, whose outcome must be unknown. */
+void proposals_abandon(struct node *node, raft_index through, const struct problem *problem);
 /* Calls back all that are finished. */
 void proposals_deliver(struct node *node);
 /* Rejects the queued proposals that have not begun. The others keep their deadlines, at most until the grace is over. */

@@ -7,6 +7,7 @@
 #include "server/base/work.h"
 #include "server/machine/btree/key_walk.h"
 #include "server/node/clients/reads.h"
+#include "server/node/machine_failures.h"
 #include "server/node/node_state.h"
 #include "server/node/state_differs.h"
 
@@ -256,8 +257,10 @@ static void poll_topic(struct node *node, struct query_watches_topic *topic) {
         topic->checked = node->applier.applied.index;
         return;
     }
-    topic->wanted = false;
-    read_result(node, topic);
+    topic->wanted = !machine_failures_admits_query(node, topic->query);
+    if (!topic->wanted) {
+        read_result(node, topic);
+    }
 }
 
 /* -- The turn -- */

@@ -7,6 +7,7 @@
 #include "server/common/account.h"
 #include "server/machine/registry.h"
 #include "server/machine/operation.h"
+#include "server/node/machine_failures.h"
 #include "server/node/node_state.h"
 #include "server/node/requests_in_flight.h"
 #include "server/node/state_differs.h"
@@ -353,9 +354,15 @@ bool reads_ask_machine(struct node *node, struct json_span query, struct json_wr
     enum machine_verdict verdict = machine_check_operations(
         node->options.machine, query, (uint32_t)node->options.limits.txn_operations_max, operation_output(&reply));
     if (verdict == MACHINE_DONE) {
+        const uint64_t begun_ms = node->now_ms;
         applier_begin_call(node);
         verdict = machine_query(node->options.machine, node->applier.state, query, operation_output(&reply));
         applier_end_call(node);
+        if (node->has_custom_machine && !applier_check(&node->applier)) {
+            machine_failures_record_query(node, query, begun_ms);
+            machine_failures_set_request_problem(node, out_problem);
+            return false;
+        }
     }
     work_count(1, query.size + out_result->size);
     if (verdict == MACHINE_REFUSED) {
@@ -389,6 +396,8 @@ static void overdue_problem(const struct node *node, const struct reads_query *q
         waiting_shutting_down_problem(node, false, out_problem);
     } else if (node->core != NULL && query->state == READS_WAITING && node_is_new(node)) {
         own_membership_new_problem(node, PROBLEM_TIMEOUT, out_problem);
+    } else if (query->state == READS_WAITING && machine_failures_delays_query(node, query->query)) {
+        machine_failures_set_delay_problem(node, query->query, out_problem);
     } else if (query->state == READS_WAITING && node_is_busy(node)) {
         problem_set(out_problem, PROBLEM_TIMEOUT, false,
                     "the state machine of node %" PRIu64 " is busy with a long request", node->options.id);
@@ -462,7 +471,8 @@ static bool give_up_on_served(struct node *node, const struct reads_query *query
 static bool is_ready(struct node *node, const struct reads_query *query) {
     return !node_is_new(node) && !state_differs_differs(node) && query->state == READS_WAITING &&
            query->index <= node->applier.applied.index &&
-           (query->served <= node->applier.applied.index || give_up_on_served(node, query));
+           (query->served <= node->applier.applied.index || give_up_on_served(node, query)) &&
+           (!node->has_custom_machine || machine_failures_admits_query(node, query->query));
 }
 
 bool reads_awaits_memory(const struct node *node, struct account_client *client, size_t bytes) {

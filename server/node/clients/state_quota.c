@@ -194,6 +194,10 @@ static enum state_quota_verdict judge_command(struct node *node, const struct pr
     uint64_t used = quota->bytes + quota->history_bytes + ahead;
     bool is_command = origin == NULL || origin->type == RAFT_COMMAND;
     *out_growth = is_command ? estimate_growth(node, proposal->commands[line], ahead) : 0;
+    if (node->has_custom_machine && node->options.machine->growth != NULL && !applier_check(&node->applier)) {
+        *out_growth = 0;
+        return origin != NULL && node_is_known_retry(node, origin) ? STATE_QUOTA_ADMIT : STATE_QUOTA_FAIL;
+    }
     if (*out_growth == 0 || used < get_max_bytes(node)) {
         return STATE_QUOTA_ADMIT;
     }

@@ -66,7 +66,12 @@ struct state_quota {
     uint64_t next_log_ms;          /* The earliest time to log a lower usage. */
 };
 
-enum state_quota_verdict { STATE_QUOTA_ADMIT, STATE_QUOTA_WAIT, STATE_QUOTA_REJECT };
+enum state_quota_verdict {
+    STATE_QUOTA_ADMIT,
+    STATE_QUOTA_WAIT,
+    STATE_QUOTA_REJECT,
+    STATE_QUOTA_FAIL /* The program has failed in `growth`. */
+};
 
 struct state_quota_decision {
     enum state_quota_verdict verdict; /* For the proposal's next command. */

@@ -1,6 +1,7 @@
 #include "server/node/membership/leader_transfer.h"
 
 #include "server/node/disk_space.h"
+#include "server/node/handover.h"
 #include "server/node/node_state.h"
 
 #include <inttypes.h>
@@ -49,7 +50,7 @@ static void start_transfer(struct node *node, struct leader_transfer_request *wa
     if (waiter->to == 0 && !status.has_committed_in_term && status.peer_count > 0) {
         return; /* Wait for the term's first commit: a majority has responded by then, which shows the live nodes. */
     }
-    if (waiter->to == node->options.id && raft_transferring(node->core) == 0) {
+    if (waiter->to == node->options.id && !handover_is_pending(node)) {
         complete_request(waiter, waiter->to, raft_current_term(node->core));
         return;
     }
@@ -60,9 +61,11 @@ static void start_transfer(struct node *node, struct leader_transfer_request *wa
     } else if (raft_transferring(node->core) != 0) {
         problem_set(&problem, PROBLEM_CONFLICT, false, "leadership is being handed over to node %s already",
                     node_label(node, raft_transferring(node->core)).text);
+    } else if (handover_is_pending(node)) {
+        problem_set(&problem, PROBLEM_CONFLICT, false, "the leader is handing its state over already");
     } else if (disk_space_refuses(node, waiter->to)) { /* It cannot catch up, and the attempt would delay all writes. */
         problem_set(&problem, PROBLEM_CONFLICT, false, "the disk of node %s is full", node_label(node, waiter->to).text);
-    } else if (raft_transfer(node->core, waiter->to != 0 ? waiter->to : disk_space_choose_successor(node))) {
+    } else if (handover_begin(node, waiter->to != 0 ? waiter->to : disk_space_choose_successor(node))) {
         waiter->pending.state = PENDING_STARTED;
         waiter->term = raft_current_term(node->core);
         node->work = true; /* The consensus core has new actions. */
@@ -77,7 +80,7 @@ static void settle_started(struct node *node, struct leader_transfer_request *wa
     raft_node_id leader = node_leader(node);
     raft_term term = raft_current_term(node->core);
     struct problem problem;
-    if (leader == 0 || raft_transferring(node->core) != 0) {
+    if (leader == 0 || handover_is_pending(node)) {
         return; /* The target is catching up, or the election is in progress. */
     }
     if (term == waiter->term) {

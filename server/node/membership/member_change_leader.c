@@ -7,6 +7,7 @@
 #include "server/node/disk_space.h"
 #include "server/node/disk_watch.h"
 #include "server/node/membership/leaderless.h"
+#include "server/node/handover.h"
 #include "server/node/node_state.h"
 #include "server/node/peer_table.h"
 #include "server/raft/membership.h"
@@ -303,7 +304,7 @@ static bool check_majority(struct node *node, const struct raft_configuration *t
         return false;
     }
     if (lead->change.kind == CHANGE_REMOVE && change_subject(&lead->change)->id == node->options.id) {
-        (void)raft_transfer(node->core, result.furthest); /* It fails if a transfer is in progress, which does as well. */
+        (void)handover_begin(node, result.furthest); /* It fails if a transfer is in progress, which does as well. */
         lead->state = MEMBER_CHANGE_LEADER_HANDING_OVER;
         node->work = true;
         return false;
@@ -643,7 +644,7 @@ void member_change_leader_turn(struct node *node) {
         probe_new_members(node);
     } else if (lead->state == MEMBER_CHANGE_LEADER_BEGINNING) {
         begin_change(node);
-    } else if (lead->state == MEMBER_CHANGE_LEADER_HANDING_OVER && raft_transferring(node->core) == 0) {
+    } else if (lead->state == MEMBER_CHANGE_LEADER_HANDING_OVER && !handover_is_pending(node)) {
         fail_change(node, PROBLEM_CONFLICT, "no node took over from the leader, node %s",
                     node_label(node, node->options.id).text);
     }

@@ -2,137 +2,279 @@
 
 #include "server/base/fail.h"
 #include "server/base/min_max.h"
+#include "server/machine/registry.h"
+#include "server/node/handover.h"
+#include "server/node/machine_failures.h"
 #include "server/node/node_state.h"
+#include "server/node/snapshots/checkpoint.h"
 #include "server/node/snapshots/snapshots.h"
 #include "server/node/snapshots/state_repair.h"
 #include "server/node/state_differs.h"
 #include "storage/crc32c.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 enum { TERM_MODULUS = 1 << 20 /* Keeps a lineage below RAFT_NUMBER_MAX. */ };
 enum { UNDECIDED = 1 /* What a suspended leader sends instead of a lineage. */ };
 
+/* -- The node's condition -- */
+
 /* Returns the lineage that the running version begins in `term`. A new node has that of term 0. */
 static uint64_t make_id(const struct node *node, raft_term term) {
     return ((term % TERM_MODULUS) + 1) << 32 | node->lineage->version_hash;
 }
 
-/* Returns true if the running version has not applied this node's log. */
-static bool has_changed(const struct node *node) {
-    return strcmp(node->lineage->stored.version, node->options.machine->version()) != 0;
+static bool has_version(const struct node *node) {
+    return node->lineage->version[0] != '\0';
 }
 
-/* Returns true if the node's lineage is not one of the running version. */
+/* Returns true if the running version has not applied this node's log. */
+static bool has_changed(const struct node *node) {
+    return has_version(node) && strcmp(node->lineage->record.version, node->lineage->version) != 0;
+}
+
+/* Returns true if rule 2 or 6 has suspended the node. */
+static bool lacks_lineage(const struct node *node) {
+    return has_version(node) && node->lineage->record.id == 0;
+}
+
+/* Returns true if the node has a lineage, but not one of the running version. */
 static bool is_mixed(const struct node *node) {
-    return (uint32_t)node->lineage->stored.id != node->lineage->version_hash;
+    return has_version(node) && !lacks_lineage(node) && (uint32_t)node->lineage->record.id != node->lineage->version_hash;
+}
+
+/* Returns true if the log has an unconfirmed command up to `index`. */
+static bool is_unconfirmed(const struct node *node, raft_index index) {
+    const raft_index first = node->lineage->record.unconfirmed_at;
+    return first != 0 && first <= MIN(index, node->lineage->last_command);
+}
+
+/* Returns `index`, or the last confirmed index if that is lower. */
+static raft_index limit_to_confirmed(const struct node *node, raft_index index) {
+    return is_unconfirmed(node, index) ? node->lineage->record.unconfirmed_at - 1 : index;
+}
+
+static bool supports_handover(const struct node *node) {
+    return cluster_level_newest(node) >= CLUSTER_LEVEL_HANDOVER;
+}
+
+static bool is_below_floor(const struct node *node, raft_index floor) {
+    return floor > node->applier.applied.index && floor > node->applier.pause_at;
+}
+
+/* Returns true if the node follows a leader that is not suspended. */
+static bool has_decided_leader(const struct node *node) {
+    return node_leader(node) != 0 && node->lineage->offered_term == raft_current_term(node->core);
 }
 
 /* Returns an upper bound for the last command that this node has ever applied. */
 static raft_index find_reached(const struct node *node) {
-    raft_index applied = MIN(node->applier.applied.index + (node_is_busy(node) ? 1 : 0), node->lineage->last_command);
-    return MAX(applied, node->lineage->reached);
+    const raft_index applied = MAX(node->applier.applied.index, node->applier.running);
+    return MAX(MIN(applied, node->lineage->last_command), node->lineage->reached);
 }
 
-/* Blocks the event loop for an fsync. The record changes only around a start, a stop or a change of version. */
-static void store(struct node *node, uint64_t id, raft_index reached) {
-    struct node_lineage *stored = &node->lineage->stored;
-    if (stored->id != id || stored->reached != reached) {
-        stored->id = id;
-        stored->reached = reached;
-        node->io.store_lineage(node->io.store_context, stored);
+bool lineage_lacks_state(const struct node *node) {
+    return is_below_floor(node, node->checkpoint->stored.replay_floor) ||
+           (lacks_lineage(node) && node->applier.applied.index < node->lineage->reached && has_changed(node));
+}
+
+bool lineage_has_drifted(const struct node *node) {
+    return lacks_lineage(node) && is_unconfirmed(node, UINT64_MAX);
+}
+
+bool lineage_has_unsaved_commands(const struct node *node) {
+    return MIN(node->applier.applied.index, node->lineage->last_command) > checkpoint_saved_index(node);
+}
+
+bool lineage_forbids_leading(const struct node *node) {
+    if (node->machine_failures->is_halted || lineage_lacks_state(node)) {
+        return true;
+    }
+    if (lacks_lineage(node) && has_decided_leader(node)) {
+        return true; /* It would hand leadership straight back to the node that is about to send its state. */
+    }
+    if (node_leader(node) != 0 && !has_decided_leader(node)) {
+        return false; /* Rule 4 decides, and no better state may be left. */
+    }
+    return is_unconfirmed(node, UINT64_MAX) && (lacks_lineage(node) || supports_handover(node));
+}
+
+/* -- Suspending and resuming -- */
+
+/* Returns the last entry that the applier may apply. */
+static raft_index find_limit(const struct node *node) {
+    const struct lineage *lineage = node->lineage;
+    const struct machine_failures *failures = node->machine_failures;
+    if (lineage->is_stopping || has_changed(node) || is_below_floor(node, node->checkpoint->stored.replay_floor)) {
+        return 0;
+    }
+    const raft_index limit = lacks_lineage(node) ? MAX(lineage->reached, node->applier.pause_at) : UINT64_MAX;
+    if (!failures->is_halted) {
+        return limit;
+    }
+    return MIN(limit, failures->halted_at == 0 || failures->is_retrying ? failures->halted_at : failures->halted_at - 1);
+}
+
+/* Blocks the event loop for an fsync. The record changes only around a start, a stop, a halt or a change of version. */
+static void store_record(struct node *node) {
+    struct lineage *lineage = node->lineage;
+    struct node_lineage *record = &lineage->record;
+    record->reached = lacks_lineage(node) ? lineage->reached : MAX(find_reached(node), node->applier.limit);
+    if (record->id != lineage->stored.id || record->reached != lineage->stored.reached) {
+        lineage->stored = *record;
+        node->io.store_lineage(node->io.store_context, record);
+    }
+}
+
+/* Derives the applier's limit and the suspension from the node's condition, and records both before they take effect. */
+static void update_suspension(struct node *node) {
+    const raft_index limit = find_limit(node);
+    node->work |= limit > node->applier.limit;
+    node->applier.limit = limit;
+    node->state_differs->is_suspended =
+        lacks_lineage(node) || lineage_lacks_state(node) || node->machine_failures->is_halted;
+    node->state_differs->forwards_queries =
+        (is_mixed(node) || lacks_lineage(node)) && has_decided_leader(node) && supports_handover(node);
+    if (has_version(node)) {
+        store_record(node);
     }
 }
 
 static void suspend(struct node *node, const char *cause) {
-    node->lineage->reached = find_reached(node);
-    node->applier.limit = MIN(node->applier.limit, node->lineage->reached);
-    node->state_differs->is_suspended = true;
-    store(node, 0, node->lineage->reached);
+    struct lineage *lineage = node->lineage;
+    lineage->reached = find_reached(node);
+    lineage->record.id = 0;
+    update_suspension(node);
     diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "machine",
-                      "runs version %s, and last applied commands with %s: suspended, because %s",
-                      node->options.machine->version(), node->lineage->stored.version, cause);
+                      "runs version %s, and last applied commands with %s: suspended, because %s", lineage->version,
+                      lineage->record.version, cause);
 }
 
-static void resume(struct node *node, uint64_t id) {
+/* Enters the lineage `id`, with a state that is confirmed up to the index `confirmed`. */
+static void resume(struct node *node, uint64_t id, raft_index confirmed) {
     struct lineage *lineage = node->lineage;
-    snprintf(lineage->stored.version, sizeof lineage->stored.version, "%s", node->options.machine->version());
-    store(node, id, UINT64_MAX);
-    node->applier.limit = UINT64_MAX;
-    node->state_differs->is_suspended = lineage->has_drifted = false;
+    if (has_changed(node)) {
+        checkpoint_raise_floor(node, checkpoint_index(node));
+    }
+    memcpy(lineage->record.version, lineage->version, sizeof lineage->version);
+    lineage->record.id = id;
+    lineage->record.unconfirmed_at = is_mixed(node) ? confirmed + 1 : 0;
+    update_suspension(node);
     diagnostics_write(node->io.diagnostics, is_mixed(node) ? DIAGNOSTICS_WARNING : DIAGNOSTICS_INFO, "machine",
-                      "applies commands with version %s%s", lineage->stored.version,
+                      "applies commands with version %s%s", lineage->version,
                       is_mixed(node) ? ", but the leader runs another: their effects may differ" : "");
 }
 
-/* -- Start and stop -- */
+/* -- The running version -- */
+
+/* Returns the version of the applier's state, or "" if it has none. */
+static const char *get_version(const struct node *node, const struct applier *applier) {
+    const struct machine *machine = node->options.machine;
+    const struct machine_traits *traits = machine_traits_of(machine);
+    if (traits->state_version != NULL && !applier->is_lost) {
+        const char *version = traits->state_version(applier->state);
+        return version != NULL ? version : "";
+    }
+    return machine->version != NULL ? machine->version() : "";
+}
+
+static void set_version(struct node *node, const char *version) {
+    struct lineage *lineage = node->lineage;
+    snprintf(lineage->version, sizeof lineage->version, "%s", version);
+    lineage->version_hash = crc32c_extend(0, version, strlen(version));
+    if (!has_version(node)) {
+        lineage->record = (struct node_lineage){.reached = UINT64_MAX};
+    } else if (lineage->record.version[0] == '\0') {
+        lineage->record = (struct node_lineage){.id = make_id(node, 0), .reached = UINT64_MAX};
+        memcpy(lineage->record.version, lineage->version, sizeof lineage->version);
+    }
+}
+
+bool lineage_allows_replay(const struct node *node, const struct applier *applier, struct storage_message *out_message) {
+    const char *version = get_version(node, applier);
+    const char *recorded = node->lineage->record.version;
+    if (!has_version(node) || strcmp(version, recorded) == 0 ||
+        MIN(node->applier.applied.index, node->lineage->last_command) <= applier->applied.index) {
+        return true;
+    }
+    return fail(out_message, "the program was edited, and only its version %s may replay the log: put that back", recorded);
+}
+
+/* After a crash, any entry counts as applied. But one at which the node halts was not, unless its record shows so. */
+static void exclude_halting_entry(struct node *node) {
+    const raft_index index = node->machine_failures->halted_at;
+    if (index > MAX(node->applier.applied.index, node->options.applied.index)) {
+        node->lineage->reached = MIN(node->lineage->reached, index - 1);
+    }
+}
+
+void lineage_refresh(struct node *node) {
+    exclude_halting_entry(node);
+    if (!node_is_busy(node) && !node->applier.is_lost &&
+        strcmp(get_version(node, &node->applier), node->lineage->version) != 0) {
+        set_version(node, get_version(node, &node->applier));
+        node->machine_failures->halted_at = 0; /* The new code may not fail there. */
+        node->work = true;
+        if (has_changed(node)) {
+            suspend(node, "the program was edited");
+        }
+    }
+    update_suspension(node);
+}
+
+/* -- The start -- */
 
 void lineage_init(struct node *node) {
-    struct node_lineage *stored = &node->lineage->stored;
-    if (node->options.machine->version == NULL) {
-        return;
-    }
-    const char *version = node->options.machine->version();
-    node->lineage->version_hash = crc32c_extend(0, version, strlen(version));
-    *stored = node->options.lineage;
-    if (stored->version[0] == '\0') { /* lineage_start writes the record, because `reached` changes. */
-        *stored = (struct node_lineage){.id = make_id(node, 0), .reached = RAFT_NUMBER_MAX};
-        snprintf(stored->version, sizeof stored->version, "%s", version);
-    }
+    struct lineage *lineage = node->lineage;
+    lineage->record = lineage->stored = node->options.lineage;
+    set_version(node, get_version(node, &node->applier));
+    lineage->reached = lineage->record.reached;
     /* A recovery applies the whole log, and discards the result if lineage_start fails. */
-    if (!node->options.sole_voter && (has_changed(node) || stored->id == 0)) {
-        node->applier.limit = has_changed(node) ? 0 : stored->reached;
+    if (!node->options.sole_voter || node->machine_failures->is_halted) {
+        node->applier.limit = find_limit(node);
     }
 }
 
 bool lineage_start(struct node *node, struct storage_message *out_message) {
     struct lineage *lineage = node->lineage;
     const struct members *members = node_members(node);
-    if (node->options.machine->version == NULL) {
-        return true;
-    }
-    lineage->reached = MIN(lineage->stored.reached, lineage->last_command);
-    bool needs_replay = lineage->reached > snapshots_current(node)->id.index;
+    const raft_index floor = node->checkpoint->stored.replay_floor;
+    lineage->reached = MIN(lineage->reached, lineage->last_command);
+    bool needs_replay = lineage->reached > checkpoint_saved_index(node);
     bool is_alone = node->options.sole_voter || (members->count == 1 && members->list[0].id == node->options.id);
+    if (floor > checkpoint_saved_index(node) && is_alone) {
+        return fail(out_message,
+                    "other code of the state machine applied the log up to index %" PRIu64 ", and no checkpoint of that "
+                    "state can be loaded (docs/upgrade.md: \"If a node stays suspended\")",
+                    floor);
+    }
     if (needs_replay && has_changed(node) && is_alone) {
         return fail(out_message,
                     "the log was applied by version %s of the state machine, and version %s might change the data: start "
                     "and stop this node once with the former (docs/upgrade.md)",
-                    lineage->stored.version, node->options.machine->version());
+                    lineage->record.version, lineage->version);
     }
-    if (needs_replay && node->options.lineage.version[0] == '\0') {
+    if (needs_replay && has_version(node) && node->options.lineage.version[0] == '\0') {
         diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "machine",
-                          "the version that first applied the log is not recorded: assuming %s", lineage->stored.version);
+                          "the version that first applied the log is not recorded: assuming %s", lineage->version);
     }
-    if (has_changed(node) || lineage->stored.id == 0) {
+    if (has_changed(node) || lacks_lineage(node) || (is_unconfirmed(node, UINT64_MAX) && supports_handover(node))) {
         suspend(node, "it needs the cluster's state");
-    } else {
-        resume(node, lineage->stored.id);
+    } else if (has_version(node)) {
+        const raft_index first = lineage->record.unconfirmed_at;
+        resume(node, lineage->record.id, first != 0 ? first - 1 : checkpoint_saved_index(node));
     }
+    lineage_refresh(node);
     return true;
-}
-
-bool node_save_state(struct node *node) {
-    struct lineage *lineage = node->lineage;
-    if (node->options.machine->version == NULL) {
-        return true;
-    }
-    node->applier.limit = 0;
-    node->snapshots->is_last_due =
-        MIN(node->applier.applied.index, lineage->last_command) > snapshots_current(node)->id.index &&
-        node->state_differs->since == 0 && node->snapshots->failures == 0;
-    if (!node->snapshots->is_last_due && find_reached(node) < lineage->last_command) {
-        store(node, lineage->stored.id, find_reached(node));
-    }
-    return !node->snapshots->is_last_due;
 }
 
 /* -- The log -- */
 
 void lineage_record_entries(struct node *node, const struct raft_entry *entries, size_t count) {
     const struct machine *machine = node->options.machine;
-    for (size_t i = 0; machine->version != NULL && i < count; i++) {
+    for (size_t i = 0; node->has_custom_machine && i < count; i++) {
         if (entries[i].type == RAFT_COMMAND || (machine->expire != NULL && cluster_entry_is(&entries[i]))) {
             node->lineage->last_command = entries[i].id.index;
         }
@@ -142,81 +284,124 @@ void lineage_record_entries(struct node *node, const struct raft_entry *entries,
 void lineage_truncate(struct node *node, raft_index next) {
     node->lineage->last_command = MIN(node->lineage->last_command, next - 1);
     node->lineage->reached = MIN(node->lineage->reached, next - 1);
-    if (node->state_differs->is_suspended) {
-        node->applier.limit = MIN(node->applier.limit, next - 1);
-        store(node, 0, node->lineage->reached);
-    }
+    update_suspension(node);
 }
 
 /* -- Followers -- */
 
-bool lineage_lacks_state(const struct node *node) {
-    return node->state_differs->is_suspended && node->applier.applied.index < node->lineage->reached && has_changed(node);
+static bool compares_digests(const struct node *node) {
+    return node->options.machine->digest != NULL && node->applier.level >= MACHINE_LEVEL_DIGESTS;
 }
 
-bool lineage_forbids_leading(const struct node *node) {
-    /* It would hand leadership straight back to the node that is about to send its state. */
-    bool awaits_leader = node->state_differs->is_suspended && node_leader(node) != 0 &&
-                         node->lineage->offered_term == raft_current_term(node->core);
-    return awaits_leader || lineage_lacks_state(node) || node->lineage->has_drifted;
-}
-
-/* Returns true if this node's results up to the report's index are known to differ from the leader's. */
-static bool contradicts(const struct node *node, struct state_hash_report report) {
+/* Compares a mixed follower's results with the leader's, if it has a hash for the report's index. */
+static void compare_with_leader(struct node *node, struct state_hash_report report) {
+    struct node_lineage *record = &node->lineage->record;
     struct state_hash_report own = {node->applier.applied.index, node->applier.hash.chain};
-    return report.index != 0 && (own.index == report.index || state_hash_at(&node->applier.hash, report.index, &own)) &&
-           (own.hash & RAFT_NUMBER_MAX) != report.hash;
+    if (report.index == 0 || (own.index != report.index && !state_hash_at(&node->applier.hash, report.index, &own))) {
+        return;
+    }
+    if ((own.hash & RAFT_NUMBER_MAX) != report.hash) {
+        suspend(node, "the leader got another result");
+    } else if (compares_digests(node)) {
+        record->unconfirmed_at = MAX(record->unconfirmed_at, report.index + 1);
+    }
+}
+
+static void check_seal(struct node *node) {
+    const struct state_hash_report seal = node->lineage->seal;
+    if (!is_mixed(node) || seal.index < node->lineage->record.unconfirmed_at) {
+        return;
+    }
+    const bool will_compare = compares_digests(node) && !node_is_leader(node) && node->applier.applied.index < seal.index;
+    const bool is_logged = raft_commit_index(node->core) >= seal.index;
+    compare_with_leader(node, seal);
+    if (is_mixed(node) && (!is_logged || (is_unconfirmed(node, seal.index) && !will_compare))) {
+        suspend(node, "the leader is handing its state over");
+    }
 }
 
 void lineage_receive(struct node *node, const struct message_request *request) {
-    if (request->lineage == 0 || node->options.machine->version == NULL ||
-        request->raft.term != raft_current_term(node->core)) {
+    struct lineage *lineage = node->lineage;
+    if (!node->has_custom_machine || request->raft.term != raft_current_term(node->core)) {
+        return;
+    }
+    if (!node->state_differs->is_suspended && is_below_floor(node, request->replay_floor)) {
+        checkpoint_raise_floor(node, request->replay_floor);
+        diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "machine",
+                          "suspended until it has a snapshot, because other code applied the log up to index %" PRIu64,
+                          request->replay_floor);
+    }
+    if (request->lineage == 0 || !has_version(node)) {
         return;
     }
     /* Under a suspended leader, a node keeps what it has. But a new one would replay the whole log, and then lead. */
-    bool is_new = node->applier.applied.index == 0 && node->lineage->last_command == 0;
-    bool is_foreign = request->lineage == UNDECIDED ? is_new : request->lineage != node->lineage->stored.id;
+    bool is_new = node->applier.applied.index == 0 && lineage->last_command == 0;
+    bool is_foreign = request->lineage == UNDECIDED ? is_new : request->lineage != lineage->record.id;
     if (request->lineage == UNDECIDED) {
-        node->lineage->has_drifted = false; /* No better state may be left. */
-        node->lineage->undecided_term = request->raft.term;
+        lineage->undecided_term = request->raft.term;
+        lineage->offered_term = 0; /* A leader may halt within its term. */
     } else {
-        node->lineage->offered = request->lineage;
-        node->lineage->offered_term = request->raft.term;
+        lineage->offered = request->lineage;
+        lineage->offered_term = request->raft.term;
     }
-    if (!node->state_differs->is_suspended && (is_foreign || (is_mixed(node) && contradicts(node, request->leader_hash)))) {
-        node->lineage->has_drifted = !is_foreign;
-        suspend(node, is_foreign ? "the leader's version differs or has changed" : "the leader got another result");
+    if (request->is_sealed && request->leader_hash.index > lineage->seal.index) {
+        lineage->seal = request->leader_hash;
+    }
+    if (is_foreign && !lacks_lineage(node)) {
+        suspend(node, "the leader's version differs or has changed");
+    } else if (is_mixed(node) && request->lineage != UNDECIDED) {
+        compare_with_leader(node, request->leader_hash);
     }
 }
 
 void lineage_receive_snapshot(struct node *node, raft_term term) {
-    if (!node->state_differs->is_suspended && term == node->lineage->undecided_term &&
+    if (has_version(node) && !lacks_lineage(node) && term == node->lineage->undecided_term &&
         term != node->lineage->offered_term) {
         suspend(node, "it receives the state of a suspended leader");
     }
 }
 
 void lineage_complete_response(const struct node *node, struct message_answer *response) {
-    response->suspended_at = node->state_differs->is_suspended ? node->lineage->reached + 1 : 0;
+    if (node->state_differs->is_suspended) {
+        const raft_index reached = lacks_lineage(node) ? node->lineage->reached : node->lineage->record.reached;
+        response->suspended_at = limit_to_confirmed(node, MIN(reached, node->lineage->last_command)) + 1;
+    }
+    response->unconfirmed_at = node->lineage->record.unconfirmed_at;
     response->state_hash.index = is_mixed(node) && !response->diverged ? 0 : response->state_hash.index;
 }
 
 void lineage_adopt(struct node *node, raft_term term) {
-    if (node->state_differs->is_suspended && !lineage_lacks_state(node) && term == node->lineage->offered_term) {
-        resume(node, node->lineage->offered);
+    if (lacks_lineage(node) && !lineage_lacks_state(node) && term == node->lineage->offered_term) {
+        resume(node, node->lineage->offered, snapshots_current(node)->id.index);
     }
 }
 
 /* -- The leader -- */
 
+/* Returns true if this leader applies no more commands, and followers with another version must not continue instead. */
+static bool is_sealed(const struct node *node) {
+    const raft_index applied = node->applier.applied.index;
+    if (node->state_differs->is_suspended) {
+        return supports_handover(node) && !lineage_lacks_state(node) && !node->applier.is_lost &&
+               !is_unconfirmed(node, applied);
+    }
+    return node->handover->is_active && node->handover->sealed == applied;
+}
+
 void lineage_complete_request(const struct node *node, struct message_request *request) {
-    request->replay_floor = 0;
+    request->replay_floor = node->checkpoint->stored.replay_floor;
+    request->lineage = 0;
     request->is_sealed = false;
-    request->lineage = node->state_differs->is_suspended ? UNDECIDED : node->lineage->stored.id;
-    request->leader_hash = (struct state_hash_report){node->applier.applied.index, node->applier.hash.chain};
-    if (request->lineage == 0 || state_differs_differs(node)) {
-        request->leader_hash = (struct state_hash_report){0};
-    } else if (node->applier.applied.index < raft_last_index(node->core)) { /* Followers are at other indexes. */
+    request->leader_hash = (struct state_hash_report){0};
+    if (!has_version(node)) {
+        return;
+    }
+    request->lineage = node->state_differs->is_suspended ? UNDECIDED : node->lineage->record.id;
+    request->is_sealed = is_sealed(node);
+    if (request->is_sealed ||
+        (!state_differs_differs(node) && node->applier.applied.index >= raft_last_index(node->core))) {
+        request->leader_hash = (struct state_hash_report){node->applier.applied.index, node->applier.hash.chain};
+    } else if (!state_differs_differs(node)) { /* Followers are at other indexes. */
         request->leader_hash = state_hash_roundest(&node->applier.hash);
     }
 }
@@ -225,7 +410,7 @@ void lineage_complete_request(const struct node *node, struct message_request *r
  * voters in turn. One that lacks its own state declines, so leadership only moves to newer states. */
 static bool compare_with_voters(struct node *node) {
     const struct members *members = node_members(node);
-    const raft_index covered = MAX(node->applier.applied.index, node->lineage->reached);
+    const raft_index covered = limit_to_confirmed(node, MAX(node->applier.applied.index, node->lineage->reached));
     bool is_newest = !lineage_lacks_state(node);
     for (size_t i = 0; i < members->count; i++) {
         size_t place = (node->lineage->next_place + i) % members->count;
@@ -243,16 +428,19 @@ static bool compare_with_voters(struct node *node) {
 }
 
 void lineage_turn(struct node *node) {
-    const struct lineage *lineage = node->lineage;
-    if (node->options.machine->version == NULL || !node_is_leader(node)) {
+    if (!has_version(node) || node->core == NULL) {
+        return;
+    }
+    check_seal(node);
+    if (!node_is_leader(node) || node->applier.is_lost) {
         return;
     }
     bool begins = is_mixed(node);
-    if (node->state_differs->is_suspended) { /* A hold means that an earlier leader's snapshot is not yet on disk. */
-        begins = node->snapshots->holds == 0 &&
-                 (lineage->last_command <= node->applier.applied.index || compare_with_voters(node));
+    if (lacks_lineage(node)) { /* A hold means that an earlier leader's snapshot is not yet on disk. */
+        const bool has_all = node->lineage->last_command <= limit_to_confirmed(node, node->applier.applied.index);
+        begins = node->snapshots->holds == 0 && (has_all || compare_with_voters(node));
     }
     if (begins) {
-        resume(node, make_id(node, raft_current_term(node->core)));
+        resume(node, make_id(node, raft_current_term(node->core)), node->applier.applied.index);
     }
 }

@@ -1,57 +1,74 @@
-/* Keeps the state the same on all nodes when the version of the state machine changes (`version` in machine.h).
+/* Suspends a node whose state machine must not apply the next entries, above all after a change of its `version`.
  *
  * Two versions may apply one command differently, even with the same result, so the state hash cannot detect it. A state
  * therefore belongs to a lineage, which names a version and the term from which leaders have run it.
  *
  * 1. A leader whose version is not that of its lineage begins a new lineage.
  * 2. A node is suspended if it starts with another version, or if the leader has another lineage. It then applies no new
- *    entry and serves no query. It still stores, acknowledges and votes, and its log stays as it is.
+ *    entry and reads no state for clients. It still stores, acknowledges and votes, and its log stays as it is.
  * 3. A suspended follower resumes with a fresh snapshot from the leader (state_repair.h), in the leader's lineage.
  * 4. A suspended leader resumes if its state has every command that any voter may have applied. Otherwise it transfers
- *    leadership. A node takes a snapshot when it stops, so that its next start has that state without a replay.
- * 5. A follower with another version than the leader's applies new commands itself. Clients have seen the leader's results,
- *    so the follower's state hash has no vote. If it differs from the leader's, the follower is suspended.
+ *    leadership. A node takes a checkpoint when it stops, so that its next start has that state without a replay.
+ * 5. A follower with another version than the leader's applies new commands itself, in case the leader crashes. But clients
+ *    have seen the leader's results, so these commands are unconfirmed, unless digests prove that their effects are equal.
+ *    The follower's state hash has no vote, the leader serves its queries, and it leads only as a last resort.
+ * 6. Such a follower is suspended if a result differs, if it restarts, or if the leader seals its state (handover.h). It
+ * has then drifted, and rule 4 counts only its confirmed commands.
  *
- * A drift that shows in no result remains until rules 1 and 2 replace the state, at the latest when all run one version. */
+ * With or without a version, a node is also suspended while it is halted (rebuild.h), or below the replay floor
+ * (checkpoint.h). It keeps its lineage then, and resumes as soon as it has a later state. */
 #ifndef RAFTD_LINEAGE_H
 #define RAFTD_LINEAGE_H
 
 #include "server/node/node.h"
 
+struct applier;
+
 struct lineage {
-    struct node_lineage stored; /* The record on disk. */
-    uint32_t version_hash;      /* Identifies the running version; the low bits of its lineages. */
-    raft_index last_command;    /* No later entry of the log reaches the state machine. */
-    raft_index reached;         /* This node applied no later command before it started, or was suspended. */
-    uint64_t offered;           /* The lineage of the leader of `offered_term`. */
+    struct node_lineage record;      /* Its `reached` is set only for the disk. */
+    struct node_lineage stored;      /* The record on disk. */
+    char version[NODE_VERSION_SIZE]; /* The running version; empty if there is none. */
+    uint32_t version_hash;           /* The low bits of that version's lineages. */
+    raft_index last_command;         /* No later entry of the log reaches the state machine. */
+    raft_index reached;              /* This node applied no later command before it started, or was suspended. */
+    uint64_t offered;                /* The lineage of the leader of `offered_term`. */
     raft_term offered_term;
-    raft_term undecided_term; /* The last term whose leader was suspended. */
-    bool has_drifted;         /* Rule 5 has suspended the node, so it should not lead. */
-    size_t next_place;        /* The place among the members at which the search for a successor begins. */
+    raft_term undecided_term;      /* The last term whose leader was suspended. */
+    struct state_hash_report seal; /* The newest state that a leader has sealed; index 0: none. */
+    bool is_stopping;              /* node_save_state has stopped the applier. */
+    size_t next_place;             /* The place among the members at which the search for a successor begins. */
 };
 
-/* Limits what the start replays. Call it before the log is read, and lineage_start afterwards. */
+/* Limits what the start replays. Call it between loading the state and reading the log, and lineage_start afterwards. */
 void lineage_init(struct node *node);
 /* Returns false with a message if the state is incomplete, and no other node can have it. */
 bool lineage_start(struct node *node, struct storage_message *out_message);
+/* Suspends or resumes the node after a change of its state, its version or its halt. */
+void lineage_refresh(struct node *node);
+/* Returns true if the state has commands that neither a snapshot nor a checkpoint has. */
+bool lineage_has_unsaved_commands(const struct node *node);
+/* Returns false with a message if the rebuild of `applier` would replay commands with another version. */
+bool lineage_allows_replay(const struct node *node, const struct applier *applier, struct storage_message *out_message);
 /* These follow the log. `next` is the first index that it has lost. */
 void lineage_record_entries(struct node *node, const struct raft_entry *entries, size_t count);
 void lineage_truncate(struct node *node, raft_index next);
 
-/* Returns true if the node is suspended, and its state lacks commands that it may have applied before. */
+/* Returns true if the node is suspended, and its state lacks commands that it must not apply itself. */
 bool lineage_lacks_state(const struct node *node);
+/* Returns true if the node is suspended, and its log has unconfirmed commands. */
+bool lineage_has_drifted(const struct node *node);
 /* Returns true if the node should leave leadership to one with a better state. */
 bool lineage_forbids_leading(const struct node *node);
 /* These fill in an AppendEntries request, and a response after state_differs_complete_answer. */
 void lineage_complete_request(const struct node *node, struct message_request *request);
 void lineage_complete_response(const struct node *node, struct message_answer *response);
-/* Applies rules 2 and 5 to the leader's AppendEntries request. */
+/* Applies rules 2, 5 and 6 to the leader's AppendEntries request. */
 void lineage_receive(struct node *node, const struct message_request *request);
 /* Suspends the node if the leader of `term` is suspended, because that leader's snapshot has no known lineage. */
 void lineage_receive_snapshot(struct node *node, raft_term term);
 /* Resumes the node. Call it once a repair by the leader of `term` is on disk. */
 void lineage_adopt(struct node *node, raft_term term);
-/* Applies rules 1 and 4. Call it after state_repair_turn. */
+/* Applies rules 1, 4 and 6. Call it after state_repair_turn. */
 void lineage_turn(struct node *node);
 
 #endif

@@ -1,17 +1,14 @@
 #include "server/node/snapshots/restoring.h"
 
 #include "server/base/fail.h"
-#include "server/base/text.h"
 #include "server/base/fatal_message.h"
 #include "server/base/memory.h"
 #include "server/common/heap.h"
 #include "server/machine/library_level.h"
 #include "server/machine/registry.h"
 #include "server/node/node_state.h"
-#include "server/node/snapshots/lineage.h"
+#include "server/node/snapshots/replay_check.h"
 #include "server/node/snapshots/snapshots.h"
-#include "storage/failure.h"
-#include "storage/start_progress.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -63,7 +60,10 @@ static bool load_section(struct section *section, struct restored *restored, con
     bool is_valid = section->section == SNAPSHOT_SESSIONS
                         ? sessions_restore(restored->sessions, input, applier_output(&why))
                         : restored->machine->restore(restored->state, input, applier_output(&why));
-    if (!is_valid) {
+    if (restored->may_be_lost && section->section == SNAPSHOT_STATE &&
+        machine_failure(restored->machine, restored->state) != NULL) {
+        is_valid = true;
+    } else if (!is_valid) {
         fail(out_message, SNAPSHOT " %s: %.*s", restored->head.id.index, if_invalid, (int)why.size,
              why.size == 0 ? "" : why.data);
     } else if (snapshot_file_read(section->file, section->section, &(char){0}, 1) != 0) {
@@ -146,6 +146,19 @@ bool restoring_read(struct snapshot_file *file, const struct machine *machine, c
            restoring_load(out_restored, NULL, out_message) == RESTORING_LOADED;
 }
 
+bool restoring_read_own(const struct node *node, const struct storage_snapshot *snapshot, struct restored *out_restored,
+                        struct storage_message *out_message) {
+    struct snapshot_file *file;
+    if (snapshot_file_open(node->io.snapshots, snapshot, &file, out_message) != STORAGE_OK) {
+        return false;
+    }
+    /* A checkpoint keeps its cluster ID through `raftd recover`. */
+    bool is_read =
+        restoring_read(file, node->options.machine, snapshot_file_head(file)->cluster_id, out_restored, out_message);
+    snapshot_file_close(file);
+    return is_read;
+}
+
 void restoring_discard(struct restored *restored) {
     restored->machine->destroy(restored->state);
     sessions_destroy(restored->sessions);
@@ -171,16 +184,12 @@ void restoring_discard_elsewhere(struct node *node, const struct restored *resto
     node->io.disk.run(node->io.disk.context, DISK_LANE_LONG, &job);
 }
 
-/* Hands out what the applier had before. */
-static void swap(struct node *node, struct restored *restored) {
-    struct restored old = {.machine = restored->machine, .state = node->applier.state, .sessions = node->applier.sessions};
-    applier_replace(&node->applier, restored->machine, restored->state, restored->sessions, &restored->head);
-    state_hash_begin(&node->applier.hash, restored->head.chain,
+void restoring_swap(struct node *node, struct applier *applier, struct restored *restored) {
+    struct restored old = {.machine = restored->machine, .state = applier->state, .sessions = applier->sessions};
+    applier_replace(applier, restored->machine, restored->state, restored->sessions, &restored->head);
+    state_hash_begin(&applier->hash, restored->head.chain,
                      (struct state_hash_report){restored->head.hash_index, restored->head.hash});
-    members_history_reset(&node->members_history, restored->head.id.index, restored->head.configuration_index,
-                          &restored->members);
-    cluster_clock_see(&node->clock, sessions_time_ms(node->applier.sessions));
-    snapshots_record_state_size(node);
+    cluster_clock_see(&node->clock, sessions_time_ms(applier->sessions));
     *restored = old;
 }
 
@@ -209,7 +218,11 @@ void restoring_adopt(struct node *node, struct restored *restored) {
     if (restored->unread != NULL) {
         load_in_place(node, restored);
     }
-    swap(node, restored);
+    members_history_reset(&node->members_history, restored->head.id.index, restored->head.configuration_index,
+                          &restored->members);
+    restoring_swap(node, &node->applier, restored);
+    snapshots_record_state_size(node);
+    node->replay_check->expected.index = 0;
     if (node->state_hold != NULL) { /* Its last holder discards the old state. */
         node->state_hold = NULL;
         restored->state = NULL;
@@ -217,142 +230,4 @@ void restoring_adopt(struct node *node, struct restored *restored) {
     restoring_discard_elsewhere(node, restored);
     restored->state = NULL;
     restored->sessions = NULL;
-}
-
-/* -- At the start -- */
-
-/* The one that the store names, whole and of this machine. */
-static bool read_snapshot(struct node *node, const struct storage_state *state, struct restored *out_restored,
-                          struct storage_message *out_message) {
-    struct snapshot_file *file;
-    assert(node->io.snapshots != NULL);
-    enum storage_error error = snapshot_file_open(node->io.snapshots, &state->snapshot, &file, out_message);
-    if (error != STORAGE_OK) {
-        text_append(out_message->text, sizeof out_message->text, "%s", error == STORAGE_DAMAGED ? FAILURE_CURE : "");
-        return false;
-    }
-    /* Every byte is as it was written: what makes no sense now is not the disk's doing. */
-    bool sense = restoring_read(file, node->options.machine, state->identity.cluster_id, out_restored, out_message);
-    snapshot_file_close(file);
-    return sense;
-}
-
-static bool start_from_snapshot(struct node *node, const struct storage_state *state, struct raft *core,
-                                struct storage_message *out_message) {
-    struct restored restored;
-    if (!read_snapshot(node, state, &restored, out_message)) {
-        return false;
-    }
-    assert(restored.head.id.index == state->snapshot.id.index && restored.head.id.term == state->snapshot.id.term);
-    struct raft_configuration configuration;
-    members_configuration(&restored.members, &configuration);
-    const struct raft_snapshot snapshot = {
-        .id = restored.head.id, .configuration_index = restored.head.configuration_index, .configuration = &configuration};
-    raft_restore_snapshot(core, state->base, &snapshot);
-    swap(node, &restored);
-    /* A log that begins with it came from the leader, as to a new node; behind one of its own a node keeps some entries. */
-    node->own_membership.was_removed =
-        state->base.index < state->snapshot.id.index &&
-        members_history_self(&node->members_history, node->options.id, node->identity.incarnation) == NULL;
-    restoring_discard(&restored);
-    return true;
-}
-
-/* A start applies the committed entries while it verifies the log, so that it reads the log only once. The node does not
- * respond to its peers until then. If the state machine is slow, the node stops applying, and reads the remaining entries
- * again once it serves. */
-enum {
-    REPLAY_MS_MAX = 2000,     /* The time for any log, in addition to that for its bytes. */
-    REPLAY_BYTES_PER_US = 64, /* The lowest rate at which a large log is applied to its end. */
-    REPLAY_LOOK_ENTRIES = 256 /* Entries between two checks of the clock, unless a single one may take long. */
-};
-
-struct log_reading {
-    struct node *node;
-    struct raft *core;
-    bool ok;
-    raft_index newer;          /* An entry that a newer raftd wrote; 0: none. */
-    raft_index replay_through; /* 0: nothing (more) is applied. */
-    uint64_t deadline_us;      /* When applying stops. Each entry postpones it. */
-};
-
-static void replay(struct log_reading *reading, const struct raft_entry *entry) {
-    struct node *node = reading->node;
-    reading->deadline_us += entry->size / REPLAY_BYTES_PER_US;
-    bool checks_clock = entry->id.index % REPLAY_LOOK_ENTRIES == 0 || node->io.standby.begin != NULL;
-    if (checks_clock && node_metrics_now_us(node) >= reading->deadline_us) {
-        reading->replay_through = 0;
-    }
-    if (entry->id.index <= node->applier.applied.index) {
-        snapshots_applied(node, entry);
-    } else if (entry->id.index <= reading->replay_through && entry->id.index <= node->applier.limit) {
-        applier_replay(node, entry);
-    } else if (entry->type == RAFT_COMMAND && machine_traits_of(node->options.machine)->has_users &&
-               node->options.machine->level(entry->data, entry->size) == MACHINE_LEVEL_USERS) {
-        node->users_index = entry->id.index;
-    }
-}
-
-static bool restore_entry(void *context, const struct raft_entry *entry) {
-    struct log_reading *reading = context;
-    struct raft_entry restored = *entry;
-    struct raft_configuration configuration;
-    struct members members;
-    if (entry->type == RAFT_CONFIGURATION) {
-        struct members_history *history = &reading->node->members_history;
-        bool known =
-            entry->id.index <= members_history_current(history)->index; /* The snapshot told of it, or of a later one. */
-        if (known ? !members_history_read(entry, &members) : !members_history_append(history, entry)) {
-            reading->ok = false;
-            return false;
-        }
-        members_configuration(known ? &members : &members_history_current(history)->members, &configuration);
-        restored.configuration = &configuration;
-    }
-    struct cluster_entry known;
-    if (cluster_entry_is(entry) && !cluster_entry_read((struct json_span){entry->data, entry->size}, &known)) {
-        reading->newer = entry->id.index;
-        return false;
-    }
-    cluster_level_appended(reading->node, entry);
-    lineage_record_entries(reading->node, entry, 1);
-    cluster_clock_see(&reading->node->clock, entry->time_ms);
-    raft_restore_entry(reading->core, &restored);
-    start_progress_advance(entry->id.index);
-    replay(reading, entry);
-    return true;
-}
-
-struct raft *restoring_start(struct node *node, struct storage *storage, const struct storage_state *state,
-                             struct storage_message *out_message) {
-    const raft_index committed = node->options.sole_voter ? state->last.index : state->commit_index;
-    struct log_reading reading = {
-        .node = node, .core = node_make_core(node, state->hard_state), .ok = true, .replay_through = committed};
-    bool well = state->snapshot.length == 0 || start_from_snapshot(node, state, reading.core, out_message);
-    const uint64_t store_bytes = storage_size_bytes(storage);
-    const uint64_t log_bytes = store_bytes > state->snapshot.length ? store_bytes - state->snapshot.length : 0;
-    if (well) {
-        start_progress_begin("reading the log", log_bytes, state->base.index, state->last.index);
-        reading.deadline_us = node_metrics_now_us(node) + REPLAY_MS_MAX * UINT64_C(1000);
-        well = storage_visit(storage, state->base.index + 1, restore_entry, &reading, out_message) == STORAGE_OK;
-    }
-    if (well && !library_level_can_open(node->options.machine, cluster_level_newest(node))) {
-        well = fail(out_message, "the log has feature level %" PRIu32 ": " LIBRARY_LEVEL_CURE, cluster_level_newest(node));
-    }
-    if (well && !reading.ok) {
-        well = fail(out_message, "a configuration entry of the log cannot be read" FAILURE_CURE);
-    }
-    if (well && reading.newer != 0) {
-        well = fail(out_message,
-                    "entry %" PRIu64 " was written by a newer version of raftd: start this node with that version",
-                    reading.newer);
-    }
-    if (!well || !lineage_start(node, out_message)) {
-        raft_destroy(reading.core);
-        return NULL;
-    }
-    start_progress_begin("applying the log", log_bytes, state->base.index, committed); /* For entries that are left. */
-    raft_restore_commit(reading.core, committed);
-    node->applier.last_at_start = state->last.index;
-    return reading.core;
 }

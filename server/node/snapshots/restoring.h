@@ -9,6 +9,7 @@
 #include "server/sessions/sessions.h"
 #include "storage/snapshot/snapshot_file.h"
 
+struct applier;
 struct node;
 
 /* Owned: `state` and `sessions`, until they are adopted or discarded. */
@@ -21,12 +22,16 @@ struct restored {
     /* Borrowed. If it is not NULL, `state` and `sessions` are still empty, and restoring_adopt loads them from this file.
      */
     struct snapshot_file *unread;
+    bool may_be_lost; /* restoring_load succeeds even if a program fails, because the caller rebuilds the state. */
 };
 
 /* Reads the whole file. False: it is not a snapshot of this machine in this cluster, or what it holds makes no sense (a
  * sentence in `out_message`); there is nothing to discard then. On any thread. */
 bool restoring_read(struct snapshot_file *file, const struct machine *machine, const char *cluster_id,
                     struct restored *out_restored, struct storage_message *out_message);
+/* Like restoring_read, for the node's own snapshot or checkpoint. */
+bool restoring_read_own(const struct node *node, const struct storage_snapshot *snapshot, struct restored *out_restored,
+                        struct storage_message *out_message);
 /* The first half of restoring_read: reads only the head and the members, and sets `unread`. */
 bool restoring_begin(struct snapshot_file *file, const struct machine *machine, const char *cluster_id,
                      struct restored *out_restored, struct storage_message *out_message);
@@ -42,6 +47,9 @@ void restoring_discard(struct restored *restored);
 /* The same from the reactor, whom a million keys would hold up for a second: on the long lane. `restored` is copied. */
 void restoring_discard_elsewhere(struct node *node, const struct restored *restored);
 
+/* Gives `applier` the state, the table and the hash. `restored` receives the earlier state and table. */
+void restoring_swap(struct node *node, struct applier *applier, struct restored *restored);
+
 /* What the file told is this node's state from now on: machine, table, members and applied index. What it had before is
  * freed on the long lane, once it has no holder (node_hold_state). The consensus module, the log, the cache and those who
  * wait are the caller's.
@@ -52,10 +60,5 @@ void restoring_adopt(struct node *node, struct restored *restored);
 
 /* Updates the charges of node_charge_hold. Called in every turn. */
 void node_recharge_holds(struct node *node);
-
-/* At the start: state and log as the store has them, the snapshot first. The consensus module, or NULL when what is there
- * makes no sense. */
-struct raft *restoring_start(struct node *node, struct storage *storage, const struct storage_state *state,
-                             struct storage_message *out_message);
 
 #endif

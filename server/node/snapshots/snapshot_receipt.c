@@ -4,6 +4,7 @@
 #include "server/machine/traits.h"
 #include "server/node/clients/proposals.h"
 #include "server/node/node_state.h"
+#include "server/node/snapshots/checkpoint.h"
 #include "server/node/snapshots/lineage.h"
 #include "server/node/snapshots/restoring.h"
 #include "server/node/snapshots/snapshots.h"
@@ -75,6 +76,7 @@ static void give_up(struct node *node) {
 static void refuse(struct node *node, const struct storage_snapshot *snapshot, const char *why) {
     struct snapshot_receipt *receipt = node->snapshot_receipt;
     receipt->refused = *snapshot;
+    receipt->refused_until_ms = node->applier.failure != NULL ? node->now_ms + SNAPSHOTS_RETRY_MS : UINT64_MAX;
     problem_set(&receipt->refusal, PROBLEM_CONFLICT, false, "the snapshot cannot be used by node %" PRIu64 ": %s",
                 node->options.id, why);
     report(node, DIAGNOSTICS_ERROR, snapshot, "cannot be used: ", why);
@@ -216,6 +218,7 @@ void snapshot_receipt_written(struct node *node) {
     struct snapshot_receipt *receipt = node->snapshot_receipt;
     if (receipt->write != 0 && node->writes_done >= receipt->write) {
         receipt->write = 0;
+        checkpoint_drop(node);
         if (receipt->mends) {
             receipt->mended = receipt->installing;
             lineage_adopt(node, receipt->term);
@@ -338,7 +341,7 @@ static void take(struct node *node, const struct snapshot_receipt_piece *piece) 
     } else if (covered && !may_mend(node, snapshot)) {
         refuse_piece(node, piece, PROBLEM_CONFLICT,
                      "that snapshot is older than this node's own snapshot or the start of its log");
-    } else if (snapshot_same(snapshot, &receipt->refused)) {
+    } else if (snapshot_same(snapshot, &receipt->refused) && node->now_ms < receipt->refused_until_ms) {
         node_reply_problem(node, piece->ticket, MESSAGE_INSTALL_SNAPSHOT, piece->round, &receipt->refusal);
     } else {
         begin_storing(node, piece);

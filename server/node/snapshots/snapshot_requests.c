@@ -3,7 +3,9 @@
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
 #include "server/node/clients/reads.h"
+#include "server/node/machine_failures.h"
 #include "server/node/node_state.h"
+#include "server/node/snapshots/rebuild.h"
 #include "server/node/snapshots/snapshots.h"
 #include "server/node/state_differs.h"
 
@@ -106,12 +108,18 @@ static void begin_opening(struct node *node, struct snapshot_request *request) {
 
 /* -- The turn -- */
 
+/* Returns true if the node is halted, and has or will have the state before the entry that fails. */
+static bool has_halted_state(const struct node *node) {
+    return node->machine_failures->is_halted && node->state_differs->since == 0 &&
+           (!node->applier.is_lost || rebuild_is_expected(node));
+}
+
 static bool must_end(const struct node *node, const struct snapshot_request *request, struct problem *out_problem) {
     if (node->shutting_down) {
         waiting_shutting_down_problem(node, request->index != 0, out_problem);
     } else if (request->open && own_membership_is_removed(node)) { /* A removed node's state is out of date. */
         own_membership_removed_problem(node, out_problem);
-    } else if (state_differs_differs(node)) {
+    } else if (state_differs_differs(node) && !has_halted_state(node)) {
         state_differs_problem(node, out_problem);
     } else if (node->core == NULL || node->applier.applied.index == 0) {
         problem_set(out_problem, PROBLEM_NOT_READY, false, "node %" PRIu64 " has no state yet: it %s", node->options.id,
@@ -140,9 +148,13 @@ static void advance_request(struct node *node, struct snapshot_request *request)
         pending_fail(&request->pending, &problem);
         return;
     }
+    if (request->index == 0 && has_halted_state(node) &&
+        node->applier.applied.index < MIN(node->applier.limit, raft_commit_index(node->core))) {
+        return;
+    }
     if (request->index == 0) {
         request->index = node->applier.applied.index;
-        request->response.is_stale = node->now_ms >= request->mark_deadline_ms;
+        request->response.is_stale = node->now_ms >= request->mark_deadline_ms || has_halted_state(node);
         request->pending.deadline_ms =
             request->no_timeout ? node->now_ms + SNAPSHOT_REQUESTS_FILE_MS : request->pending.deadline_ms;
         node_wake(node, request->pending.deadline_ms);
@@ -164,7 +176,8 @@ static void fail_covered(struct node *node, const struct snapshot_taken *taken) 
         struct problem problem;
         if (request->pending.state != PENDING_ENDED && !request->opening && request->index != 0 &&
             request->index <= taken->id.index) {
-            problem_set(&problem, PROBLEM_STORAGE_FULL, false, "the snapshot could not be written: %s", taken->why.text);
+            problem_set(&problem, taken->machine_failed ? PROBLEM_INVALID_COMMAND : PROBLEM_STORAGE_FULL, false,
+                        "the snapshot could not be written: %s", taken->why.text);
             pending_fail(&request->pending, &problem);
         }
     }

@@ -1,6 +1,8 @@
 #include "server/node/snapshots/snapshot_taking.h"
 
+#include "server/base/fail.h"
 #include "server/base/memory.h"
+#include "server/machine/registry.h"
 #include "server/node/node_state.h"
 
 #include <assert.h>
@@ -21,6 +23,7 @@ struct snapshot_taking {
     void *frozen_sessions;
     atomic_bool cancelled; /* Looked at on the lane's thread. */
     struct snapshot_writer_file *writer;
+    bool is_refused; /* The last append has failed. */
     struct snapshot_taken taken;
 };
 
@@ -33,8 +36,10 @@ struct section {
 
 static bool append(void *context, const void *bytes, size_t size) {
     const struct section *section = context;
-    return !atomic_load_explicit(&section->taking->cancelled, memory_order_relaxed) &&
-           snapshot_file_write(section->taking->writer, section->section, bytes, size);
+    struct snapshot_taking *taking = section->taking;
+    taking->is_refused = atomic_load_explicit(&taking->cancelled, memory_order_relaxed) ||
+                         !snapshot_file_write(taking->writer, section->section, bytes, size);
+    return !taking->is_refused;
 }
 
 static bool write_sections(struct snapshot_taking *taking) {
@@ -53,7 +58,8 @@ static void work(void *context) {
         return;
     }
     bool whole = write_sections(taking);
-    if (atomic_load(&taking->cancelled)) {
+    taken->machine_failed = !whole && !taking->is_refused;
+    if (atomic_load(&taking->cancelled) || taken->machine_failed) {
         snapshot_file_abandon(taking->writer);
         return;
     }
@@ -71,6 +77,11 @@ static void work(void *context) {
 static void end(void *context, bool ran) {
     struct snapshot_taking *taking = context;
     assert(!node_is_busy(taking->node));
+    if (taking->taken.machine_failed) {
+        const char *failure = machine_failure(taking->machine, taking->state);
+        fail(&taking->taken.why, "the state machine %s failed to write its snapshot%s%s", taking->machine->name,
+             failure != NULL ? ": " : "", failure != NULL ? failure : "");
+    }
     taking->machine->release(taking->state, taking->frozen_state);
     sessions_release(taking->sessions, taking->frozen_sessions);
     json_writer_discard(&taking->members);
@@ -111,6 +122,7 @@ struct snapshot_taking *snapshot_taking_begin(struct node *node,
     applier_begin_call(node);
     taking->frozen_state = taking->machine->freeze(taking->state);
     applier_end_call(node);
+    (void)applier_check(&node->applier);
     taking->frozen_sessions = sessions_freeze(taking->sessions);
     const struct disk_job job = {.context = taking, .work = work, .done = end};
     node->io.disk.run(node->io.disk.context, DISK_LANE_LONG, &job);

@@ -16,6 +16,7 @@ struct snapshot_taken {
     struct storage_snapshot snapshot; /* length 0: it failed, */
     bool cancelled;                   /* because it was asked to, or the node ends; */
     struct storage_message why;       /* else this is why. */
+    bool machine_failed;              /* The state machine has failed, and not the disk. */
 };
 
 /* Begins with what is applied now, at least one entry. `done` is called on the reactor's thread, never from here; the

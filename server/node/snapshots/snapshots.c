@@ -4,6 +4,7 @@
 #include "server/base/min_max.h"
 #include "server/machine/registry.h"
 #include "server/node/disk_space.h"
+#include "server/node/handover.h"
 #include "server/node/node_state.h"
 #include "server/node/snapshots/snapshot_delay.h"
 #include "server/node/snapshots/snapshot_receipt.h"
@@ -186,20 +187,28 @@ static void fail(struct node *node, const struct snapshot_taken *taken) {
     snapshots->is_failure_new = true;
 }
 
-static void taken(struct node *node, const struct snapshot_taken *taken) {
+bool snapshots_end_taking(struct node *node, const struct snapshot_taken *taken) {
     struct snapshots *snapshots = node->snapshots;
     snapshots->taking = NULL;
     snapshots->asked = 0; /* Those who still wait ask again. */
     node->work = true;
     if (taken->cancelled) {
-        return;
+        return false;
     }
     if (taken->snapshot.length == 0) {
         fail(node, taken);
-        return;
+        return false;
     }
     snapshots->failures = 0;
     snapshots->retry_ms = 0;
+    return true;
+}
+
+static void taken(struct node *node, const struct snapshot_taken *taken) {
+    struct snapshots *snapshots = node->snapshots;
+    if (!snapshots_end_taking(node, taken)) {
+        return;
+    }
     snapshots->again_ms = node->now_ms + SNAPSHOTS_RETRY_MS;
     snapshots->duration_ms = node->now_ms - snapshots->taking_since_ms;
     snapshots->taken++;
@@ -367,6 +376,7 @@ struct cleaning {
     struct node *node;
     struct snapshot_directory *directory; /* NULL: no files. */
     struct storage_snapshot keep;
+    struct storage_snapshot checkpoint;
     struct storage *storage; /* NULL: no space to be given back. */
     bool compacted;
     uint64_t begin_ms; /* The delay of a retry counts from here, so a job that ran out of time continues at once. */
@@ -375,7 +385,7 @@ struct cleaning {
 static void clean(void *context) {
     struct cleaning *cleaning = context;
     if (cleaning->directory != NULL) {
-        snapshot_directory_clean(cleaning->directory, &cleaning->keep);
+        snapshot_directory_clean(cleaning->directory, &cleaning->keep, &cleaning->checkpoint);
     }
     if (cleaning->storage != NULL) {
         cleaning->compacted = storage_compact(cleaning->storage);
@@ -426,6 +436,7 @@ static void begin_cleaning(struct node *node) {
         .node = node,
         .directory = snapshots->clean_due ? node->io.snapshots : NULL,
         .keep = snapshots->current,
+        .checkpoint = snapshots->checkpoint,
         .storage = snapshots->compact_due ? snapshots->storage : NULL,
         .begin_ms = node->now_ms,
     };
@@ -462,14 +473,23 @@ static void wait_for_all(const struct node *node) {
     node_is_due(node, snapshots->compact_ms);
 }
 
-static bool is_idle(const struct node *node) {
+bool snapshots_are_settled(const struct node *node) {
     const struct snapshots *snapshots = node->snapshots;
     return snapshots->taking == NULL && snapshots->fresh.length == 0 && snapshots->naming_write == 0 &&
-           snapshots->holds == 0 && (!node->shutting_down || snapshots->is_last_due);
+           snapshots->holds == 0;
+}
+
+bool snapshots_can_take(const struct node *node) {
+    return !node_is_busy(node) && !node->applier.is_lost && node->applier.pause_at == 0 && snapshots_are_settled(node);
+}
+
+/* Returns true if the node is shutting down, and needs no further snapshot. */
+static bool has_ended(const struct node *node) {
+    return node->shutting_down && !node->snapshots->is_last_due && !node->handover->is_active;
 }
 
 void snapshots_take_if_due(struct node *node) {
-    if (!node_is_busy(node) && is_idle(node) && is_due(node)) {
+    if (snapshots_can_take(node) && !has_ended(node) && is_due(node)) {
         begin(node);
     }
 }
@@ -481,7 +501,7 @@ void snapshots_turn(struct node *node, raft_index kept) {
     }
     look_at_disk(node);
     cut(node, kept);
-    bool idle = is_idle(node);
+    bool idle = snapshots_are_settled(node) && !has_ended(node);
     if (idle && !snapshots->cleaning && (snapshots->clean_due || snapshots->compact_due)) {
         begin_cleaning(node);
     }

@@ -49,14 +49,15 @@ enum {
 };
 
 struct snapshots {
-    struct storage *storage;         /* Borrowed: only to be compacted, on the long lane. */
-    struct storage_snapshot current; /* The one that counts; length 0: none. */
-    bool lost;                       /* Its file could not be read: another one is taken, also of the same entries. */
-    uint64_t bytes;                  /* Of the log, applied since that one. */
-    uint64_t fitting;                /* Entries like those before it, in as much of the log as there may be. */
-    raft_index wanted;               /* One that covers this is wanted; 0: none. */
-    raft_index asked;                /* The same, and by somebody who waits: a failure before does not matter. */
-    bool is_last_due;                /* node_save_state waits for a snapshot. */
+    struct storage *storage;            /* Borrowed: only to be compacted, on the long lane. */
+    struct storage_snapshot current;    /* The one that counts; length 0: none. */
+    struct storage_snapshot checkpoint; /* Its file stays while it is newer (checkpoint.h). */
+    bool lost;                          /* Its file could not be read: another one is taken, also of the same entries. */
+    uint64_t bytes;                     /* Of the log, applied since that one. */
+    uint64_t fitting;                   /* Entries like those before it, in as much of the log as there may be. */
+    raft_index wanted;                  /* One that covers this is wanted; 0: none. */
+    raft_index asked;                   /* The same, and by somebody who waits: a failure before does not matter. */
+    bool is_last_due;                   /* node_save_state waits for a snapshot. */
 
     uint64_t state_bytes;     /* The size of the state when the last snapshot was begun or loaded. */
     struct log_window recent; /* The entries that an idle node keeps in its log. */
@@ -101,6 +102,12 @@ void snapshots_turn(struct node *node, raft_index kept);
 /* Begins a snapshot if one is due. Call it only once the turn's actions are taken, since the node is busy during `freeze`.
  */
 void snapshots_take_if_due(struct node *node);
+/* Returns true if no snapshot is being written, installed or named. */
+bool snapshots_are_settled(const struct node *node);
+/* Returns true if `taking` may begin now. */
+bool snapshots_can_take(const struct node *node);
+/* Ends `taking`, and records a failure. Returns true if the file was written. */
+bool snapshots_end_taking(struct node *node, const struct snapshot_taken *taken);
 /* Returns true if the applier must wait for the snapshot that is being written. That snapshot keeps alive what commands
  * replace. So they wait if memory is short, and they have replaced a considerable part of the state. */
 bool snapshots_blocks_applier(const struct node *node);

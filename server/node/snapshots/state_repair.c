@@ -1,5 +1,6 @@
 #include "server/node/snapshots/state_repair.h"
 
+#include "server/node/handover.h"
 #include "server/node/node_state.h"
 #include "server/node/snapshots/snapshot_sends.h"
 #include "server/node/snapshots/snapshots.h"
@@ -62,6 +63,7 @@ void state_repair_on_response(struct node *node, raft_node_id from, raft_round r
     peer->round = round;
     peer->out_of_service = response->diverged;
     peer->suspended_at = response->suspended_at;
+    peer->unconfirmed_at = response->unconfirmed_at;
     if (response->state_hash.index == 0) {
         return;
     }
@@ -140,6 +142,7 @@ static void on_snapshot_sent(struct node *node, raft_node_id to, bool installed)
     struct state_repair_peer *peer = find_or_add_peer(node->state_repair, to);
     uint64_t pause =
         peer->sent < STATE_REPAIR_PAUSES_MAX ? (uint64_t)STATE_REPAIR_PAUSE << peer->sent : STATE_REPAIR_PAUSE_MAX;
+    peer->installed = installed ? peer->wanted : 0;
     peer->wanted = 0;
     if (installed) {
         peer->next_ms = node->now_ms + pause * node->options.election_timeout_ms;
@@ -180,6 +183,9 @@ void state_repair_turn(struct node *node) {
         struct state_repair_peer *peer = &repair->peers[i];
         update_peer_verdict(node, peer);
         bool waits = (peer->differs && peer->out_of_service) || peer->suspended_at != 0;
+        if (node->handover->is_active && peer->installed != 0 && peer->installed < node->handover->sealed) {
+            peer->installed = peer->next_ms = 0; /* Writes wait for this snapshot, so it skips the pause. */
+        }
         /* The snapshot must cover all earlier terms, whose leaders may have run another version. */
         if (waits && !state_differs_differs(node) && node->applier.applied.term == repair->term &&
             node->now_ms >= peer->next_ms && members_find(node_members(node), peer->id) != NULL) {

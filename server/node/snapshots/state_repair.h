@@ -17,13 +17,15 @@ enum {
 
 struct state_repair_peer {
     raft_node_id id;
-    raft_round round;        /* The round of the newest request that the peer has responded to. */
-    bool out_of_service;     /* The peer reported that it is out of service. */
-    raft_index suspended_at; /* As in its newest response. */
-    bool differs;            /* The last logged verdict was that its state differs. */
-    raft_index wanted;       /* The minimum index of the snapshot to send; 0 if none is pending. */
-    unsigned sent;           /* Snapshots installed since the peer last agreed for a long time. */
-    uint64_t next_ms;        /* The earliest time for the next snapshot. */
+    raft_round round;          /* The round of the newest request that the peer has responded to. */
+    bool out_of_service;       /* The peer reported that it is out of service. */
+    raft_index suspended_at;   /* As in its newest response. */
+    raft_index unconfirmed_at; /* As in its newest response. */
+    raft_index installed;      /* The minimum index of the last snapshot that it has installed. */
+    bool differs;              /* The last logged verdict was that its state differs. */
+    raft_index wanted;         /* The minimum index of the snapshot to send; 0 if none is pending. */
+    unsigned sent;             /* Snapshots installed since the peer last agreed for a long time. */
+    uint64_t next_ms;          /* The earliest time for the next snapshot. */
 };
 
 struct state_repair {

@@ -5,6 +5,8 @@
 #include "server/machine/registry.h"
 #include "server/machine/operation.h"
 #include "server/node/snapshots/restoring.h"
+#include "server/node/snapshots/startup.h"
+#include "server/node/turn/custom_machine.h"
 #include "server/node/turn/node_parts.h"
 
 #include <assert.h>
@@ -49,6 +51,7 @@ void node_destroy(struct node *node) {
     pending_clear(&node->member_requests->requests);
     snapshot_requests_clear(node->snapshot_requests);
     node_metrics_clear(node->node_metrics);
+    rebuild_clear(node);
     applier_clear(&node->applier, node->options.machine);
     free(node);
 }
@@ -57,6 +60,9 @@ static void applied(struct node *node, const struct raft_entry *entry, struct me
     snapshots_applied(node, entry);
     cluster_level_applied(node, entry->id.index);
     state_quota_applied(node);
+    if (entry->id.index == node->replay_check->expected.index) {
+        replay_check_compare(node);
+    }
     if (state_differs_is_news(node, entry->id.index)) {
         state_differs_doubt(node, outcome);
         proposals_applied(node, entry, outcome);
@@ -72,6 +78,7 @@ struct node *node_create(const struct node_options *options, const struct node_i
     node->options = *options;
     node->io = *io;
     node->identity = state.identity;
+    node->has_custom_machine = machine_may_block(options->machine) || options->machine->version != NULL;
     node->admission->kind = options->founding;
     node->now_ms = now_ms;
     node->next_number = 1;
@@ -81,8 +88,7 @@ struct node *node_create(const struct node_options *options, const struct node_i
     applier_init(&node->applier, options->machine, applied);
     key_streams_init(node);
     snapshots_init(node, storage, &state.snapshot);
-    lineage_init(node);
-    struct raft *core = restoring_start(node, storage, &state, out_message);
+    struct raft *core = startup_load(node, storage, &state, out_message);
     if (core == NULL) {
         node_destroy(node);
         return NULL;
@@ -219,6 +225,9 @@ static void perform_actions(struct node *node) {
     if (!snapshots_blocks_applier(node)) {
         applier_run(node);
     }
+    if (node->has_custom_machine && !node_is_busy(node)) {
+        custom_machine_turn(node);
+    }
     traces_poll(node);
     evict(node);
     member_change_leader_append_due(node);
@@ -279,7 +288,8 @@ static bool is_too_slow(const struct node *node) {
 }
 
 static bool must_not_lead(const struct node *node) {
-    bool ill = node->state_differs->since != 0 || lineage_forbids_leading(node) || is_too_slow(node);
+    bool ill = node->state_differs->since != 0 || is_too_slow(node) ||
+               (node->has_custom_machine && (lineage_forbids_leading(node) || machine_failures_is_stalled(node)));
     return disk_forbids_leading(node) || node->own_membership.retired ||
            (ill && !is_last_resort(node) && !leaderless_is_moving_leader(node));
 }
@@ -288,8 +298,12 @@ static bool must_not_lead(const struct node *node) {
 static void check_fitness(struct node *node) {
     disk_watch_turn(node);
     state_repair_turn(node);
-    if (!node->state_differs->is_suspended || !leaderless_is_moving_leader(node)) {
-        lineage_turn(node);
+    if (node->has_custom_machine) {
+        lineage_refresh(node);
+        if (!node->state_differs->is_suspended || !leaderless_is_moving_leader(node)) {
+            lineage_turn(node);
+        }
+        handover_turn(node);
     }
     if (node->core != NULL) {
         raft_set_unfit(node->core, must_not_lead(node));
@@ -396,7 +410,8 @@ void node_written(struct node *node, uint64_t number) {
 
 void node_entries_read(struct node *node, uint64_t token, struct raft_entry *entries, size_t count, struct buffer *buffer) {
     node->work = true;
-    if (applier_loaded(node, token, entries, count, buffer)) {
+    if (applier_loaded(node, &node->applier, token, entries, count, buffer) ||
+        applier_loaded(node, &node->rebuild->applier, token, entries, count, buffer)) {
         return;
     }
     bool wanted = outbox_loaded(node, token, entries, count) || log_reads_loaded(node, token, entries, count) ||
@@ -476,7 +491,7 @@ void node_shut_down(struct node *node) {
     if (node_is_leader(node)) {
         leader_shutdown_begin(node);
         /* Fails if no voter can take over, or if one is about to. */
-        raft_transfer(node->core, disk_space_choose_successor(node));
+        handover_begin(node, disk_space_choose_successor(node));
     }
     node->work = true;
 }
@@ -489,7 +504,7 @@ bool node_may_end(const struct node *node) {
         return false;
     }
     if (node_is_leader(node)) {
-        return raft_transferring(node->core) == 0;
+        return !handover_is_pending(node);
     }
     /* The next life must find every write that this one responds to in its log. */
     if (forwards_has_clients(node->forwards) || raft_commit_index(node->core) < node->served.index) {

@@ -3,6 +3,7 @@
 
 #include "server/base/min_max.h"
 #include "server/base/text.h"
+#include "server/node/turn/custom_machine.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -98,8 +99,9 @@ static void omit_unstarted_peers(const struct node *node, struct raft_status *st
     status->peer_count = kept;
 }
 
-static void describe_divergence(const struct node *node, struct node_status *out_status) {
+static void fill_state_status(const struct node *node, struct node_status *out_status) {
     out_status->state_hash = state_hash_newest(&node->applier.hash);
+    custom_machine_status(node, &out_status->machine);
     out_status->is_suspended = node->state_differs->is_suspended;
     out_status->diverged_since = node->state_differs->since;
     out_status->repairs = node->state_differs->repairs;
@@ -129,7 +131,7 @@ void node_status(const struct node *node, struct node_status *out_status) {
     out_status->leader_changes = node->events->leader_changes;
     out_status->elections = node->events->elections;
     out_status->events = node->events->count;
-    describe_divergence(node, out_status);
+    fill_state_status(node, out_status);
     out_status->level = node->applier.level;
     out_status->newest_level = cluster_level_known(node);
     out_status->upgrade_adds = node_is_taking_in(node) ? NULL : cluster_level_adds(node);
@@ -244,6 +246,12 @@ const char *node_ignored_option(const struct node *node) {
     return options->cluster.count > 1 ? "--cluster" : NULL;
 }
 
+/* Returns true if the node serves through the leader. Otherwise one that drifts at every write would never be ready, and a
+ * rolling restart could not go on. */
+static bool serves_despite_drift(const struct node *node) {
+    return node->state_differs->forwards_queries && lineage_has_drifted(node) && !node->machine_failures->is_halted;
+}
+
 bool node_ready(const struct node *node, char *out_why, size_t why_size) {
     if (node->core == NULL) {
         return not_ready_waiting(node, out_why, why_size);
@@ -255,9 +263,11 @@ bool node_ready(const struct node *node, char *out_why, size_t why_size) {
         snprintf(out_why, why_size, "this node was removed from the cluster%s",
                  node->options.profile.name[0] != '\0' ? "; to add it again, empty its data directory, not only `member`"
                                                        : "");
-    } else if (state_differs_differs(node)) {
+    } else if (state_differs_differs(node) && !serves_despite_drift(node)) {
         state_differs_problem(node, &problem);
         snprintf(out_why, why_size, "%s", problem.detail);
+    } else if (machine_failures_is_stalled(node)) {
+        snprintf(out_why, why_size, "rebuilding the state after a failure of the state machine");
     } else if (admission_awaits_members(node)) {
         admission_problem(node, &problem);
         snprintf(out_why, why_size, "%s", problem.detail);
@@ -265,7 +275,7 @@ bool node_ready(const struct node *node, char *out_why, size_t why_size) {
         snprintf(out_why, why_size, "no leader is known in term %" PRIu64, raft_current_term(node->core));
     } else if (!node->ready_known) {
         snprintf(out_why, why_size, "the commit index is not known yet");
-    } else if (node->applier.applied.index < node->ready_index) {
+    } else if (node->applier.applied.index < node->ready_index && !serves_despite_drift(node)) {
         snprintf(out_why, why_size, "catching up: applied index %" PRIu64 " of %" PRIu64, node->applier.applied.index,
                  node->ready_index);
     } else if (node_is_new(node)) {
@@ -288,7 +298,7 @@ bool node_ready(const struct node *node, char *out_why, size_t why_size) {
 
 /* Classifies a node that is not ready. Returns NODE_OUTAGE_NONE if no other node would serve its clients better. */
 static enum node_outage_cause find_cause(const struct node *node) {
-    if (own_membership_is_removed(node) || state_differs_differs(node)) {
+    if (own_membership_is_removed(node) || state_differs_differs(node) || machine_failures_is_stalled(node)) {
         return NODE_OUTAGE_NOT_READY;
     }
     if (node_leader(node) == 0) {
@@ -341,6 +351,10 @@ void node_status_turn(struct node *node) {
     }
     char why[PROBLEM_DETAIL_SIZE];
     enum node_outage_cause cause = node_ready(node, why, sizeof why) ? NODE_OUTAGE_NONE : find_cause(node);
+    if (cause == NODE_OUTAGE_NONE && serves_despite_drift(node)) { /* Watches need this node's own state. */
+        cause = NODE_OUTAGE_NOT_READY;
+        snprintf(why, sizeof why, "its version of the state machine gives other results than the leader's");
+    }
     if (cause == NODE_OUTAGE_NONE) {
         end_outage(node);
         return;

@@ -256,6 +256,8 @@ static inline void cluster_blank_disk(struct cluster *cluster, size_t at) {
     member->storage = storage_memory_create(at + 1, member->incarnation);
     member->snapshots = snapshot_directory_memory();
     member->options.lineage = (struct node_lineage){0};
+    member->options.checkpoint = (struct node_checkpoint){0};
+    member->options.applied = (struct state_hash_report){0};
 }
 
 static inline struct members cluster_list(size_t count) {
@@ -318,6 +320,18 @@ static inline void member_store_lineage(void *context, const struct node_lineage
     member->options.lineage = member->dying ? member->options.lineage : *record;
 }
 
+static inline void member_store_checkpoint(void *context, const char *incarnation, const struct node_checkpoint *record) {
+    struct member *member = context;
+    (void)incarnation;
+    member->options.checkpoint = member->dying ? member->options.checkpoint : *record;
+}
+
+static inline void member_store_applied(void *context, const char *incarnation, struct state_hash_report record) {
+    struct member *member = context;
+    (void)incarnation;
+    member->options.applied = member->dying ? member->options.applied : record;
+}
+
 static inline bool cluster_try_start(struct cluster *cluster, size_t at, struct storage_message *out_message) {
     struct member *member = &cluster->members[at];
     ck_assert_ptr_null(member->node);
@@ -340,6 +354,8 @@ static inline bool cluster_try_start(struct cluster *cluster, size_t at, struct 
         .clock_context = member,
         .store_provisional = member_store_provisional,
         .store_lineage = member_store_lineage,
+        .store_checkpoint = member_store_checkpoint,
+        .store_applied = member_store_applied,
         .store_context = member,
         .standby = {member, cluster->on_call != NULL ? member_begin_call : NULL, member_end_call, NULL},
         /* CLUSTER_LOG=1 in the environment shows what the nodes decide. */

@@ -316,7 +316,7 @@ static enum storage_error make_and_read(const struct fixture *fixture, struct st
     struct snapshot_directory *directory = NULL;
     struct snapshot_head head = head_at(4);
     enum storage_error error =
-        snapshot_directory_open(fixture->base, &(struct storage_snapshot){.length = 0}, &directory, out_message);
+        snapshot_directory_open(fixture->base, &(struct storage_snapshot){.length = 0}, NULL, &directory, out_message);
     if (error != STORAGE_OK) {
         return error;
     }

@@ -84,7 +84,7 @@ START_TEST(cleaning_leaves_what_is_being_made_alone) {
     struct storage_snapshot one = make_snapshot(snapshots.directory, 9, "c", "t", "1");
     struct storage_snapshot two = make_snapshot(snapshots.directory, 9, "c", "t", "2");
     put_blob(snapshots.directory, "3-3-812-001a2b3c.incoming", "1", 1);
-    snapshot_directory_clean(snapshots.directory, &one);
+    snapshot_directory_clean(snapshots.directory, &one, NULL);
     ck_assert_uint_eq(count_files(snapshots.directory), 3);
     ck_assert_int_eq(try_open(snapshots.directory, &one), STORAGE_OK);
     ck_assert_int_eq(try_open(snapshots.directory, &two), STORAGE_DAMAGED);
@@ -98,7 +98,7 @@ START_TEST(a_directory_that_cannot_be_made_is_told) {
     struct fixture fixture = fixture_create();
     struct snapshot_directory *directory = NULL;
     struct storage_message message = {""};
-    ck_assert_int_eq(snapshot_directory_open(fixture.data, &snapshot, &directory, &message), STORAGE_FAILED);
+    ck_assert_int_eq(snapshot_directory_open(fixture.data, &snapshot, NULL, &directory, &message), STORAGE_FAILED);
     ck_assert_msg(strstr(message.text, "/snapshots: No such file") != NULL, "%s", message.text);
     fixture_destroy(&fixture);
 }
@@ -109,7 +109,8 @@ START_TEST(a_store_counts_its_snapshots) {
     struct storage *storage = fixture_open(&fixture);
     struct snapshot_directory *directory = NULL;
     struct storage_message message = {""};
-    ck_assert_int_eq(snapshot_directory_open(storage_directory(storage), &snapshot, &directory, &message), STORAGE_OK);
+    ck_assert_int_eq(snapshot_directory_open(storage_directory(storage), &snapshot, NULL, &directory, &message),
+                     STORAGE_OK);
     uint64_t before = storage_size_bytes(storage);
     struct storage_snapshot made = make_snapshot(directory, 9, "c", "t", "1");
     ck_assert_uint_eq(storage_size_bytes(storage), before + made.length);

@@ -14,7 +14,8 @@ struct snapshots {
 
 static inline void snapshots_open(struct snapshots *snapshots, const struct storage_snapshot *keep) {
     struct storage_message message = {""};
-    enum storage_error error = snapshot_directory_open(snapshots->fixture.base, keep, &snapshots->directory, &message);
+    enum storage_error error =
+        snapshot_directory_open(snapshots->fixture.base, keep, NULL, &snapshots->directory, &message);
     ck_assert_msg(error == STORAGE_OK, "%s", message.text);
 }
 

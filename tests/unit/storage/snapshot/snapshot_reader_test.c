@@ -88,7 +88,7 @@ START_TEST(an_open_file_outlives_its_removal) {
     struct storage_snapshot old = make_snapshot(snapshots.directory, 9, "c", "t", "old");
     struct snapshot_file *file = open_ok(snapshots.directory, &old);
     struct storage_snapshot new = make_snapshot(snapshots.directory, 12, "c", "t", "new");
-    snapshot_directory_clean(snapshots.directory, &new);
+    snapshot_directory_clean(snapshots.directory, &new, NULL);
     ck_assert_uint_eq(count_files(snapshots.directory), 1);
     ck_assert_int_eq(try_open(snapshots.directory, &old), STORAGE_DAMAGED);
     char byte;

@@ -330,7 +330,7 @@ START_TEST(a_file_that_is_gone_before_it_is_opened_makes_place_for_a_new_one) {
     cluster_run(now.cluster, 5 * HEARTBEAT_MS);
     ck_assert_int_eq(installing_send(now)->state, SNAPSHOT_SEND_OPENING);
     raft_index first = installing_send(now)->index;
-    snapshot_directory_clean(now.cluster->members[now.leader].snapshots, &(struct storage_snapshot){.length = 0});
+    snapshot_directory_clean(now.cluster->members[now.leader].snapshots, &(struct storage_snapshot){.length = 0}, NULL);
     now.cluster->members[now.leader].hold_jobs = false;
     installing_assert_equal(now); /* Though nothing was written since. */
     ck_assert_uint_gt(snapshots_current(leader)->id.index, first);

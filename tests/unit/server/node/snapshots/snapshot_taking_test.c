@@ -17,7 +17,7 @@ static struct cluster *begin(char path[32], uint64_t seed) {
     const struct storage_snapshot none = {.length = 0};
     struct storage_message message;
     snapshot_directory_close(member->snapshots);
-    ck_assert_int_eq(snapshot_directory_open(path, &none, &member->snapshots, &message), STORAGE_OK);
+    ck_assert_int_eq(snapshot_directory_open(path, &none, NULL, &member->snapshots, &message), STORAGE_OK);
     cluster_form(cluster);
     return cluster;
 }

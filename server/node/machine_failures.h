@@ -1,0 +1,47 @@
+/* The record of a library's or program's failures, and their effect on clients. snapshots/rebuild.h recovers from them.
+ *
+ * A query that crashes a program costs a rebuild, during which the node applies nothing. So that repeating it cannot stop
+ * the writes, such a query is quarantined: it waits for several times the duration of that rebuild. If different queries
+ * fail in close succession, a leader delays all queries for that time. */
+#ifndef RAFTD_MACHINE_FAILURES_H
+#define RAFTD_MACHINE_FAILURES_H
+
+#include "server/node/node.h"
+
+enum { MACHINE_FAILURES_QUERIES = 16 };
+
+struct machine_failures {
+    uint64_t count;
+    char error[NODE_FAILURE_SIZE]; /* The last failure. */
+    uint64_t lost_ms;              /* The time at which the state was lost; 0 if it is intact. */
+    bool is_halted;
+    raft_index halted_at; /* The entry that fails; 0 if no state can be loaded. */
+    bool is_retrying;     /* The halted node has a new process, and may try that entry again. */
+
+    struct sessions_hash queries[MACHINE_FAILURES_QUERIES]; /* A ring of the queries that have failed last. */
+    size_t next_query;
+    uint64_t query_ms;      /* The start of the query that has caused the current rebuild; 0 if none has. */
+    uint64_t quarantine_ms; /* The end of the quarantine. */
+    uint64_t probation_ms;  /* Until this time, the failure of another query quarantines all. */
+    bool quarantines_all;
+};
+
+/* Returns true if the state has been lost for so long that another node should lead and serve. */
+bool machine_failures_is_stalled(const struct node *node);
+/* Sets the error of a halted node. `unknown` means that the request may still take effect. */
+void machine_failures_set_halted_problem(const struct node *node, bool unknown, struct problem *out_problem);
+/* Sets the error of a request that has just lost the state. Clients do not retry it. */
+void machine_failures_set_request_problem(const struct node *node, struct problem *out_problem);
+
+/* Records that the query, which began at `begun_ms`, has lost the state. */
+void machine_failures_record_query(struct node *node, struct json_span query, uint64_t begun_ms);
+/* Records that the node has a state again, which begins the quarantine. */
+void machine_failures_record_recovery(struct node *node);
+/* Returns true if the query must wait for a rebuild, or for the end of the quarantine. */
+bool machine_failures_delays_query(const struct node *node, struct json_span query);
+/* Returns true if the query may run now. It checks that the program lives, lest the query be blamed for an earlier end. */
+bool machine_failures_admits_query(struct node *node, struct json_span query);
+/* Sets the error of a query that was delayed until its timeout. */
+void machine_failures_set_delay_problem(const struct node *node, struct json_span query, struct problem *out_problem);
+
+#endif

@@ -1,0 +1,194 @@
+#include "server/node/snapshots/checkpoint.h"
+
+#include "server/base/fail.h"
+#include "server/base/min_max.h"
+#include "server/node/node_state.h"
+#include "server/node/snapshots/lineage.h"
+#include "server/node/snapshots/replay_check.h"
+#include "server/node/snapshots/restoring.h"
+#include "server/node/snapshots/snapshots.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+/* -- The record -- */
+
+/* Blocks the event loop for an fsync, which happens only around a start, a stop or a halt. */
+static void store_record(struct node *node) {
+    node->io.store_checkpoint(node->io.store_context, node->identity.incarnation, &node->checkpoint->stored);
+}
+
+static void replace_file(struct node *node, const struct storage_snapshot *file) {
+    struct checkpoint *checkpoint = node->checkpoint;
+    *checkpoint = (struct checkpoint){.stored = {.file = *file, .replay_floor = checkpoint->stored.replay_floor}};
+    store_record(node);
+    node->snapshots->checkpoint = *file;
+    node->snapshots->clean_due = true;
+}
+
+void checkpoint_init(struct node *node, const struct storage_state *state) {
+    struct checkpoint *checkpoint = node->checkpoint;
+    const struct node_crash *crash = &node->options.crash;
+    checkpoint->stored = node->options.checkpoint;
+    node->snapshots->checkpoint = checkpoint->stored.file;
+    if (checkpoint_index(node) > state->last.index) {
+        checkpoint_reject(node, "the log ends before it");
+    } else if (checkpoint_index(node) != 0 && crash->was_restoring) {
+        checkpoint_reject(node, crash->error);
+    }
+    checkpoint->has_failed_replay = crash->is_repeated && crash->index <= checkpoint_index(node);
+}
+
+raft_index checkpoint_index(const struct node *node) {
+    const raft_index index = node->checkpoint->stored.file.id.index;
+    return !node->checkpoint->is_unusable && index > snapshots_current(node)->id.index ? index : 0;
+}
+
+raft_index checkpoint_saved_index(const struct node *node) {
+    return MAX(checkpoint_index(node), snapshots_current(node)->id.index);
+}
+
+void checkpoint_drop(struct node *node) {
+    if (node->checkpoint->stored.file.length != 0) {
+        replace_file(node, &(struct storage_snapshot){.length = 0});
+    }
+}
+
+void checkpoint_raise_floor(struct node *node, raft_index index) {
+    if (index > node->checkpoint->stored.replay_floor) {
+        node->checkpoint->stored.replay_floor = index;
+        store_record(node);
+    }
+}
+
+/* -- Taking -- */
+
+static void on_checkpoint_taken(struct node *node, const struct snapshot_taken *taken) {
+    if (snapshots_end_taking(node, taken)) {
+        replace_file(node, &taken->snapshot);
+        diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "checkpoint", "of index %" PRIu64 ", %" PRIu64 " bytes",
+                          taken->id.index, taken->snapshot.length);
+    }
+}
+
+void checkpoint_take(struct node *node) {
+    /* A leader may apply an entry before its own disk has it. */
+    if (snapshots_can_take(node) && raft_persisted_index(node->core) >= node->applier.applied.index) {
+        node->snapshots->taking = snapshot_taking_begin(node, on_checkpoint_taken);
+    }
+}
+
+/* -- Loading -- */
+
+bool checkpoint_replaces_replay(const struct node *node) {
+    const bool has_version = node->lineage->version[0] != '\0' ||
+                             (node->options.machine->version != NULL && node->options.lineage.version[0] != '\0');
+    return checkpoint_index(node) != 0 && (has_version || node->checkpoint->has_failed_replay ||
+                                           node->checkpoint->stored.replay_floor > snapshots_current(node)->id.index);
+}
+
+bool checkpoint_load(const struct node *node, struct restored *out_restored, struct storage_message *out_message) {
+    return restoring_read_own(node, &node->checkpoint->stored.file, out_restored, out_message);
+}
+
+void checkpoint_adopt(struct node *node, struct applier *applier, struct restored *restored) {
+    if (node->checkpoint->has_failed_replay) {
+        checkpoint_raise_floor(node, restored->head.id.index);
+    }
+    restoring_swap(node, applier, restored);
+}
+
+void checkpoint_reject(struct node *node, const char *why) {
+    diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "checkpoint", "of index %" PRIu64 " is ignored: %s",
+                      node->checkpoint->stored.file.id.index, why);
+    node->checkpoint->is_unusable = true;
+}
+
+/* -- Verifying a replay -- */
+
+struct comparison {
+    struct snapshot_file *file; /* NULL: the bytes are only counted. */
+    uint64_t size;
+    bool differs;
+};
+
+static bool compare_bytes(void *context, const void *bytes, size_t size) {
+    struct comparison *comparison = context;
+    char stored[4096];
+    comparison->size += size;
+    for (size_t at = 0; comparison->file != NULL && !comparison->differs && at < size;) {
+        size_t count = snapshot_file_read(comparison->file, SNAPSHOT_STATE, stored, MIN(size - at, sizeof stored));
+        comparison->differs = count == 0 || memcmp(stored, (const char *)bytes + at, count) != 0;
+        at += count;
+    }
+    return true;
+}
+
+static struct comparison compare_state(const struct machine *machine, void *state, struct snapshot_file *file) {
+    struct comparison comparison = {.file = file};
+    void *frozen = machine->freeze(state);
+    const bool is_written = machine->write(frozen, (struct machine_output){compare_bytes, &comparison});
+    machine->release(state, frozen);
+    comparison.differs |= !is_written;
+    return comparison;
+}
+
+enum verdict { VERDICT_SAME, VERDICT_UNREADABLE, VERDICT_RESTORED, VERDICT_NOT_RESTORED };
+
+/* Runs while the node is busy. Sets `out_restored` for VERDICT_RESTORED, and a message for the two failures. */
+static enum verdict judge_replay(const struct node *node, const struct applier *applier, struct restored *out_restored,
+                                 struct storage_message *out_message) {
+    const struct machine *machine = node->options.machine;
+    struct snapshot_file *file;
+    if (snapshot_file_open(node->io.snapshots, &node->checkpoint->stored.file, &file, out_message) != STORAGE_OK) {
+        return VERDICT_UNREADABLE;
+    }
+    const uint64_t size = snapshot_file_section_size(file, SNAPSHOT_STATE);
+    const struct comparison replayed = compare_state(machine, applier->state, file);
+    const bool is_same =
+        snapshot_file_head(file)->chain == applier->hash.chain && !replayed.differs && replayed.size == size;
+    snapshot_file_close(file);
+    if (is_same) {
+        return VERDICT_SAME;
+    }
+    if (!checkpoint_load(node, out_restored, out_message)) {
+        return VERDICT_NOT_RESTORED;
+    }
+    /* The bytes may differ, because new code may add to its format, or write a set in another order. */
+    const struct comparison restored = compare_state(machine, out_restored->state, NULL);
+    if (!restored.differs && restored.size < size) {
+        fail(out_message, "the state machine's restore kept only %" PRIu64 " of its %" PRIu64 " bytes", restored.size,
+             size);
+        restoring_discard(out_restored);
+        return VERDICT_NOT_RESTORED;
+    }
+    return VERDICT_RESTORED;
+}
+
+void checkpoint_verify(struct node *node, struct applier *applier) {
+    const raft_index index = applier->applied.index;
+    if (applier->pause_at == 0 || applier->pause_at != index || applier->is_lost) {
+        return;
+    }
+    struct restored restored;
+    struct storage_message message;
+    applier_begin_restore(node);
+    const enum verdict verdict = judge_replay(node, applier, &restored, &message);
+    applier_end_restore(node);
+    applier->pause_at = 0;
+    node->work = true;
+    if (verdict == VERDICT_RESTORED) {
+        diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "machine",
+                          "the replay of the log gave another state than the node had at index %" PRIu64
+                          ", so it continues from its checkpoint: the code has changed, or is not deterministic",
+                          index);
+        checkpoint_raise_floor(node, index);
+        restoring_swap(node, applier, &restored);
+        restoring_discard(&restored);
+    } else if (verdict != VERDICT_SAME) {
+        checkpoint_reject(node, message.text);
+    }
+    if (verdict == VERDICT_NOT_RESTORED) {
+        replay_check_report(node, index);
+    }
+}

@@ -1,0 +1,89 @@
+/* Carries out the handover that handover_begin has requested. */
+#include "server/node/handover.h"
+
+#include "server/node/clients/reads.h"
+#include "server/node/snapshots/lineage.h"
+#include "server/node/snapshots/state_repair.h"
+#include "server/node/state_differs.h"
+
+/* The voters that respond to this leader. */
+struct survey {
+    bool has_candidate;     /* One is acceptable as the successor. */
+    bool has_unconfirmed;   /* One may have drifted, and has not suspended itself yet. */
+    raft_node_id successor; /* An acceptable one that has the leader's state; 0: none. */
+};
+
+static struct survey survey_voters(const struct node *node, raft_node_id to) {
+    struct survey survey = {0};
+    struct raft_status status;
+    uint64_t newest_contact_ms = 0;
+    raft_status(node->core, &status);
+    for (size_t i = 0; i < status.peer_count; i++) {
+        const struct raft_peer_status *progress = &status.peers[i];
+        const struct members_member *member = members_find(node_members(node), progress->id);
+        if (member == NULL || !member->voter ||
+            node->now_ms >= progress->last_contact_ms + node->options.election_timeout_ms) {
+            continue;
+        }
+        const bool is_candidate = to == 0 || to == progress->id;
+        survey.has_candidate |= is_candidate;
+        const struct state_repair_peer *peer = state_repair_find_peer(node->state_repair, progress->id);
+        if (peer == NULL || peer->suspended_at != 0) {
+            continue;
+        }
+        if (peer->unconfirmed_at != 0 && peer->unconfirmed_at <= node->lineage->last_command) {
+            survey.has_unconfirmed = true;
+        } else if (is_candidate && progress->last_contact_ms >= newest_contact_ms) {
+            survey.successor = progress->id;
+            newest_contact_ms = progress->last_contact_ms;
+        }
+    }
+    return survey;
+}
+
+static bool can_hand_over(const struct node *node) {
+    return node_is_leader(node) && node->lineage->version[0] != '\0' && node->applier.level >= CLUSTER_LEVEL_HANDOVER &&
+           !state_differs_differs(node);
+}
+
+static bool has_mixed_peer(const struct state_repair *repair) {
+    for (size_t i = 0; i < repair->peer_count; i++) {
+        if (repair->peers[i].unconfirmed_at != 0 || repair->peers[i].suspended_at != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void end_handover(struct node *node) {
+    node->handover->is_active = false;
+    node->work = true;
+}
+
+void handover_turn(struct node *node) {
+    struct handover *handover = node->handover;
+    handover->is_needed = can_hand_over(node) && has_mixed_peer(node->state_repair);
+    if (!handover->is_active) {
+        return;
+    }
+    if (!can_hand_over(node) || handover->term != raft_current_term(node->core)) {
+        end_handover(node);
+        return;
+    }
+    const struct survey survey = survey_voters(node, node->shutting_down ? 0 : handover->to);
+    const raft_index applied = node->applier.applied.index;
+    if (survey.successor != 0 && !survey.has_unconfirmed) {
+        (void)raft_transfer(node->core, survey.successor); /* It fails if the core has begun a transfer by itself. */
+        end_handover(node);
+    } else if (!survey.has_candidate || node_is_due(node, handover->deadline_ms)) {
+        diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "machine", "no successor has received the state");
+        end_handover(node);
+    } else if (applied != handover->sealed && applied == raft_commit_index(node->core)) {
+        handover->sealed = applied;
+        (void)reads_catch_up(node, node->options.election_timeout_ms); /* Sends heartbeats at once. */
+    }
+    if (node->shutting_down && node->now_ms < node->shut_down_deadline_ms) {
+        node->shut_down_deadline_ms = node->now_ms + NODE_SHUT_DOWN_GRACE_MS; /* The grace period follows the handover. */
+        node_wake(node, node->now_ms + (NODE_SHUT_DOWN_GRACE_MS / 2));
+    }
+}

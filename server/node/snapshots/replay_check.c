@@ -1,0 +1,53 @@
+#include "server/node/snapshots/replay_check.h"
+
+#include "server/base/min_max.h"
+#include "server/node/node_state.h"
+
+#include <inttypes.h>
+
+enum {
+    WRITE_INTERVAL_MS = 20, /* The time between two writes under load. */
+    WRITE_BURST_MS = 2000   /* An idle node saves up the writes of this time, and so records single commands at once. */
+};
+
+void replay_check_report(struct node *node, raft_index index) {
+    node->replay_check->differs_at = index;
+    diagnostics_write(node->io.diagnostics, DIAGNOSTICS_ERROR, "machine",
+                      "the replay of the log up to index %" PRIu64 " gave other results than the first time, so "
+                      "acknowledged writes may have changed: the state machine is not deterministic, or its code has "
+                      "changed (docs/upgrade.md: \"Change your state machine\")",
+                      index);
+}
+
+void replay_check_compare(struct node *node) {
+    struct replay_check *check = node->replay_check;
+    if (check->expected.hash != node->applier.hash.chain) {
+        replay_check_report(node, check->expected.index);
+    }
+    check->expected.index = 0;
+}
+
+static void write_record(void *context) {
+    const struct node *node = context;
+    node->io.store_applied(node->io.store_context, node->identity.incarnation, node->replay_check->written);
+}
+
+static void on_record_written(void *context, bool ran) {
+    const struct node *node = context;
+    (void)ran;
+    node->replay_check->is_writing = false;
+}
+
+void replay_check_turn(struct node *node) {
+    struct replay_check *check = node->replay_check;
+    const struct applier *applier = &node->applier;
+    const bool is_replaying = check->expected.index != 0 || applier->pause_at != 0;
+    if (node->io.store_applied == NULL || is_replaying || check->is_writing || check->written.hash == applier->hash.chain ||
+        node->now_ms + WRITE_BURST_MS < check->next_write_ms) {
+        return;
+    }
+    check->next_write_ms = MAX(check->next_write_ms, node->now_ms) + WRITE_INTERVAL_MS;
+    check->written = (struct state_hash_report){applier->applied.index, applier->hash.chain};
+    const struct disk_job job = {.context = node, .work = write_record, .done = on_record_written};
+    check->is_writing = node_run_disk_job(node, DISK_LANE_SHORT, &job);
+}

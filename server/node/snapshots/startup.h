@@ -1,0 +1,11 @@
+/* Loads the state and the log when a node starts. */
+#ifndef RAFTD_STARTUP_H
+#define RAFTD_STARTUP_H
+
+#include "server/node/node.h"
+
+/* Loads the snapshot or the checkpoint, and then reads the log. Returns the consensus core, or NULL with a message. */
+struct raft *startup_load(struct node *node, struct storage *storage, const struct storage_state *state,
+                          struct storage_message *out_message);
+
+#endif

@@ -1,0 +1,57 @@
+#include "server/node/turn/custom_machine.h"
+
+#include "server/node/turn/node_parts.h"
+
+#include <string.h>
+
+/* Returns true if the node has stopped applying, and must save its state for a start with other code. */
+static bool must_save_state(const struct node *node) {
+    const struct machine_failures *failures = node->machine_failures;
+    const bool has_halted = failures->is_halted && node->applier.applied.index + 1 == failures->halted_at;
+    const bool may_try =
+        node->snapshots->failures == 0 || (!node->lineage->is_stopping && node->now_ms >= node->snapshots->retry_ms);
+    return (node->lineage->is_stopping || has_halted) && lineage_has_unsaved_commands(node) &&
+           node->state_differs->since == 0 && may_try && (!node->applier.is_lost || rebuild_is_expected(node));
+}
+
+static void save_state_if_due(struct node *node) {
+    const bool is_due = must_save_state(node);
+    /* The node may still go back to a release that ignores checkpoints, and would replay with another version. */
+    const bool needs_snapshot = node->lineage->version[0] != '\0' && node->applier.level < CLUSTER_LEVEL_CHECKPOINTS;
+    node->snapshots->is_last_due = is_due && needs_snapshot;
+    if (is_due && needs_snapshot) {
+        snapshots_take_if_due(node);
+    } else if (is_due) {
+        checkpoint_take(node);
+    }
+}
+
+void custom_machine_turn(struct node *node) {
+    checkpoint_verify(node, &node->applier);
+    save_state_if_due(node);
+    rebuild_turn(node);
+    lineage_refresh(node);
+    replay_check_turn(node);
+}
+
+bool node_save_state(struct node *node) {
+    if (!node->has_custom_machine || node->core == NULL) {
+        return true;
+    }
+    node->work |= !node->lineage->is_stopping;
+    node->lineage->is_stopping = true;
+    (void)applier_poll(node); /* A service manager may have stopped the program together with the node. */
+    lineage_refresh(node);
+    return !must_save_state(node);
+}
+
+void custom_machine_status(const struct node *node, struct node_machine_status *out_status) {
+    const struct machine_failures *failures = node->machine_failures;
+    *out_status = (struct node_machine_status){.is_rebuilding = node->applier.is_lost && !failures->is_halted,
+                                               .is_halted = failures->is_halted,
+                                               .halted_at = failures->halted_at,
+                                               .failures = failures->count,
+                                               .replay_differs_at = node->replay_check->differs_at};
+    memcpy(out_status->version, node->lineage->version, sizeof out_status->version);
+    memcpy(out_status->failure, failures->error, sizeof out_status->failure);
+}
