@@ -23,10 +23,10 @@ export function encode(root) {
 
 /**
  * Parses JSON. Returns integers that a double cannot hold safely as `bigint`.
- * @param {string} text @returns {any}
+ * @param {string} text @param {(digits: string) => bigint} parseInteger @returns {any}
  */
-export function decode(text) {
-  if (!/\d{16}/.test(text)) return JSON.parse(text);
+export function decode(text, parseInteger = BigInt) {
+  if (!/\b\d{16}/.test(text)) return JSON.parse(text);
   const mark = makeRandomId();
   let inString = false;
   const marked = text.replace(/\\.|"|-?\d[\d.eE+-]*/g, (token) => {
@@ -34,7 +34,7 @@ export function decode(text) {
     return !inString && /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${mark}${token}"` : token;
   });
   return JSON.parse(marked, (_, value) =>
-    typeof value === "string" && value.startsWith(mark) ? BigInt(value.slice(mark.length)) : value,
+    typeof value === "string" && value.startsWith(mark) ? parseInteger(value.slice(mark.length)) : value,
   );
 }
 

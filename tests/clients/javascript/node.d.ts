@@ -38,6 +38,7 @@ declare module "node:crypto" {
     digest(): Buffer;
     digest(encoding: "hex"): string;
   }
+  const webcrypto: Crypto;
   function createHash(algorithm: string): Hash;
 }
 declare module "node:fs" {

@@ -1,11 +1,21 @@
 // Dispatches a request to its handler, and encodes the result and the changes.
-import { encode } from "../json.js";
+import { decode, encode } from "../json.js";
 import { isStackOverflow, Refused } from "./refusal.js";
 import { Transaction } from "./transaction.js";
 
 /** @typedef {import("../../machine.js").Handler} Handler */
 
 const LEVELS_MAX = 512;
+/** Converting a much longer integer would exceed the deadline on every node. */
+const DIGITS_MAX = 10000;
+
+/** @param {string} json */
+export function decodeRequest(json) {
+  return decode(json, (digits) => {
+    if (digits.replace("-", "").length > DIGITS_MAX) throw new Refused(`an integer has more than ${DIGITS_MAX} digits`);
+    return BigInt(digits);
+  });
+}
 
 /** The handlers of either commands or queries. */
 export class Handlers {

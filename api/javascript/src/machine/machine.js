@@ -1,7 +1,6 @@
 // The class that a program uses. machine.d.ts documents its methods.
 import { relative } from "node:path";
 import { isatty } from "node:tty";
-import { decode } from "../json.js";
 import { Handlers } from "./handlers.js";
 import { Protocol } from "./protocol.js";
 import { Sandbox } from "./sandbox.js";
@@ -45,7 +44,7 @@ export class Machine {
     // A service manager signals all processes of the service, but the node still needs its last snapshot.
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => {});
     const protocol = new Protocol(this.#name, this.#version ?? hashSources(), this.#commands, this.#queries);
-    serveMessages((request) => protocol.respond(decode(request)));
+    serveMessages((request) => protocol.respond(request));
     process.exit(0);
   }
 }

@@ -1,4 +1,5 @@
 // The responses to the node's messages. docs/machine-interface.md describes the protocol.
+import { decodeRequest } from "./handlers.js";
 import { formatRefusal, Refused } from "./refusal.js";
 import { Store } from "./store.js";
 
@@ -22,9 +23,19 @@ export class Protocol {
 
   /**
    * Returns the response as JSON.
-   * @param {any} message
+   * @param {string} request
    */
-  respond(message) {
+  respond(request) {
+    try {
+      return this.#handleMessage(decodeRequest(request));
+    } catch (error) {
+      if (error instanceof Refused) return JSON.stringify({ refused: error.message });
+      throw error;
+    }
+  }
+
+  /** @param {any} message */
+  #handleMessage(message) {
     switch (message.do) {
       case "apply":
         return this.#callHandler(this.#commands, message.command, message);
@@ -91,12 +102,7 @@ export class Protocol {
 
   /** @param {unknown[]} chunks */
   #restoreChunks(chunks) {
-    try {
-      for (const chunk of chunks) this.#store.restoreChunk(chunk);
-    } catch (error) {
-      if (error instanceof Refused) return JSON.stringify({ refused: error.message });
-      throw error;
-    }
+    for (const chunk of chunks) this.#store.restoreChunk(chunk);
     return `{"restored":true${this.#formatSizeAndDue()}}`;
   }
 }

@@ -1,5 +1,6 @@
 // Runs handlers without a node. machine.d.ts documents the methods.
 import { decode, encode } from "../json.js";
+import { decodeRequest } from "./handlers.js";
 import { Store } from "./store.js";
 import { addDuration } from "./transaction.js";
 
@@ -22,14 +23,14 @@ export class Sandbox {
   propose(command) {
     const index = ++this.#index;
     const stamp = { index, time_ms: this.#time, utc_ms: START_UTC_MS + this.#time, seed: index.toString(16).padStart(32, "0") };
-    const { result, changes } = this.#commands.dispatch(this.#store, decode(encode(command)), stamp);
+    const { result, changes } = this.#commands.dispatch(this.#store, decodeRequest(encode(command)), stamp);
     this.#store.commit(changes);
     return decode(result);
   }
 
   /** @param {unknown} query */
   query(query) {
-    return decode(this.#queries.dispatch(this.#store, decode(encode(query))).result);
+    return decode(this.#queries.dispatch(this.#store, decodeRequest(encode(query))).result);
   }
 
   /** @param {number} ms */

@@ -18,11 +18,15 @@ export class SortedMap {
   bytes = 0;
   /** Pages in key order. A page is empty only if the map is. */
   #pages = [new Page(Buffer.alloc(0))];
+  /**
+   * Result of the last search, until the map changes. A write follows a read of its key, and a scan continues in the same page.
+   * @type {{ key: string, index: number, page: Page, offset: number } | undefined}
+   */
+  #lastPosition;
 
   /** @param {string} key */
   get(key) {
-    const page = this.#pages[this.#findPage(key)];
-    const offset = page.seekKey(key);
+    const { page, offset } = this.#locateKey(key);
     return page.hasKeyAt(offset, key) ? page.readValue(offset) : undefined;
   }
 
@@ -31,9 +35,8 @@ export class SortedMap {
    * @param {string} key @param {string | undefined} value
    */
   set(key, value) {
-    const index = this.#findPage(key);
-    const page = this.#pages[index];
-    const offset = page.seekKey(key);
+    const { index, page, offset } = this.#locateKey(key);
+    this.#lastPosition = undefined;
     const oldSize = page.hasKeyAt(offset, key) ? page.readSize(offset) : 0;
     const newSize = value === undefined ? 0 : HEADER_BYTES + 2 * key.length + Buffer.byteLength(value);
     if (newSize !== oldSize) page.resizeRecord(offset, oldSize, newSize);
@@ -51,9 +54,7 @@ export class SortedMap {
    * @param {string} start
    */
   findKey(start) {
-    const index = this.#findPage(start);
-    const page = this.#pages[index];
-    const offset = page.seekKey(start);
+    const { index, page, offset } = this.#locateKey(start);
     return offset < page.used ? page.readKey(offset) : this.#pages.at(index + 1)?.readKey(0);
   }
 
@@ -69,6 +70,17 @@ export class SortedMap {
       }
     }
     return undefined;
+  }
+
+  /** @param {string} key */
+  #locateKey(key) {
+    const last = this.#lastPosition;
+    if (last?.key === key) return last;
+    const continues = last !== undefined && last.key < key && (this.#pages.at(last.index + 1)?.compareKey(0, key) ?? 1) > 0;
+    const index = continues ? last.index : this.#findPage(key);
+    const page = this.#pages[index];
+    this.#lastPosition = { key, index, page, offset: page.seekKey(key, continues ? last.offset : 0) };
+    return this.#lastPosition;
   }
 
   /** @param {string} key */
@@ -128,11 +140,10 @@ class Page {
   }
 
   /**
-   * Returns the offset of the first record whose key is at least `key`, or `used`.
+   * Returns the offset of the first record from `offset` on whose key is at least `key`, or `used`.
    * @param {string} key
    */
-  seekKey(key) {
-    let offset = 0;
+  seekKey(key, offset = 0) {
     while (offset < this.used && this.compareKey(offset, key) < 0) offset += this.readSize(offset);
     return offset;
   }

@@ -8,7 +8,8 @@ import { fileURLToPath } from "node:url";
 const require = createRequire(import.meta.url);
 /** The file that Node was started with, or "" for `node --eval`. */
 const MAIN_FILE = findMainFile();
-const LIBRARY = fileURLToPath(new URL("../../", import.meta.url));
+/** The paths of this library, for a copy outside node_modules. */
+const LIBRARY = ["./", "../json.js", "../platform.js", "../../machine.js"].map((path) => fileURLToPath(new URL(path, import.meta.url)));
 const IS_BUNDLED = !import.meta.url.endsWith("/src/machine/sources.js");
 
 /**
@@ -17,8 +18,8 @@ const IS_BUNDLED = !import.meta.url.endsWith("/src/machine/sources.js");
  */
 export function isOwnFile(file) {
   if (file === MAIN_FILE) return true;
-  if (!file.startsWith("/") || (!IS_BUNDLED && file.startsWith(LIBRARY))) return false;
-  const installedPackage = /^.*\/node_modules\/(@[^/]+\/)?[^/]+\//.exec(file)?.[0];
+  if (!file.startsWith("/") || (!IS_BUNDLED && LIBRARY.some((path) => file.startsWith(path)))) return false;
+  const installedPackage = /^.*\/node_modules\/(@[^/]+\/)?[^/]+\/?/.exec(file)?.[0];
   return installedPackage === undefined || MAIN_FILE.startsWith(installedPackage);
 }
 

@@ -14,7 +14,7 @@ export function isInputPipe() {
 export function redirectOutput() {
   process.stdout.write = (data, ...rest) => {
     writeLog(data);
-    rest.find((argument) => typeof argument === "function")?.();
+    rest.find((argument) => typeof argument === "function")?.(null);
     return true;
   };
   // Node's own stream needs the event loop, and would make the log non-blocking for the node, too.
