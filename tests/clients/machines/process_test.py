@@ -6,7 +6,7 @@ import signal
 import subprocess
 
 from harness import DEADLINE, wait_for
-from support import ENVIRONMENT, JAVASCRIPT, PYTHON, MachineTest, edit, script
+from support import ENVIRONMENT, JAVASCRIPT, PYTHON, MachineTest, Pipe, edit, script
 
 INCREMENT = {"op": "increment"}
 ASYNC_PROGRAMS = {
@@ -160,3 +160,50 @@ class PythonTest(ProcessTests, MachineTest):
         for error in ("SystemExit", "PermissionError", "StopIteration"):
             self.assertRegex(pipe.apply(script(["fail", f"{error}('mine')"]))["refused"], f"^{error} in fail")
         self.assertIsNone(pipe.apply(script(["fail", "OSError(24, 'Too many open files')"])))
+
+
+class JavaScriptTest(ProcessTests, MachineTest):
+    language = JAVASCRIPT
+
+    def test_the_version_covers_commonjs_and_json_but_no_dependency(self) -> None:
+        files = {"rules.cjs": 'require("./rates.json"); require("other"); 1', "rates.json": "1", "node_modules/other.js": "1"}
+        for name, text in files.items():
+            (self.folder / name).write_text(text)
+        edit(self.get_path("helper"), "export", 'import "./rules.cjs";\nexport')
+        versions = [self.get_version()]
+        for name in files:
+            edit(self.folder / name, "1", "2")
+            versions.append(self.get_version())
+        self.assertEqual((len(set(versions)), versions[-1]), (3, versions[-2]))
+
+    def test_garbage_collection_does_not_change_the_version(self) -> None:
+        edit(self.get_path("probe"), "probe.run()", 'await new Promise(setImmediate);\nglobalThis.gc?.();\nprobe.run()')
+        pipe = Pipe(["node", "--expose-gc", "--stress-flush-code", str(self.get_path("probe"))], self.folder / "log", {})
+        self.addCleanup(pipe.close)
+        self.assertEqual(pipe.call("hello")["machine_version"], self.get_version())
+
+    def test_an_installed_program_behind_a_link_has_the_same_version_and_refusals(self) -> None:
+        pipe, hello = self.open_pipe()
+        package = self.folder / "node_modules/@my/probe (ü)"
+        package.mkdir(parents=True)
+        for path in map(self.get_path, ("probe", "helper")):
+            path.symlink_to(path.rename(package / path.name))
+        installed, installed_hello = self.open_pipe()
+        self.assertEqual(installed_hello, hello)
+        self.assertEqual(installed.apply(script(["fail", "no"])), pipe.apply(script(["fail", "no"])))
+
+    def test_large_integers_need_no_global_crypto(self) -> None:
+        pipe, _ = self.open_pipe(NODE_OPTIONS="--no-experimental-global-webcrypto")
+        self.assertEqual(pipe.apply({"op": "put", "key": "k", "value": 2**53 + 1})["result"], 2**53 + 1)
+
+    def test_a_test_can_import_the_program(self) -> None:
+        self.get_path("test").write_text('import "./probe.mjs";\nconsole.log("tested");\n')
+        self.assertEqual(self.run_by_hand("test", subprocess.DEVNULL).stdout, "probe: imported\ntested\n")
+
+    def test_only_errors_of_the_host_end_the_program(self) -> None:
+        edit(self.get_path("probe"), "new TypeError(text)", "eval(text)")
+        pipe, _ = self.open_pipe()
+        for thrown in ("null", "'text'", "Object.create(null)"):
+            self.assertEqual(pipe.apply(script(["fail", thrown])), {"refused": "exception in script"})
+        self.assertEqual(pipe.apply(script(["recurse"])), {"refused": "RangeError in script"})
+        self.assertIsNone(pipe.apply(script(["fail", "process.chdir('missing directory')"])))

@@ -5,7 +5,7 @@ import random
 import time
 
 from harness import Node, wait_for
-from support import PYTHON, MachineTest, script
+from support import JAVASCRIPT, PYTHON, MachineTest, script
 
 EVERYTHING = ["entries", ""]
 
@@ -150,7 +150,7 @@ class StateTests:
     def test_a_full_state_gets_507_until_keys_are_deleted(self) -> None:
         node = self.start_node("--max-state-bytes", "1048576")
         statuses = [node.propose(script(["set", str(number), "x" * 100_000])).status for number in range(20)]
-        self.assertEqual(statuses[:9], [200] * 9)
+        self.assertEqual(statuses[:self.values_in_quota], [200] * self.values_in_quota)
         self.assertIn(507, statuses)
         wait_for(lambda: node.propose(script(*(["delete", str(number)] for number in range(9)))).status == 200, "a deletion is accepted")
         self.write(node, ["set", "again", "x" * 100_000])
@@ -173,3 +173,9 @@ class StateTests:
 
 class PythonTest(StateTests, MachineTest):
     language = PYTHON
+    values_in_quota = 9
+
+
+class JavaScriptTest(StateTests, MachineTest):
+    language = JAVASCRIPT
+    values_in_quota = 6  # The size includes the headroom of the pages.
