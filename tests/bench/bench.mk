@@ -12,6 +12,7 @@ $(BUILD)/libraft-map: $(peer_objects)
 .PHONY: bench bench-smoke figures profile
 bench: all $(BUILD)/load ## measure raftd beside etcd: BENCH=writes,reads,... BENCH_SECONDS=5 BENCH_ROUNDS=3 (tests/bench/README.md)
 	@.ci/setup bench || true
+	@$(if $(findstring programs,$(BENCH)),.ci/setup programs)
 ifneq ($(findstring peers,$(or $(BENCH),peers)),)
 	@for peer in $(filter libraft zookeeper,$(subst $(comma), ,$(or $(BENCH_PEERS),libraft $(if $(BENCH),zookeeper)))); do .ci/setup $$peer; done; true
 	@if [ -f /usr/include/raft/uv.h ]; then $(MAKE) --no-print-directory $(BUILD)/libraft-map; fi
@@ -19,11 +20,12 @@ endif
 	@tests/bench/run $(or $(RAFTD),$(BUILD)/raftd) $(BUILD)/load
 
 figures: all preloads linear $(BUILD)/load ## measure all figures of docs/performance.md in one run: about an hour
-	@for purpose in bench libraft zookeeper; do .ci/setup $$purpose; done; true
+	@for purpose in bench programs libraft zookeeper; do .ci/setup $$purpose; done; true
 	@if [ -f /usr/include/raft/uv.h ]; then $(MAKE) --no-print-directory $(BUILD)/libraft-map; fi
 	@tests/bench/figures $(BUILD)/raftd $(BUILD)/load
 
 bench-smoke: all $(BUILD)/load $(if $(wildcard /usr/include/raft/uv.h),$(BUILD)/libraft-map) ## check that the measurements still work
+	@.ci/setup programs
 	@tests/bench/smoke $(BUILD)/raftd $(BUILD)/load
 
 profile: all $(BUILD)/load ## draw a flame graph of the leader under writes: build/bench/profile.svg

@@ -24,6 +24,7 @@ import machines
 import outages
 import paths
 import plot
+import programs
 import tls
 from cost import ratios
 from servers import Raftd, fill, get, load
@@ -346,6 +347,24 @@ class LargeValues(unittest.TestCase):
                      "| `Txn` of 64 KB, calls/s | 300 | 100 | 3.00 | |", "| writes/s of 64 KB | 600 | 300 | 2.00 | at least 1 |",
                      "| restart of all nodes with 1,000 MB of state, s | 300.0 | 100.0 | 3.00 | at most 0.33 |"):
             self.assertIn(line, lines)
+
+
+class Programs(unittest.TestCase):
+    def test_every_system_applies_commands(self):
+        rates = programs.measure_rates(1, 0.05)
+        self.assertEqual(len(rates), 18)
+        for cell, [rate] in rates.items():
+            self.assertGreater(rate, 0, cell)
+        keyed = programs.WORKLOADS[2]
+        rates.update({("`hashmap`", keyed): [2000], ("Python", keyed): [1000], ("JavaScript", keyed): [1500]})
+        for row in ("2,000 | 1,000 | 1,500 | - | -", "0.50 | 0.75 | -"):
+            self.assertIn(f"| {keyed.title} | {row} |", programs.format_tables(rates))
+
+    def test_each_keyed_write_has_its_own_key(self):
+        with large.running(lambda: Raftd(1)) as server:
+            result = load(server, [0], "--keyed", "--connections", 2, "--operations", 20, seconds=60)
+            keys = {entry["idempotency_key"] for entry in server.cluster.nodes[0].committed() if entry["type"] == "command"}
+        self.assertEqual((result["operations"], len(keys)), (20, 20))
 
 
 class Peers(unittest.TestCase):

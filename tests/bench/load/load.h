@@ -31,6 +31,7 @@ struct options {
     bool compare;            /* With `grpc`: each write is a Txn that compares the key's mod_revision. */
     bool binary;             /* With `grpc`: values are random bytes instead of letters. */
     bool text;               /* Values for `hashmap` also have spaces, line ends, quotes and non-ASCII characters. */
+    bool keyed;              /* Each write has a new idempotency key. */
     bool zookeeper;          /* Its own protocol. */
     unsigned reads;          /* Percent of all operations. */
     const char *consistency; /* linearizable, lease or stale. */
@@ -58,12 +59,15 @@ struct request {
     size_t length;
     size_t first_key, stride; /* Where the keys are. */
     size_t keys;
+    size_t idempotency_key; /* Offset of that header's value, or 0 if there is none. */
 };
 
 void request_build(struct request *request, const struct options *options, enum kind kind, const char *host,
                    uint64_t *random);
 /* Writes consecutive keys into it. */
 void request_set_keys(struct request *request, const struct options *options, uint64_t first);
+/* Draws a new idempotency key, if the request has one. */
+void request_renew_idempotency_key(struct request *request, uint64_t *random);
 uint64_t random_next(uint64_t *state);
 /* Values are letters and digits that do not compress well. */
 char random_letter(uint64_t *state);

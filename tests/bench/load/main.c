@@ -168,6 +168,7 @@ static void begin_request(struct load *load, struct connection *connection) {
     struct request *request = &connection->requests[connection->kind];
     connection->key = choose_key(load, connection, request->keys);
     request_set_keys(request, options, connection->key);
+    request_renew_idempotency_key(request, &load->random);
     size_t size = options->compare ? grpc_complete_txn(request, load->mod_revisions[connection->key]) : request->length;
     asked(load, connection, true);
     load->started += request->keys;

@@ -15,6 +15,7 @@ static const char USAGE[] =
     "  --streams N          1; with --tls: concurrent calls on each connection\n"
     "  --reconnect          with --tls: a new connection after one call on each stream\n"
     "  --text               values for raftd have spaces, line ends, quotes and non-ASCII characters\n"
+    "  --keyed              each write to /v1/propose has a new idempotency key; without --batch\n"
     "  --paths              /v1/kv; without --batch, and reads need keys that are there\n"
     "  --wrapped            etcd's requests at /v1/propose and /v1/query; without --batch\n"
     "  --zookeeper          the protocol of ZooKeeper; writes only, of keys that are there\n"
@@ -138,13 +139,19 @@ static void read_option(struct options *options, int letter, char *value) {
 
 void options_read(struct options *options, int argc, char **argv) {
     static const struct option known[] = {
-        {"etcd", 0, NULL, 'e'},     {"connections", 1, NULL, 'c'}, {"seconds", 1, NULL, 's'}, {"operations", 1, NULL, 'o'},
-        {"reads", 1, NULL, 'r'},    {"consistency", 1, NULL, 'y'}, {"value", 1, NULL, 'v'},   {"batch", 1, NULL, 'b'},
-        {"keys", 1, NULL, 'k'},     {"first", 1, NULL, 'f'},       {"pids", 1, NULL, 'p'},    {"sequential", 0, NULL, 'q'},
-        {"timeline", 0, NULL, 't'}, {"zookeeper", 0, NULL, 'z'},   {"grpc", 0, NULL, 'g'},    {"help", 0, NULL, 'h'},
-        {"paths", 0, NULL, 'P'},    {"wrapped", 0, NULL, 'W'},     {"compare", 0, NULL, 'C'}, {"binary", 0, NULL, 'B'},
-        {"text", 0, NULL, 'T'},     {"tls", 1, NULL, 'L'},         {"streams", 1, NULL, 'S'}, {"reconnect", 0, NULL, 'R'},
-        {NULL, 0, NULL, 0},
+        {"etcd", 0, NULL, 'e'},     {"connections", 1, NULL, 'c'},
+        {"seconds", 1, NULL, 's'},  {"operations", 1, NULL, 'o'},
+        {"reads", 1, NULL, 'r'},    {"consistency", 1, NULL, 'y'},
+        {"value", 1, NULL, 'v'},    {"batch", 1, NULL, 'b'},
+        {"keys", 1, NULL, 'k'},     {"first", 1, NULL, 'f'},
+        {"pids", 1, NULL, 'p'},     {"sequential", 0, NULL, 'q'},
+        {"timeline", 0, NULL, 't'}, {"zookeeper", 0, NULL, 'z'},
+        {"grpc", 0, NULL, 'g'},     {"help", 0, NULL, 'h'},
+        {"paths", 0, NULL, 'P'},    {"wrapped", 0, NULL, 'W'},
+        {"compare", 0, NULL, 'C'},  {"binary", 0, NULL, 'B'},
+        {"text", 0, NULL, 'T'},     {"tls", 1, NULL, 'L'},
+        {"streams", 1, NULL, 'S'},  {"reconnect", 0, NULL, 'R'},
+        {"keyed", 0, NULL, 'K'},    {NULL, 0, NULL, 0},
     };
     *options = (struct options){.connections = 1,
                                 .streams = 1,
@@ -155,7 +162,9 @@ void options_read(struct options *options, int argc, char **argv) {
                                 .consistency = "linearizable"};
     int letter;
     while ((letter = getopt_long(argc, argv, "", known, NULL)) != -1) {
-        if (!read_tls_option(options, letter, optarg))
+        if (letter == 'K')
+            options->keyed = true;
+        else if (!read_tls_option(options, letter, optarg))
             read_option(options, letter, optarg);
     }
     for (; optind < argc; optind++) {
@@ -186,6 +195,8 @@ void options_read(struct options *options, int argc, char **argv) {
         usage("--tls", "needs --grpc and one server; not with --compare, --batch or --timeline");
     if (!options->tls && (options->streams > 1 || options->reconnect))
         usage(options->reconnect ? "--reconnect" : "--streams", "needs --tls");
+    if (options->keyed && (options->etcd || options->grpc || options->paths || options->zookeeper || options->batch > 1))
+        usage("--keyed", "only for single commands to /v1/propose");
     if (options->batch > options->keys)
         usage("--batch", "more than there are keys");
 }

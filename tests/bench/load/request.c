@@ -5,6 +5,7 @@
 #include <string.h>
 
 static const char BASE64[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+enum { IDEMPOTENCY_KEY_BYTES = 32 };
 
 uint64_t random_next(uint64_t *state) {
     *state ^= *state << 13;
@@ -47,6 +48,11 @@ void request_set_keys(struct request *request, const struct options *options, ui
         else
             memcpy(out, key, KEY_BYTES);
     }
+}
+
+void request_renew_idempotency_key(struct request *request, uint64_t *random) {
+    for (size_t i = 0; request->idempotency_key > 0 && i < IDEMPOTENCY_KEY_BYTES; i++)
+        request->bytes[request->idempotency_key + i] = random_letter(random);
 }
 
 /* Writes `size` bytes of text like that of a configuration file, with JSON's escapes if `escaped`. Returns the end. */
@@ -133,8 +139,13 @@ static void build_write(struct request *request, const struct options *options, 
     const char *path = !options->etcd || options->wrapped ? "/v1/propose"
                        : options->batch > 1               ? "/v3/kv/txn"
                                                           : "/v3/kv/put";
-    int head = snprintf(request->bytes, 512, "POST %s HTTP/1.1\r\nHost: %s\r\n%sContent-Length: %zu\r\n\r\n", path, host,
+    int head = snprintf(request->bytes, 512, "POST %s HTTP/1.1\r\nHost: %s\r\n%sContent-Length: %zu\r\n", path, host,
                         options->batch > 1 && !options->etcd ? "Content-Type: application/x-ndjson\r\n" : "", length);
+    if (options->keyed) {
+        request->idempotency_key = (size_t)head + strlen("Idempotency-Key: ");
+        head += snprintf(request->bytes + head, 512 - (size_t)head, "Idempotency-Key: %*s\r\n", IDEMPOTENCY_KEY_BYTES, "");
+    }
+    head += snprintf(request->bytes + head, 512 - (size_t)head, "\r\n");
     memcpy(request->bytes + head, body, length);
     request->length = (size_t)head + length;
     request->first_key += (size_t)head;
