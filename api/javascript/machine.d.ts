@@ -16,7 +16,7 @@ export class Machine {
   query<Arguments = any>(op: string, handler: Handler<Arguments>): void;
 
   /**
-   * Serves the node until it stops, and then ends the process. Timers and promises do not run meanwhile.
+   * Serves the node until it stops, and then ends the process. It blocks, so timers and promises never run.
    * Does nothing in a file that is only imported, for example by a test.
    */
   run(): void;

@@ -59,7 +59,7 @@ export class SortedMap {
   }
 
   /**
-   * Yields the entries from `start` on. The map must not change meanwhile.
+   * Yields the entries from `start` on. The map must not change during the iteration.
    * @param {string} start @returns {Generator<[string, string], undefined>}
    */
   *entries(start) {
