@@ -49,7 +49,8 @@ static bool count_changes(struct checkpoints *checkpoints, size_t changes, const
 void checkpoints_record(struct checkpoints *checkpoints, size_t changes, int64_t revision, const struct cow_tree *keys) {
     if (count_changes(checkpoints, changes, keys)) {
         drop_oldest(checkpoints, checkpoints->count == CHECKPOINTS_MAX);
-        checkpoints->list[checkpoints->count++] = (struct checkpoint){.revision = revision, .keys = cow_tree_share(keys)};
+        checkpoints->list[checkpoints->count++] =
+            (struct key_checkpoint){.revision = revision, .keys = cow_tree_share(keys)};
     }
 }
 
@@ -57,7 +58,7 @@ void checkpoints_record_undo(struct checkpoints *checkpoints, size_t changes, in
                              const struct cow_tree *keys) {
     if (count_changes(checkpoints, changes, keys) && checkpoints->count < CHECKPOINTS_MAX) {
         memmove(checkpoints->list + 1, checkpoints->list, checkpoints->count++ * sizeof checkpoints->list[0]);
-        checkpoints->list[0] = (struct checkpoint){.revision = revision, .keys = cow_tree_share(keys)};
+        checkpoints->list[0] = (struct key_checkpoint){.revision = revision, .keys = cow_tree_share(keys)};
     }
 }
 
@@ -80,7 +81,7 @@ struct rewind rewind_begin(const struct checkpoints *checkpoints, const struct c
     int64_t target = (int64_t)history_find(history, revision + 1);
     struct rewind rewind = {.keys = *newest, .from = INT64_MAX, .distance = (int64_t)history->count - target};
     for (size_t i = 0; checkpoints != NULL && i < checkpoints->count; i++) {
-        const struct checkpoint *checkpoint = &checkpoints->list[i];
+        const struct key_checkpoint *checkpoint = &checkpoints->list[i];
         int64_t distance = (int64_t)history_find(history, checkpoint->revision + 1) - target;
         if (llabs(distance) < llabs(rewind.distance)) {
             rewind = (struct rewind){.keys = checkpoint->keys, .from = checkpoint->revision, .distance = distance};

@@ -13,14 +13,14 @@
 
 enum { CHECKPOINTS_DISTANCE = 50000 /* The fewest changes between two checkpoints. */, CHECKPOINTS_MAX = 24 };
 
-struct checkpoint {
+struct key_checkpoint {
     int64_t revision;
     struct cow_tree keys;
 };
 
 /* Zero-initialise before use. */
 struct checkpoints {
-    struct checkpoint list[CHECKPOINTS_MAX]; /* Oldest first. */
+    struct key_checkpoint list[CHECKPOINTS_MAX]; /* Oldest first. */
     size_t count;
     size_t changes; /* Number of changes since the last checkpoint was due. */
     size_t stretch; /* The most changes by which a checkpoint was delayed to save memory. */
