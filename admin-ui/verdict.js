@@ -27,7 +27,8 @@ export function judge(cluster, selfId, led = 0, before = null, now = 0) {
 export function conclude(verdict, causes, isBarred = false, since = "") {
     const { state, headline } = verdict;
     const clients = isHint(verdict.clients, causes) ? { ...verdict.clients, amount: "" } : verdict.clients;
-    const figures = clients && (clients.amount || clients.failed > 0 || !stopped.includes(state)) ? describeClients(clients) : "";
+    const isServing = state !== "halted" && !stopped.includes(state);
+    const figures = clients && (clients.amount || clients.failed > 0 || isServing) ? describeClients(clients) : "";
     const nodes = addCauses(verdict, causes && causes.filter(({ id }) => id !== "clients_failing"), isBarred);
     if (!clients?.amount) return { ...nodes, figures: `${since && ` ${since}`}${figures}` };
     const words = `${state === "fine" ? "Nodes are up, but" : `${headline}, and`} ${clients.amount} requests fail`;

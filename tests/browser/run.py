@@ -38,6 +38,7 @@ import members  # noqa: E402
 import motion  # noqa: E402
 import past  # noqa: E402
 import places  # noqa: E402
+import programs  # noqa: E402
 import ring  # noqa: E402
 import rows  # noqa: E402
 import states  # noqa: E402
@@ -52,7 +53,7 @@ STATES += [verdicts.Verdicts, verdicts.Advice, verdicts.CurrentValues]
 CLUSTERS = [drawing.Drawing, faults.FaultyCluster, past.PastOfCluster, failover.FailoverOfCluster, motion.SlowMotionOfCluster,
             console.ConsoleOfMachines, etcd_members.EtcdMembers,
             access.TokenCluster, foreign.ForeignPages, busy.BusyCluster]
-CLUSTERS += [*data.CASES, failing.FailingClients, login.Login]
+CLUSTERS += [*data.CASES, failing.FailingClients, login.Login, programs.Programs]
 
 
 def make_suite(browser, url, nodes, pictures):

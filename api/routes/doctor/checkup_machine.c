@@ -79,8 +79,8 @@ static void advise_on_entry(const struct checkup *checkup, raft_index index, str
     }
     checkup_say(found->command,
                 "fix the state machine, and restart the nodes; to see the entry: curl -G %s/v1/log -d from=%" PRIu64
-                " -d limit=1; or, to discard it and all later entries: raftctl snapshot save FILE   # then restore that "
-                "backup (" FAILURE_DOCS ")",
+                " -d limit=1; or, to discard it and all later entries, even acknowledged ones: raftctl snapshot "
+                "save FILE   # then restore that backup (" FAILURE_DOCS ")",
                 checkup->client_url, index);
 }
 

@@ -54,6 +54,17 @@ static void check_member(struct json_span object, const char *name, const char *
     ck_assert(memcmp(value.data, expected, value.size) == 0);
 }
 
+START_TEST(snapshot_that_another_members_state_machine_fails_is_422) {
+    struct pair pair = begin();
+    problem_set(&pair.second->node->problem, PROBLEM_INVALID_COMMAND, false, "the program has ended");
+    struct reply reply = post(pair.first, "/v1/members/2/snapshot", NULL);
+    ck_assert_uint_eq(reply.status, 422);
+    ck_assert_ptr_nonnull(strstr(reply.body, "node 2: the program has ended"));
+    reply_free(&reply);
+    end(&pair);
+}
+END_TEST
+
 START_TEST(every_member_is_shown_as_it_is_seen_from_here) {
     struct pair pair = begin();
     struct reply reply = get(pair.first, "/v1/cluster");
@@ -236,6 +247,7 @@ START_TEST(a_node_may_end_while_others_are_being_asked) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, snapshot_that_another_members_state_machine_fails_is_422);
     tcase_add_test(tcase, every_member_is_shown_as_it_is_seen_from_here);
     tcase_add_test(tcase, a_node_that_accepts_and_says_nothing_does_not_hold_it_up);
     tcase_add_test(tcase, an_answer_that_is_no_status_counts_as_none);

@@ -1,0 +1,106 @@
+"""Tests of the page and the doctor with a program as the state machine: its operations, and its failures."""
+
+import json
+import pathlib
+import subprocess
+import sys
+import tempfile
+import urllib.error
+import urllib.request
+
+from cluster import Cluster
+from page_case import PageCase
+from webdriver import PATIENCE, wait_for
+
+# Crashes on a command without an amount, after printing the command where a response belongs.
+PROGRAM = """
+import json, sys
+total = 0
+operations = {"commands": [{"op": "<b>add</b>", "amount": 12345678901234567890}, {"op": "<b>add</b>", "amount": -1}], "queries": [None]}
+while size := sys.stdin.buffer.readline():
+    request = json.loads(sys.stdin.buffer.read(int(size) + 1))
+    if request["do"] == "apply":
+        if "amount" not in request["command"]:
+            print(request["command"], flush=True)
+        total += request["command"]["amount"]
+    total = request.get("snapshot", total)
+    responses = {"hello": {"name": "sum", "version": 1, "operations": operations}, "snapshot": {"snapshot": total}, "restore": {"restored": True}}
+    text = json.dumps(responses.get(request["do"], {"result": total}))
+    print(len(text), text, sep="\\n", flush=True)
+"""
+SECRET = "<b>card 12345678901234</b>"
+LABELS = "return [...document.querySelectorAll('#console-examples button')].map((one) => one.textContent)"
+
+
+class Programs(PageCase):
+    def start_cluster(self, size: int, *flags: str, token: str | None = None) -> Cluster:
+        return self.enterContext(Cluster(self.raftd, size, "--machine", f"exec:{sys.executable} {self.program}", *flags, token=token))
+
+    def setUp(self) -> None:
+        super().setUp()
+        if self.raftd is None:
+            self.skipTest("needs --raftd to start nodes of its own")
+        self.program = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "sum.py"
+        self.program.write_text(PROGRAM)
+
+    def halt_nodes(self, cluster: Cluster) -> int:
+        """Proposes a command that halts all nodes. Returns its index."""
+        with self.assertRaises(urllib.error.HTTPError):
+            cluster.ask(cluster.leader(), "/v1/propose?timeout=2s", json.dumps(SECRET).encode())
+        wait_for(lambda: all(cluster.ask(node, "/v1/status").get("halted") for node in cluster.ports), PATIENCE, "all nodes halt")
+        return int(cluster.ask(1, "/v1/status")["halted_at"])
+
+    def test_console_offers_the_operations_of_the_running_program(self) -> None:
+        cluster = self.start_cluster(1)
+        self.open_page(cluster.url(1), place="#/console")
+        self.wait_until_equal(["<b>add</b>"] * 2, lambda: self.browser.run(LABELS))
+        self.browser.click("#console-send")
+        self.wait_for_words("#console pre", "12345678901234567890")
+        self.keep_picture("operations")
+        self.browser.click("#query")
+        self.assertEqual(["null"], self.browser.run(LABELS))
+
+        cluster.kill(1)
+        self.program.write_text(PROGRAM.replace("[None]", '[{"op": "total"}]'))
+        cluster.start(1)
+        self.wait_until_equal(["total"], lambda: self.browser.run(LABELS))
+
+    def test_halted_nodes_show_entry_error_and_way_out(self) -> None:
+        cluster = self.start_cluster(3)
+        self.open_page(cluster.url(1), place="#/")
+        index = self.halt_nodes(cluster)
+        self.wait_for_words("#headline", "All 3 nodes are halted")
+        self.wait_for_words("#sentence", f"fails at entry {index}.")
+        self.wait_for_words("#machine-error", SECRET)
+        self.wait_for_words(".cause summary", "Fix the state machine, and restart the nodes")
+        self.assertEqual("bad", self.browser.run("return document.getElementById('banner').dataset.tone"))
+        self.browser.click(".cause summary")
+        self.wait_for_words(".finding", SECRET)
+        self.keep_picture("halted")
+        entry = subprocess.run(self.browser.text(".finding code").split(), capture_output=True, check=True, text=True).stdout
+        self.assertIn(SECRET, entry)
+
+    def test_error_needs_permission_to_read_everything(self) -> None:
+        admin, limited = "admin-0123456789abcdef", "limited-0123456789abcdef"
+        tokens = self.program.with_name("tokens")
+        tokens.touch(0o600)
+        tokens.write_text(f"peer peer-0123456789abcdef\nadmin {admin}\nread:own/ {limited}\n")
+        cluster = self.start_cluster(3, "--token-file", str(tokens), token=admin)
+        self.halt_nodes(cluster)
+        for path in ("/v1/status", "/v1/cluster", "/v1/cluster/watch", "/v1/doctor"):
+            self.assertIn(SECRET, fetch_text(cluster.url(1) + path, admin), path)
+            self.assertNotIn(SECRET, fetch_text(cluster.url(1) + path, limited), path)
+        self.assertTrue(json.loads(fetch_text(cluster.url(1) + "/v1/status", limited))["halted"])
+        for path in ("/readyz", "/v1/events", "/metrics", "/v1/query?q=null"):
+            self.assertNotIn(SECRET, fetch_text(cluster.url(1) + path, limited), path)
+
+
+def fetch_text(url: str, token: str) -> str:
+    """Returns the body of a response with any status, or the first event of a stream."""
+    try:
+        response = urllib.request.urlopen(urllib.request.Request(url, headers={"Authorization": f"Bearer {token}"}), timeout=PATIENCE)
+    except urllib.error.HTTPError as error:
+        response = error
+    with response:
+        body: bytes = next(line for line in response if line.startswith(b"data:")) if url.endswith("/watch") else response.read()
+    return body.decode()
