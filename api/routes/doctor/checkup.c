@@ -136,7 +136,6 @@ struct checkup_voters checkup_voters(const struct checkup *checkup) {
         voters.without_name += node->voter && !node->answered && node->failure == PEERS_NO_NAME ? 1 : 0;
         voters.without_way += node->voter && !node->answered && node->failure == PEERS_NO_ROUTE ? 1 : 0;
         voters.more_to_come |= checkup_takes_part(checkup, node) && node->waits_for[0] != '\0';
-        voters.halted += node->voter && checkup_takes_part(checkup, node) && node->is_halted ? 1 : 0;
         voters.here += node->voter && checkup_takes_part(checkup, node) ? 1 : 0;
     }
     voters.majority = voters.all / 2 + 1;

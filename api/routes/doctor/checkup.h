@@ -272,7 +272,6 @@ struct checkup_voters {
     size_t majority; /* So many of them are. */
     size_t here;     /* Take part. */
     size_t lost;     /* Answer, and have lost their disks. */
-    size_t halted;   /* The voters that take part, and are halted. */
     size_t elsewhere;
     size_t refusing;     /* Run, but refuse a token or certificate, or theirs is refused. */
     size_t without_name; /* Do not answer, because of that. */

@@ -88,9 +88,6 @@ static void look_at_leader(const struct checkup *checkup, struct checkup_finding
     if (checkup->cluster_id[0] == '\0' || checkup->leader != 0 || voters.all == 0) {
         return;
     }
-    if (voters.halted >= voters.majority && voters.halted == voters.here) { /* No leader could apply a write. */
-        return;
-    }
     struct checkup_finding *found = checkup_add(findings, &finding_no_leader, 0);
     checkup_say(found->problem, "there is no leader, so nothing can be written");
     snprintf(found->evidence, sizeof found->evidence,

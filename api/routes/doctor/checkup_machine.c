@@ -79,9 +79,9 @@ static void advise_on_entry(const struct checkup *checkup, raft_index index, str
     }
     checkup_say(found->command,
                 "fix the state machine, and restart the nodes; to see the entry: curl -G %s/v1/log -d from=%" PRIu64
-                " -d limit=1; or, to discard it and all later entries, even acknowledged ones: raftctl snapshot "
-                "save FILE   # then restore that backup (" FAILURE_DOCS ")",
-                checkup->client_url, index);
+                " -d limit=1; to see the state machine's output: %s; or, to discard the entry and all later ones, even if "
+                "acknowledged: raftctl snapshot save FILE   # then restore that backup (" FAILURE_DOCS ")",
+                checkup->client_url, index, checkup_command(checkup, found, SERVICE_LOG).text);
 }
 
 static void check_halt(const struct checkup *checkup, const struct checkup_node *node, struct checkup_findings *findings) {

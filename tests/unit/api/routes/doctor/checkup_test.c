@@ -814,15 +814,14 @@ START_TEST(halt_hides_only_its_consequences) {
     struct checkup_clients *clients = &checkup->nodes[1].clients;
     *clients = (struct checkup_clients){.failed_per_second = 9, .are_failing = true, .failures = {{503, "not ready", 9}}};
     found("halted", CHECKUP_PROBLEM, 0);
-    checkup->leader = 0;
-    found("halted", CHECKUP_PROBLEM, 0);
 
     clients->failures[0].status = 401;
     checkup_judge(checkup, findings);
     ck_assert_uint_eq(findings->count, 2);
-    checkup->nodes[1].answered = checkup->nodes[2].answered = false;
+    checkup->leader = 0; /* Halted nodes still elect a leader, so this has another cause. */
     checkup_judge(checkup, findings);
     ck_assert_str_eq(findings->list[0].code, "no_leader");
+    ck_assert_str_eq(findings->list[1].code, "halted");
     end();
 }
 END_TEST
