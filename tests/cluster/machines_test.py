@@ -196,28 +196,14 @@ class MachinesTest(ClusterTest):
 
 
 class ProgramTest(ClusterTest):
-    def test_a_program_that_fails_ends_its_node_and_a_mended_one_goes_on(self):
+    def test_failing_command_halts_all_nodes_until_the_program_is_fixed(self):
         cluster = self.cluster(extra=["--machine", FAULTY]).start()
         self.assertEqual(cluster.leader().propose("first").json()["result"], "first")
-        # Whoever answers the query stops, with a word why; the others go on, and it comes back.
-        victim = cluster.followers()[0]
-        with self.assertRaises(OSError):
-            victim.query("exit")
-        self.assertEqual(victim.wait_exit(), 3)
-        self.assertIn("answering a query, has ended with exit code 7, so this node stops", victim.log())
-        victim.start()
-        cluster.wait_ready([victim])
-        self.assertEqual(victim.query(None).json()["result"], ["first"])
-        # A command that ends it does so wherever it is applied, and again at each start: a majority stops.
-        try:
-            answer = cluster.leader().propose("exit")
-            self.assertEqual(answer.json()["outcome"], "unknown", answer)
-        except OSError:
-            pass
-        self.wait_stopped(cluster)
+        self.assertEqual(cluster.leader().propose("exit").json()["outcome"], "unknown")
+        self.kill_when_halted(cluster)
         for node in cluster.nodes:
             node.start()
-        self.wait_stopped(cluster)
+        self.kill_when_halted(cluster)
         # The mended program applies it.
         for node in cluster.nodes:
             node.environment["TEST_FAULT"] = "mended"
@@ -240,32 +226,29 @@ class ProgramTest(ClusterTest):
             self.assertEqual(awake[0].propose(commands[-1]).status, 200)
         sleeper.environment["TEST_FAULT"] = "restore"
         sleeper.start()
-        self.assertEqual(sleeper.wait_exit(), 3)
-        self.assertIn("restoring a snapshot, has ended with exit code 7, so this node stops", sleeper.log())
+        wait_for(lambda: sleeper.log().count("has ended with exit code 7") >= 2, "the node tries the snapshot again")
+        self.assertFalse(sleeper.ready())
+        sleeper.kill()
         sleeper.environment["TEST_FAULT"] = "mended"
         sleeper.start()
         cluster.wait_ready([sleeper])
         self.assertEqual(sleeper.query(None).json()["result"], commands)
 
-    def wait_stopped(self, cluster):
-        """Who has not heard that the command is committed before nobody was there any more lives on alone."""
-        wait_for(lambda: sum(node.process.poll() is not None for node in cluster.nodes) >= 2, "a majority has stopped")
+    def kill_when_halted(self, cluster):
+        wait_for(lambda: all(node.status()["halted"] for node in cluster.nodes), "all nodes halt")
         for node in cluster.nodes:
-            if node.process.poll() is None:
-                node.kill()
-            else:
-                self.assertEqual(node.wait_exit(), 3)
-                self.assertRegex(node.log(), r"applying the command at index \d+, has ended with exit code 7")
+            self.assertRegex(node.log(), r"failed again at index \d+, .* has ended with exit code 7")
+            node.kill()
 
     def programs(self, node):
         with open(f"/proc/{node.process.pid}/task/{node.process.pid}/children", encoding="ascii") as file:
             return [int(pid) for pid in file.read().split()]
 
-    def test_a_node_ends_with_its_program_though_nobody_asks(self):
+    def test_idle_node_restarts_its_program(self):
         node = self.cluster(count=1, extra=["--machine", FAULTY]).start().nodes[0]
         os.kill(self.programs(node)[0], signal.SIGKILL)
-        self.assertEqual(node.wait_exit(), 3)
-        self.assertIn("while idle, was ended by signal 9, so this node stops", node.log())
+        wait_for(lambda: "has its state of index" in node.log(), "the node has rebuilt its state")
+        self.assertIn("was ended by signal 9", node.log())
 
     def test_a_node_that_is_told_to_end_with_its_program_ends_well(self):
         node = self.cluster(count=1, extra=["--machine", FAULTY]).start().nodes[0]

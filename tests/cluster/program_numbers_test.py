@@ -49,9 +49,8 @@ class ProgramNumbersTest(ClusterTest):
     def test_node_names_a_number_that_is_not_json(self):
         for number in ("-inf", "nan"):
             node = self.start_copy()
-            with self.assertRaises(OSError):
-                node.propose({"float": number})
-            self.assertEqual(node.process.wait(), 3)
+            self.assertEqual(node.propose({"float": number}).json()["outcome"], "unknown")
+            wait_for(lambda node=node: node.status()["halted"], "the node halts")
             self.assertIn("JSON has no Infinity or NaN", node.log())
             node.kill()
 

@@ -25,6 +25,7 @@ void replay_check_compare(struct node *node) {
         replay_check_report(node, check->expected.index);
     }
     check->expected.index = 0;
+    check->written.hash = node->applier.hash.chain; /* The record stays until there is a new result. */
 }
 
 static void write_record(void *context) {

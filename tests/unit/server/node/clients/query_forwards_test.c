@@ -6,6 +6,7 @@
 #include "server/common/account.h"
 #include "server/json/span.h"
 #include "server/node/clients/peer_queries.h"
+#include "server/node/snapshots/lineage.h"
 
 #define FROM_LEADER   "{\"found\":true,\"value\":1}"
 #define FROM_FOLLOWER "{\"found\":true,\"value\":2}"
@@ -27,8 +28,9 @@ static enum machine_verdict echo_arrays(const void *state, const char *query, si
     return MACHINE_DONE;
 }
 
+/* Makes the follower's version differ from the leader's, without the snapshot that a restart would bring. */
 static void set_forwarding(bool is_on) {
-    cluster_node(cluster, follower)->state_differs->forwards_queries = is_on;
+    cluster_node(cluster, follower)->lineage->version_hash = cluster_node(cluster, leader)->lineage->version_hash + is_on;
     cluster_node(cluster, follower)->work = true;
 }
 
@@ -77,7 +79,7 @@ END_TEST
 
 START_TEST(suspended_follower_serves_only_through_leader) {
     cluster->members[leader].hold_jobs = true;
-    cluster_node(cluster, follower)->state_differs->is_suspended = true;
+    cluster_node(cluster, follower)->lineage->record.id = 0;
     assert_result(client_await(cluster_get(cluster, follower)), FROM_LEADER);
     assert_problem(client_await(cluster_read_session(cluster, follower, 99)), PROBLEM_SESSION_EXPIRED, false);
     assert_problem(client_await(cluster_read_session(cluster, follower, RAFT_NUMBER_MAX)), PROBLEM_NOT_READY, false);

@@ -1,0 +1,146 @@
+"""New code of a state machine does not change what clients were told."""
+
+import os
+import pathlib
+import subprocess
+import unittest
+
+from harness import RAFTD, Writer, wait_for
+from shop import ShopTest, edit, read_state
+
+
+class Customer(Writer):
+    def command(self, key, number):
+        return [key, 2000 if number % 2 else 10]
+
+
+class RestartTest(ShopTest):
+    def test_clean_stop_keeps_results_and_silent_effects(self):
+        for old, new in ((None, None), (None, "1"), ("1", "1"), ("1", "2")):
+            node = self.start_shop(1, VERSION=old).nodes[0]
+            self.book(node, "apple", 100)
+            self.deploy(node, VERSION=new, FEE=1)
+            self.book(node, "pear", 100)
+            self.assertEqual(node.propose(["plum", 2000]).status, 422)
+            self.deploy(node, VERSION=new, LIMIT=5000)
+            node.kill()
+            self.assertEqual(read_state(node.start()), {"apple": 100, "pear": 99}, (old, new))
+            self.assertNotIn("replay_differs_at", node.status())
+
+    def test_new_code_may_crash_on_an_old_command(self):
+        node = self.start_shop(1, ACCEPTS_TEXT=True).nodes[0]
+        self.book(node, "apple", "7")
+        self.deploy(node)
+        self.assertEqual(read_state(node), {"apple": 7})
+
+    def test_checkpoint_frees_nothing_until_the_next_snapshot(self):
+        node = self.start_shop(1, VERSION="1").nodes[0]
+        folder = os.path.join(node.directory, "snapshots")
+        index = self.book(node, "apple", 1)
+        node.ask("POST", "/v1/snapshot")
+        for _ in range(2):
+            self.book(node, "apple", 1)
+            self.deploy(node, VERSION="1")
+        self.assertEqual((node.status()["snapshot"]["index"], len(os.listdir(folder))), (index, 2))
+        node.ask("POST", "/v1/snapshot")
+        wait_for(lambda: len(os.listdir(folder)) == 1, "the older files are deleted")
+
+    def test_faulty_restore_loses_nothing(self):
+        for fault in ("nothing", "crash", "refuse"):
+            node = self.start_shop(1, RESTORE=fault).nodes[0]
+            self.book(node, "apple", 100)
+            self.deploy(node, RESTORE=fault)
+            self.assertEqual(read_state(node), {"apple": 100})
+            self.deploy(node, RESTORE=fault, FEE=1)
+            self.assertEqual(read_state(node), {"apple": 99})
+            self.assertIn("replay_differs_at", node.status())
+
+    def test_other_results_after_a_crash_are_reported(self):
+        node = self.start_shop(1).nodes[0]
+        index = self.book(node, "apple", 100)
+        wait_for(lambda: f" {index:020} " in pathlib.Path(node.directory, "raftd-applied").read_text("ascii"), "the index is recorded")
+        for limit, expected in ((1000, None), (10, index)):
+            node.kill()
+            read_state(edit(node, LIMIT=limit).start())
+            self.assertEqual(node.status().get("replay_differs_at"), expected)
+        self.deploy(node)
+        self.assertEqual(read_state(node), {"apple": 100})
+        self.assertNotIn("replay_differs_at", node.status())
+
+    def test_node_does_not_apply_with_new_code_what_it_has_missed(self):
+        cluster = self.start_shop()
+        leader, (late, other) = cluster.leader(), cluster.followers()
+        late.stop()
+        self.book(leader, "apple", 100)
+        read_state(other)
+        for node in (other, leader):
+            self.deploy(node, FEE=1)
+        self.assertEqual(read_state(edit(late, FEE=1).start()), {"apple": 100})
+
+    def test_recovery_uses_the_checkpoint(self):
+        cluster = self.start_shop(VERSION="1")
+        node = cluster.leader()
+        node.ask("POST", "/v1/snapshot")
+        self.book(node, "apple", 100)
+        for other in cluster.followers():
+            other.kill()
+        node.stop()
+        subprocess.run([RAFTD, "recover", "--data-dir", node.directory, "--yes"], check=True, capture_output=True)
+        self.assertEqual(read_state(edit(node, VERSION="2", FEE=1).start()), {"apple": 100})
+
+    def test_edited_program_does_not_replay(self):
+        node = self.start_shop(1, VERSION="1").nodes[0]
+        self.book(node, "apple", 100)
+        self.assertEqual(edit(node, VERSION="2", FEE=1).query("pear").status, 422)
+        wait_for(lambda: node.status()["halted"], "the node halts")
+        self.assertIn("only its version 1 may replay", node.status()["machine_error"])
+        self.assertEqual(read_state(edit(node, VERSION="1")), {"apple": 100})
+
+
+class RollingTest(ShopTest):
+    def roll(self, leader_place, old, new, hello):
+        cluster = self.start_shop(VERSION="1", HELLO=hello, **old)
+        order = cluster.followers()
+        order.insert(leader_place, cluster.leader())
+        customers = [Customer(node, f"c{node.number}") for node in cluster.nodes]
+        for customer in customers:
+            customer.start()
+            self.addCleanup(customer.stop)
+        seen = {}
+        for node in order:
+            self.deploy(node, VERSION="2", HELLO=hello, **new)
+            customer = customers[node.number - 1]
+            count = len(customer.acknowledged)
+            wait_for(lambda customer=customer, count=count: len(customer.acknowledged) > count + 10, "writes continue")
+            seen = {**read_state(node), **seen}
+        for customer in customers:
+            customer.stop()
+        for node in cluster.nodes:
+            state = read_state(node)
+            self.assertEqual({key: state.get(key) for key in seen}, seen)
+            for customer in customers:
+                self.assertEqual(customer.acknowledged.keys() - state.keys(), set())
+                self.assertEqual(customer.rejected & state.keys(), set())
+
+    def test_rejections_stand(self):
+        self.roll(2, {}, {"LIMIT": 5000}, {})
+
+    def test_acknowledged_writes_stand(self):
+        self.roll(0, {"LIMIT": 5000}, {}, {"digest": True, "pipeline": True})
+
+    def test_silent_effects_stand(self):
+        self.roll(1, {}, {"FEE": 1}, {})
+
+
+class DigestTest(ShopTest):
+    def test_difference_without_a_result_is_repaired(self):
+        cluster = self.start_shop(HELLO={"digest": True})
+        odd = cluster.followers()[0]
+        self.deploy(odd, HELLO={"digest": True}, FEE=1)
+        self.book(cluster.leader(), "apple", 100)
+        wait_for(lambda: odd.status()["repairs"] == 1, "the node is repaired")
+        self.assertEqual(read_state(odd), {"apple": 100})
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)

@@ -1,0 +1,47 @@
+"""Clusters in which each node runs its own copy of shop_program.py."""
+
+import pathlib
+import re
+import sys
+
+from harness import ROOT, ClusterTest, wait_for
+
+SOURCE = pathlib.Path(ROOT, "tests", "support", "machines", "shop_program.py")
+
+
+def edit(node, **constants):
+    """Writes the node's program, with these constants and the defaults of all others."""
+    text = SOURCE.read_text("utf-8")
+    for name, value in constants.items():
+        text, count = re.subn(f"^{name} = .*", f"{name} = {value!r}", text, flags=re.MULTILINE)
+        assert count == 1, name
+    temporary = pathlib.Path(node.directory + ".new")
+    temporary.write_text(text, "utf-8")
+    temporary.replace(node.directory + ".py")
+    return node
+
+
+def read_state(node, parameters=""):
+    return wait_for(lambda: [node.query(None, parameters).json()["result"]], f"node {node.number} serves a query")[0]
+
+
+def read_findings(node):
+    return {finding["code"]: finding for finding in node.ask("GET", "/v1/doctor").json()["findings"]}
+
+
+class ShopTest(ClusterTest):
+    def start_shop(self, count=3, **constants):
+        cluster = self.cluster(count)
+        for node in cluster.nodes:
+            edit(node, **constants).arguments += ["--machine", f"exec:{sys.executable} -S {node.directory}.py"]
+        return cluster.start()
+
+    def book(self, node, name, amount):
+        """Returns the index of the command."""
+        response = node.propose([name, amount], "?timeout=20s")
+        self.assertEqual(response.status, 200, response)
+        return response.json()["index"]
+
+    def deploy(self, node, **constants):
+        self.assertEqual(node.stop(), 0)
+        wait_for(edit(node, **constants).start().ready, f"node {node.number} is ready")
