@@ -42,6 +42,7 @@ class OwnMachineTest(ClusterTest):
         library = new_machine("mine", os.path.join(self.folder, "mine"))
         node = self.cluster(count=1, extra=["--machine", library]).start().nodes[0]
         self.assertEqual(node.status()["machine"], "mine")
+        self.assertEqual(node.status()["machine_version"], "1")
         self.assertEqual([node.propose(value).json()["result"] for value in (1, [2])], [None, 1])
         self.assertEqual(node.propose("x" * 1000).status, 422)
         self.assertEqual(node.query("else").status, 422)

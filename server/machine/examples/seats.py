@@ -11,8 +11,14 @@ Responses report the next expiry time in "due_ms". Reservations expire only in a
 import dataclasses
 import json
 import math
+import signal
 import sys
 from typing import Any, Optional, Union
+
+responses = sys.stdout.buffer
+sys.stdout = sys.stderr  # print() goes to the node's log.
+for stop_signal in (signal.SIGINT, signal.SIGTERM):
+    signal.signal(stop_signal, signal.SIG_IGN)  # The node needs the program for its last snapshot, and then ends it.
 
 seats: dict[str, Any] = {}  # Maps each taken seat to (holder, expiry time). The time is None once the seat is paid for.
 EXPIRE_MAX = 1000  # Reservations that one request expires. The node blocks until the program responds.
@@ -41,6 +47,10 @@ def apply(command: Any, now: int) -> dict[str, Any]:
     return {"result": holder is None}
 
 
+def query(_request: Any) -> Any:
+    return {seat: seats[seat][0] for seat in sorted(seats)}
+
+
 def expire(now: int) -> list[str]:
     expired = sorted((until, seat) for seat, (_, until) in seats.items() if until is not None and until <= now)[:EXPIRE_MAX]
     for _, seat in expired:
@@ -48,12 +58,20 @@ def expire(now: int) -> list[str]:
     return [seat for _, seat in expired]
 
 
+def run_query(request: Any) -> dict[str, Any]:
+    """Turns an exception into a rejection. That would be wrong for a command, which may have changed a part of the state."""
+    try:
+        return {"result": query(request)}
+    except Exception as error:
+        return {"refused": repr(error)}
+
+
 def handle_request(request: dict[str, Any]) -> dict[str, Any]:
     now = request.get("time_ms", 0)
     if request["do"] == "hello":
         return {"name": "seats", "version": 1, "time": True}
     if request["do"] == "query":
-        return {"result": {seat: seats[seat][0] for seat in sorted(seats)}}
+        return run_query(request["query"])
     if request["do"] == "snapshot":
         return {"snapshot": {seat: seats[seat] for seat in sorted(seats)}}
     if request["do"] == "apply":
@@ -96,5 +114,5 @@ while line := sys.stdin.buffer.readline():
         reply = json.dumps(outcome).encode()  # Much faster than encode.
     except TypeError:
         reply = encode(outcome).encode()
-    sys.stdout.buffer.write(b"%d\n%s\n" % (len(reply), reply))
-    sys.stdout.buffer.flush()
+    responses.write(b"%d\n%s\n" % (len(reply), reply))
+    responses.flush()

@@ -6,14 +6,20 @@ propose {"untag": "red", "thing": "apple"}  the same
 query   {"tag": "red"}                      the things that have it, in order
 query   {"thing": "apple"}                  its tags, in order
 
-server/machine/plugin/machine_exec.h says what raftd asks; what is printed to standard error goes to the node's log. The same commands must do the
+docs/machine-interface.md defines the requests. The same commands must do the
 same on every node: so nothing here looks at a clock, and what has no order of its own (a set) is sorted before it is told."""
 
 import dataclasses
 import json
 import math
+import signal
 import sys
-from typing import Union
+from typing import Any, Union
+
+responses = sys.stdout.buffer
+sys.stdout = sys.stderr  # print() goes to the node's log.
+for stop_signal in (signal.SIGINT, signal.SIGTERM):
+    signal.signal(stop_signal, signal.SIG_IGN)  # The node needs the program for its last snapshot, and then ends it.
 
 things = {}  # The name of each thing that has tags: a set of them.
 
@@ -48,6 +54,16 @@ def restore(snapshot):
     things.update((thing, set(tags)) for thing, tags in snapshot.items())
 
 
+def run_query(request: Any) -> dict[str, Any]:
+    """Turns an exception into a rejection. That would be wrong for a command, which may have changed a part of the state."""
+    try:
+        return {"result": query(request)}
+    except Refused:
+        raise
+    except Exception as error:
+        return {"refused": repr(error)}
+
+
 def answer(question):
     try:
         if question["do"] == "hello":
@@ -55,7 +71,7 @@ def answer(question):
         if question["do"] == "apply":
             return {"result": apply(question["command"])}
         if question["do"] == "query":
-            return {"result": query(question["query"])}
+            return run_query(question["query"])
         if question["do"] == "snapshot":
             return {"snapshot": {thing: sorted(things[thing]) for thing in sorted(things)}}
         if question["do"] == "restore":
@@ -88,8 +104,8 @@ def encode(value: object) -> str:
     return value.text if isinstance(value, HugeNumber) else json.dumps(value)
 
 
-# A frame is a number of bytes, a line feed, so many bytes of JSON, and a line feed. Nothing that is JSON may end the program: it would do so on every
-# node, again at each start.
+# A frame is a number of bytes, a line feed, so many bytes of JSON, and a line feed. Nothing that is JSON may end the program: that would halt
+# every node.
 sys.setrecursionlimit(2000)  # A command may have 512 levels.
 while line := sys.stdin.buffer.readline():
     frame = sys.stdin.buffer.read(int(line) + 1)
@@ -98,5 +114,5 @@ while line := sys.stdin.buffer.readline():
         reply = json.dumps(outcome).encode()  # Much faster than encode.
     except TypeError:
         reply = encode(outcome).encode()
-    sys.stdout.buffer.write(b"%d\n%s\n" % (len(reply), reply))
-    sys.stdout.buffer.flush()
+    responses.write(b"%d\n%s\n" % (len(reply), reply))
+    responses.flush()
