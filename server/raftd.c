@@ -12,6 +12,7 @@
 #include "server/machine/plugin/machine_exec.h"
 #include "server/bootstrap/audit_path.h"
 #include "server/bootstrap/marks.h"
+#include "server/bootstrap/library_crash.h"
 #include "server/node/node.h"
 #include "server/options/options.h"
 #include "server/raftd_run.h"
@@ -93,12 +94,19 @@ static enum raftd_end open_machine(struct raftd *node, const struct machine *giv
         node->watched.program = true;
         return *machine != NULL ? RAFTD_ENDED : fail(node, RAFTD_WRONG_OPTION, "--machine: %s", program.text);
     }
+    const bool owns_process = node->parsed;
+    if (owns_process) {
+        library_crash_install_handlers();
+    }
     *machine = strchr(path, '/') != NULL ? machine_library_open(path, &library) : machine_shipped_open(path, &library);
     if (*machine != NULL && library_level_newest(*machine) < LEVEL_NEWEST) {
         diagnostics_write(&node->diagnostics, DIAGNOSTICS_WARNING, "upgrade",
                           "this node counts as an older raftd, because its library supports only feature level %" PRIu32
                           ": " LIBRARY_LEVEL_CURE,
                           library_level_newest(*machine));
+    }
+    if (owns_process && *machine != NULL) {
+        library_crash_watch(*machine);
     }
     return *machine != NULL ? RAFTD_ENDED : fail(node, RAFTD_WRONG_OPTION, "--machine: %s", library.text);
 }

@@ -8,6 +8,7 @@
 #include "server/bootstrap/marks.h"
 #include "storage/failure.h"
 #include "server/bootstrap/renumber.h"
+#include "server/bootstrap/library_crash.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -228,6 +229,7 @@ static bool start_node(struct reactor *reactor, uint64_t now_ms, struct storage_
         .applied = marks_read_applied(reactor->storage),
         .can_start_over = reactor->owns_process,
         .machine = options->machine,
+        .crash = library_crash_load(reactor->storage),
         .founding_level = machine_traits_of(options->machine)->founding_level,
         .heartbeat_ms = options->heartbeat_ms,
         .election_timeout_ms = options->election_timeout_ms,

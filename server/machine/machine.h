@@ -47,12 +47,12 @@
  * until the long call has returned, and calls them then. After 30 s in one call, the node stops responding, and so loses
  * its leadership. All other functions block the node, and must be quick.
  *
- * Mistakes. A machine that crashes takes its node with it, and a command that crashes it does so on every node, again at
- * each start: commands cannot be skipped. These are contained instead, for machines that come as libraries:
+ * Mistakes. A library that crashes ends its node, which logs the call. Commands cannot be skipped: after two crashes at one
+ * entry, the raftd program starts without applying it, and waits for a fixed library. These mistakes end no node:
  * - a result of `apply` that is no JSON, or too large, or a verdict that is none: the command counts as applied, and its
  *   result (that of `expire` likewise) is {"raftd_error":"the machine NAME ..."}, on every node alike;
  * - the same of `query`: the query is refused with such a sentence; a sentence that is no text is replaced;
- * - `write` that answers false though every byte was taken: the process ends with a message that names the machine;
+ * - `write` that returns false though every byte was taken: that snapshot fails, and the node keeps its log;
  * - a state that is not the majority's (it is compared by a hash over commands and results): the node answers no query and
  *   gets the others' snapshot.
  *
@@ -224,9 +224,9 @@ struct machine {
     void (*stamp)(void *state, const struct machine_stamp *stamp);
 
     /* Returns the version of whatever decides the effect of a command, such as a library of the system. It has the form of
-     * `name`, and is constant in a process. A node then takes a snapshot when it stops, and never replays its log under
-     * another version. Versions that run in one cluster must restore each other's snapshots. NULL: all versions apply
-     * commands alike. */
+     * `name`, and is constant in a process. A node then starts from the snapshot that it took when it stopped, and never
+     * replays its log under another version. Versions that run in one cluster must restore each other's snapshots. NULL:
+     * the node replays its log, and uses that snapshot only if the replay gives another state. */
     const char *(*version)(void);
 
     /* Reports the parts of a command or query that have no effect, for the response header Raft-Ignored: one name with each

@@ -108,7 +108,7 @@ bool exec_snapshot_write(struct exec_view *view, struct machine_output output) {
     if (is_complete) {
         exec_stored_write_end(writer);
     }
-    drop_view(view); /* Freeing a large view takes time, and exec_snapshot_release would block the node meanwhile. */
+    drop_view(view); /* Freeing a large view takes time, and exec_snapshot_release would block the node. */
     return snapshot_writer_finish(writer) && is_complete;
 }
 

@@ -3,7 +3,7 @@
  * A result that is no JSON or too large, or a verdict that is none, would make answers that no client can read: it is
  * replaced, on every node alike, by {"raftd_error":"..."}, which says so. What the machine has done to its state stays
  * done. (Ending the process instead would end every node, and again at each start, since commands cannot be skipped.) A
- * query answered so is refused; sentences that are no text are replaced. */
+ * query with such a result is rejected; sentences that are no text are replaced. */
 #ifndef RAFTD_MACHINE_GUARD_H
 #define RAFTD_MACHINE_GUARD_H
 

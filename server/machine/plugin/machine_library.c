@@ -3,6 +3,8 @@
 #include "server/base/fail.h"
 #include "server/base/memory.h"
 #include "server/machine/library_level.h"
+#include "server/machine/plugin/library_calls.h"
+#include "server/machine/plugin/library_copy.h"
 #include "server/machine/plugin/machine_guard.h"
 #include "server/machine/registry.h"
 
@@ -16,6 +18,7 @@
 
 static const struct machine *loaded;
 static char *loaded_path;
+static bool tracks_calls;
 static const struct machine *taken; /* Instead, the process has its own. */
 static struct machine whole;        /* What was loaded or taken, with NULL for what a shorter table lacks. */
 
@@ -97,11 +100,11 @@ static const struct machine *take(const char *path, const struct machine *machin
              MACHINE_NAME_SIZE_MAX);
         return NULL;
     }
-    return machine_guard(&whole);
+    return machine_guard(tracks_calls ? library_calls_track(&whole) : &whole);
 }
 
 static const struct machine *load(const char *path, struct machine_library_message *out_message) {
-    void *library = dlopen(path, RTLD_NOW | RTLD_LOCAL);
+    void *library = library_copy_open(path);
     if (library == NULL) {
         fail_to_load(path, out_message);
         return NULL;
@@ -139,6 +142,14 @@ const struct machine *machine_library_open(const char *path, struct machine_libr
     loaded = load(path, out_message);
     loaded_path = loaded != NULL ? memory_text(path, strlen(path)) : NULL;
     return loaded;
+}
+
+void machine_library_track_calls(void) {
+    tracks_calls = true;
+}
+
+const char *machine_library_get_path(void) {
+    return loaded_path;
 }
 
 const struct machine *machine_library_take(const struct machine *machine, struct machine_library_message *out_message) {

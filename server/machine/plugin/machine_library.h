@@ -29,4 +29,10 @@ const struct machine *machine_library_take(const struct machine *machine, struct
  * build or installation, and then the usual prefixes, which matter if the node is embedded in another program. */
 const struct machine *machine_shipped_open(const char *name, struct machine_library_message *out_message);
 
+/* Enables library_calls.h for the library that is loaded next. */
+void machine_library_track_calls(void);
+
+/* Returns the path of the loaded library, or NULL. */
+const char *machine_library_get_path(void);
+
 #endif

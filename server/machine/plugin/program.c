@@ -33,7 +33,7 @@ struct program {
     struct json_writer question;
     size_t written;  /* Bytes of `question` that were sent. */
     size_t pending;  /* Requests without a response. */
-    char *bytes;     /* Owned; what came of the answer. */
+    char *bytes;     /* Owned; the output that was read. */
     size_t consumed; /* Bytes of the responses that were returned. */
     size_t size;
     size_t capacity;
@@ -194,7 +194,7 @@ static bool has_time(struct patience *patience) {
     return patience->passed_ms < patience->deadline_ms;
 }
 
-/* Until the program can be written to (if there is something to write) or has said something, but not for long.
+/* Waits for output, or with `to_write` for space in the input, for at most SLICE_MS.
  * Returns true if there is something to read. */
 static bool wait_for(const struct program *program, bool to_write, const struct patience *patience) {
     struct pollfd both[2] = {{.fd = program->from, .events = POLLIN}, {.fd = program->to, .events = POLLOUT}};

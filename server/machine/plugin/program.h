@@ -1,4 +1,4 @@
-/* A program that runs beside the node and is asked questions over its standard input and output.
+/* A program that runs beside the node and serves requests over its standard input and output.
  *
  * Framing. A request and a response are each a frame (frame.h). Each request has one response, in order, and the program
  * writes nothing else. It ends when its input does.
