@@ -1,5 +1,5 @@
 /* raftd: what belongs to the process, and then raftd_run. Exit codes: 0 ended as asked, 1 the data directory
- * or the address cannot be used, 2 a wrong option, 3 the program that is the state machine failed. */
+ * or the address cannot be used, 2 a wrong option. */
 #include "api/etcd/gateway.h"
 #include "server/base/end_by_signal.h"
 #include "server/base/fatal_message.h"

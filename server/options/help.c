@@ -95,6 +95,5 @@ void help_print_all(FILE *file) {
                              "\nExit codes:\n"
                              "  0  stopped by SIGTERM or SIGINT\n"
                              "  1  the data directory or the address cannot be used\n"
-                             "  2  a wrong option\n"
-                             "  3  the program that is the state machine (--machine exec:) failed\n\n" COMMAND_LINE_MANUAL);
+                             "  2  a wrong option\n\n" COMMAND_LINE_MANUAL);
 }
