@@ -64,7 +64,8 @@ struct truth {
     size_t installed;                                          /* Logs that gave way to a snapshot. */
     size_t configurations;
     size_t joint;
-    uint64_t trace; /* All that happened, as a hash. */
+    bool allows_other_states; /* Nodes may have different states at one index. */
+    uint64_t trace;           /* All that happened, as a hash. */
 };
 
 static inline uint64_t truth_hash(uint64_t hash, const void *bytes, size_t size) {
@@ -523,7 +524,9 @@ static inline void truth_turned(void *context, const struct member *member) {
     truth_check_leader(truth, node, seen);
     copies_check_matches(member, &seen->copies);
     truth_check_commits(truth, member, seen);
-    truth_check_state(truth, member, seen);
+    if (!truth->allows_other_states) {
+        truth_check_state(truth, member, seen);
+    }
     const struct members *members = &members_history_current(&node->members_history)->members;
     seen->members.count = members->count; /* The whole struct is too large to copy in every turn. */
     memcpy(seen->members.list, members->list, members->count * sizeof *members->list);
@@ -562,7 +565,10 @@ static inline void truth_check_read(struct truth *truth, const struct member *me
 /* -- All -- */
 
 static inline void truth_on_read(void *context, const struct member *member) {
-    truth_check_read(context, member);
+    const struct reads *reads = member->node->reads;
+    if (!reads->list[reads->delivering].is_for_leader) { /* A forwarded query has read the leader's state. */
+        truth_check_read(context, member);
+    }
 }
 
 static inline struct truth *truth_watch(struct cluster *cluster) {
