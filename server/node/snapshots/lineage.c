@@ -419,7 +419,8 @@ static bool compare_with_voters(struct node *node) {
         bool is_behind = peer != NULL && peer->suspended_at != 0 && peer->suspended_at <= covered + 1;
         if (!members_is_learner(member) && member->id != node->options.id && !is_behind) {
             is_newest = false;
-            if (peer != NULL && raft_transfer(node->core, member->id)) {
+            if (peer != NULL && node_is_due(node, node->lineage->transfer_ms) && raft_transfer(node->core, member->id)) {
+                node->lineage->transfer_ms = node->now_ms + node->options.heartbeat_ms;
                 node->lineage->next_place = place + 1;
             }
         }

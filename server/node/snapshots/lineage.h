@@ -37,6 +37,7 @@ struct lineage {
     struct state_hash_report seal; /* The newest state that a leader has sealed; index 0: none. */
     bool is_stopping;              /* node_save_state has stopped the applier. */
     size_t next_place;             /* The place among the members at which the search for a successor begins. */
+    uint64_t transfer_ms;          /* The earliest time for the next attempt of that search. */
 };
 
 /* Limits what the start replays. Call it between loading the state and reading the log, and lineage_start afterwards. */
