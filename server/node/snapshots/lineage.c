@@ -69,6 +69,15 @@ static bool has_decided_leader(const struct node *node) {
     return node_leader(node) != 0 && node->lineage->offered_term == raft_current_term(node->core);
 }
 
+/* Returns true if linearizable queries must run on the leader. A suspended leader rejects them, but a mixed follower's own
+ * state is no better then. */
+static bool must_forward_queries(const struct node *node) {
+    if (!(is_mixed(node) || lacks_lineage(node)) || node_leader(node) == 0 || !supports_handover(node)) {
+        return false;
+    }
+    return has_decided_leader(node) || (is_mixed(node) && node->lineage->undecided_term == raft_current_term(node->core));
+}
+
 /* Returns an upper bound for the last command that this node has ever applied. */
 static raft_index find_reached(const struct node *node) {
     const raft_index applied = MAX(node->applier.applied.index, node->applier.running);
@@ -135,8 +144,7 @@ static void update_suspension(struct node *node) {
     node->applier.limit = limit;
     node->state_differs->is_suspended =
         lacks_lineage(node) || lineage_lacks_state(node) || node->machine_failures->is_halted;
-    node->state_differs->forwards_queries =
-        (is_mixed(node) || lacks_lineage(node)) && has_decided_leader(node) && supports_handover(node);
+    node->state_differs->forwards_queries = must_forward_queries(node);
     if (has_version(node)) {
         store_record(node);
     }
