@@ -127,7 +127,7 @@ unit-linear: $(linear_tests) $(BUILD)/linear
 	@output=$$(LINEAR=$(BUILD)/linear python3 -B tests/support/linear/program_test.py 2>&1) || { echo "$$output"; exit 1; }; echo "linear/program_test: OK"
 
 # The simulator: whole clusters in one process. Its harness is the unit tests', with a stand-in for Check.
-simulation_objects := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/simulation/*.c tests/simulation/etcd/*.c))
+simulation_objects := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/simulation/*.c tests/simulation/*/*.c))
 $(simulation_objects): ALL_CFLAGS += -Itests/simulation/check
 # tests/simulation/etcd/transport.c replaces these functions of the gRPC server.
 simulation_wraps := $(patsubst %,-Xlinker --wrap=grpc_%,send send_source unsent end)

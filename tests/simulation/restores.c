@@ -8,7 +8,6 @@
 #include "server/bootstrap/new_cluster.h"
 #include "server/node/snapshots/snapshot_sends.h"
 
-#include <stdarg.h>
 #include <sys/stat.h>
 
 enum { VERSIONS = 3, NODES_MAX = 5, ADVICE_MS = 10000, SETTLE_MS = 150000, STEP_MS = 100, STEPS_AFTER_COMMAND = 60 };
@@ -29,16 +28,6 @@ struct restores {
 
 static bool happens(struct restores *run, enum fault fault, uint64_t one_in) {
     return cluster_random(run->cluster, one_in) == 0 && !run->options->without[fault];
-}
-
-static void print_trace(void *context, const char *format, ...) {
-    va_list arguments;
-    printf("%6" PRIu64 " | ", ((const struct cluster *)context)->now_ms - CLUSTER_BEGIN_MS);
-    va_start(arguments, format);
-    vprintf(format, arguments);
-    va_end(arguments);
-    putchar('\n');
-    fflush(stdout);
 }
 
 /* -- Marker files -- */
@@ -454,7 +443,7 @@ void restores_run(const struct simulation_options *options, struct verdict *out_
     cluster->disk_ms = cluster_random(cluster, 60);
     cluster->written = on_write;
     cluster->written_context = &run;
-    cluster->tell = options->trace ? print_trace : NULL;
+    cluster->tell = options->trace ? trace_print : NULL;
     cluster->tell_context = cluster;
     set_partition(cluster, happens(&run, FAULT_PARTITION, 2) ? cluster_random(cluster, 1U << NODES_MAX) : 0, false,
                   cluster->refused);

@@ -96,8 +96,9 @@ enum stream { STREAM_CONFIGURATION = FAULT_COUNT, STREAM_TIME, STREAM_NETWORK, S
 enum machines {
     MACHINES_CORE, /* `hashmap`, `register`, or the tests' state machine with leases; the seed chooses. */
     MACHINES_ETCD,
-    MACHINES_USERS, /* etcd with users and roles. */
-    MACHINES_ALL    /* MACHINES_CORE for even seeds. MACHINES_USERS for a quarter of the odd ones, else MACHINES_ETCD. */
+    MACHINES_USERS,  /* etcd with users and roles. */
+    MACHINES_CUSTOM, /* A program or a library that fails, and whose code changes (custom/custom.h). */
+    MACHINES_ALL     /* Of eight seeds, three each are MACHINES_CORE and MACHINES_ETCD, and one each is of the others. */
 };
 
 struct simulation_options {
@@ -114,8 +115,13 @@ static inline bool simulation_has_users(const struct simulation_options *options
     return options->machines == MACHINES_USERS || (options->machines == MACHINES_ALL && options->seed % 8 == 5);
 }
 
+static inline bool simulation_runs_custom(const struct simulation_options *options) {
+    return options->machines == MACHINES_CUSTOM || (options->machines == MACHINES_ALL && options->seed % 8 == 6);
+}
+
 static inline bool simulation_runs_etcd(const struct simulation_options *options) {
-    return options->machines == MACHINES_ALL ? options->seed % 2 == 1 : options->machines != MACHINES_CORE;
+    return options->machines == MACHINES_ALL ? options->seed % 2 == 1
+                                             : options->machines == MACHINES_ETCD || options->machines == MACHINES_USERS;
 }
 
 /* What of a disk stands still; the harness's fields `hold_...`. */
@@ -393,5 +399,7 @@ void answers_check(struct simulation *simulation);
 
 /* -- trace.c -- */
 void trace_begin(struct simulation *simulation);
+/* Prints one line of a run that has no struct simulation. `context` is the cluster. */
+void trace_print(void *context, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 #endif

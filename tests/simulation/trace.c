@@ -3,6 +3,16 @@
 
 #include <stdarg.h>
 
+void trace_print(void *context, const char *format, ...) {
+    va_list arguments;
+    printf("%6" PRIu64 " | ", ((const struct cluster *)context)->now_ms - CLUSTER_BEGIN_MS);
+    va_start(arguments, format);
+    vprintf(format, arguments);
+    va_end(arguments);
+    putchar('\n');
+    fflush(stdout);
+}
+
 static void tell(void *context, const char *format, ...) {
     const struct simulation *simulation = context;
     va_list arguments;

@@ -185,6 +185,8 @@ void verdict_run(const struct simulation_options *options, struct verdict *out_v
             ck_assert(has_directory && chdir(directory) == 0);
             starts_run(options);
             restores_run(options, shared);
+        } else if (simulation_runs_custom(options)) {
+            custom_run(options, shared);
         } else {
             run(options);
         }

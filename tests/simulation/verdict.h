@@ -28,6 +28,9 @@ void restores_run(const struct simulation_options *options, struct verdict *out_
 /* Runs the part of that seed that starts a member on a real data directory (starts.c). */
 void starts_run(const struct simulation_options *options);
 
+/* Runs one seed of --machine custom in this process, and sets the counts in `out_verdict`. */
+void custom_run(const struct simulation_options *options, struct verdict *out_verdict);
+
 /* Tries to make the failure smaller, and answers the smallest one found: fewer steps, fewer kinds of faults. */
 void shrink(struct simulation_options *options, const struct verdict *failure, bool quiet);
 

@@ -112,6 +112,7 @@ struct cluster {
     uint64_t moments; /* Asked or answered clients: each is one after the other. */
     uint64_t random[CLUSTER_STREAMS];
     size_t count;
+    size_t acting; /* The member that is starting, ending, or running a turn or a disk job. */
     struct member members[CLUSTER_MAX];
     uint64_t disk_ms;      /* Writes and reads take up to this long ... */
     uint64_t network_ms;   /* ... and so does each way of a message. 0 for both: at once, in order. */
@@ -335,6 +336,7 @@ static inline void member_store_applied(void *context, const char *incarnation, 
 static inline bool cluster_try_start(struct cluster *cluster, size_t at, struct storage_message *out_message) {
     struct member *member = &cluster->members[at];
     ck_assert_ptr_null(member->node);
+    cluster->acting = at;
     member->life++;
     member->dying = false;
     member->hold_writes = member->hold_reads = member->paused = false;
@@ -378,6 +380,7 @@ static inline void cluster_kill(struct cluster *cluster, size_t at) {
     struct member *member = &cluster->members[at];
     ck_assert_ptr_nonnull(member->node);
     ck_assert(!member_is_busy(member)); /* Its turn is on the stack. */
+    cluster->acting = at;
     member->dying = true;
     uint64_t now_ms = member_now_ms(member);
     CLUSTER_TELL(cluster, "node %zu dies", at + 1);
@@ -470,6 +473,7 @@ static inline void cluster_settle(struct cluster *cluster) {
         moved = network_deliver(cluster);
         for (size_t i = 0; i < cluster->count; i++) {
             struct member *member = &cluster->members[i];
+            cluster->acting = i;
             if (member_is_up(member) && member_run_disk(member)) {
                 moved = true;
             }
