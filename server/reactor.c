@@ -442,8 +442,10 @@ static void run_turn(struct reactor *reactor, uint64_t until_ms) {
 static void on_standby_turn(void *context, uint64_t busy_ms) {
     struct reactor *reactor = context;
     uint64_t now_ms = reactor_clock_ms();
-    if (reactor->shutting_down && now_ms >= reactor->shutdown_deadline_ms && reactor->owns_process) {
-        fatal_message_print("raftd: ended during a call of the state machine\n");
+    /* A program's call has a deadline, so the node waits for it, and then takes its checkpoint. */
+    if (reactor->shutting_down && now_ms >= reactor->shutdown_deadline_ms && reactor->owns_process && !reactor->program) {
+        fatal_message_print(
+            "raftd: ended during a call of the state machine, without a checkpoint: start the same code again\n");
         _exit(0); /* As safe as SIGKILL: the next start applies the log again. */
     }
     if (node_is_replaying(reactor->node)) {

@@ -1,5 +1,6 @@
 """New code of a state machine does not change what clients were told."""
 
+import json
 import os
 import pathlib
 import subprocess
@@ -54,6 +55,20 @@ class RestartTest(ShopTest):
             self.deploy(node, RESTORE=fault, FEE=1)
             self.assertEqual(read_state(node), {"apple": 99})
             self.assertIn("replay_differs_at", node.status())
+
+    def test_another_order_in_the_snapshot_needs_no_restore(self):
+        node = self.start_shop(1).nodes[0]
+        for name in ("apple", "pear"):
+            self.book(node, name, 100)
+        self.deploy(node, RESTORE="crash", REVERSES=True)
+        self.assertNotIn("replay_differs_at", node.status())
+
+    def test_shorter_format_is_no_faulty_restore(self):
+        node = self.start_shop(1).nodes[0]
+        self.book(node, "apple", 100)
+        self.assertEqual(node.propose(["plum", 2000]).status, 422)
+        self.deploy(node, SEPARATORS=(",", ":"), LIMIT=5000)
+        self.assertEqual(read_state(node), {"apple": 100})
 
     def test_other_results_after_a_crash_are_reported(self):
         node = self.start_shop(1).nodes[0]
@@ -121,6 +136,19 @@ class RollingTest(ShopTest):
             for customer in customers:
                 self.assertEqual(customer.acknowledged.keys() - state.keys(), set())
                 self.assertEqual(customer.rejected & state.keys(), set())
+
+    def test_unconfirmed_followers_replace_neither_backup_nor_leader(self):
+        cluster = self.start_shop(VERSION="1")
+        leader, followers = cluster.leader(), cluster.followers()
+        for node in followers:
+            self.deploy(node, VERSION="2", FEE=1)
+        self.book(leader, "apple", 100)
+        cluster.wait_equal()
+        self.assertEqual(followers[0].ask("GET", "/v1/snapshot").status, 503)
+        members = [{"id": node.number, "url": f"http://127.0.0.1:{node.port}"} for node in followers]
+        self.assertEqual(leader.ask("PUT", "/v1/members", json.dumps({"members": members})).status, 409)
+        self.assertEqual(leader.ask("DELETE", f"/v1/members/{leader.number}").status, 200)
+        self.assertEqual([read_state(node) for node in followers], [{"apple": 100}] * 2)
 
     def test_rejections_stand(self):
         self.roll(2, {}, {"LIMIT": 5000}, {})

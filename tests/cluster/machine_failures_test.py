@@ -61,8 +61,8 @@ class RebuildTest(ShopTest):
     def test_failed_growth_rejects_the_command(self):
         node = self.start_shop(1, HELLO={"size": True, "growth": True}).nodes[0]
         index = self.book(node, "apple", 1)
-        self.assertEqual(node.propose([5, 5]).status, 422)
-        self.assertEqual(self.book(node, "apple", 1), index + 1)
+        lines = node.ask("POST", "/v1/propose", '[5, 5]\n["apple", 1]\n', {"Content-Type": "application/x-ndjson"}).body.splitlines()
+        self.assertEqual((json.loads(lines[0])["status"], json.loads(lines[1])["index"]), (422, index + 1))
 
     def test_failed_snapshot_loses_nothing(self):
         node = self.start_shop(1, SNAPSHOT="crash").nodes[0]

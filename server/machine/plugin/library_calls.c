@@ -15,7 +15,7 @@ static _Atomic uint64_t awaited_index = UINT64_MAX;
 static void (*on_index_passed)(void);
 
 static _Thread_local volatile struct library_call current;
-static _Thread_local uint64_t last_index; /* The entry that `digest` refers to. */
+static _Thread_local uint64_t last_index; /* The entry whose effect `digest`, `due` and `size` read. */
 static _Thread_local bool has_signal_stack;
 
 static void free_signal_stack(void *memory) {
@@ -142,7 +142,7 @@ static void call_advance(void *state, uint64_t time_ms) {
 }
 
 static uint64_t call_due(const void *state) {
-    begin_call("due", 0);
+    begin_call("due", last_index);
     uint64_t due_ms = inner->due(state);
     end_call();
     return due_ms;
@@ -168,7 +168,7 @@ static void call_raise(void *state, uint32_t level, uint64_t index) {
 }
 
 static uint64_t call_size(const void *state) {
-    begin_call("size", 0);
+    begin_call("size", last_index);
     uint64_t bytes = inner->size(state);
     end_call();
     return bytes;

@@ -268,14 +268,11 @@ static bool append_chunk(struct node *node, struct proposal *proposal, size_t co
     return appended;
 }
 
-/* Rejects the next command of the first queued proposal, and the rest of the same client's request. A forwarded proposal
- * may have the requests of other clients behind it, which stay queued. */
-static void reject_request(struct node *node, const struct problem *problem) {
+/* Rejects the commands of the first queued proposal up to position `end`. Later ones stay queued. */
+static void reject_commands(struct node *node, size_t end, const struct problem *problem) {
     struct proposals *proposals = node->proposals;
     struct proposal *proposal = proposals->queued.head;
     const struct message_outcome outcome = {.problem = *problem};
-    size_t end = proposal_request_end(proposal, proposal->resolved);
-    node->state_quota->rejected += problem->code == PROBLEM_STORAGE_FULL ? end - proposal->resolved : 0;
     while (proposal->resolved < end) {
         proposals_resolve(proposals, proposal, &outcome);
     }
@@ -297,7 +294,7 @@ static bool append_first(struct node *node, uint64_t time_ms, struct proposal_li
     state_quota_decide(node, proposal, &decision);
     if (decision.verdict == STATE_QUOTA_FAIL) {
         machine_failures_set_request_problem(node, &problem);
-        reject_request(node, &problem);
+        reject_commands(node, proposal->resolved + 1, &problem);
         return true;
     }
     if (decision.verdict == STATE_QUOTA_WAIT) {
@@ -305,8 +302,11 @@ static bool append_first(struct node *node, uint64_t time_ms, struct proposal_li
         return true;
     }
     if (decision.verdict == STATE_QUOTA_REJECT) {
+        /* A forwarded proposal may have the requests of other clients behind this one. */
+        const size_t end = proposal_request_end(proposal, proposal->resolved);
+        node->state_quota->rejected += end - proposal->resolved;
         state_quota_set_problem(node, &problem);
-        reject_request(node, &problem);
+        reject_commands(node, end, &problem);
         return true;
     }
     uint64_t bytes = proposal_next_bytes(proposal, decision.count);

@@ -309,6 +309,11 @@ static bool check_majority(struct node *node, const struct raft_configuration *t
         node->work = true;
         return false;
     }
+    if (node->handover->is_needed && !members_has_id(target->voters, target->voter_count, node->options.id)) {
+        fail_change(node, PROBLEM_CONFLICT,
+                    "versions of the state machine are mixed: first transfer leadership to a voter that stays");
+        return false;
+    }
     return true;
 }
 

@@ -7,9 +7,9 @@
 #include "server/node/snapshots/replay_check.h"
 #include "server/node/snapshots/restoring.h"
 #include "server/node/snapshots/snapshots.h"
+#include "server/node/snapshots/state_summary.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 /* -- The record -- */
 
@@ -106,33 +106,6 @@ void checkpoint_reject(struct node *node, const char *why) {
 
 /* -- Verifying a replay -- */
 
-struct comparison {
-    struct snapshot_file *file; /* NULL: the bytes are only counted. */
-    uint64_t size;
-    bool differs;
-};
-
-static bool compare_bytes(void *context, const void *bytes, size_t size) {
-    struct comparison *comparison = context;
-    char stored[4096];
-    comparison->size += size;
-    for (size_t at = 0; comparison->file != NULL && !comparison->differs && at < size;) {
-        size_t count = snapshot_file_read(comparison->file, SNAPSHOT_STATE, stored, MIN(size - at, sizeof stored));
-        comparison->differs = count == 0 || memcmp(stored, (const char *)bytes + at, count) != 0;
-        at += count;
-    }
-    return true;
-}
-
-static struct comparison compare_state(const struct machine *machine, void *state, struct snapshot_file *file) {
-    struct comparison comparison = {.file = file};
-    void *frozen = machine->freeze(state);
-    const bool is_written = machine->write(frozen, (struct machine_output){compare_bytes, &comparison});
-    machine->release(state, frozen);
-    comparison.differs |= !is_written;
-    return comparison;
-}
-
 enum verdict { VERDICT_SAME, VERDICT_UNREADABLE, VERDICT_RESTORED, VERDICT_NOT_RESTORED };
 
 /* Runs while the node is busy. Sets `out_restored` for VERDICT_RESTORED, and a message for the two failures. */
@@ -143,22 +116,23 @@ static enum verdict judge_replay(const struct node *node, const struct applier *
     if (snapshot_file_open(node->io.snapshots, &node->checkpoint->stored.file, &file, out_message) != STORAGE_OK) {
         return VERDICT_UNREADABLE;
     }
-    const uint64_t size = snapshot_file_section_size(file, SNAPSHOT_STATE);
-    const struct comparison replayed = compare_state(machine, applier->state, file);
-    const bool is_same =
-        snapshot_file_head(file)->chain == applier->hash.chain && !replayed.differs && replayed.size == size;
+    const bool has_same_results = snapshot_file_head(file)->chain == applier->hash.chain;
+    const struct state_summary stored = state_summary_of_file(file);
+    const struct state_summary replayed = state_summary_of_state(machine, applier->state);
     snapshot_file_close(file);
-    if (is_same) {
+    if (has_same_results && state_summary_equal(stored, replayed)) {
         return VERDICT_SAME;
     }
     if (!checkpoint_load(node, out_restored, out_message)) {
         return VERDICT_NOT_RESTORED;
     }
-    /* The bytes may differ, because new code may add to its format, or write a set in another order. */
-    const struct comparison restored = compare_state(machine, out_restored->state, NULL);
-    if (!restored.differs && restored.size < size) {
+    /* A state that has shrunk has either lost data, or got a shorter format. The replayed state has the new format. */
+    const struct state_summary restored = state_summary_of_state(machine, out_restored->state);
+    if (restored.is_complete && restored.size < stored.size &&
+        ((has_same_results && restored.size < replayed.size) ||
+         state_summary_of_copy(machine, applier->state).size < replayed.size)) {
         fail(out_message, "the state machine's restore kept only %" PRIu64 " of its %" PRIu64 " bytes", restored.size,
-             size);
+             stored.size);
         restoring_discard(out_restored);
         return VERDICT_NOT_RESTORED;
     }

@@ -43,9 +43,10 @@ static void halt_node(struct node *node, raft_index index) {
     rebuild->backoff_ms = MIN(MAX(2 * rebuild->backoff_ms, BACKOFF_MIN_MS), BACKOFF_MAX_MS);
     rebuild->retry_ms = node->now_ms + rebuild->backoff_ms;
     if (index == 0) {
-        diagnostics_write(node->io.diagnostics, DIAGNOSTICS_ERROR, "machine",
-                          "%s cannot load its state, so this node halts: %s. Fix the state machine, and restart the node",
-                          node->options.machine->name, failures->error);
+        diagnostics_write(
+            node->io.diagnostics, DIAGNOSTICS_ERROR, "machine",
+            "%s cannot load its state, so this node halts: %s (docs/troubleshooting.md: \"When your state machine fails\")",
+            node->options.machine->name, failures->error);
     } else {
         diagnostics_write(node->io.diagnostics, DIAGNOSTICS_ERROR, "machine",
                           "%s failed again at index %" PRIu64 ", so this node halts before that entry: %s. Fix the state "

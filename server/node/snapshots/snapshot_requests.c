@@ -5,6 +5,7 @@
 #include "server/node/clients/reads.h"
 #include "server/node/machine_failures.h"
 #include "server/node/node_state.h"
+#include "server/node/snapshots/lineage.h"
 #include "server/node/snapshots/rebuild.h"
 #include "server/node/snapshots/snapshots.h"
 #include "server/node/state_differs.h"
@@ -114,6 +115,11 @@ static bool has_halted_state(const struct node *node) {
            (!node->applier.is_lost || rebuild_is_expected(node));
 }
 
+/* Returns true if the node's state may lack what clients were told, and the leader can give a backup instead. */
+static bool may_have_drifted(const struct node *node) {
+    return node->state_differs->forwards_queries && node->lineage->record.unconfirmed_at <= node->lineage->last_command;
+}
+
 static bool must_end(const struct node *node, const struct snapshot_request *request, struct problem *out_problem) {
     if (node->shutting_down) {
         waiting_shutting_down_problem(node, request->index != 0, out_problem);
@@ -121,6 +127,10 @@ static bool must_end(const struct node *node, const struct snapshot_request *req
         own_membership_removed_problem(node, out_problem);
     } else if (state_differs_differs(node) && !has_halted_state(node)) {
         state_differs_problem(node, out_problem);
+    } else if (request->open && may_have_drifted(node)) {
+        problem_set(out_problem, PROBLEM_NOT_READY, false,
+                    "node %" PRIu64 " runs another version of the state machine than the leader: take the backup there",
+                    node->options.id);
     } else if (node->core == NULL || node->applier.applied.index == 0) {
         problem_set(out_problem, PROBLEM_NOT_READY, false, "node %" PRIu64 " has no state yet: it %s", node->options.id,
                     node->core == NULL ? "is not in a cluster" : "has applied nothing");

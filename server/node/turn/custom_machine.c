@@ -32,8 +32,12 @@ static void save_state_if_due(struct node *node) {
 void custom_machine_turn(struct node *node) {
     checkpoint_verify(node, &node->applier);
     save_state_if_due(node);
+    const bool was_lost = node->applier.is_lost;
     rebuild_turn(node);
     lineage_refresh(node);
+    if (was_lost && !node->applier.is_lost) {
+        applier_run(node); /* Committed commands go before the requests that could lose the state again. */
+    }
     replay_check_turn(node);
 }
 

@@ -11,6 +11,8 @@ ACCEPTS_TEXT = False  # Otherwise an amount as a string crashes the program.
 RESTORE = "all"  # Or "nothing", "crash" or "refuse".
 SNAPSHOT = "all"  # Or "crash".
 HELLO = {}
+SEPARATORS = (", ", ": ")
+REVERSES = False  # Writes the snapshot in another order.
 
 state = {}
 
@@ -32,12 +34,12 @@ def respond(request):
         return {"result": {None: state, "pid": os.getpid(), **state}[request["query"]]}
     if action == "snapshot":
         assert SNAPSHOT != "crash"
-        return {"snapshot": state}
+        return {"snapshot": dict(sorted(state.items(), reverse=REVERSES))}
     assert RESTORE != "crash"
     state.update(request["snapshot"] if RESTORE == "all" else {})
     return {"refused": "not written"} if RESTORE == "refuse" else {"restored": True}
 
 
 while line := sys.stdin.buffer.readline():
-    text = json.dumps(respond(json.loads(sys.stdin.buffer.read(int(line) + 1))))
+    text = json.dumps(respond(json.loads(sys.stdin.buffer.read(int(line) + 1))), separators=SEPARATORS)
     print(len(text), text, sep="\n", flush=True)

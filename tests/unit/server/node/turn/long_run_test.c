@@ -218,7 +218,7 @@ static struct storage_snapshot write_aged_snapshot(const struct member *member, 
         struct store *store = state;
         store->revision = store->compacted = (int64_t)number - 2;
     }
-    new_cluster_write_state(machine, state, writer);
+    ck_assert(new_cluster_write_state(machine, state, writer, &message));
     machine->destroy(state);
 
     struct storage_snapshot snapshot;
