@@ -280,9 +280,19 @@ bool lineage_start(struct node *node, struct storage_message *out_message) {
 
 /* -- The log -- */
 
+/* Returns true if the entry begins an earlier term, and a suspended leader has sent it. That term's lineage is unknown. */
+static bool begins_missed_term(const struct node *node, struct raft_entry_id id) {
+    const raft_term undecided_term = node->lineage->undecided_term;
+    return id.term < undecided_term && node->lineage->offered_term < undecided_term &&
+           raft_term_at(node->core, id.index - 1) != id.term;
+}
+
 void lineage_record_entries(struct node *node, const struct raft_entry *entries, size_t count) {
     const struct machine *machine = node->options.machine;
     for (size_t i = 0; node->has_custom_machine && i < count; i++) {
+        if (begins_missed_term(node, entries[i].id) && has_version(node) && !lacks_lineage(node)) {
+            suspend(node, "it has missed a leader, whose version is unknown");
+        }
         if (entries[i].type == RAFT_COMMAND || (machine->expire != NULL && cluster_entry_is(&entries[i]))) {
             node->lineage->last_command = entries[i].id.index;
         }

@@ -4,16 +4,17 @@
  * therefore belongs to a lineage, which names a version and the term from which leaders have run it.
  *
  * 1. A leader whose version is not that of its lineage begins a new lineage.
- * 2. A node is suspended if it starts with another version, or if the leader has another lineage. It then applies no new
- *    entry and reads no state for clients. It still stores, acknowledges and votes, and its log stays as it is.
+ * 2. A node is suspended if it starts with another version, if the leader has another lineage, or if a suspended leader
+ *    sends it a term that it has missed. It then applies no new entry and reads no state for clients. It still stores,
+ *    acknowledges and votes, and its log stays as it is.
  * 3. A suspended follower resumes with a fresh snapshot from the leader (state_repair.h), in the leader's lineage.
  * 4. A suspended leader resumes if its state has every command that any voter may have applied. Otherwise it transfers
  *    leadership. A node takes a checkpoint when it stops, so that its next start has that state without a replay.
  * 5. A follower with another version than the leader's applies new commands itself, in case the leader crashes. But clients
  *    have seen the leader's results, so these commands are unconfirmed, unless digests prove that their effects are equal.
  *    The follower's state hash has no vote, the leader serves its queries, and it leads only as a last resort.
- * 6. Such a follower is suspended if a result differs, if it restarts, or if the leader seals its state (handover.h). It
- * has then drifted, and rule 4 counts only its confirmed commands.
+ * 6. Such a follower is suspended if a result differs, if it restarts, or if the leader seals its state (handover.h).
+ *    It has then drifted, and rule 4 counts only its confirmed commands.
  *
  * With or without a version, a node is also suspended while it is halted (rebuild.h), or below the replay floor
  * (checkpoint.h). It keeps its lineage then, and resumes as soon as it has a later state. */
