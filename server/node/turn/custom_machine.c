@@ -45,8 +45,10 @@ bool node_save_state(struct node *node) {
     if (!node->has_custom_machine || node->core == NULL) {
         return true;
     }
-    node->work |= !node->lineage->is_stopping;
-    node->lineage->is_stopping = true;
+    if (!node->lineage->is_stopping) {
+        node->lineage->is_stopping = node->work = true;
+        node->snapshots->failures = 0; /* The stop has an attempt of its own. */
+    }
     (void)applier_poll(node); /* A service manager may have stopped the program together with the node. */
     lineage_refresh(node);
     return !must_save_state(node);

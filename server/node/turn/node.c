@@ -487,7 +487,6 @@ void node_shut_down(struct node *node) {
     node->shut_down_deadline_ms = node->now_ms + NODE_SHUT_DOWN_GRACE_MS;
     proposals_shut_down(node);
     snapshots_shut_down(node);
-    node->snapshots->failures = 0; /* node_save_state tries once more. */
     if (node_is_leader(node)) {
         leader_shutdown_begin(node);
         /* Fails if no voter can take over, or if one is about to. */
