@@ -134,6 +134,8 @@ uint64_t custom_get_result(const struct custom *run, size_t state);
 /* -- hosts.c -- */
 
 void custom_start_node(struct custom *run, size_t at);
+/* Stops a node cleanly, and waits for that. The node stays down until custom_start_node. */
+void custom_stop_node(struct custom *run, size_t at);
 /* Begins faults and releases at random. */
 void custom_inject_faults(struct custom *run);
 /* Takes the next step of a rolling restart. Returns true if all nodes run the newest code. */

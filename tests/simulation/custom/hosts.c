@@ -137,6 +137,14 @@ void custom_advance(struct custom *run, uint64_t ms) {
     }
 }
 
+void custom_stop_node(struct custom *run, size_t at) {
+    begin_stop(run, at);
+    while (run->cluster->members[at].node != NULL) {
+        custom_advance(run, POLL_MS);
+    }
+    run->hosts[at].start_ms = UINT64_MAX;
+}
+
 /* -- Releases -- */
 
 bool custom_roll_out(struct custom *run) {

@@ -1,4 +1,4 @@
-/* Runs one seed of --machine custom: the faults, the recovery, and two drills on the idle cluster. */
+/* Runs one seed of --machine custom: the faults, the recovery, and drills on the idle cluster. */
 #include "custom.h"
 
 enum { STEP_MS = 200, ROLL_BACK_MS = 20000, RECOVERY_MS = 200000, REPAIR_MS = 60000 };
@@ -128,6 +128,35 @@ static raft_index commit_command(struct custom *run, size_t at, struct command c
 
 /* -- Drills -- */
 
+static void await_rest(struct custom *run) {
+    char why[PROBLEM_DETAIL_SIZE];
+    for (uint64_t ms = 0; !is_at_rest(run, why); ms += STEP_MS) {
+        if (ms > RECOVERY_MS) {
+            CLUSTER_STUCK("the cluster does not recover from a restart: %s", why);
+        }
+        custom_advance(run, STEP_MS);
+    }
+}
+
+/* All followers get a new version and drift. The leader then stops, and they must continue from its state without it. */
+static void drill_handover(struct custom *run) {
+    const size_t leader = cluster_await_leader(run->cluster);
+    const size_t follower = cluster_other(run->cluster, leader);
+    run->newest.behaviour++;
+    for (size_t at = follower; at != leader; at = cluster_other(run->cluster, at)) {
+        custom_stop_node(run, at);
+        custom_start_node(run, at);
+        await_rest(run);
+    }
+    (void)commit_command(run, follower, (struct command){.kind = custom_one_in(run, 2) ? COMMAND_SILENT : COMMAND_VISIBLE});
+    (void)client_await(custom_query(run, follower, 0));
+    custom_stop_node(run, leader);
+    (void)cluster_await_leader(run->cluster);
+    (void)commit_command(run, follower, (struct command){.kind = COMMAND_REVEALING});
+    custom_start_node(run, leader);
+    await_rest(run);
+}
+
 /* One command has another effect on one node, and no further command follows. */
 static void drill_divergence(struct custom *run, size_t at) {
     const struct state_differs *own = cluster_node(run->cluster, at)->state_differs;
@@ -179,6 +208,10 @@ void custom_run(const struct simulation_options *options, struct verdict *out_ve
     ck_assert_msg(have_same_state(&run), "the nodes end with different states");
     (void)commit_command(&run, cluster_random(cluster, cluster->count), (struct command){.kind = COMMAND_REVEALING});
     await_recovery(&run); /* That command has found any program that was killed while it was idle. */
+    if (cluster->count >= 3 && run.plan.has_version && custom_one_in(&run, 2)) {
+        run.lacks_handover = false;
+        drill_handover(&run);
+    }
     custom_check_history(&run, custom_get_state(&run, 0));
     if (cluster->count >= 3) {
         drill_divergence(&run, cluster_random(cluster, cluster->count));
