@@ -109,7 +109,7 @@ class ProcessTests:
         self.assertIn("from a handler", node.log())
 
     def test_the_status_has_the_operations_for_the_console(self) -> None:
-        operations = self.start_node().status()["operations"]
+        operations = self.start_node().status()["accepts"]["operations"]
         self.assertCountEqual(map(list, operations["commands"]), [["op"], ["op", "key", "value"], ["op", "steps"]])
         self.assertCountEqual([example["op"] for example in operations["queries"]], ["get", "script"])
 
