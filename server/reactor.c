@@ -453,9 +453,12 @@ static void on_standby_turn(void *context, uint64_t busy_ms) {
         busy_ms = NODE_HUNG_MS - START_PROGRESS_INTERVAL_MS; /* Never hung, and the turn ends for the next report. */
     }
     if (busy_ms >= NODE_HUNG_MS && !reactor->is_hung) {
+        struct node_brief brief;
+        node_brief(reactor->node, &brief);
         diagnostics_write(reactor->diagnostics, DIAGNOSTICS_ERROR, "machine",
-                          "%s has been in one call for %d s: this node does not respond until the call returns",
-                          reactor->options->machine->name, NODE_HUNG_MS / 1000);
+                          "%s has been in one call for %d s, after index %" PRIu64
+                          ": this node does not respond until the call returns",
+                          reactor->options->machine->name, NODE_HUNG_MS / 1000, brief.applied_index);
     }
     reactor->is_hung = busy_ms >= NODE_HUNG_MS;
     if (!reactor->is_hung && !finished(reactor, now_ms)) {

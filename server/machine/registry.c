@@ -43,6 +43,15 @@ const char *machine_failure(const struct machine *machine, const void *state) {
     return traits->failure != NULL ? traits->failure(state) : NULL;
 }
 
+const char *machine_state_version(const struct machine *machine, const void *state) {
+    const struct machine_traits *traits = machine_traits_of(machine);
+    if (traits->state_version != NULL) {
+        const char *version = traits->state_version(state);
+        return version != NULL ? version : "";
+    }
+    return machine->version != NULL ? machine->version() : "";
+}
+
 bool machine_may_block(const struct machine *machine) {
     return machine_traits_of(machine)->machine == NULL;
 }

@@ -18,6 +18,8 @@ enum machine_verdict machine_query(const struct machine *machine, const void *st
 
 /* Calls `failure` of traits.h. Returns NULL for a state machine that cannot lose its state. */
 const char *machine_failure(const struct machine *machine, const void *state);
+/* Returns the version that the state runs, or "" if it has none. */
+const char *machine_state_version(const struct machine *machine, const void *state);
 
 /* Returns the bytes of a command that a retry must repeat. They exclude the prefixes that a node adds for a limited token
  * (etcd/scope.h), which may change between two attempts. */

@@ -7,6 +7,7 @@
 /* A quarantine lasts this many rebuilds, and up to QUARANTINE_SHIFTS - 1 more by the node's ID. So nodes that have failed
  * together do not fail together again. */
 enum { QUARANTINE_REBUILDS = 8, QUARANTINE_SHIFTS = 4 };
+enum { QUARANTINE_ALL_REBUILDS = 3 /* A leader applies commands for at least three quarters of the time. */ };
 
 bool machine_failures_is_stalled(const struct node *node) {
     const uint64_t lost_ms = node->machine_failures->lost_ms;
@@ -48,7 +49,7 @@ void machine_failures_record_query(struct node *node, struct json_span query, ui
     if (is_new) {
         failures->queries[failures->next_query++ % MACHINE_FAILURES_QUERIES] = sessions_hash_of(query);
     }
-    failures->quarantines_all = is_new && begun_ms < failures->probation_ms;
+    failures->quarantines_all = is_new && begun_ms < failures->quarantine_ms;
     failures->query_ms = begun_ms;
     node->work = true;
 }
@@ -56,10 +57,10 @@ void machine_failures_record_query(struct node *node, struct json_span query, ui
 void machine_failures_record_recovery(struct node *node) {
     struct machine_failures *failures = node->machine_failures;
     if (failures->query_ms != 0) {
-        const uint64_t rebuilds = QUARANTINE_REBUILDS + (node->options.id % QUARANTINE_SHIFTS);
-        const uint64_t duration_ms = rebuilds * (node->now_ms - failures->query_ms + 1);
+        const uint64_t rebuild_ms = node->now_ms - failures->query_ms + 1;
+        const uint64_t duration_ms = rebuild_ms * (QUARANTINE_REBUILDS + (node->options.id % QUARANTINE_SHIFTS));
         failures->quarantine_ms = node->now_ms + duration_ms;
-        failures->probation_ms = failures->quarantine_ms + duration_ms;
+        failures->quarantine_all_ms = failures->quarantines_all ? node->now_ms + (QUARANTINE_ALL_REBUILDS * rebuild_ms) : 0;
     }
     failures->query_ms = failures->lost_ms = 0;
 }
@@ -73,7 +74,7 @@ bool machine_failures_delays_query(const struct node *node, struct json_span que
         return true;
     }
     return !node_is_due(node, failures->quarantine_ms) &&
-           ((failures->quarantines_all && node_is_leader(node)) || has_failed(failures, query));
+           ((node_is_leader(node) && !node_is_due(node, failures->quarantine_all_ms)) || has_failed(failures, query));
 }
 
 bool machine_failures_admits_query(struct node *node, struct json_span query) {

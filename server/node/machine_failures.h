@@ -2,7 +2,7 @@
  *
  * A query that crashes a program costs a rebuild, during which the node applies nothing. So that repeating it cannot stop
  * the writes, such a query is quarantined: it waits for several times the duration of that rebuild. If different queries
- * fail in close succession, a leader delays all queries for that time. */
+ * fail in close succession, a leader delays all queries for a part of that time. */
 #ifndef RAFTD_MACHINE_FAILURES_H
 #define RAFTD_MACHINE_FAILURES_H
 
@@ -20,10 +20,10 @@ struct machine_failures {
 
     struct sessions_hash queries[MACHINE_FAILURES_QUERIES]; /* A ring of the queries that have failed last. */
     size_t next_query;
-    uint64_t query_ms;      /* The start of the query that has caused the current rebuild; 0 if none has. */
-    uint64_t quarantine_ms; /* The end of the quarantine. */
-    uint64_t probation_ms;  /* Until this time, the failure of another query quarantines all. */
-    bool quarantines_all;
+    uint64_t query_ms;          /* The start of the query that has caused the current rebuild; 0 if none has. */
+    uint64_t quarantine_ms;     /* The end of the quarantine. */
+    bool quarantines_all;       /* The last query that has failed was a new one, and ran during a quarantine. */
+    uint64_t quarantine_all_ms; /* The end of the quarantine for queries that have not failed. */
 };
 
 /* Returns true if the state has been lost for so long that another node should lead and serve. */

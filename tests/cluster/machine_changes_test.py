@@ -56,6 +56,13 @@ class RestartTest(ShopTest):
             self.assertEqual(read_state(node), {"apple": 99})
             self.assertIn("replay_differs_at", node.status())
 
+    def test_faulty_restore_loses_nothing_while_the_version_stays(self):
+        node = self.start_shop(1, VERSION="1", RESTORE="nothing").nodes[0]
+        self.book(node, "apple", 100)
+        self.deploy(node, VERSION="1", RESTORE="nothing")
+        self.assertEqual(read_state(node), {"apple": 100})
+        self.assertIn("restore kept only", node.log())
+
     def test_another_order_in_the_snapshot_needs_no_restore(self):
         node = self.start_shop(1).nodes[0]
         for name in ("apple", "pear"):
@@ -146,7 +153,7 @@ class RollingTest(ShopTest):
         cluster.wait_equal()
         self.assertEqual(followers[0].ask("GET", "/v1/snapshot").status, 503)
         members = [{"id": node.number, "url": f"http://127.0.0.1:{node.port}"} for node in followers]
-        self.assertEqual(leader.ask("PUT", "/v1/members", json.dumps({"members": members})).status, 409)
+        self.assertEqual(leader.ask("PUT", "/v1/members", json.dumps({"voters": members, "learners": []})).status, 409)
         self.assertEqual(leader.ask("DELETE", f"/v1/members/{leader.number}").status, 200)
         self.assertEqual([read_state(node) for node in followers], [{"apple": 100}] * 2)
 

@@ -97,7 +97,7 @@ static void check_halt(const struct checkup *checkup, const struct checkup_node 
         advise_on_entry(checkup, node->halted_at, found);
     } else {
         text_append(found->problem, sizeof found->problem, "to start, or to restore a snapshot");
-        checkup_say(found->command, "fix the state machine, and restart %s; see " FAILURE_DOCS, group.names);
+        checkup_say(found->command, "remove that cause, and restart %s; see " FAILURE_DOCS, group.names);
     }
 }
 
@@ -117,7 +117,8 @@ static void check_failures(const struct checkup *checkup, const struct checkup_n
                 node->is_rebuilding ? "is being rebuilt" : "was rebuilt");
     checkup_say(found->evidence, "failure %" PRIu64 " since node %s started: %s", node->machine_failures, node->label.text,
                 node->machine_error);
-    checkup_say(found->command, "fix the error, and restart the nodes one at a time; the log has the details: %s",
+    checkup_say(found->command,
+                "fix the error; on one node at a time, stop it, install the fix and start it; the log has the details: %s",
                 checkup_command(checkup, found, SERVICE_LOG).text);
 }
 
@@ -175,11 +176,12 @@ static void check_alarm(const struct checkup *checkup, const struct checkup_node
 static void check_suspension(const struct checkup_node *node, struct checkup_findings *findings) {
     if (node->is_suspended && !node->is_halted) {
         struct checkup_finding *found = checkup_add(findings, &finding_suspended, node->id);
-        checkup_say(found->problem, "node %s waits for another member's state, and serves no queries", node->label.text);
+        checkup_say(found->problem, "node %s waits for another member's state, and applies no commands", node->label.text);
         checkup_say(found->evidence, "the state machine has changed, here or on the leader; this node runs %s",
                     node->machine_version[0] != '\0' ? node->machine_version : "code without a version");
-        checkup_say(found->command,
-                    "start all voters; if it lasts, see its log, and docs/upgrade.md: \"If a node stays suspended\"");
+        checkup_say(
+            found->command,
+            "start all voters; if one has crashed before the change, start it with its former version, which its log names; see docs/upgrade.md: \"If a node stays suspended\"");
     }
 }
 

@@ -395,13 +395,14 @@ void proposals_turn(struct node *node) {
         proposal_list_take_if(node, &node->proposals->queued, is_withdrawn, drop_proposal);
         proposal_list_take_if(node, &node->proposals->held, is_withdrawn, drop_proposal);
     }
+    if (node->machine_failures->is_halted) {
+        reject_halted(node);
+    }
     bool has_queued = node->proposals->queued.head != NULL;
     if ((has_queued || node->proposals->held.head != NULL) && !node_is_leader(node)) {
         /* Also while the node is busy: followers rely on it that no forwarded command waits for a later term. */
         proposal_list_take_if(node, &node->proposals->queued, must_not_be_forwarded, reject_unforwardable);
         proposal_list_take_if(node, &node->proposals->held, must_not_be_forwarded, reject_unforwardable);
-    } else if (has_queued && node->machine_failures->is_halted) {
-        reject_halted(node);
     } else if (has_queued && raft_accepts(node->core) && !node_is_busy(node) && !node->handover->is_active) {
         /* Otherwise they stay queued: during a leadership transfer (§3.10), and while this leader leaves the cluster
          * (§4.2.2). They soon go to the next leader, or into this log after all. */

@@ -2,6 +2,7 @@
 
 #include "server/base/fail.h"
 #include "server/base/min_max.h"
+#include "server/machine/registry.h"
 #include "server/node/node_state.h"
 #include "server/node/snapshots/lineage.h"
 #include "server/node/snapshots/replay_check.h"
@@ -10,6 +11,7 @@
 #include "server/node/snapshots/state_summary.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 /* -- The record -- */
 
@@ -80,15 +82,44 @@ void checkpoint_take(struct node *node) {
 
 /* -- Loading -- */
 
+/* Returns true if the running code is known not to replay the entries that the checkpoint covers. */
+static bool needs_checkpoint(const struct node *node) {
+    return node->checkpoint->has_failed_replay || node->checkpoint->stored.replay_floor > snapshots_current(node)->id.index;
+}
+
 bool checkpoint_replaces_replay(const struct node *node) {
     const bool has_version = node->lineage->version[0] != '\0' ||
                              (node->options.machine->version != NULL && node->options.lineage.version[0] != '\0');
-    return checkpoint_index(node) != 0 && (has_version || node->checkpoint->has_failed_replay ||
-                                           node->checkpoint->stored.replay_floor > snapshots_current(node)->id.index);
+    return checkpoint_index(node) != 0 && (has_version || needs_checkpoint(node));
 }
 
-bool checkpoint_load(const struct node *node, struct restored *out_restored, struct storage_message *out_message) {
-    return restoring_read_own(node, &node->checkpoint->stored.file, out_restored, out_message);
+/* Returns true if a replay would give the state that `state` should have. */
+static bool can_replay_instead(const struct node *node, const void *state) {
+    const struct node_lineage *record = node->core != NULL ? &node->lineage->record : &node->options.lineage;
+    return !needs_checkpoint(node) && strcmp(machine_state_version(node->options.machine, state), record->version) == 0;
+}
+
+static void discard_shrunk(struct restored *restored, uint64_t kept, struct storage_message *out_message) {
+    fail(out_message, "the state machine's restore kept only %" PRIu64 " of its %" PRIu64 " bytes", kept,
+         restored->state_bytes);
+    restoring_discard(restored);
+}
+
+enum checkpoint_result checkpoint_load(const struct node *node, struct restored *out_restored,
+                                       struct storage_message *out_message) {
+    const struct machine *machine = node->options.machine;
+    if (!restoring_read_own(node, &node->checkpoint->stored.file, out_restored, out_message)) {
+        return CHECKPOINT_FAILED;
+    }
+    if (!machine_is_shipped_library(machine_find_argument(machine->name)) &&
+        can_replay_instead(node, out_restored->state)) {
+        const struct state_summary restored = state_summary_of_state(machine, out_restored->state);
+        if (restored.is_complete && restored.size < out_restored->state_bytes) {
+            discard_shrunk(out_restored, restored.size, out_message);
+            return CHECKPOINT_SHRUNK;
+        }
+    }
+    return CHECKPOINT_LOADED;
 }
 
 void checkpoint_adopt(struct node *node, struct applier *applier, struct restored *restored) {
@@ -123,7 +154,7 @@ static enum verdict judge_replay(const struct node *node, const struct applier *
     if (has_same_results && state_summary_equal(stored, replayed)) {
         return VERDICT_SAME;
     }
-    if (!checkpoint_load(node, out_restored, out_message)) {
+    if (!restoring_read_own(node, &node->checkpoint->stored.file, out_restored, out_message)) {
         return VERDICT_NOT_RESTORED;
     }
     /* A state that has shrunk has either lost data, or got a shorter format. The replayed state has the new format. */
@@ -131,9 +162,7 @@ static enum verdict judge_replay(const struct node *node, const struct applier *
     if (restored.is_complete && restored.size < stored.size &&
         ((has_same_results && restored.size < replayed.size) ||
          state_summary_of_copy(machine, applier->state).size < replayed.size)) {
-        fail(out_message, "the state machine's restore kept only %" PRIu64 " of its %" PRIu64 " bytes", restored.size,
-             stored.size);
-        restoring_discard(out_restored);
+        discard_shrunk(out_restored, restored.size, out_message);
         return VERDICT_NOT_RESTORED;
     }
     return VERDICT_RESTORED;

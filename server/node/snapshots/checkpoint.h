@@ -20,6 +20,12 @@ struct checkpoint {
     bool has_failed_replay;        /* The running code fails at an entry that the checkpoint covers. */
 };
 
+enum checkpoint_result {
+    CHECKPOINT_LOADED,
+    CHECKPOINT_FAILED,
+    CHECKPOINT_SHRUNK /* `restore` has lost data, and the same version can replay the log instead. */
+};
+
 void checkpoint_init(struct node *node, const struct storage_state *state);
 /* Returns the index of a usable checkpoint that is newer than the current snapshot, or else 0. */
 raft_index checkpoint_index(const struct node *node);
@@ -28,8 +34,9 @@ raft_index checkpoint_saved_index(const struct node *node);
 
 /* Returns true if a state begins with the checkpoint, and not with a replay. */
 bool checkpoint_replaces_replay(const struct node *node);
-/* Loads the checkpoint. Returns false with a message. It may run while the node is busy. */
-bool checkpoint_load(const struct node *node, struct restored *out_restored, struct storage_message *out_message);
+/* Loads the checkpoint, or sets a message. It may run while the node is busy. */
+enum checkpoint_result checkpoint_load(const struct node *node, struct restored *out_restored,
+                                       struct storage_message *out_message);
 /* Gives `applier` the state of checkpoint_load. `restored` receives the earlier state. */
 void checkpoint_adopt(struct node *node, struct applier *applier, struct restored *restored);
 /* Logs why the checkpoint cannot be loaded, and ignores it until the next start. */

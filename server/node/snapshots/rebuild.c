@@ -135,10 +135,12 @@ static bool load_base(struct node *node, struct storage_message *out_message) {
     const struct storage_snapshot snapshot = *snapshots_current(node);
     const bool uses_checkpoint = checkpoint_replaces_replay(node);
     struct restored restored = {.machine = node->options.machine};
+    enum checkpoint_result result = CHECKPOINT_LOADED;
     bool is_loaded = true;
     applier_begin_restore(node);
     if (uses_checkpoint) {
-        is_loaded = checkpoint_load(node, &restored, out_message);
+        result = checkpoint_load(node, &restored, out_message);
+        is_loaded = result == CHECKPOINT_LOADED;
     } else if (snapshot.length != 0) {
         is_loaded = restoring_read_own(node, &snapshot, &restored, out_message);
     } else {
@@ -146,7 +148,9 @@ static bool load_base(struct node *node, struct storage_message *out_message) {
         restored.sessions = sessions_create();
     }
     applier_end_restore(node);
-    if (is_loaded && uses_checkpoint) {
+    if (result == CHECKPOINT_SHRUNK) {
+        checkpoint_reject(node, out_message->text); /* The next attempt replays the log. */
+    } else if (is_loaded && uses_checkpoint) {
         checkpoint_adopt(node, applier, &restored);
     } else if (is_loaded) {
         restoring_swap(node, applier, &restored);

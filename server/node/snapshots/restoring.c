@@ -116,6 +116,7 @@ bool restoring_begin(struct snapshot_file *file, const struct machine *machine, 
     if (!read_members(file, &restored.members)) {
         return fail(out_message, SNAPSHOT " has an invalid configuration", restored.head.id.index);
     }
+    restored.state_bytes = snapshot_file_section_size(file, SNAPSHOT_STATE);
     restored.state = machine->create();
     restored.sessions = sessions_create();
     *out_restored = restored;

@@ -17,6 +17,7 @@ struct restored {
     struct snapshot_head head;
     const struct machine *machine;
     void *state;
+    uint64_t state_bytes; /* The size of the state in the file. */
     struct sessions *sessions;
     struct members members; /* As of head.id; in the log at head.configuration_index. */
     /* Borrowed. If it is not NULL, `state` and `sessions` are still empty, and restoring_adopt loads them from this file.

@@ -25,7 +25,7 @@ static bool start_from_checkpoint(struct node *node) {
     if (!checkpoint_replaces_replay(node)) {
         return false;
     }
-    if (!checkpoint_load(node, &restored, &message)) {
+    if (checkpoint_load(node, &restored, &message) != CHECKPOINT_LOADED) {
         checkpoint_reject(node, message.text);
         return false;
     }

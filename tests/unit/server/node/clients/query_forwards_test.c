@@ -32,6 +32,7 @@ static enum machine_verdict echo_arrays(const void *state, const char *query, si
 static void set_forwarding(bool is_on) {
     cluster_node(cluster, follower)->lineage->version_hash = cluster_node(cluster, leader)->lineage->version_hash + is_on;
     cluster_node(cluster, follower)->work = true;
+    cluster_settle(cluster);
 }
 
 static void set_up(void) {
