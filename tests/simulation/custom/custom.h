@@ -55,6 +55,7 @@ struct host {
     bool is_saving;        /* The stop has reached node_save_state. */
     uint64_t stop_ms;      /* The start of a clean stop; 0: none is in progress. */
     uint64_t start_ms;     /* The time at which a stopped node starts again. */
+    uint64_t stall_ms;     /* The end of the disk's stall. */
     raft_index stopped_at; /* The applied index at the last clean stop. */
     struct node_crash crash;
     raft_index unconfirmed_at; /* The value in the node's record after its last turn. */
@@ -83,6 +84,7 @@ struct custom_plan {
     bool has_bugs;
     bool has_kills;
     bool has_edits;
+    bool is_harsh;      /* Faults are several times as frequent, and disks stall. */
     unsigned kinds;     /* One bit for each enum command_kind in use. */
     uint64_t idle_odds; /* An idle caller sends a request in one of this many steps. */
     bool has_fault[FAULT_COUNT];

@@ -119,7 +119,10 @@ void custom_advance(struct custom *run, uint64_t ms) {
     while (cluster->now_ms < end_ms) {
         cluster_run(cluster, MIN(POLL_MS, end_ms - cluster->now_ms));
         for (size_t i = 0; i < cluster->count; i++) {
-            const struct member *member = &cluster->members[i];
+            struct member *member = &cluster->members[i];
+            if (cluster->now_ms >= run->hosts[i].stall_ms) {
+                member->hold_writes = member->hold_reads = member->hold_jobs = member->hold_ends = false;
+            }
             if (member->node == NULL && cluster->now_ms >= run->hosts[i].start_ms) {
                 custom_start_node(run, i);
             }
@@ -205,6 +208,14 @@ static void isolate_node(struct custom *run, size_t at) {
     run->partition_ms = cluster_due(run->cluster, CLUSTER_TEST, 8 * ELECTION_MS);
 }
 
+static void stall_disk(struct custom *run, size_t at) {
+    struct member *member = &run->cluster->members[at];
+    bool *const parts[] = {&member->hold_writes, &member->hold_reads, &member->hold_jobs, &member->hold_ends};
+    CLUSTER_TELL(run->cluster, "the disk of node %zu stalls", at + 1);
+    *parts[cluster_random(run->cluster, sizeof parts / sizeof *parts)] = true;
+    run->hosts[at].stall_ms = cluster_due(run->cluster, CLUSTER_TEST, 2 * ELECTION_MS);
+}
+
 static void transfer_leadership(struct custom *run, size_t at) {
     const size_t to = custom_one_in(run, 2) ? CLUSTER_MAX : cluster_random(run->cluster, run->cluster->count);
     CLUSTER_TELL(run->cluster, "node %zu is requested to transfer the leadership", at + 1);
@@ -241,6 +252,9 @@ void custom_inject_faults(struct custom *run) {
     }
     if (fault_begins(run, FAULT_PARTITION, 120)) {
         strike_nodes(run, isolate_node, false);
+    }
+    if (run->plan.is_harsh && fault_begins(run, FAULT_STALL, 30)) {
+        strike_nodes(run, stall_disk, false);
     }
     if (run->plan.has_kills && custom_one_in(run, 30)) {
         strike_nodes(run, kill_program, custom_one_in(run, 4));

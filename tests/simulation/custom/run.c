@@ -1,7 +1,7 @@
 /* Runs one seed of --machine custom: the faults, the recovery, and drills on the idle cluster. */
 #include "custom.h"
 
-enum { STEP_MS = 200, ROLL_BACK_MS = 20000, RECOVERY_MS = 200000, REPAIR_MS = 60000 };
+enum { HARSH_ROUNDS = 3, STEP_MS = 200, ROLL_BACK_MS = 20000, RECOVERY_MS = 200000, REPAIR_MS = 60000 };
 
 /* -- The plan -- */
 
@@ -29,6 +29,7 @@ static void draw_plan(struct custom *run, const struct simulation_options *optio
     plan->has_edits = custom_one_in(run, 3) && plan->is_program;
     plan->kinds = (unsigned)cluster_random(run->cluster, 2U << COMMAND_CONTESTED);
     plan->idle_odds = UINT64_C(2) << cluster_random(run->cluster, 5);
+    plan->is_harsh = options->seed % 5 >= 3;
     uint64_t random = cluster_random(run->cluster, UINT64_MAX); /* A new kind of fault must change no other choice. */
     for (enum fault fault = 0; fault < FAULT_COUNT; fault++) {
         plan->has_fault[fault] = random_next(&random) % (fault == FAULT_VERSIONS ? 6 : 2) != 0 && !options->without[fault];
@@ -199,7 +200,9 @@ void custom_run(const struct simulation_options *options, struct verdict *out_ve
     draw_plan(&run, options);
     form_cluster(&run);
     for (; out_verdict->step < options->steps; out_verdict->step++) {
-        custom_inject_faults(&run);
+        for (unsigned i = 0; i < (run.plan.is_harsh ? HARSH_ROUNDS : 1); i++) {
+            custom_inject_faults(&run);
+        }
         (void)custom_step_callers(&run);
         custom_advance(&run, 1 + cluster_random(cluster, STEP_MS));
     }
