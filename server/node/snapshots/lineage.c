@@ -17,6 +17,7 @@
 #include <string.h>
 
 enum { TERM_MODULUS = 1 << 20 /* Keeps a lineage below RAFT_NUMBER_MAX. */ };
+enum { SEARCH_TIMEOUTS = 6 /* The election timeouts for which an unconfirmed node declines a suspended leader. */ };
 enum { UNDECIDED = 1 /* What a suspended leader sends instead of a lineage. */ };
 
 /* -- The node's condition -- */
@@ -97,6 +98,15 @@ bool lineage_has_unsaved_commands(const struct node *node) {
     return MIN(node->applier.applied.index, node->lineage->last_command) > checkpoint_saved_index(node);
 }
 
+/* Returns true if suspended leaders have had the time to try all better voters. It stays true during the election that such
+ * a leader's transfer begins. */
+static bool is_last_successor(const struct node *node) {
+    const struct lineage *lineage = node->lineage;
+    const raft_term term = raft_current_term(node->core) - (raft_role(node->core) == RAFT_CANDIDATE ? 1 : 0);
+    return lineage->undecided_ms != 0 && lineage->undecided_term == term &&
+           node->now_ms >= lineage->undecided_ms + ((uint64_t)SEARCH_TIMEOUTS * node->options.election_timeout_ms);
+}
+
 bool lineage_forbids_leading(const struct node *node) {
     if (node->machine_failures->is_halted || lineage_lacks_state(node)) {
         return true;
@@ -104,7 +114,7 @@ bool lineage_forbids_leading(const struct node *node) {
     if (lacks_lineage(node) && has_decided_leader(node)) {
         return true; /* It would hand leadership straight back to the node that is about to send its state. */
     }
-    if (node_leader(node) != 0 && !has_decided_leader(node)) {
+    if (node_is_leader(node) || is_last_successor(node)) {
         return false; /* Rule 4 decides, and no better state may be left. */
     }
     return is_unconfirmed(node, UINT64_MAX) && (lacks_lineage(node) || supports_handover(node));
@@ -357,8 +367,10 @@ void lineage_receive(struct node *node, const struct message_request *request) {
     bool is_foreign = request->lineage == UNDECIDED ? is_new : request->lineage != lineage->record.id;
     if (request->lineage == UNDECIDED) {
         lineage->undecided_term = request->raft.term;
+        lineage->undecided_ms = lineage->undecided_ms != 0 ? lineage->undecided_ms : node->now_ms;
         lineage->offered_term = 0; /* A leader may halt within its term. */
     } else {
+        lineage->undecided_ms = 0;
         lineage->offered = request->lineage;
         lineage->offered_term = request->raft.term;
     }

@@ -35,6 +35,7 @@ struct lineage {
     uint64_t offered;                /* The lineage of the leader of `offered_term`. */
     raft_term offered_term;
     raft_term undecided_term;      /* The last term whose leader was suspended. */
+    uint64_t undecided_ms;         /* The time since which all leaders were suspended; 0 if the last one was not. */
     struct state_hash_report seal; /* The newest state that a leader has sealed; index 0: none. */
     bool is_stopping;              /* node_save_state has stopped the applier. */
     size_t next_place;             /* The place among the members at which the search for a successor begins. */
