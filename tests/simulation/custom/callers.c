@@ -33,7 +33,7 @@ static void begin_request(struct custom *run, struct caller *caller, size_t at) 
         const bool is_bad = run->plan.is_program && run->plan.has_bugs && custom_one_in(run, 20);
         (void)custom_query(run, at, is_bad ? 1 + cluster_random(run->cluster, CUSTOM_BAD_QUERIES) : 0);
     } else {
-        caller->command = custom_add_command(run, (struct command){0});
+        caller->command = custom_add_command(run, (struct command){.may_repeat = caller->kind != ACTOR_PLAIN});
         caller->sequence += caller->kind == ACTOR_SESSION ? 1 : 0;
         if (caller->kind != ACTOR_PLAIN && custom_one_in(run, 8)) {
             (void)send_command(run, at, caller); /* The retry then follows it closely in the log. */

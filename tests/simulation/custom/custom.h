@@ -27,6 +27,7 @@ enum command_kind {
 /* A command, whose text is its position in `commands`. */
 struct command {
     enum command_kind kind;
+    bool may_repeat;        /* Its caller retries it. */
     uint64_t bug;           /* The number of the bug that it triggers; 0: none. */
     unsigned failing_nodes; /* One bit for each node that has the bug. */
     unsigned erratic_nodes; /* One bit for each node on which it has another effect. */

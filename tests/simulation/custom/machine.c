@@ -64,6 +64,9 @@ static void draw_command(struct command *command) {
     const enum command_kind last = allows_dependent_commands() ? COMMAND_CONTESTED : COMMAND_REVEALING;
     const enum command_kind kind = (enum command_kind)(COMMAND_PLAIN + cluster_random(run->cluster, last));
     command->kind = (run->plan.kinds >> kind & 1) != 0 ? kind : COMMAND_PLAIN;
+    if (command->kind == COMMAND_CONTESTED && command->may_repeat && !run->plan.has_version) {
+        command->kind = COMMAND_SILENT; /* The retry of a rejected command runs again, perhaps during a release. */
+    }
     if (run->plan.has_bugs && !run->is_ending && custom_one_in(run, BUG_ODDS)) {
         command->bug = ++run->bugs;
         command->failing_nodes = custom_one_in(run, 2) ? ~0U : 1U << cluster_random(run->cluster, run->cluster->count);
