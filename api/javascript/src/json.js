@@ -26,7 +26,7 @@ export function encode(root) {
  * @param {string} text @param {(digits: string) => bigint} parseInteger @returns {any}
  */
 export function decode(text, parseInteger = BigInt) {
-  if (!/\b\d{16}/.test(text)) return JSON.parse(text);
+  if (!/(?:^|[^\w"])\d{16}/.test(text)) return JSON.parse(text);
   const mark = makeRandomId();
   let inString = false;
   const marked = text.replace(/\\.|"|-?\d[\d.eE+-]*/g, (token) => {

@@ -19,7 +19,7 @@ export class SortedMap {
   /** Pages in key order. A page is empty only if the map is. */
   #pages = [new Page(Buffer.alloc(0))];
   /**
-   * Result of the last search, until the map changes. A write follows a read of its key, and a scan continues in the same page.
+   * Result of the last search, until pages are replaced. A write follows a read of its key, and scans and restores go in key order.
    * @type {{ key: string, index: number, page: Page, offset: number } | undefined}
    */
   #lastPosition;
@@ -36,7 +36,6 @@ export class SortedMap {
    */
   set(key, value) {
     const { index, page, offset } = this.#locateKey(key);
-    this.#lastPosition = undefined;
     const oldSize = page.hasKeyAt(offset, key) ? page.readSize(offset) : 0;
     const newSize = value === undefined ? 0 : HEADER_BYTES + 2 * key.length + Buffer.byteLength(value);
     if (newSize !== oldSize) page.resizeRecord(offset, oldSize, newSize);
@@ -100,6 +99,7 @@ export class SortedMap {
    * @param {number} index
    */
   #repackPage(index) {
+    this.#lastPosition = undefined;
     const pages = this.#pages;
     const first = index > 0 && pages[index - 1].used < SMALL_PAGE_BYTES ? index - 1 : index;
     const last = index + 1 < pages.length && pages[index + 1].used < SMALL_PAGE_BYTES ? index + 1 : index;
