@@ -61,7 +61,7 @@ class LargeStateTests:
         before = read_memory(pids, "VmRSS")
         index = node.status()["applied_index"]
         self.assertIn(node.ask("POST", "/v1/snapshot?timeout=60s", timeout=SLOW_S).status, (200, 504))
-        wait_for(lambda: node.status()["snapshot_index"] >= index, "the snapshot is complete", SLOW_S)
+        wait_for(lambda: node.status()["snapshot"]["index"] >= index, "the snapshot is complete", SLOW_S)
         added = read_memory(pids, "VmHWM") - before
         self.report("snapshot", state=state, added=added)
         self.assertLess(added, state / 2)
@@ -70,7 +70,6 @@ class LargeStateTests:
         index = leader.status()["applied_index"]
         node.start()
         wait_for(lambda: node.ready() and node.status()["applied_index"] >= index, f"node {node.number} has caught up", SLOW_S)
-        self.assertGreater(node.status()["snapshot_index"], GROUPS)
 
     def check_contents(self, node: Node, added_keys: int) -> None:
         steps = [["get", f"{make_prefix(group)}{group % GROUP_KEYS}"] for group in range(0, GROUPS, 7)]
@@ -102,6 +101,7 @@ class LargeStateTests:
         self.check_snapshot(leader)
         wait_for(lambda: leader.status()["first_index"] > GROUPS // 10, "the absent node needs the snapshot")
         self.start_follower(absent, leader)
+        self.assertGreater(absent.status()["snapshot"]["index"], GROUPS)
         self.check_memory(absent, "catch-up")
         self.assertEqual(follower.stop(), 0)
         self.start_follower(follower, leader)
