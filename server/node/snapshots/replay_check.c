@@ -2,6 +2,7 @@
 
 #include "server/base/min_max.h"
 #include "server/node/node_state.h"
+#include "server/node/snapshots/snapshot_receipt.h"
 
 #include <inttypes.h>
 
@@ -43,12 +44,17 @@ void replay_check_turn(struct node *node) {
     struct replay_check *check = node->replay_check;
     const struct applier *applier = &node->applier;
     const bool is_replaying = check->expected.index != 0 || applier->pause_at != 0;
-    if (node->io.store_applied == NULL || is_replaying || check->is_writing || check->written.hash == applier->hash.chain ||
+    /* A crash during an installation leaves the old state or the leader's, so no hash can be expected. */
+    struct state_hash_report record = {0};
+    if (node->snapshot_receipt->installing.length == 0) {
+        record = (struct state_hash_report){applier->applied.index, applier->hash.chain};
+    }
+    if (node->io.store_applied == NULL || is_replaying || check->is_writing || check->written.hash == record.hash ||
         node->now_ms + WRITE_BURST_MS < check->next_write_ms) {
         return;
     }
     check->next_write_ms = MAX(check->next_write_ms, node->now_ms) + WRITE_INTERVAL_MS;
-    check->written = (struct state_hash_report){applier->applied.index, applier->hash.chain};
+    check->written = record;
     const struct disk_job job = {.context = node, .work = write_record, .done = on_record_written};
     check->is_writing = node_run_disk_job(node, DISK_LANE_SHORT, &job);
 }
