@@ -1,4 +1,4 @@
-// Turns exceptions into refusals. Nodes compare refusals, so the text must not depend on the host or on the version of Node.
+// Turns exceptions into refusals. An exception's message may quote other clients' data, so it goes only to the log.
 import { inspect } from "node:util";
 import { isOwnFile, parseStack } from "./sources.js";
 import { writeLog } from "./stdio.js";

@@ -42,7 +42,7 @@ class Sources:
             raise ImportError(f"import {name} before run(), so that the state machine's version covers it")
 
     def describe_exception(self, error: BaseException) -> str:
-        """Returns the type and the innermost line of the program. The message may differ between nodes, so it is left out."""
+        """Returns the type and the innermost line of the program. The message may quote other clients' data, so it is left out."""
         place = ""
         for frame, line in traceback.walk_tb(error.__traceback__):
             code = frame.f_code

@@ -509,7 +509,7 @@ START_TEST(help_names_every_option) {
                                  "--audit-log",
                                  "RAFTD_DATA_DIR",
                                  "health",
-                                 "3  the program"};
+                                 "2  a wrong option"};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         ck_assert_msg(strstr(text, names[i]) != NULL, "%s", names[i]);
     }
