@@ -78,7 +78,10 @@ class BankTests:
 
     def restart_later(self, node: Node) -> None:
         self.clients.wait_for_transfers()
-        self.bank.wait_ready([node.start()])
+        index = self.bank.leader().status()["applied_index"]
+        node.start()
+        # A node with other behaviour than the leader's is ready only until their first differing result.
+        wait_for(lambda: node.status()["applied_index"] >= index, f"node {node.number} has caught up")
         self.clients.wait_for_transfers()
 
     def kill_leader(self) -> None:
@@ -95,6 +98,7 @@ class BankTests:
             self.assertEqual(node.stop(), 0)
             node.arguments = [argument.replace(old, str(self.get_path("bank"))) for argument in node.arguments]
             self.restart_later(node)
+        self.bank.wait_ready()
 
     def check_books(self, fees: set[int]) -> None:
         self.clients.stop()
