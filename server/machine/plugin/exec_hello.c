@@ -36,11 +36,14 @@ bool exec_hello_parse(struct json_span response, struct exec_hello *out_hello, s
         return fail(out_message, "reports a deadline_ms outside %d to %d", MACHINE_EXEC_DEADLINE_MS_MIN,
                     MACHINE_EXEC_DEADLINE_MS_MAX);
     }
+    char growth[MACHINE_NAME_SIZE_MAX + 1];
+    bool growth_when_full = read_name(response, "growth", growth) && strcmp(growth, "when_full") == 0;
     *out_hello = (struct exec_hello){
         .deadline_ms = (uint32_t)deadline_ms,
         .has_time = json_member_true(response, "time"),
         .has_size = json_member_true(response, "size"),
-        .has_growth = json_member_true(response, "growth"),
+        .has_growth = growth_when_full || json_member_true(response, "growth"),
+        .growth_when_full = growth_when_full,
         .has_stamp = json_member_true(response, "stamp"),
         .has_digest = json_member_true(response, "digest"),
         .has_pipeline = json_member_true(response, "pipeline"),

@@ -24,6 +24,7 @@ struct exec_hello {
     bool has_time;
     bool has_size;
     bool has_growth;
+    bool growth_when_full;
     bool has_stamp;
     bool has_digest;
     bool has_pipeline;

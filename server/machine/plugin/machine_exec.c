@@ -261,6 +261,8 @@ static bool restore(void *opaque, struct machine_input snapshot, struct machine_
 
 /* -- The table -- */
 
+#define CLEAN_EXIT "has ended with exit code 0" /* The message of program_ask. */
+
 /* Runs the program once, and sets `first_hello`. Returns false with a message if the program cannot be used. */
 static bool probe_program(const char *path, struct json_writer *operations, struct program_message *out_message) {
     const struct json_span request = json_span_of(EXEC_HELLO_REQUEST);
@@ -274,6 +276,8 @@ static bool probe_program(const char *path, struct json_writer *operations, stru
         fatal_message_print("raftd: the state machine's operations are ignored: they must be an object of at most %d "
                             "bytes, with the arrays \"commands\" and \"queries\"\n",
                             MACHINE_EXEC_OPERATIONS_BYTES_MAX);
+    } else if (!is_usable && strcmp(out_message->text, CLEAN_EXIT) == 0) {
+        fail(out_message, CLEAN_EXIT " before hello; with a library for state machines, its main file must call run()");
     }
     program_end(program);
     return is_usable;
@@ -321,6 +325,7 @@ const struct machine *machine_exec_open(const char *path, struct machine_exec_me
         .poll = machine_exec_look,
         .state_version = get_state_version,
         .apply_ahead = first_hello.has_pipeline ? apply_ahead : NULL,
+        .growth_when_full = first_hello.growth_when_full,
         .operations = {operations.data, operations.size},
     };
     opened = machine_guard(&table);

@@ -288,7 +288,7 @@ static bool append_first(struct node *node, uint64_t time_ms, struct proposal_li
     struct proposal *proposal = proposals->queued.head;
     struct state_quota_decision decision;
     struct problem problem;
-    if (node->has_custom_machine && node->options.machine->growth != NULL && !applier_poll(node)) {
+    if (node->has_custom_machine && state_quota_uses_growth(node) && !applier_poll(node)) {
         return false;
     }
     state_quota_decide(node, proposal, &decision);

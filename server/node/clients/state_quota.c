@@ -15,6 +15,7 @@
 enum {
     OVERHEAD_BYTES = 128,        /* Added to a command's size if the state machine has no `growth`. */
     ASSUMED_BYTES = 1024 * 1024, /* Stands in for an estimate that has proved far too high. */
+    DRY_RUNS_MAX = 64,           /* Commands of a batch that `growth_when_full` judges in one turn. */
     DECAY_ENTRIES = 1024         /* Each applied entry lowers `largest_growth` by this fraction. */
 };
 
@@ -143,12 +144,20 @@ static void start_read(struct node *node) {
 
 /* -- Decisions -- */
 
+bool state_quota_uses_growth(const struct node *node) {
+    const struct machine *machine = node->options.machine;
+    if (node->has_custom_machine && machine_traits_of(machine)->growth_when_full) {
+        return is_enforced(node) && node->state_quota->bytes >= get_max_bytes(node);
+    }
+    return machine->growth != NULL;
+}
+
 /* Returns the estimated growth of a command, or UINT64_MAX. `ahead` is the growth of all unapplied entries before it. */
 static uint64_t estimate_growth(const struct node *node, struct json_span command, uint64_t ahead) {
     const struct state_quota *quota = node->state_quota;
     const struct machine *machine = node->options.machine;
     const struct machine_traits *traits = machine_traits_of(machine);
-    if (machine->growth == NULL) {
+    if (!state_quota_uses_growth(node)) {
         return command.size + OVERHEAD_BYTES + quota->largest_growth;
     }
     uint64_t copies = traits->count_copies != NULL ? traits->count_copies(command) : 0;
@@ -194,7 +203,7 @@ static enum state_quota_verdict judge_command(struct node *node, const struct pr
     uint64_t used = quota->bytes + quota->history_bytes + ahead;
     bool is_command = origin == NULL || origin->type == RAFT_COMMAND;
     *out_growth = is_command ? estimate_growth(node, proposal->commands[line], ahead) : 0;
-    if (node->has_custom_machine && node->options.machine->growth != NULL && !applier_check(&node->applier)) {
+    if (node->has_custom_machine && state_quota_uses_growth(node) && !applier_check(&node->applier)) {
         *out_growth = 0;
         return origin != NULL && node_is_known_retry(node, origin) ? STATE_QUOTA_ADMIT : STATE_QUOTA_FAIL;
     }
@@ -234,8 +243,11 @@ void state_quota_decide(struct node *node, struct proposal *proposal, struct sta
         return;
     }
     uint64_t bytes;
-    bool is_sample = is_judged && machine->growth == NULL && proposal->resolved == 0;
+    bool is_sample = is_judged && !state_quota_uses_growth(node) && proposal->resolved == 0;
     size_t count = is_sample ? 1 : proposal_piece(node, proposal, &bytes);
+    if (count > DRY_RUNS_MAX && machine_traits_of(machine)->growth_when_full && state_quota_uses_growth(node)) {
+        count = DRY_RUNS_MAX;
+    }
     enum state_quota_verdict verdict = STATE_QUOTA_ADMIT;
     *out_decision = (struct state_quota_decision){.count = is_judged ? 0 : count};
     while (verdict == STATE_QUOTA_ADMIT && out_decision->count < count && !out_decision->is_unbounded) {

@@ -13,6 +13,7 @@
  * - If a state machine has `size` but no `growth`, any command may be the one that frees space. At the quota the leader
  *   admits one command at a time, and rejects all for STATE_QUOTA_PAUSE_MS after one that has grown the state. Below the
  *   quota it expects as much growth as the largest of the recent entries had, and applies a batch's first command alone.
+ * - A program with `growth_when_full` counts as one without `growth` while the state is below the quota.
  * - A library or program may give a huge estimate whenever it is in doubt, which 0.3.0 ignored below half of the quota. If
  *   the state is still below half after one such command, the next ones count as what recent entries have added.
  * - The default quota must not stop a state that an earlier release has stored without one.
@@ -92,6 +93,9 @@ void state_quota_set_problem(const struct node *node, struct problem *out_proble
 void state_quota_applied(struct node *node);
 /* Records whether the leader that sent this AppendEntries is at its quota. */
 void state_quota_receive(struct node *node, const struct message_request *request);
+
+/* Returns true if a decision would now rest on the state machine's `growth`. */
+bool state_quota_uses_growth(const struct node *node);
 
 /* Returns true if this node's state has reached this node's quota. */
 bool state_quota_is_full(const struct node *node);
