@@ -59,7 +59,7 @@ class ThreeNodesTest(unittest.TestCase):
 
         def start_with(expression):
             program.write_text(source.replace('"task": task', f'"task": {expression}'))
-            return self.start(str(port), "exec:python3 -B jobs.py")
+            return self.start(str(port), "exec:python3 -B jobs.py --verbose")
 
         def add_job_and_stop(process):
             self.assertTrue(any("3 of 3 nodes are running" in line for line in process.stdout))

@@ -7,6 +7,7 @@ The state has these keys:
     failed/ID   a job that has used up its attempts
 """
 
+import json
 from itertools import islice
 from typing import Any
 
@@ -14,6 +15,8 @@ from raftd.machine import Machine, Refused, State
 
 MAX_ATTEMPTS = 5
 MAX_LEASE_SECONDS = 3600
+MAX_TASK_BYTES = 8192
+MAX_MOVES = 100  # Failed jobs that one `take` sets aside.
 PAGE_SIZE = 100
 
 jobs = Machine("jobs")
@@ -22,6 +25,8 @@ jobs = Machine("jobs")
 @jobs.command
 def add(state: State, task: Any) -> int:
     """Appends a job, and returns its ID."""
+    if len(json.dumps(task)) > MAX_TASK_BYTES:
+        raise Refused(f"a task may have at most {MAX_TASK_BYTES} bytes")
     job = state.index
     state[make_key("job", job)] = {"job": job, "task": task, "attempts": 0}
     return job
@@ -29,13 +34,17 @@ def add(state: State, task: Any) -> int:
 
 @jobs.command
 def take(state: State, seconds: float = 30) -> dict[str, Any] | None:
-    """Leases the oldest waiting job. Returns it with the lease's token, or None if no job waits."""
+    """Leases the oldest waiting job. Returns it with the lease's token, or None if the worker should try again later."""
+    moves = 0
     for key in state.keys("job/"):  # Skips only running jobs, so a long queue costs no more than a short one.
         job = int(key.removeprefix("job/"))
         if make_key("lease", job) in state:
             continue
         if state[key]["attempts"] >= MAX_ATTEMPTS:
             state[make_key("failed", job)] = state.pop(key)
+            moves += 1
+            if moves == MAX_MOVES:
+                break
             continue
         state[key]["attempts"] += 1
         state[make_key("lease", job)] = state.index

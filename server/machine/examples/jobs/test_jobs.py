@@ -2,7 +2,7 @@
 
 import unittest
 
-from jobs import MAX_ATTEMPTS, PAGE_SIZE, jobs
+from jobs import MAX_ATTEMPTS, MAX_MOVES, MAX_TASK_BYTES, PAGE_SIZE, jobs
 from raftd.machine import Refused
 
 TAKE = {"op": "take", "seconds": 30}
@@ -50,3 +50,18 @@ class JobsTest(unittest.TestCase):
         self.assertEqual(self.box.query({"op": "show", "failed": True})[0]["task"], "dishes")
         self.box.propose({"op": "discard", "job": self.job})
         self.assertEqual(self.box.query({"op": "show", "failed": True}), [])
+
+    def test_a_large_task_is_rejected(self) -> None:
+        with self.assertRaisesRegex(Refused, "at most"):
+            self.box.propose({"op": "add", "task": "x" * MAX_TASK_BYTES})
+
+    def test_one_take_moves_a_limited_number_of_failed_jobs(self) -> None:
+        for number in range(MAX_MOVES):
+            self.box.propose({"op": "add", "task": number})
+        for _ in range(MAX_ATTEMPTS):
+            for _ in range(MAX_MOVES + 1):
+                self.box.propose(TAKE)
+            self.box.advance(30)
+        for remaining in (1, 0):
+            self.assertIsNone(self.box.propose(TAKE))
+            self.assertEqual(len(self.box.query({"op": "show"})), remaining)
