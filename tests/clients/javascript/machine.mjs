@@ -55,12 +55,13 @@ test("mistakes in the definition throw at once", () => {
   assert.throws(() => shop.command("add", () => {}), /already/);
   assert.throws(() => shop.command(() => {}), /a name and a function/);
   assert.throws(() => shop.query("list", function* () {}), /generator/);
+  assert.throws(() => shop.command("calculate", (state, { op }) => op), /parameter "op"/);
 });
 
 test("only destructured names without a default are required", () => {
   const cases = [
     [(state, { a, b = 1, c: d, e: f = 2, ...rest }) => [a, b, d, f, rest], ["a", "c"]],
-    [(state, { a = "x, y}", /* z, */ b = [1, state, 2], c: { d = 1 } }) => [a, b, d], ["c"]],
+    [(state, { a = "x, y}", /* z, */ b = [1, state, 2], c: { d = 1 } }) => [a, b.length, d], ["c"]],
     [function run(state, { größe } = {}) { return größe; }, ["größe"]],
     [(state, { a, b = /x,y,/.source }) => [a, b], ["a"]],
     [state => Object.is(state, { state }), []],
@@ -80,6 +81,14 @@ test("values that JSON would change are refused", () => {
   for (const value of [undefined, [undefined], { sum: Infinity }, new Map([[1, 2]]), Promise.resolve(), { toJSON() {} }]) {
     assert.throws(() => makeSandbox((state) => state.set("key", value)).propose({ op: "run" }), Refused);
   }
+});
+
+test("the state is no plain object, also in sloppy mode", () => {
+  const box = makeSandbox(new Function("state", "args", "state[args.key] = 1"));
+  for (const key of ["ann", 7, "get", "size", "constructor", "__proto__"]) {
+    assert.throws(() => box.propose({ op: "run", key }), /use state.set/);
+  }
+  assert.throws(() => makeSandbox((state) => state).query({ op: "run" }), /the result is not JSON/);
 });
 
 test("a transaction behaves as a sorted map while it changes", () => {

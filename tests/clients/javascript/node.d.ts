@@ -51,7 +51,7 @@ declare module "node:module" {
   function createRequire(url: string): { (name: string): any; cache: object; resolve(name: string): string };
 }
 declare module "node:path" {
-  function basename(path: string): string;
+  function dirname(path: string): string;
   function relative(from: string, to: string): string;
 }
 declare module "node:tty" {

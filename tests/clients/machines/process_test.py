@@ -1,5 +1,6 @@
 """Versions, output, signals and failures of programs that use the libraries."""
 
+import itertools
 import json
 import os
 import signal
@@ -38,6 +39,18 @@ class ProcessTests:
         edit(self.get_path("probe"), "counter", "total")
         self.assertEqual(len({first, second, self.get_version()}), 3)
         self.assertEqual(self.get_version(PROBE_VERSION="2.1"), "2.1")
+
+    def test_the_version_ignores_line_endings_and_a_byte_order_mark(self) -> None:
+        version = self.get_version()
+        for path in map(self.get_path, ("probe", "helper")):
+            path.write_text(path.read_text(), encoding="utf-8-sig", newline="\r\n")
+        self.assertEqual(self.get_version(), version)
+
+    def test_the_node_points_out_a_missing_run(self) -> None:
+        edit(self.get_path("probe"), "probe.run()", "probe.run")
+        node = self.make_cluster(1).nodes[0].start()
+        self.assertNotEqual(node.process.wait(DEADLINE), 0)
+        self.assertIn("its main file must call run()", node.log())
 
     def test_the_version_is_that_of_the_loaded_code(self) -> None:
         helper = self.get_path("helper")
@@ -139,6 +152,19 @@ class ProcessTests:
 class PythonTest(ProcessTests, MachineTest):
     language = PYTHON
 
+    def test_the_version_covers_optimization_and_a_handler_loaded_by_its_path(self) -> None:
+        plugin = self.get_path("plugin")
+        plugin.write_text("def extra(state): return 1")
+        edit(self.get_path("probe"), "probe.run()", f"""from importlib import util
+    spec = util.spec_from_file_location("plugin", "{plugin}")
+    plugin = util.module_from_spec(spec)
+    spec.loader.exec_module(plugin)
+    probe.command(plugin.extra)
+    probe.run()""")
+        first = self.get_version()
+        edit(plugin, "1", "2")
+        self.assertEqual(len({first, self.get_version(), self.get_version(PYTHONOPTIMIZE="1")}), 3)
+
     def test_stale_bytecode_is_not_used(self) -> None:
         helper = self.get_path("helper")
         subprocess.run([self.language.interpreter, "-m", "compileall", "-q", "--invalidation-mode", "timestamp", helper], check=True)
@@ -159,6 +185,8 @@ class PythonTest(ProcessTests, MachineTest):
         pipe, _ = self.open_pipe()
         for error in ("SystemExit", "PermissionError", "StopIteration"):
             self.assertRegex(pipe.apply(script(["fail", f"{error}('mine')"]))["refused"], f"^{error} in fail")
+        for code in ("__import__('datetime').datetime.fromtimestamp(1e18)", "OSError(22, 'Invalid argument')"):
+            self.assertRegex(pipe.apply(script(["fail", code]))["refused"], "^OSError in fail")
         self.assertIsNone(pipe.apply(script(["fail", "OSError(24, 'Too many open files')"])))
 
 
@@ -175,6 +203,25 @@ class JavaScriptTest(ProcessTests, MachineTest):
             edit(self.folder / name, "1", "2")
             versions.append(self.get_version())
         self.assertEqual((len(set(versions)), versions[-1]), (3, versions[-2]))
+
+    def test_swapping_files_of_the_same_name_changes_the_version(self) -> None:
+        edit(self.get_path("helper"), "export", 'import "./x/index.mjs";\nimport "./y/index.mjs";\nexport')
+        versions = set()
+        for folders in ("xy", "yx"):
+            for number, folder in enumerate(folders):
+                (self.folder / folder).mkdir(exist_ok=True)
+                self.get_path(f"{folder}/index").write_text(f"export default {number};")
+            versions.add(self.get_version())
+        self.assertEqual(len(versions), 2)
+
+    def test_a_handler_can_change_its_own_objects_but_no_built_in_ones(self) -> None:
+        edit(self.get_path("probe"), "  fill,", "  nest: (state, o, user, field) => ((o[user] ??= {})[field] = 1, console.log(o), o),")
+        pipe, _ = self.open_pipe()
+        for field in ("syscall", "toString", "constructor"):
+            for value, user in itertools.product(({}, [], "text", 1), ("__proto__", "constructor", "toString")):
+                self.assertRegex(pipe.apply(script(["nest", value, user, field]))["refused"], "^TypeError in nest")
+            self.assertEqual(pipe.apply(script(["nest", {}, "ann", field]))["result"], [{"ann": {field: 1}}])
+        self.assertIn("{ syscall: 1 }", (self.folder / "log").read_text())
 
     def test_garbage_collection_does_not_change_the_version(self) -> None:
         edit(self.get_path("probe"), "probe.run()", 'await new Promise(setImmediate);\nglobalThis.gc?.();\nprobe.run()')

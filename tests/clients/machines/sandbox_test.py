@@ -67,3 +67,26 @@ class PythonTest(unittest.TestCase):
         self.assertRaisesRegex(TypeError, "state", shop.command, lambda: None)
         self.assertRaisesRegex(TypeError, '"op"', shop.command, lambda state, op: None)
         self.assertRaisesRegex(TypeError, "generator", shop.query, lambda state: (yield))
+
+    def test_each_call_gets_its_own_copy_of_a_default(self) -> None:
+        machine = Machine("defaults")
+
+        @machine.command
+        def push(state: State, cart: Any = {"items": []}) -> Any:
+            cart["items"].append(1)
+            return cart["items"]
+        box = machine.sandbox()
+        self.assertEqual([box.propose({"op": "push"}) for _ in range(2)], [[1], [1]])
+        self.assertEqual(box.propose({"op": "push", "cart": {"items": [0]}}), [0, 1])
+
+    def test_keys_that_collide_in_json_are_rejected(self) -> None:
+        machine = Machine("votes")
+
+        @machine.command
+        def vote(state: State, choice: Any) -> None:
+            for votes in state.setdefault("votes", [{}, {}]):
+                votes[choice] = 1
+        box = machine.sandbox()
+        for choice in (1, -1.5e30, True, None):
+            box.propose({"op": "vote", "choice": choice})
+            self.assertRaisesRegex(Refused, "equal in JSON", box.propose, {"op": "vote", "choice": choice})

@@ -1,6 +1,7 @@
 """Transactions, errors, values, expiry and snapshots of both libraries."""
 
 import hashlib
+import json
 import random
 import time
 
@@ -46,7 +47,8 @@ class StateTests:
         known = "; the commands are: increment, put, script"
         cases = [
             *((command, 'a command must be an object with "op"' + known) for command in (None, [], {}, {"op": ["put"]})),
-            *(({"op": op}, f'unknown command "{op}"' + known) for op in ("get", "__proto__", "constructor")),
+            *(({"op": op}, f'unknown command "{op}"' + known) for op in ("got", "__proto__", "constructor")),
+            ({"op": "get"}, '"get" is a query: send it to /v1/query'),
             ({"op": "put", "key": "a"}, 'put: missing argument "value"'),
             (script(["refuse", "a\nb\0c\ud800é"]), "a b c é"),
             (script(["refuse", ""]), "refused"),
@@ -57,8 +59,11 @@ class StateTests:
         ]
         for command, reason in cases:
             self.assertEqual(self.get_refusal(node.propose(command)), reason)
-        self.assertEqual(self.get_refusal(node.query({"op": "put"})), 'unknown query "put"; the queries are: get, script')
-        self.assertRegex(self.get_refusal(node.propose({"op": "put", "key": 1, "value": 1})), "^TypeError in put, line ")
+        self.assertEqual(self.get_refusal(node.query({"op": "got"})), 'unknown query "got"; the queries are: get, script')
+        self.assertEqual(self.get_refusal(node.query({"op": "put"})), '"put" is a command: send it to /v1/propose')
+        self.assertRegex(self.get_refusal(node.query(script(["stamp"]))), r"line \d+: .*only .*a command")
+        self.assertRegex(self.get_refusal(node.propose(script(["expire", "k", 1]))), ": state.expire needs a key that exists$")
+        self.assertRegex(self.get_refusal(node.propose({"op": "put", "key": 1, "value": 1})), r"^TypeError in put, line \d+: a key must be")
         self.assertRegex(self.get_refusal(node.propose(script(["refuse", "€" * 5000]))), "^€{50,333}[^€]{0,3}$")
 
     def test_unusual_values_and_keys_survive_a_snapshot(self) -> None:
@@ -149,11 +154,37 @@ class StateTests:
 
     def test_a_full_state_gets_507_until_keys_are_deleted(self) -> None:
         node = self.start_node("--max-state-bytes", "1048576")
+        self.write(node, ["set", "lease", 1], ["expire", "lease", 600_000], ["set", "list", []])
+        retried = ("POST", "/v1/propose", json.dumps(script(["push", "list", 1], ["stamp"])), {"Idempotency-Key": "push"})
+        first_result = self.get_result(node.ask(*retried))
         statuses = [node.propose(script(["set", str(number), "x" * 100_000])).status for number in range(20)]
         self.assertEqual(statuses[:self.values_in_quota], [200] * self.values_in_quota)
         self.assertIn(507, statuses)
-        wait_for(lambda: node.propose(script(*(["delete", str(number)] for number in range(9)))).status == 200, "a deletion is accepted")
+        for step in (["set", "new", 1], ["push", "list", 2], ["expire", "list", 600_000]):
+            self.assertEqual(node.propose(script(["print", "a dry run"], ["stamp"], step)).status, 507, step)
+            self.write(node, ["expire", "lease", 6_000_000], ["set", "lease", 2])
+        self.assertNotIn("a dry run", node.log())
+        self.assertEqual(self.get_refusal(node.propose(script(["set", "new", 1], ["refuse", "no"]))), "no")
+        self.assertEqual(self.get_result(node.ask(*retried)), first_result)
+        self.assertEqual(self.read(node, ["get", "list"], ["has", "new"]), [[1], False])
+
+        process = self.read(node, ["pid"])
+        self.assertEqual(node.ask("POST", "/v1/propose", "7" * 20_000).status, 507)
+        batch = "\n".join([json.dumps(script(["set", "lease", 3]))] * 150)
+        self.assertEqual(node.ask("POST", "/v1/propose", batch, {"Content-Type": "application/x-ndjson"}).body.count(b'"result"'), 150)
+        self.assertEqual(self.read(node, ["pid"]), process)
+        self.write(node, ["delete", "0"], ["delete", "1"])
         self.write(node, ["set", "again", "x" * 100_000])
+
+    def test_below_the_quota_a_command_runs_once(self) -> None:
+        node = self.start_node("--max-state-bytes", "1048576")
+        self.assertEqual([self.write(node, ["count_calls"]) for _ in range(3)], [[0], [1], [2]])
+
+    def test_deleting_the_first_key_in_a_loop_stays_within_the_deadline(self) -> None:
+        node = self.start_node()
+        self.write(node, ["fill", "q/", 15_000, 1])
+        steps = [["set", "q/new", 1], ["drain", "q/", 15_001], ["set", "q/5", 2], EVERYTHING, ["drain", "q/", 1], EVERYTHING]
+        self.assertEqual(self.write(node, *steps)[3::2], [[["q/5", 2]], []])
 
     def test_time_and_chance_come_from_the_log(self) -> None:
         node = self.start_node()

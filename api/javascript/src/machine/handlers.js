@@ -19,15 +19,19 @@ export function decodeRequest(json) {
 
 /** The handlers of either commands or queries. */
 export class Handlers {
+  /** @type {Handlers | undefined} The handlers of the other kind. */
+  other;
   #kind;
   #plural;
+  #path;
   /** @type {Map<string, { handler: Handler, required: string[] }>} */
   #byOp = new Map();
 
-  /** @param {string} kind @param {string} plural */
-  constructor(kind, plural) {
+  /** @param {string} kind @param {string} plural @param {string} path */
+  constructor(kind, plural, path) {
     this.#kind = kind;
     this.#plural = plural;
+    this.#path = path;
   }
 
   /** @param {string} op @param {Handler} handler */
@@ -35,7 +39,9 @@ export class Handlers {
     if (typeof op !== "string" || typeof handler !== "function") throw new TypeError(`a ${this.#kind} needs a name and a function`);
     if (Symbol.toStringTag in handler) throw new TypeError(`the ${this.#kind} "${op}" must not be async or a generator`);
     if (this.#byOp.has(op)) throw new TypeError(`the ${this.#kind} "${op}" is already defined`);
-    this.#byOp.set(op, { handler, required: listRequiredArguments(String(handler)) });
+    const required = listRequiredArguments(String(handler));
+    if (required.includes("op")) throw new TypeError(`${op}: a request cannot set the parameter "op"`);
+    this.#byOp.set(op, { handler, required });
   }
 
   /** Returns a request for each handler, for the console of the web page. */
@@ -51,7 +57,7 @@ export class Handlers {
     if (typeof request?.op !== "string") throw new Refused(`a ${this.#kind} must be an object with "op"; ${this.#describeOps()}`);
     const { op, ...args } = request;
     const found = this.#byOp.get(op);
-    if (!found) throw new Refused(`unknown ${this.#kind} ${quoteName(op)}; ${this.#describeOps()}`);
+    if (!found) throw new Refused(this.#describeUnknown(op));
     const { handler, required } = found;
     for (const name of required) {
       if (!Object.hasOwn(args, name)) throw new Refused(`${op}: missing argument "${name}"`);
@@ -59,6 +65,13 @@ export class Handlers {
     const drafts = new Map();
     const result = encodeValue(handler(new Transaction(store, drafts, stamp), args) ?? null, op);
     return { result, changes: stamp ? listChanges(drafts, op) : [] };
+  }
+
+  /** @param {string} op */
+  #describeUnknown(op) {
+    const other = this.other;
+    if (other && other.#byOp.has(op)) return `${quoteName(op)} is a ${other.#kind}: send it to ${other.#path}`;
+    return `unknown ${this.#kind} ${quoteName(op)}; ${this.#describeOps()}`;
   }
 
   #describeOps() {

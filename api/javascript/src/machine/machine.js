@@ -1,6 +1,7 @@
 // The class that a program uses. machine.d.ts documents its methods.
 import { relative } from "node:path";
 import { isatty } from "node:tty";
+import { freezeBuiltIns } from "./built-ins.js";
 import { Handlers } from "./handlers.js";
 import { Protocol } from "./protocol.js";
 import { Sandbox } from "./sandbox.js";
@@ -10,14 +11,16 @@ import { redirectOutput, serveMessages, writeLog } from "./stdio.js";
 export class Machine {
   #name;
   #version;
-  #commands = new Handlers("command", "commands");
-  #queries = new Handlers("query", "queries");
+  #commands = new Handlers("command", "commands", "/v1/propose");
+  #queries = new Handlers("query", "queries", "/v1/query");
 
   /** @param {string} name @param {{ version?: string }} options */
   constructor(name, { version, ...unknown } = {}) {
     if (Object.keys(unknown).length > 0) throw new TypeError("the options of a machine must be an object with only a version");
     this.#name = checkLabel("name", name);
     this.#version = version === undefined ? undefined : checkLabel("version", version);
+    this.#commands.other = this.#queries;
+    this.#queries.other = this.#commands;
   }
 
   /** @param {string} op @param {import("./handlers.js").Handler} handler */
@@ -44,6 +47,7 @@ export class Machine {
     // A service manager signals all processes of the service, but the node still needs its last snapshot.
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => {});
     const protocol = new Protocol(this.#name, this.#version ?? hashSources(), this.#commands, this.#queries);
+    freezeBuiltIns();
     serveMessages((request) => protocol.respond(request));
     process.exit(0);
   }

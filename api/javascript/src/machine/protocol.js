@@ -1,17 +1,20 @@
 // The responses to the node's messages. docs/machine-interface.md describes the protocol.
+import { makeRandomId } from "../platform.js";
 import { decodeRequest } from "./handlers.js";
-import { formatRefusal, Refused } from "./refusal.js";
-import { Store } from "./store.js";
+import { dependsOnHost, formatRefusal, Refused } from "./refusal.js";
+import { callMuted } from "./stdio.js";
+import { measureGrowth, Store } from "./store.js";
 
 /** @typedef {import("./handlers.js").Handlers} Handlers */
 
-const EXTENSIONS = { stamp: true, time: true, size: true, digest: true, pipeline: true, chunks: true };
+const EXTENSIONS = { stamp: true, time: true, size: true, growth: "when_full", digest: true, pipeline: true, chunks: true };
 
 export class Protocol {
   #store = new Store();
   #commands;
   #queries;
   #hello;
+  #lastIndex = 0;
 
   /** @param {string} name @param {string} version @param {Handlers} commands @param {Handlers} queries */
   constructor(name, version, commands, queries) {
@@ -38,9 +41,12 @@ export class Protocol {
   #handleMessage(message) {
     switch (message.do) {
       case "apply":
+        this.#lastIndex = message.index;
         return this.#callHandler(this.#commands, message.command, message);
       case "query":
         return this.#callHandler(this.#queries, message.query);
+      case "growth":
+        return `{"growth_bytes":${this.#measureCommand(message.command)}}`;
       case "hello":
         return this.#hello;
       case "expire": {
@@ -79,6 +85,22 @@ export class Protocol {
       return JSON.stringify({ refused: formatRefusal(error, request?.op) });
     }
     return stamp ? this.#commitChanges(outcome.result, outcome.changes) : `{"result":${outcome.result}}`;
+  }
+
+  /**
+   * Runs a command without storing or logging anything. Returns the bytes that it would add.
+   * @param {unknown} command
+   */
+  #measureCommand(command) {
+    const index = this.#lastIndex > 0 ? this.#lastIndex + 1 : Date.now(); // No earlier command had this index.
+    const stamp = { index, time_ms: 0, utc_ms: Date.now(), seed: makeRandomId() };
+    try {
+      const { changes } = callMuted(() => this.#commands.dispatch(this.#store, command, stamp));
+      return Math.max(0, measureGrowth(changes));
+    } catch (error) {
+      if (dependsOnHost(error)) throw error;
+      return 0;
+    }
   }
 
   /** @param {string} result @param {import("./store.js").Change[]} changes */

@@ -8,11 +8,22 @@ const TRACE_BYTES_MAX = 4096;
 const TRACES_PER_PERIOD = 10;
 const TRACE_PERIOD_MS = 10000;
 
+/** @type {WeakSet<Error>} */
+const explained = new WeakSet();
 let periodEnd = 0;
 let tracesLeft = 0;
 
 export class Refused extends Error {
   name = "Refused";
+}
+
+/**
+ * Marks a misuse of the library. The client gets its message, so that must quote no data.
+ * @param {Error} error
+ */
+export function explain(error) {
+  explained.add(error);
+  return error;
 }
 
 /**
@@ -32,10 +43,12 @@ export function isStackOverflow(error) {
 }
 
 /** @param {unknown} error */
-function dependsOnHost(error) {
+export function dependsOnHost(error) {
   if (!(error instanceof Error) || error instanceof Refused) return false;
   if (error instanceof RangeError && error.message === "Array buffer allocation failed") return true;
-  return Reflect.has(error, "syscall") || Reflect.get(error, "code") === "ERR_MEMORY_ALLOCATION_FAILED";
+  const code = Reflect.get(error, "code");
+  if (code === "EOVERFLOW" || code === "EINVAL") return false; // These blame an argument.
+  return Object.hasOwn(error, "syscall") || code === "ERR_MEMORY_ALLOCATION_FAILED";
 }
 
 /** @param {unknown} error @param {string} op */
@@ -44,7 +57,8 @@ function describeException(error, op) {
   const type = error.constructor.name;
   // The place at which the stack overflows depends on which functions V8 has optimized.
   const frame = isStackOverflow(error) ? undefined : parseStack(error).find(({ file }) => isOwnFile(file));
-  return frame ? `${type} in ${frame.name ?? op}, line ${frame.line}` : `${type} in ${op}`;
+  const place = frame ? `${frame.name ?? op}, line ${frame.line}` : op;
+  return `${type} in ${place}${explained.has(error) ? `: ${error.message}` : ""}`;
 }
 
 /** @param {unknown} error @param {string} op */

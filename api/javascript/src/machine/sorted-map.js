@@ -37,7 +37,7 @@ export class SortedMap {
   set(key, value) {
     const { index, page, offset } = this.#locateKey(key);
     const oldSize = page.hasKeyAt(offset, key) ? page.readSize(offset) : 0;
-    const newSize = value === undefined ? 0 : HEADER_BYTES + 2 * key.length + Buffer.byteLength(value);
+    const newSize = value === undefined ? 0 : measureRecord(key, value);
     if (newSize !== oldSize) page.resizeRecord(offset, oldSize, newSize);
     if (value !== undefined) page.writeRecord(offset, newSize, key, value);
     this.size += Math.sign(newSize) - Math.sign(oldSize);
@@ -107,6 +107,11 @@ export class SortedMap {
     const records = parts.length > 1 ? Buffer.concat(parts) : parts[0];
     pages.splice(first, parts.length, ...(records.length > 0 || this.size === 0 ? splitIntoPages(records) : []));
   }
+}
+
+/** @param {string} key @param {string} value */
+export function measureRecord(key, value) {
+  return HEADER_BYTES + 2 * key.length + Buffer.byteLength(value);
 }
 
 /**

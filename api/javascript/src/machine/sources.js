@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { basename } from "node:path";
+import { dirname, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const require = createRequire(import.meta.url);
@@ -46,12 +46,15 @@ export function parseStack(error) {
   });
 }
 
-/** Returns a hash of the program's loaded files. It does not depend on their directories. */
+/** Returns a hash of the program's loaded files. It does not depend on the program's directory, or on line endings. */
 export function hashSources() {
   const sources = readCompiledSources();
   // V8 does not know JSON files, and may already have freed the script of a CommonJS file.
   for (const file of Object.keys(require.cache).filter(isOwnFile)) sources.set(file, readFileSync(file, "utf8"));
-  const hashes = Array.from(sources, ([file, source]) => hashText(file === MAIN_FILE ? source : `${basename(file)}\0${source}`));
+  const hashes = Array.from(sources, ([file, source]) => {
+    const text = source.replace(/^\uFEFF/, "").replaceAll("\r\n", "\n");
+    return hashText(file === MAIN_FILE ? text : `${relative(dirname(MAIN_FILE), file)}\0${text}`);
+  });
   return hashText(hashes.sort().join()).slice(0, 16);
 }
 

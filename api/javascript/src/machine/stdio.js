@@ -6,6 +6,8 @@ const BUFFER_BYTES = 256 * 1024;
 const FLUSH_MS = 2;
 const LINE_FEED = 10;
 
+let isMuted = false;
+
 export function isInputPipe() {
   return fstatSync(0).isFIFO();
 }
@@ -21,8 +23,22 @@ export function redirectOutput() {
   Object.defineProperty(process, "stderr", { value: process.stdout, configurable: true });
 }
 
+/**
+ * Calls a function, and discards what it prints.
+ * @template T @param {() => T} action
+ */
+export function callMuted(action) {
+  isMuted = true;
+  try {
+    return action();
+  } finally {
+    isMuted = false;
+  }
+}
+
 /** @param {string | Uint8Array} data */
 export function writeLog(data) {
+  if (isMuted) return;
   try {
     writeAll(2, data);
   } catch {

@@ -1,6 +1,6 @@
 // The committed state: encoded values, their deadlines, and the frozen view for a snapshot.
 import { Refused } from "./refusal.js";
-import { getSuccessor, SortedMap } from "./sorted-map.js";
+import { getSuccessor, measureRecord, SortedMap } from "./sorted-map.js";
 
 /** @typedef {{ json: string, deadline: number | null }} Entry A value, and the cluster time at which it expires. */
 /** @typedef {{ key: string, before: Entry | undefined, after: Entry | undefined }} Change */
@@ -116,6 +116,24 @@ export class Store {
     if (before && before.deadline !== null) this.#schedule.set(padDeadline(before.deadline) + key, undefined);
     if (after && after.deadline !== null) this.#schedule.set(padDeadline(after.deadline) + key, "");
   }
+}
+
+/**
+ * Returns about how many bytes the changes would add to a store, which may be negative.
+ * @param {Change[]} changes
+ */
+export function measureGrowth(changes) {
+  const bytes = changes.reduce((sum, { key, before, after }) => sum + measureEntry(key, after) - measureEntry(key, before), 0);
+  return Math.ceil(bytes * MEMORY_FACTOR);
+}
+
+/**
+ * Returns the size of a key's records without the digits of the packed deadline, so that a renewal is no growth.
+ * @param {string} key @param {Entry | undefined} entry
+ */
+function measureEntry(key, entry) {
+  if (!entry) return 0;
+  return measureRecord(key, entry.json) + (entry.deadline === null ? 0 : measureRecord(padDeadline(entry.deadline) + key, ""));
 }
 
 /** @param {Entry | undefined} entry */

@@ -1,6 +1,7 @@
 // The state as one call of a handler sees it. It never writes to the store, so an exception leaves nothing to undo.
 import { createHash } from "node:crypto";
 import { decode } from "../json.js";
+import { explain } from "./refusal.js";
 import { getSuccessor, SortedMap } from "./sorted-map.js";
 
 /** @typedef {import("./store.js").Store} Store */
@@ -72,7 +73,7 @@ export class Transaction {
   /** @param {string} key @param {number | null} ms */
   expire(key, ms) {
     const deadline = ms === null ? null : addDuration(this.#stamp?.time_ms ?? 0, ms);
-    if (!this.has(key)) throw new RangeError(`the key ${JSON.stringify(key)} does not exist`);
+    if (!this.has(key)) throw explain(new RangeError("state.expire needs a key that exists"));
     const value = this.get(key);
     Object.assign(this.#openDraft(key), { value, deadline });
   }
@@ -167,24 +168,42 @@ export class Transaction {
   }
 }
 
+// The tag makes `encode` reject the state, which would otherwise pass for an empty object.
+Reflect.defineProperty(Transaction.prototype, Symbol.toStringTag, { value: "State" });
+rejectAssignments(Transaction.prototype);
+
+/**
+ * Makes `state[key] = value` throw for every key. A frozen object would ignore it in sloppy mode.
+ * @param {object} prototype
+ */
+function rejectAssignments(prototype) {
+  const set = () => {
+    throw explain(new TypeError("use state.set(key, value) instead of an assignment"));
+  };
+  for (const [name, { get, value }] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
+    Object.defineProperty(prototype, name, { get: get ?? (() => value), set });
+  }
+  Object.setPrototypeOf(prototype, new Proxy({}, { set }));
+}
+
 /**
  * Returns the time `ms` later, in whole milliseconds.
  * @param {number} time @param {number} ms
  */
 export function addDuration(time, ms) {
-  if (typeof ms !== "number") throw new TypeError(`a duration must be a number, not ${typeof ms}`);
+  if (typeof ms !== "number") throw explain(new TypeError(`a duration must be a number, not ${typeof ms}`));
   const later = time + Math.ceil(ms);
-  if (ms < 0 || !Number.isSafeInteger(later)) throw new RangeError(`a duration of ${ms} ms is out of range`);
+  if (ms < 0 || !Number.isSafeInteger(later)) throw explain(new RangeError("the duration is out of range"));
   return later;
 }
 
 /** @param {unknown} key */
 function checkKey(key) {
-  if (typeof key !== "string") throw new TypeError(`a key must be a string, not ${typeof key}`);
+  if (typeof key !== "string") throw explain(new TypeError(`a key must be a string, not ${typeof key}`));
   return key;
 }
 
 /** @param {string} name @returns {never} */
 function throwUnavailable(name) {
-  throw new TypeError(`state.${name} is available only in a command`);
+  throw explain(new TypeError(`state.${name} is available only in a command`));
 }

@@ -1,5 +1,6 @@
 """Exceptions of handlers."""
 
+import errno
 import sys
 import time
 import traceback
@@ -13,10 +14,21 @@ class Refused(Exception):
     """Rejects a command or query. The client gets 422 with the text, and the state stays unchanged."""
 
 
+def explain(error: Exception, sentence: str | None = None) -> Exception:
+    """Marks a misuse of the library. The client gets the sentence, or else the message, so that must quote no data."""
+    setattr(error, "raftd_explanation", sentence or str(error))
+    return error
+
+
+def get_explanation(error: BaseException) -> str | None:
+    return vars(error).get("raftd_explanation")
+
+
 def depends_on_host(error: BaseException) -> bool:
     """Returns whether another node might apply the same command without this error."""
     if isinstance(error, OSError):
-        return error.errno is not None  # A handler may raise PermissionError or TimeoutError for reasons of its own.
+        # A handler's own PermissionError has no errno. The other two blame an argument, as in datetime.fromtimestamp(1e18).
+        return error.errno not in (None, errno.EOVERFLOW, errno.EINVAL)
     return isinstance(error, (MemoryError, ModuleNotFoundError))
 
 

@@ -3,13 +3,14 @@
 import inspect
 import types
 import typing
-from collections.abc import Callable
+from collections.abc import Callable, Hashable
+from copy import deepcopy
 from typing import Any
 
 from ._errors import Refused
 from ._json import InvalidValue, encode, encode_checked
-from ._state import Changes, Message, State, commit
-from ._store import Store
+from ._state import Message, State, list_changes
+from ._store import Changes, Store
 
 JSON_TYPES = (str, int, float, bool, list, dict, type(None))
 
@@ -25,6 +26,7 @@ class Handler:
         if not parameters or parameters[0].kind in (inspect.Parameter.KEYWORD_ONLY, inspect.Parameter.VAR_KEYWORD):
             raise TypeError(f"{self.op}: the first parameter must take the state")
 
+        self.mutable_defaults: dict[str, object] = {}
         self._types: dict[str, tuple[type, ...]] = {}
         self._required: list[str] = []
         self._takes_any_name = False
@@ -38,6 +40,8 @@ class Handler:
                 self._types[parameter.name] = _resolve_annotation(parameter.annotation, namespace)
                 if parameter.default is parameter.empty:
                     self._required.append(parameter.name)
+                elif not isinstance(parameter.default, Hashable):
+                    self.mutable_defaults[parameter.name] = deepcopy(parameter.default)
 
     def make_example(self) -> dict[str, object]:
         return {"op": self.op} | {name: self._types[name][0]() for name in self._required}
@@ -59,10 +63,12 @@ class Handler:
 class Handlers:
     """Either the commands or the queries of a machine."""
 
-    def __init__(self, kind: str, plural: str) -> None:
+    def __init__(self, kind: str, plural: str, path: str) -> None:
         self.by_op: dict[str, Handler] = {}
+        self.other: Handlers | None = None  # The handlers of the other kind.
         self._kind = kind
         self._plural = plural
+        self._path = path
 
     def add(self, function: Callable[..., object]) -> None:
         handler = Handler(function)
@@ -74,13 +80,15 @@ class Handlers:
         return [handler.make_example() for handler in self.by_op.values()]
 
     def call(self, store: Store, message: Message) -> tuple[str, Changes]:
-        """Runs the request in the message. Returns its encoded result and its changes. After an exception, nothing has changed."""
+        """Runs the request in the message. Returns its encoded result, and the changes for the caller to commit."""
         arguments = message[self._kind]
         op = arguments.pop("op", None) if type(arguments) is dict else None
         handler = self.by_op.get(op) if type(op) is str else None
         if handler is None:
             raise Refused(self._describe_unknown(op))
         handler.check_arguments(arguments)
+        if handler.mutable_defaults:
+            arguments = deepcopy(handler.mutable_defaults) | arguments
 
         state = State(store, message)
         result = handler.function(state, **arguments)
@@ -89,11 +97,13 @@ class Handlers:
         except InvalidValue as error:
             raise Refused(f"{op}: the result {error}") from error.__cause__
         try:
-            return text, commit(state) if self._kind == "command" else []
+            return text, list_changes(state) if self._kind == "command" else ([], {})
         except InvalidValue as error:
             raise Refused(f"{op}: {error}") from error.__cause__
 
     def _describe_unknown(self, op: object) -> str:
+        if isinstance(op, str) and self.other and op in self.other.by_op:
+            return f"{encode(op)} is a {self.other._kind}: send it to {self.other._path}"
         problem = f"unknown {self._kind} {encode(op[:64])}" if isinstance(op, str) else f'a {self._kind} must be an object with "op"'
         return f"{problem}; the {self._plural} are: {', '.join(sorted(self.by_op))}"
 

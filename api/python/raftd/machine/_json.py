@@ -1,11 +1,13 @@
 """JSON within the limits of the node."""
 
 import json
+import re
 import sys
 from typing import Any
 
 MAX_DEPTH = 512
 MAX_DIGITS = 10_000  # Converting an integer takes quadratic time: a million digits would exceed the node's deadline.
+CONVERTED_KEY = re.compile(r'"(?:-?[0-9][0-9.e+-]*|true|false|null)":')  # A key that may not have been a str.
 
 encode = json.JSONEncoder(separators=(",", ":"), allow_nan=False, check_circular=False).encode
 _decode_prefix = json.JSONDecoder().raw_decode
@@ -35,7 +37,14 @@ def encode_checked(value: object) -> str:
         raise InvalidValue("is not JSON") from error
     if len(text) > 2 * MAX_DEPTH and text.count("[") + text.count("{") > MAX_DEPTH and _measure_depth(value) > MAX_DEPTH:
         raise InvalidValue(f"has more than {MAX_DEPTH} levels")
+    if "{" in text and (keys := CONVERTED_KEY.findall(text)) and len(set(keys)) < len(keys):
+        json.loads(text, object_pairs_hook=_check_unique_keys)
     return text
+
+
+def _check_unique_keys(members: list[tuple[str, object]]) -> None:
+    if len(dict(members)) < len(members):
+        raise InvalidValue('has keys that are equal in JSON, such as 1 and "1"')
 
 
 def _measure_depth(value: object) -> int:

@@ -21,8 +21,10 @@ class Machine:
     def __init__(self, name: str, version: str | None = None) -> None:
         self._name = _check_identifier("name", name)
         self._version = None if version is None else _check_identifier("version", version)
-        self._commands = Handlers("command", "commands")
-        self._queries = Handlers("query", "queries")
+        self._commands = Handlers("command", "commands", "/v1/propose")
+        self._queries = Handlers("query", "queries", "/v1/query")
+        self._commands.other = self._queries
+        self._queries.other = self._commands
 
     def command(self, function: Function) -> Function:
         """Registers `function(state, **members)` for the commands whose "op" is its name. It must be deterministic."""
@@ -43,7 +45,7 @@ class Machine:
         exit_if_interactive()
         ignore_signals()
         handlers = [*self._commands.by_op.values(), *self._queries.by_op.values()]
-        sources = Sources(handler.function.__module__ for handler in handlers)
+        sources = Sources(handler.function for handler in handlers)
         version = pin_code(sources, self._version)
         protocol = Protocol(self._name, version, self._commands, self._queries, sources)
         requests, responses = take_streams()

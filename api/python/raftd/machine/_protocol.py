@@ -1,7 +1,12 @@
 """Responds to the node's messages, which docs/machine-interface.md describes."""
 
+import io
+import math
+import os
 import re
+import time
 from collections.abc import Iterator, Sequence
+from contextlib import redirect_stderr, redirect_stdout
 from hashlib import blake2s
 
 from ._errors import Refused, TracebackLog, depends_on_host
@@ -24,12 +29,14 @@ class Protocol:
         self._sources = sources
         self._store = Store()
         self._frozen: Iterator[Chunk] = iter(())
+        self._last_index = 0
         self._log = TracebackLog()
         self._hello = {
             "name": name,
             "version": 1,
             "machine_version": version,
             "operations": {"commands": commands.make_examples(), "queries": queries.make_examples()},
+            "growth": "when_full",
             **dict.fromkeys(EXTENSIONS, True),
         }
 
@@ -51,14 +58,17 @@ class Protocol:
     def _dispatch(self, message: Message) -> str:
         match message["do"]:
             case "apply":
+                self._last_index = message["index"]
                 result, changes = self._commands.call(self._store, message)
-                return self._format_update(f'"result":{result}', changes)
+                return self._format_update(f'"result":{result}', self._store.commit(changes))
             case "query":
                 result, _ = self._queries.call(self._store, message)
                 return f'{{"result":{result}}}'
             case "expire":
                 expired = self._store.delete_expired(message["time_ms"])
                 return self._format_update(f'"result":{{"expired":{len(expired)}}}', expired)
+            case "growth":
+                return encode({"growth_bytes": self._measure_growth(message)})
             case "hello":
                 return encode(self._hello)
             case "freeze":
@@ -79,6 +89,21 @@ class Protocol:
             case "restore":
                 return self._restore_chunks(message["snapshot"])
         raise Refused(f"unknown request {encode(message['do'])}")
+
+    def _measure_growth(self, message: Message) -> int:
+        """Runs a command without storing or logging anything. Returns the bytes that it would add."""
+        utc_ms = math.ceil(time.time()) * 1000  # A whole second has the fewest digits, so a renewed time does not count as growth.
+        index = self._last_index + 1 if self._last_index else utc_ms  # No earlier command had this index.
+        stamp = {"index": index, "time_ms": 0, "utc_ms": utc_ms, "seed": os.urandom(16).hex()}
+        discarded = io.TextIOWrapper(io.BytesIO(), errors="ignore")
+        try:
+            with redirect_stdout(discarded), redirect_stderr(discarded):
+                _, changes = self._commands.call(self._store, message | stamp)
+        except BaseException as error:
+            if depends_on_host(error):
+                raise
+            return 0
+        return max(0, self._store.measure_growth(changes))
 
     def _restore_chunks(self, chunks: object) -> str:
         if not isinstance(chunks, list):

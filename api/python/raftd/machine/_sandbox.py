@@ -24,7 +24,7 @@ class Sandbox:
     def propose(self, command: object) -> Any:
         """Applies a command, and returns its result. Where a client would get 422, raises Refused or the handler's exception."""
         self._index += 1
-        result, _ = self._commands.call(self._store, {
+        result, changes = self._commands.call(self._store, {
             "do": "apply",
             "index": self._index,
             "time_ms": self._time_ms,
@@ -32,6 +32,7 @@ class Sandbox:
             "seed": f"{self._index:032x}",
             "command": decode(json.dumps(command)),
         })
+        self._store.commit(changes)
         return decode(result)
 
     def query(self, query: object) -> Any:

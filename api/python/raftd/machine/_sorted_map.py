@@ -57,6 +57,11 @@ class SortedMap:
             del self._bounds[number]
             self._bounds[0] = ""
 
+    def measure_growth(self, key: str, value: str | None) -> int:
+        """Returns the change of `size_bytes` if the key got this value, or were deleted for None."""
+        before, after = (0 if text is None else _measure_entry(key, text) for text in (self.get(key), value))
+        return after - before
+
     def get_first_key(self) -> str | None:
         return self._pages[0].keys[0] if self.count else None
 

@@ -1,33 +1,40 @@
 """The program's own source files, as opposed to the standard library and installed packages."""
 
+import inspect
 import os
 import re
 import sys
 import traceback
-from collections.abc import Iterable, Iterator, Sequence
+from codecs import BOM_UTF8
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from hashlib import sha256
 from importlib.machinery import PathFinder, SourceFileLoader
 from types import ModuleType
 from typing import Any
+
+from ._errors import get_explanation
 
 STANDARD_LIBRARY = os.path.dirname(os.__file__) + os.sep
 INSTALLED = re.compile("/(site|dist)-packages/")
 
 
 class Sources:
-    def __init__(self, handler_modules: Iterable[str]) -> None:
+    def __init__(self, handlers: Iterable[Callable[..., object]]) -> None:
+        self._handlers = [inspect.unwrap(handler) for handler in handlers]
         # These count as the program's own even if they are installed.
-        self._packages = {"__main__", *(name.partition(".")[0] for name in handler_modules)}
+        self._packages = {"__main__", *(handler.__module__.partition(".")[0] for handler in self._handlers)}
 
     def compute_version(self) -> str:
         """Returns a hash of the imported files as they are now. Their directory does not affect it."""
-        files = []
+        files = set()
         for name, path, loader in self._list_modules():
-            source = re.sub(rb"\A#!.*", b"", loader.get_data(path))  # pip writes the interpreter's path there.
-            files.append(f"{name} {sha256(source).hexdigest()}\n")
+            source = loader.get_data(path).removeprefix(BOM_UTF8).replace(b"\r\n", b"\n")
+            source = re.sub(rb"\A#!.*", b"", source)  # pip writes the interpreter's path there.
+            files.add(f"{name} {sha256(source).hexdigest()}\n")
         if not files:
             sys.exit("raftd.machine: the program has no source file, so it needs Machine(name, version=...)")
-        return sha256("".join(files).encode()).hexdigest()[:16]
+        options = "-O" * sys.flags.optimize  # This option removes assertions.
+        return sha256("".join([*sorted(files), options]).encode()).hexdigest()[:16]
 
     def has_stale_bytecode(self) -> bool:
         """Returns whether __pycache__ hides an edit. Python misses one that keeps a file's size and its time in seconds."""
@@ -49,12 +56,15 @@ class Sources:
             is_generated = code.co_filename.startswith("<") or code.co_name.startswith("<")
             if not is_generated and self._is_own(frame.f_globals.get("__name__", ""), code.co_filename):
                 place = f" in {code.co_name}, line {line}"
-        return type(error).__name__ + place
+        explanation = get_explanation(error)
+        return type(error).__name__ + place + (f": {explanation}" if explanation else "")
 
     def _list_modules(self) -> Iterator[tuple[str, str, Any]]:
-        for name, module in sorted(sys.modules.items()):
-            path = getattr(module, "__file__", None)
-            loader = getattr(module, "__loader__", None)
+        modules = [(name, getattr(module, "__dict__", {})) for name, module in sorted(sys.modules.items())]
+        # A file that was loaded by its path need not be in sys.modules.
+        modules += [(handler.__module__, getattr(handler, "__globals__", {})) for handler in self._handlers]
+        loaders = {(name, namespace.get("__file__")): namespace.get("__loader__") for name, namespace in modules}
+        for (name, path), loader in loaders.items():
             if isinstance(path, str) and hasattr(loader, "get_data") and self._is_own(name, path):
                 yield name, path, loader
 

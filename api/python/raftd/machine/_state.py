@@ -6,13 +6,13 @@ from collections.abc import Iterator
 from hashlib import sha256
 from typing import Any
 
+from ._errors import explain
 from ._json import InvalidValue, decode, encode, encode_checked
-from ._store import Store
+from ._store import Changes, Store
 
 MAX_EXPIRY_SECONDS = 10**12  # Keeps every deadline below 2^53 ms.
 
 Message = dict[str, Any]  # A request of the node.
-Changes = list[tuple[str, str | int | None]]  # Keys with their new value or deadline.
 
 _ABSENT: Any = object()
 
@@ -20,14 +20,15 @@ _ABSENT: Any = object()
 class State:
     """A sorted map from strings to JSON values. A command may change the values that it gets in place."""
 
-    __slots__ = ("_store", "_message", "_touched", "_stored", "_added", "_deadlines", "_count", "_draws")
+    __slots__ = ("_store", "_message", "_touched", "_stored", "_added", "_skip_to", "_deadlines", "_count", "_draws")
 
     def __init__(self, store: Store, message: Message) -> None:
         self._store = store
         self._message = message
         self._touched: dict[str, Any] = {}  # Values that may have changed; _ABSENT after a deletion.
         self._stored: dict[str, str | None] = {}  # The store's text for each key that was looked up.
-        self._added: list[str] = []  # The touched keys that the store lacks, sorted.
+        self._added: list[str] = []  # The existing keys that the handler has created, also after deleting them; sorted.
+        self._skip_to: dict[str, str] = {}  # For each stored key that was deleted, the end of a run of such keys.
         self._deadlines: dict[str, int | None] = {}
         self._count = store.values.count
         self._draws = 0
@@ -52,13 +53,13 @@ class State:
         """Deletes an existing key after that much cluster time; None cancels this. Later writes keep the expiry."""
         key = _normalize_key(key)
         if not self._has_key(key):
-            raise KeyError(key)
+            raise explain(KeyError(key), "state.expire needs a key that exists")
         if seconds is None:
             self._deadlines[key] = None
-        elif 0 <= seconds <= MAX_EXPIRY_SECONDS:
+        elif isinstance(seconds, (int, float)) and 0 <= seconds <= MAX_EXPIRY_SECONDS:
             self._deadlines[key] = self._message["time_ms"] + round(seconds * 1000)
         else:
-            raise ValueError(f"seconds must be from 0 to {MAX_EXPIRY_SECONDS}")
+            raise explain(ValueError(f"seconds must be a number from 0 to {MAX_EXPIRY_SECONDS}"))
 
     def get(self, key: str, default: Any = None) -> Any:
         key = _normalize_key(key)
@@ -107,14 +108,20 @@ class State:
     def __setitem__(self, key: str, value: Any) -> None:
         key = _normalize_key(key)
         if not self._has_key(key):
-            if key not in self._touched:
-                insort(self._added, key)
+            insort(self._added, key)
             self._count += 1
         self._touched[key] = value
 
     def __delitem__(self, key: str) -> None:
-        self.expire(key, None)
-        self._touched[_normalize_key(key)] = _ABSENT
+        key = _normalize_key(key)
+        if not self._has_key(key):
+            raise KeyError(key)
+        if self._stored[key] is None or key in self._skip_to:
+            del self._added[bisect_left(self._added, key)]
+        else:
+            self._skip_to[key] = key + "\0"
+        self._deadlines[key] = None
+        self._touched[key] = _ABSENT
         self._count -= 1
 
     def __contains__(self, key: str) -> bool:
@@ -135,7 +142,7 @@ class State:
 
     def _get_stamp(self, name: str) -> Any:
         if name not in self._message:
-            raise RuntimeError("only a command has state.now, state.random and state.index")
+            raise explain(RuntimeError("only a command has state.now, state.random and state.index"))
         return self._message[name]
 
     def _scan(self, prefix: str, start: str) -> Iterator[tuple[str, str]]:
@@ -145,6 +152,9 @@ class State:
         entries = self._store.values.scan(cursor)
         entry = next(entries, None)
         while True:
+            if entry is not None and entry[0] in self._skip_to:
+                entries = self._store.values.scan(self._skip_deleted(entry[0]))
+                entry = next(entries, None)
             slot = bisect_left(self._added, cursor)
             if slot < len(self._added) and (entry is None or self._added[slot] < entry[0]):
                 key, text = self._added[slot], ""
@@ -156,12 +166,20 @@ class State:
             if not key.startswith(prefix):
                 return
             cursor = key + "\0"
-            if self._touched.get(key) is not _ABSENT:
-                yield key, text
+            yield key, text
+
+    def _skip_deleted(self, start: str) -> str:
+        """Returns the end of a run of deleted keys. Records it, or deleting the first key in a loop would take quadratic time."""
+        skipped = []
+        while (entry := next(self._store.values.scan(start), None)) and entry[0] in self._skip_to:
+            skipped.append(entry[0])
+            start = self._skip_to[entry[0]]
+        self._skip_to.update(dict.fromkeys(skipped, start))
+        return start
 
 
-def commit(state: State) -> Changes:
-    """Stores all changes and returns them, or raises InvalidValue and stores none."""
+def list_changes(state: State) -> Changes:
+    """Returns the handler's changes, or raises InvalidValue."""
     writes = []
     for key, value in state._touched.items():
         try:
@@ -170,16 +188,7 @@ def commit(state: State) -> Changes:
             raise InvalidValue(f"the value of {encode(key)} {error}") from error.__cause__
         if text != state._stored[key]:
             writes.append((key, text))
-
-    store = state._store
-    for key, text in writes:
-        if text is None:
-            store.values.delete(key)
-        else:
-            store.values.put(key, text)
-    for key, time_ms in state._deadlines.items():
-        store.set_deadline(key, time_ms)
-    return [*writes, *state._deadlines.items()]
+    return writes, state._deadlines
 
 
 def _normalize_key(key: str) -> str:
@@ -187,5 +196,5 @@ def _normalize_key(key: str) -> str:
     if type(key) is str and key.isascii():
         return key
     if not isinstance(key, str):
-        raise TypeError(f"a key must be a str, not {type(key).__name__}")
+        raise explain(TypeError(f"a key must be a str, not {type(key).__name__}"))
     return str(decode(encode(key)))

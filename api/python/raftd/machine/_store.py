@@ -13,6 +13,8 @@ FOREIGN_SNAPSHOT = "the snapshot was not written by raftd.machine for Python"
 
 # {"values": {KEY: JSON_TEXT}} or {"deadlines": {KEY: DIGITS}}. Backups contain this format, so it must stay readable.
 Chunk = dict[str, dict[str, str]]
+# The new JSON texts and the new deadlines of keys. None deletes either.
+Changes = tuple[list[tuple[str, str | None]], dict[str, int | None]]
 
 
 class Store:
@@ -27,6 +29,28 @@ class Store:
     def get_next_deadline(self) -> int | None:
         first = self._schedule.get_first_key()
         return None if first is None else int(first[:DEADLINE_DIGITS])
+
+    def commit(self, changes: Changes) -> list[object]:
+        """Stores the changes. Returns them as one list, for the digest."""
+        writes, deadlines = changes
+        for key, text in writes:
+            if text is None:
+                self.values.delete(key)
+            else:
+                self.values.put(key, text)
+        for key, time_ms in deadlines.items():
+            self.set_deadline(key, time_ms)
+        return [*writes, *deadlines.items()]
+
+    def measure_growth(self, changes: Changes) -> int:
+        """Returns the bytes that `commit` would add to the size, which may be negative."""
+        writes, deadlines = changes
+        growth = sum(self.values.measure_growth(key, text) for key, text in writes)
+        for key, time_ms in deadlines.items():
+            deadline = self._deadlines.get(key) or "0" * DEADLINE_DIGITS  # All deadlines have the same size.
+            growth += self._deadlines.measure_growth(key, None if time_ms is None else deadline)
+            growth += self._schedule.measure_growth(deadline + key, None if time_ms is None else "")
+        return growth
 
     def set_deadline(self, key: str, time_ms: int | None) -> None:
         previous = self._deadlines.get(key)

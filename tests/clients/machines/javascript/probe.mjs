@@ -5,6 +5,7 @@ import { STEP } from "./helper.mjs";
 
 console.log("probe: imported");
 const probe = new Machine("probe", { version: process.env.PROBE_VERSION });
+let calls = 0;
 
 probe.command("put", (state, { key, value }) => {
   state.set(key, value);
@@ -34,6 +35,10 @@ function move(state, prefix, target) {
     state.delete(key);
     state.set(target + key, value);
   }
+}
+
+function drain(state, prefix, count) {
+  for (let number = 0; number < count; number++) state.delete(state.keys(prefix).next().value);
 }
 
 function refuse(state, text) {
@@ -69,6 +74,8 @@ const STEPS = {
   set_joined: (state, first, second, value) => state.set(first + second, value),
   fill,
   move,
+  drain,
+  count_calls: () => calls++,
   expire: (state, key, ms) => state.expire(key, ms),
   stamp: (state) => [state.index, state.now, state.random(), state.random()],
   unique: (state, words) => [...new Set(words)],

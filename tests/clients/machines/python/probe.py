@@ -1,5 +1,6 @@
 """A state machine that exposes each feature of the library, and makes each mistake. ../javascript has its twin."""
 
+import itertools
 import os
 from typing import Any
 
@@ -8,6 +9,7 @@ from raftd.machine import Machine, Refused, State
 
 print("probe: imported", flush=True)
 probe = Machine("probe", version=os.environ.get("PROBE_VERSION"))
+calls = itertools.count()
 
 
 @probe.command
@@ -45,6 +47,11 @@ def move(state: State, prefix: str, target: str) -> None:
         state[target + key] = value
 
 
+def drain(state: State, prefix: str, count: int) -> None:
+    for _ in range(count):
+        del state[next(state.keys(prefix))]
+
+
 def refuse(state: State, text: str) -> None:
     raise Refused(text)
 
@@ -79,6 +86,8 @@ STEPS: dict[str, Any] = {
     "set_joined": lambda state, first, second, value: state.__setitem__(first + second, value),
     "fill": fill,
     "move": move,
+    "drain": drain,
+    "count_calls": lambda state: next(calls),
     "expire": lambda state, key, ms: state.expire(key, None if ms is None else ms / 1000),
     "stamp": lambda state: [state.index, round(state.now * 1000), state.random(), state.random()],
     "unique": lambda state, words: list(set(words)),
