@@ -82,8 +82,12 @@ static void refuse(struct node *node, const struct storage_snapshot *snapshot, c
     report(node, DIAGNOSTICS_ERROR, snapshot, "cannot be used: ", why);
 }
 
-/* The log has what the snapshot covers, and goes on after it. */
+/* Returns true if the log continues the snapshot. Only a diverged state may go back, because it stays out of service until
+ * it has caught up. */
 static bool may_mend(const struct node *node, const struct storage_snapshot *snapshot) {
+    if (node->state_differs->since == 0 && snapshot->id.index < node->applier.applied.index) {
+        return false;
+    }
     return snapshots_may_name(node, snapshot) && raft_term_at(node->core, snapshot->id.index) == snapshot->id.term;
 }
 
@@ -340,7 +344,7 @@ static void take(struct node *node, const struct snapshot_receipt_piece *piece) 
         refuse_piece(node, piece, PROBLEM_NOT_READY, "another snapshot is being installed");
     } else if (covered && !may_mend(node, snapshot)) {
         refuse_piece(node, piece, PROBLEM_CONFLICT,
-                     "that snapshot is older than this node's own snapshot or the start of its log");
+                     "that snapshot is older than this node's state, its own snapshot or the start of its log");
     } else if (snapshot_same(snapshot, &receipt->refused) && node->now_ms < receipt->refused_until_ms) {
         node_reply_problem(node, piece->ticket, MESSAGE_INSTALL_SNAPSHOT, piece->round, &receipt->refusal);
     } else {
