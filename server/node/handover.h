@@ -9,7 +9,10 @@
 
 #include "server/node/node_state.h"
 
-enum { HANDOVER_TIMEOUT_MS = 30000 };
+enum {
+    HANDOVER_TIMEOUT_MS = 30000,
+    HANDOVER_STOP_TIMEOUT_MS = 10000 /* Leaves time for a checkpoint before a service manager's SIGKILL. */
+};
 
 struct handover {
     bool is_needed; /* This node leads, and a follower runs another version or is suspended. */

@@ -10,6 +10,10 @@ from harness import RAFTD, Writer, wait_for
 from shop import ShopTest, edit, read_state
 
 
+def wait_recorded(node, index):
+    wait_for(lambda: int(pathlib.Path(node.directory, "raftd-applied").read_text("ascii")[33:53]) >= index, "the index is recorded")
+
+
 class Customer(Writer):
     def command(self, key, number):
         return [key, 2000 if number % 2 else 10]
@@ -80,7 +84,7 @@ class RestartTest(ShopTest):
     def test_other_results_after_a_crash_are_reported(self):
         node = self.start_shop(1).nodes[0]
         index = self.book(node, "apple", 100)
-        wait_for(lambda: f" {index:020} " in pathlib.Path(node.directory, "raftd-applied").read_text("ascii"), "the index is recorded")
+        wait_recorded(node, index)
         for limit, expected in ((1000, None), (10, index)):
             node.kill()
             read_state(edit(node, LIMIT=limit).start())
@@ -88,6 +92,25 @@ class RestartTest(ShopTest):
         self.deploy(node)
         self.assertEqual(read_state(node), {"apple": 100})
         self.assertNotIn("replay_differs_at", node.status())
+
+    def test_wrong_replays_do_not_replace_the_correct_state(self):
+        cluster = self.start_shop()
+        index = self.book(cluster.leader(), "apple", 100)
+        correct = cluster.followers()[0]
+        for node in cluster.nodes:
+            wait_recorded(node, index)
+        correct.stop()
+        for node in set(cluster.nodes) - {correct}:
+            node.kill()
+        for node in cluster.nodes:
+            edit(node, LIMIT=10).start()
+        wait_for(lambda: correct.status()["diverged"], "the majority outvotes the node")
+        wait_for(lambda: cluster.leader() is not correct, "another node leads")
+        for node in cluster.nodes:
+            node.stop()
+        for node in cluster.nodes:
+            edit(node).start()
+        self.assertEqual([read_state(node) for node in cluster.nodes], [{"apple": 100}] * 3)
 
     def test_node_does_not_apply_with_new_code_what_it_has_missed(self):
         cluster = self.start_shop()

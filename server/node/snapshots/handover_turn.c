@@ -1,7 +1,9 @@
 /* Carries out the handover that handover_begin has requested. */
 #include "server/node/handover.h"
 
+#include "server/base/min_max.h"
 #include "server/node/clients/reads.h"
+#include "server/node/disk_space.h"
 #include "server/node/snapshots/lineage.h"
 #include "server/node/snapshots/state_repair.h"
 #include "server/node/state_differs.h"
@@ -16,7 +18,7 @@ struct survey {
 static struct survey survey_voters(const struct node *node, raft_node_id to) {
     struct survey survey = {0};
     struct raft_status status;
-    uint64_t newest_contact_ms = 0;
+    raft_index longest_log = 0;
     raft_status(node->core, &status);
     for (size_t i = 0; i < status.peer_count; i++) {
         const struct raft_peer_status *progress = &status.peers[i];
@@ -25,7 +27,7 @@ static struct survey survey_voters(const struct node *node, raft_node_id to) {
             node->now_ms >= progress->last_contact_ms + node->options.election_timeout_ms) {
             continue;
         }
-        const bool is_candidate = to == 0 || to == progress->id;
+        const bool is_candidate = (to == 0 || to == progress->id) && !disk_space_refuses(node, progress->id);
         survey.has_candidate |= is_candidate;
         const struct state_repair_peer *peer = state_repair_find_peer(node->state_repair, progress->id);
         if (peer == NULL || peer->suspended_at != 0) {
@@ -33,9 +35,9 @@ static struct survey survey_voters(const struct node *node, raft_node_id to) {
         }
         if (peer->unconfirmed_at != 0 && peer->unconfirmed_at <= node->lineage->last_command) {
             survey.has_unconfirmed = true;
-        } else if (is_candidate && progress->last_contact_ms >= newest_contact_ms) {
+        } else if (is_candidate && progress->match_index >= longest_log) {
             survey.successor = progress->id;
-            newest_contact_ms = progress->last_contact_ms;
+            longest_log = progress->match_index;
         }
     }
     return survey;
@@ -46,9 +48,10 @@ static bool can_hand_over(const struct node *node) {
            !state_differs_differs(node);
 }
 
-static bool has_mixed_peer(const struct state_repair *repair) {
-    for (size_t i = 0; i < repair->peer_count; i++) {
-        if (repair->peers[i].unconfirmed_at != 0 || repair->peers[i].suspended_at != 0) {
+static bool has_mixed_peer(const struct node *node) {
+    for (size_t i = 0; i < node->state_repair->peer_count; i++) {
+        const struct state_repair_peer *peer = &node->state_repair->peers[i];
+        if ((peer->unconfirmed_at != 0 || peer->suspended_at != 0) && members_find(node_members(node), peer->id) != NULL) {
             return true;
         }
     }
@@ -62,13 +65,16 @@ static void end_handover(struct node *node) {
 
 void handover_turn(struct node *node) {
     struct handover *handover = node->handover;
-    handover->is_needed = can_hand_over(node) && has_mixed_peer(node->state_repair);
+    handover->is_needed = can_hand_over(node) && has_mixed_peer(node);
     if (!handover->is_active) {
         return;
     }
     if (!can_hand_over(node) || handover->term != raft_current_term(node->core)) {
         end_handover(node);
         return;
+    }
+    if (node->shutting_down) {
+        handover->deadline_ms = MIN(handover->deadline_ms, node->now_ms + HANDOVER_STOP_TIMEOUT_MS);
     }
     const struct survey survey = survey_voters(node, node->shutting_down ? 0 : handover->to);
     const raft_index applied = node->applier.applied.index;

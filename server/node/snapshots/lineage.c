@@ -165,9 +165,9 @@ static void suspend(struct node *node, const char *cause) {
     lineage->reached = find_reached(node);
     lineage->record.id = 0;
     update_suspension(node);
-    diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "machine",
-                      "runs version %s, and last applied commands with %s: suspended, because %s", lineage->version,
-                      lineage->record.version, cause);
+    diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "machine", "runs version %s%s%s: suspended, because %s",
+                      lineage->version, has_changed(node) ? ", and last applied commands with " : "",
+                      has_changed(node) ? lineage->record.version : "", cause);
 }
 
 /* Enters the lineage `id`, with a state that is confirmed up to the index `confirmed`. */
@@ -189,13 +189,7 @@ static void resume(struct node *node, uint64_t id, raft_index confirmed) {
 
 /* Returns the version of the applier's state, or "" if it has none. */
 static const char *get_version(const struct node *node, const struct applier *applier) {
-    const struct machine *machine = node->options.machine;
-    const struct machine_traits *traits = machine_traits_of(machine);
-    if (traits->state_version != NULL && !applier->is_lost) {
-        const char *version = traits->state_version(applier->state);
-        return version != NULL ? version : "";
-    }
-    return machine->version != NULL ? machine->version() : "";
+    return machine_state_version(node->options.machine, applier->state);
 }
 
 static void set_version(struct node *node, const char *version) {
@@ -217,7 +211,10 @@ bool lineage_allows_replay(const struct node *node, const struct applier *applie
         MIN(node->applier.applied.index, node->lineage->last_command) <= applier->applied.index) {
         return true;
     }
-    return fail(out_message, "the program was edited, and only its version %s may replay the log: put that back", recorded);
+    return fail(
+        out_message,
+        "the program was edited, and only its version %s may replay the log: put that back, unless another node has the state",
+        recorded);
 }
 
 /* After a crash, any entry counts as applied. But one at which the node halts was not, unless its record shows so. */
@@ -271,7 +268,7 @@ bool lineage_start(struct node *node, struct storage_message *out_message) {
     if (needs_replay && has_changed(node) && is_alone) {
         return fail(out_message,
                     "the log was applied by version %s of the state machine, and version %s might change the data: start "
-                    "and stop this node once with the former (docs/upgrade.md)",
+                    "and stop this node once with the former (docs/upgrade.md: \"If a node stays suspended\")",
                     lineage->record.version, lineage->version);
     }
     if (needs_replay && has_version(node) && node->options.lineage.version[0] == '\0') {
@@ -412,8 +409,7 @@ void lineage_adopt(struct node *node, raft_term term) {
 static bool is_sealed(const struct node *node) {
     const raft_index applied = node->applier.applied.index;
     if (node->state_differs->is_suspended) {
-        return supports_handover(node) && !lineage_lacks_state(node) && !node->applier.is_lost &&
-               !is_unconfirmed(node, applied);
+        return supports_handover(node) && !lineage_lacks_state(node) && !is_unconfirmed(node, applied);
     }
     return node->handover->is_active && node->handover->sealed == applied;
 }

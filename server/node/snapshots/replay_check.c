@@ -13,6 +13,7 @@ enum {
 
 void replay_check_report(struct node *node, raft_index index) {
     node->replay_check->differs_at = index;
+    node->replay_check->is_doubtful = true;
     diagnostics_write(node->io.diagnostics, DIAGNOSTICS_ERROR, "machine",
                       "the replay of the log up to index %" PRIu64 " gave other results than the first time, so "
                       "acknowledged writes may have changed: the state machine is not deterministic, or its code has "

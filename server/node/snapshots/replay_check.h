@@ -13,6 +13,9 @@ struct replay_check {
     bool is_writing;
     uint64_t next_write_ms;
     raft_index differs_at; /* A replay up to this index gave other results; 0: none did. */
+    /* The state is still the one of that replay. It replaces no checkpoint and no other node's state, so that the earlier
+     * code can restore the earlier results. */
+    bool is_doubtful;
 };
 
 /* Compares the state hash with `expected`. Call it when that index has been applied. */

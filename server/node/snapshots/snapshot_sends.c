@@ -318,7 +318,8 @@ static void opened(struct node *node, const struct snapshot_sends_file *file, co
         if (file->reader != NULL) {
             go_on(node, send);
         } else {
-            report(node, DIAGNOSTICS_WARNING, send, why);
+            const bool is_current = snapshot_same(&file->snapshot, snapshots_current(node)); /* An older one is deleted. */
+            report(node, is_current ? DIAGNOSTICS_WARNING : DIAGNOSTICS_DEBUG, send, why);
             fail(node, send, "its file cannot be opened");
             let_go(node, send);
             snapshots_want(node); /* The next attempt is with the newest one, which may be this. */

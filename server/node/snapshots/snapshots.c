@@ -489,7 +489,7 @@ static bool has_ended(const struct node *node) {
 }
 
 void snapshots_take_if_due(struct node *node) {
-    if (snapshots_can_take(node) && !has_ended(node) && is_due(node)) {
+    if (snapshots_can_take(node) && !has_ended(node) && is_due(node) && applier_poll(node)) {
         begin(node);
     }
 }

@@ -10,9 +10,9 @@ static bool must_save_state(const struct node *node) {
     const bool has_halted = failures->is_halted && node->applier.applied.index + 1 == failures->halted_at;
     const bool may_try =
         node->snapshots->failures == 0 || (!node->lineage->is_stopping && node->now_ms >= node->snapshots->retry_ms);
-    /* After a replay with other results, going back to the earlier code must restore the earlier state. */
+    /* With a version, even a doubtful state is saved, because the next version could not start without it. */
     const bool is_doubtful =
-        node->state_differs->since != 0 || (node->replay_check->differs_at != 0 && node->lineage->version[0] == '\0');
+        node->state_differs->since != 0 || (node->replay_check->is_doubtful && node->lineage->version[0] == '\0');
     return (node->lineage->is_stopping || has_halted) && lineage_has_unsaved_commands(node) && !is_doubtful && may_try &&
            (!node->applier.is_lost || rebuild_is_expected(node));
 }

@@ -78,10 +78,7 @@ class BankTests:
 
     def restart_later(self, node: Node) -> None:
         self.clients.wait_for_transfers()
-        index = self.bank.leader().status()["applied_index"]
-        node.start()
-        # A node with other behaviour than the leader's is ready only until their first differing result.
-        wait_for(lambda: node.status()["applied_index"] >= index, f"node {node.number} has caught up")
+        self.bank.wait_ready([node.start()])
         self.clients.wait_for_transfers()
 
     def kill_leader(self) -> None:

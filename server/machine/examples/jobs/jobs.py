@@ -72,9 +72,9 @@ def finish(state: State, job: int, lease: int) -> None:
 
 @jobs.command
 def discard(state: State, job: int) -> None:
-    """Deletes a failed job."""
-    if state.pop(make_key("failed", job), None) is None:
-        raise Refused(f"there is no failed job {job}")
+    """Deletes a job in any condition. Unlike `take`, this also works when the state has reached its quota."""
+    if not any([state.pop(make_key(kind, job), None) for kind in ("job", "lease", "failed")]):
+        raise Refused(f"there is no job {job}")
 
 
 @jobs.query
