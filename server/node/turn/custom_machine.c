@@ -4,12 +4,14 @@
 
 #include <string.h>
 
+enum { STOP_ATTEMPTS = 2 /* The first snapshot may fail because the program was killed. */ };
+
 /* Returns true if the node has stopped applying, and must save its state for a start with other code. */
 static bool must_save_state(const struct node *node) {
     const struct machine_failures *failures = node->machine_failures;
     const bool has_halted = failures->is_halted && node->applier.applied.index + 1 == failures->halted_at;
     const bool may_try =
-        node->snapshots->failures == 0 || (!node->lineage->is_stopping && node->now_ms >= node->snapshots->retry_ms);
+        node->lineage->is_stopping ? node->snapshots->failures < STOP_ATTEMPTS : node->now_ms >= node->snapshots->retry_ms;
     /* With a version, even a doubtful state is saved, because the next version could not start without it. */
     const bool is_doubtful =
         node->state_differs->since != 0 || (node->replay_check->is_doubtful && node->lineage->version[0] == '\0');
@@ -47,7 +49,7 @@ bool node_save_state(struct node *node) {
     }
     if (!node->lineage->is_stopping) {
         node->lineage->is_stopping = node->work = true;
-        node->snapshots->failures = 0; /* The stop has an attempt of its own. */
+        node->snapshots->failures = 0; /* The stop has attempts of its own. */
     }
     (void)applier_poll(node); /* A service manager may have stopped the program together with the node. */
     lineage_refresh(node);
