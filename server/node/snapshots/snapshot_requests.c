@@ -115,7 +115,7 @@ static bool has_halted_state(const struct node *node) {
            (!node->applier.is_lost || rebuild_is_expected(node));
 }
 
-/* Returns true if the node's state may lack what clients were told, and the leader can give a backup instead. */
+/* Returns true if the node's state may lack acknowledged writes, and the leader can give a backup instead. */
 static bool may_have_drifted(const struct node *node) {
     return node->state_differs->forwards_queries && node->lineage->record.unconfirmed_at <= node->lineage->last_command;
 }

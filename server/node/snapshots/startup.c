@@ -138,8 +138,7 @@ static bool restore_entry(void *context, const struct raft_entry *entry) {
     struct members members;
     if (entry->type == RAFT_CONFIGURATION) {
         struct members_history *history = &reading->node->members_history;
-        bool known =
-            entry->id.index <= members_history_current(history)->index; /* The snapshot told of it, or of a later one. */
+        bool known = entry->id.index <= members_history_current(history)->index; /* The snapshot has it, or a later one. */
         if (known ? !members_history_read(entry, &members) : !members_history_append(history, entry)) {
             reading->ok = false;
             return false;
