@@ -1,6 +1,7 @@
 #include "server/node/clients/query_forwards.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/node/clients/reads.h"
 #include "server/node/node_state.h"
 #include "server/node/requests_in_flight.h"
@@ -86,5 +87,6 @@ void query_forwards_on_response(struct node *node, struct reads_query *query, co
     } else {
         query->state = READS_RETURNED;
         query->response = copy_response(response);
+        node->served.index = MAX(node->served.index, query->response->index); /* A later stale read must not go back. */
     }
 }

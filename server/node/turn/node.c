@@ -93,7 +93,8 @@ struct node *node_create(const struct node_options *options, const struct node_i
         node_destroy(node);
         return NULL;
     }
-    node->served.index = raft_commit_index(core); /* A long log is not fully applied yet. */
+    node->served.index = raft_commit_index(core);   /* A long log is not fully applied yet. */
+    node->served.commit_index = node->served.index; /* A checkpoint may be ahead of the stored index. */
     node->served.stored_commit_index = state.commit_index;
     forwards_init(node);
     member_requests_init(node);

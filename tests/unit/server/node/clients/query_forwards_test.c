@@ -89,6 +89,12 @@ START_TEST(suspended_follower_serves_only_through_leader) {
 }
 END_TEST
 
+START_TEST(forwarded_result_counts_as_served) {
+    const struct client *client = client_await(cluster_get(cluster, follower));
+    ck_assert_uint_eq(cluster_node(cluster, follower)->served.index, client->lines[0].id.index);
+}
+END_TEST
+
 START_TEST(session_keeps_its_owner) {
     const struct node_query query = {.session = 2, .owner = UINT64_C(0xfedcba9876543211), .wait = CLIENT_WAIT};
     sessions_open(cluster_node(cluster, leader)->applier.sessions, sessions_owned_id(query.owner, 2, 2), 0);
@@ -266,6 +272,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, leader_runs_linearizable_and_lease_queries);
     tcase_add_test(tcase, suspended_follower_serves_only_through_leader);
+    tcase_add_test(tcase, forwarded_result_counts_as_served);
     tcase_add_test(tcase, session_keeps_its_owner);
     tcase_add_test(tcase, problem_keeps_detail_and_cause);
     tcase_add_test(tcase, largest_and_deepest_result_arrives);
