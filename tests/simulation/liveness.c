@@ -2,7 +2,10 @@
  * must then settle, a majority must become ready, and every ready node must serve its clients. */
 #include "simulation.h"
 
+#include "server/node/handover.h"
 #include "server/node/membership/leader_transfer.h"
+#include "server/node/membership/leaderless.h"
+#include "server/node/snapshots/snapshot_sends.h"
 
 /* In intervals of the checks of links. */
 enum { TRANSFER_INTERVALS = 5, SETTLE_INTERVALS = 30, REST_INTERVALS = 5, SERVE_INTERVALS = 15 };
@@ -91,6 +94,14 @@ static const char *find_failure(struct simulation *simulation, enum pattern patt
                                 const struct raft_configuration *configuration, const char *command) {
     struct cluster *cluster = simulation->cluster;
     const size_t first = cluster_leader(cluster);
+    const struct node *leader = cluster_node(cluster, first);
+    if (leader->handover->is_needed && leader->snapshot_sends->count > 0) {
+        cluster_run(cluster, SNAPSHOT_SENDS_CALL_MS); /* A handover waits for the timeout of a chunk that was lost. */
+    }
+    if (leader->handover->is_needed && pattern == PATTERN_RANDOM) {
+        /* A follower with another version campaigns only as a last resort, and only that shows that it has no leader. */
+        cluster_run(cluster, 2 * LEADERLESS_SILENCE * (uint64_t)simulation->plan.election_ms);
+    }
     if (pattern == PATTERN_LEADER_CLOSED) {
         cluster_run(cluster, TRANSFER_INTERVALS * (uint64_t)get_interval_ms(simulation));
         if (cluster_leader(cluster) == first) {
