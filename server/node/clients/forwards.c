@@ -229,7 +229,10 @@ static bool try_to_resend(struct node *node, const struct forward *forward, stru
         return false;
     }
     if (problem->outcome_unknown) {
-        proposal->doubt_index = proposal->doubt_term == 0 ? forward->first_index : proposal->doubt_index;
+        /* A later leader may have truncated the log, and so use a lower index. */
+        if (proposal->doubt_term == 0 || forward->first_index < proposal->doubt_index) {
+            proposal->doubt_index = forward->first_index;
+        }
         proposal->doubt_term = forward->term;
     }
     back_off(node, forward);
