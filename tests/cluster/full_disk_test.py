@@ -174,7 +174,7 @@ class FullDiskTest(ClusterTest):
 
         def find_current_nodes():
             """A follower that has once rejected entries gets no more while it is full, and rejects linearizable reads."""
-            last = max(node.status()["last_index"] for node in cluster.nodes)
+            last = max(node.status()["commit_index"] for node in cluster.nodes)  # The leader's last entry may fit on no other disk.
             behind = [node for node in cluster.nodes if node.status()["applied_index"] < last]
             lack_space = all(b"newly committed entries" in node.ask("GET", "/readyz").body for node in behind)
             return len(behind) < 2 and lack_space and [node for node in cluster.nodes if node not in behind]

@@ -19,6 +19,7 @@ from tokens_test import bearer, put_tokens
 ROLES = ("read", "write", "admin", "peer")
 NO_SESSION = 9007199254740991
 SNAPSHOT_HEADER_BYTES = 153  # storage/snapshot/README.md has the format.
+LEVEL_RECORD_BYTES = 12  # They precede the table of sessions in a snapshot.
 TIME_BYTES = slice(12, 20)  # The cluster's time in a section, after its name and version.
 
 
@@ -185,7 +186,7 @@ class Fixture:
         assert download.status() == 200, download.received()
         _, sessions, state = snapshot_sections(download.body)
         status = self.status(node)
-        return {"state": without_time(state) if self.machine.has_time else state, "sessions": without_time(sessions),
+        return {"state": without_time(state) if self.machine.has_time else state, "sessions": without_time(sessions[LEVEL_RECORD_BYTES:]),
                 "members": status["configuration"], "leader": (status["term"], status["voted_for"], status["leader"], status["role"]),
                 "level": status["level"], "snapshot": status["snapshot"], "log": []}
 
