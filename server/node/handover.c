@@ -1,5 +1,9 @@
 #include "server/node/handover.h"
 
+#include "server/base/min_max.h"
+
+enum { TIMEOUT_ELECTIONS = 3 /* Several steps wait for a heartbeat, so long intervals extend the timeout. */ };
+
 bool handover_begin(struct node *node, raft_node_id to) {
     struct handover *handover = node->handover;
     if (handover_is_pending(node)) {
@@ -11,7 +15,8 @@ bool handover_begin(struct node *node, raft_node_id to) {
     handover->is_active = true;
     handover->term = raft_current_term(node->core);
     handover->to = to;
-    handover->deadline_ms = node->now_ms + HANDOVER_TIMEOUT_MS;
+    handover->deadline_ms =
+        node->now_ms + MAX(HANDOVER_TIMEOUT_MS, TIMEOUT_ELECTIONS * (uint64_t)node->options.election_timeout_ms);
     handover->sealed = 0;
     node->work = true;
     diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "machine",
