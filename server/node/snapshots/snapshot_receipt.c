@@ -70,6 +70,7 @@ static void install(void *context) {
 
 static void give_up(struct node *node) {
     node->snapshot_receipt->installing = (struct storage_snapshot){.length = 0};
+    node->snapshot_receipt->is_in_effect = false;
     snapshots_release(node);
 }
 
@@ -158,6 +159,7 @@ static void installed(void *context, bool ran) {
     } else {
         report(node, DIAGNOSTICS_INFO, snapshot, "takes effect", "");
         node->snapshot_receipt->installed++;
+        node->snapshot_receipt->is_in_effect = true;
         used = true;
     }
     if (installation->restored && !used) {
@@ -212,8 +214,7 @@ void snapshot_receipt_turn(struct node *node) {
 
 void snapshot_receipt_write_begun(struct node *node, const struct storage_write *write, uint64_t number) {
     struct snapshot_receipt *receipt = node->snapshot_receipt;
-    if (receipt->installing.length != 0 && write->snapshot_changed &&
-        snapshot_same(&write->snapshot, &receipt->installing)) {
+    if (receipt->is_in_effect && write->snapshot_changed && snapshot_same(&write->snapshot, &receipt->installing)) {
         receipt->write = number;
     }
 }

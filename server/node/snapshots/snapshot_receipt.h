@@ -31,6 +31,7 @@ struct snapshot_receipt {
     /* Whole, and on its way into effect; length 0: none. Begun when no piece is being stored any more. */
     struct storage_snapshot installing;
     bool begun;
+    bool is_in_effect; /* It has replaced the state. Before that, the node may name an equal snapshot of its own. */
     /* Not 0 if the new state did not fit beside the old one. Until this time, the second attempt waits for the responses
      * that keep the old state alive. */
     uint64_t in_place_ms;
