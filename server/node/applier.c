@@ -399,7 +399,8 @@ static void load(struct node *node, struct applier *applier, raft_index commit_i
 }
 
 static bool is_loaded(const struct applier *applier, raft_index index) {
-    return applier->loaded_count > 0 && index - applier->loaded[0].id.index < applier->loaded_count;
+    return applier->loaded != NULL && applier->loaded_count > 0 &&
+           index - applier->loaded[0].id.index < applier->loaded_count;
 }
 
 /* Returns a committed entry, or NULL if it is only on the disk. */
