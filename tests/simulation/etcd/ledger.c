@@ -158,6 +158,21 @@ bool ledger_may_have_sent(const struct world *world, const struct invocation *in
 
 /* -- The final checks -- */
 
+/* Returns an earlier entry with the same request and error, whose call may have caused the entry at `index` instead.
+ * Returns 0 if there is none. */
+static size_t find_equal_failure(const struct world *world, size_t index) {
+    const struct record *record = &world->ledger.records[index];
+    for (size_t i = 1; i < index && record->result.error != NULL; i++) {
+        const struct record *earlier = &world->ledger.records[i];
+        if (earlier->invocation != NULL && earlier->invocation->completed >= index && earlier->method == record->method &&
+            bytes_equal(earlier->request, record->request) && earlier->result.error == record->result.error &&
+            ledger_may_have_sent(world, earlier->invocation, index)) {
+            return i;
+        }
+    }
+    return 0;
+}
+
 /* Attributes an entry whose result no client received to an equal request with an open outcome. */
 static void attribute_entry(struct world *world, size_t index) {
     const struct record *record = &world->ledger.records[index];
@@ -176,6 +191,13 @@ static void attribute_entry(struct world *world, size_t index) {
     }
     if (record->method == METHOD_COMPACT && world->simulation->had_quota) {
         return; /* The leader's own. */
+    }
+    const size_t earlier = find_equal_failure(world, index);
+    if (earlier != 0) { /* That entry then needs another request. */
+        world->ledger.records[index].invocation = world->ledger.records[earlier].invocation;
+        world->ledger.records[earlier].invocation = NULL;
+        attribute_entry(world, earlier);
+        return;
     }
     ck_assert_msg(rejected == NULL, "call %zu was rejected, but took effect at index %zu: %s", rejected->number, index,
                   wire_format(record->request));
