@@ -93,8 +93,7 @@ struct node *node_create(const struct node_options *options, const struct node_i
         node_destroy(node);
         return NULL;
     }
-    node->served.index = raft_commit_index(core);   /* A long log is not fully applied yet. */
-    node->served.commit_index = node->served.index; /* A checkpoint may be ahead of the stored index. */
+    node->served.index = raft_commit_index(core); /* A long log is not fully applied yet. */
     node->served.stored_commit_index = state.commit_index;
     forwards_init(node);
     member_requests_init(node);
@@ -107,6 +106,8 @@ struct node *node_create(const struct node_options *options, const struct node_i
         bool holding = state.identity.cluster_id[0] != '\0';
         formation_start(node, holding ? &members_history_current(&node->members_history)->members : NULL);
     }
+    /* A checkpoint may be ahead of the stored index. Set last, since `io` takes no write before this function returns. */
+    node->served.commit_index = node->served.index;
     return node;
 }
 
