@@ -12,6 +12,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+enum { MEMFD_NAME_MAX = 249 };
+
 /* A line of /proc/self/maps. */
 struct mapping {
     void *start;
@@ -42,11 +44,13 @@ static struct mapping *read_mappings(size_t *out_count) {
     return mappings;
 }
 
-static void replace_with_copy(const struct mapping *mapping) {
+static void replace_with_copy(const struct mapping *mapping, const char *path) {
     const size_t size = (uintptr_t)mapping->end - (uintptr_t)mapping->start;
     const int protection =
         PROT_READ | (mapping->permissions[1] == 'w' ? PROT_WRITE : 0) | (mapping->permissions[2] == 'x' ? PROT_EXEC : 0);
-    const int copy = memfd_create("raftd-machine", MFD_CLOEXEC);
+    char name[MEMFD_NAME_MAX + 1]; /* So that /proc and lsof still show which library runs. */
+    snprintf(name, sizeof name, "%.*s", MEMFD_NAME_MAX, path);
+    const int copy = memfd_create(name, MFD_CLOEXEC);
     if (copy < 0) {
         return;
     }
@@ -58,7 +62,7 @@ static void replace_with_copy(const struct mapping *mapping) {
 }
 
 /* Copies every mapping of the file that is mapped at `address`. Truncating a file discards even its modified pages. */
-static void detach_file(uintptr_t address) {
+static void detach_file(uintptr_t address, const char *path) {
     size_t count;
     struct mapping *mappings = read_mappings(&count);
     const struct mapping *found = NULL;
@@ -69,7 +73,7 @@ static void detach_file(uintptr_t address) {
     }
     for (size_t i = 0; found != NULL && i < count; i++) {
         if (strcmp(mappings[i].device, found->device) == 0 && strcmp(mappings[i].inode, found->inode) == 0) {
-            replace_with_copy(&mappings[i]);
+            replace_with_copy(&mappings[i], path);
         }
     }
     free(mappings);
@@ -90,7 +94,9 @@ void *library_copy_open(const char *path) {
     struct link_map *map;
     library = dlopen(path, RTLD_NOW | RTLD_LOCAL);
     if (library != NULL && count_threads() == threads && dlinfo(library, RTLD_DI_LINKMAP, (void *)&map) == 0) {
-        detach_file((uintptr_t)map->l_ld);
+        char *resolved = realpath(map->l_name, NULL);
+        detach_file((uintptr_t)map->l_ld, resolved != NULL ? resolved : path);
+        free(resolved);
     }
     return library;
 }
