@@ -104,7 +104,7 @@ static bool is_superseded(void *context, enum snapshot_name kind, const struct s
     return kind == SNAPSHOT_WHOLE && !snapshot_same(snapshot, kept->current) && !is_checkpoint;
 }
 
-/* At the start: nobody writes any more, and what was being received is only of use when it is newer. */
+/* At startup no writer is active, and a partly received snapshot is useful only if it is newer than the current one. */
 static bool is_left_over(void *context, enum snapshot_name kind, const struct storage_snapshot *snapshot) {
     const struct kept *kept = context;
     return kind == SNAPSHOT_WRITING || is_superseded(context, kind, snapshot) ||

@@ -33,13 +33,13 @@ def read_last_crash(node: Node) -> str:
 
 class LibraryTest(ClusterTest):
     def setUp(self) -> None:
-        self.library = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "crashing.so")
-        shutil.copy(os.path.join(BUILD, "tests", "support", "machines", "crashing.so"), self.library)
+        self.plugin = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "crashing.so")
+        shutil.copy(os.path.join(BUILD, "tests", "support", "machines", "crashing.so"), self.plugin)
 
     def start_node(self, fault: str = "") -> Node:
         # A sanitizer would report these crashes as findings, and change the exit status.
         environment = {name: os.environ.get(name, "") + ":handle_segv=0:handle_abort=0" for name in ("ASAN_OPTIONS", "TSAN_OPTIONS", "UBSAN_OPTIONS")}
-        return self.cluster(1, extra=["--machine", str(self.library)], environment={**environment, "TEST_FAULT": fault}).start().nodes[0]
+        return self.cluster(1, extra=["--machine", str(self.plugin)], environment={**environment, "TEST_FAULT": fault}).start().nodes[0]
 
     def crash_node(self, node: Node, path: str, request: Any = None) -> int:
         """Returns the node's exit status."""
@@ -108,7 +108,7 @@ class LibraryTest(ClusterTest):
 
     def test_changed_library_is_tried_at_once(self) -> None:
         node = self.crash_twice()
-        self.library.write_bytes(self.library.read_bytes() + b"\0")
+        self.plugin.write_bytes(self.plugin.read_bytes() + b"\0")
         self.crash_at_start(node, TRIES_AGAIN)
 
     def test_record_of_another_cluster_is_ignored(self) -> None:
@@ -131,9 +131,9 @@ class LibraryTest(ClusterTest):
     def test_overwritten_library_keeps_running(self) -> None:
         node = self.start_node()
         for count, contents in enumerate((b"", pathlib.Path(BUILD, "machines", "queue.so").read_bytes()), 1):
-            self.library.write_bytes(contents)
+            self.plugin.write_bytes(contents)
             self.assertEqual(node.propose(1).json()["result"], count)
-        self.assertEqual(node.query("path").json()["result"], str(self.library))
+        self.assertEqual(node.query("path").json()["result"], str(self.plugin))
         self.assertEqual(node.stop(), 0)
 
 

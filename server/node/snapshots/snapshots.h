@@ -56,7 +56,7 @@ struct snapshots {
     uint64_t bytes;                     /* Of the log, applied since that one. */
     uint64_t fitting;                   /* Entries like those before it, in as much of the log as there may be. */
     raft_index wanted;                  /* One that covers this is wanted; 0: none. */
-    raft_index asked;                   /* The same, and by somebody who waits: a failure before does not matter. */
+    raft_index asked;                   /* Like `wanted`, but a caller waits, so an earlier failure is ignored. */
     bool is_last_due;                   /* node_save_state waits for a snapshot. */
 
     uint64_t state_bytes;     /* The size of the state when the last snapshot was begun or loaded. */
