@@ -155,8 +155,8 @@ static void recheck_requests(struct api *api) {
 /* Runs before any client sees a new state. The commit index is stored, so that a restart does not undo the change. */
 static void follow_users(void *context) {
     struct api *api = context;
-    const struct users *users = user_access_users(api);
-    const uint64_t version = users->enabled ? (2 * users->revision) + (users->has_token_key ? 1 : 0) : 0;
+    const struct auth_status auth = user_access_status(api);
+    const uint64_t version = auth.enabled ? (2 * auth.revision) + (auth.token_key != NULL ? 1 : 0) : 0;
     api->has_replayed = api->has_replayed || !node_is_behind(api->node);
     if (version != api->users_version) {
         api->users_version = version;
@@ -175,7 +175,7 @@ static void recheck_access(struct api *api) {
         api->tokens_generation = generation;
         recheck_requests(api);
     }
-    if (api->options.has_users) { /* A snapshot can replace the state between turns. */
+    if (api->options.users != NULL) { /* A snapshot can replace the state between turns. */
         follow_users(api);
     }
 }
@@ -217,13 +217,13 @@ struct api *api_create(const struct api_options *options, const struct api_host 
                           "no other machine can reach this node: it listens on %s, and that name resolves to a loopback "
                           "address here (such as 127.0.1.1 in /etc/hosts). Use 0.0.0.0 in %s",
                           local_url,
-                          options->listener_count > 0 ? "--listen-peer-urls" : "--listen, and the name in --advertise");
+                          options->has_etcd_options ? "--listen-peer-urls" : "--listen, and the name in --advertise");
     }
     if (options->peer_tls != NULL) {
         api->peer_hosts = peer_hosts_create(peers, options->advertise_url, options->initial_cluster);
     }
     api->extension_state = options->extension_api != NULL ? options->extension_api->create(api) : NULL;
-    node_observe_state(node, options->has_users ? follow_users : NULL, api);
+    node_observe_state(node, options->users != NULL ? follow_users : NULL, api);
     return api;
 }
 

@@ -13,7 +13,7 @@ static const struct {
 void api_select_machine(struct api_options *options, const struct machine *machine) {
     const struct machine_traits *traits = machine_traits_of(machine);
     options->machine = machine;
-    options->has_users = traits->has_users;
+    options->users = traits->users;
     options->key_source = traits->key_source;
     for (size_t i = 0; i < sizeof interfaces / sizeof interfaces[0]; i++) {
         if (interfaces[i].traits == traits) {

@@ -4,7 +4,7 @@
 #include "server/base/min_max.h"
 #include "server/common/heap.h"
 #include "server/bootstrap/marks.h"
-#include "server/machine/etcd/users.h"
+#include "server/machine/user_source.h"
 #include "server/machine/plugin/machine_exec.h"
 #include "server/machine/traits.h"
 #include "server/reactor_parts.h"
@@ -293,8 +293,9 @@ static void begin_shutdown(struct reactor *reactor, const char *why, bool starts
 /* Shuts down a node that etcd's users cannot protect. It first catches up, because a later entry may disable them. */
 static void check_users(struct reactor *reactor) {
     char why[PROBLEM_DETAIL_SIZE];
-    if (!options_support_users(reactor->options) && machine_traits_of(reactor->options->machine)->has_users &&
-        users_of(node_machine_state(reactor->node))->enabled && node_ready(reactor->node, why, sizeof why)) {
+    const struct user_source *users = machine_traits_of(reactor->options->machine)->users;
+    if (!options_support_users(reactor->options) && users != NULL &&
+        users->read_status(node_machine_state(reactor->node)).enabled && node_ready(reactor->node, why, sizeof why)) {
         reactor->failure = "the cluster has authentication enabled. " OPTIONS_USERS_RULE
                            ". To use other options, first run `etcdctl auth disable` on such a member";
         diagnostics_write(reactor->diagnostics, DIAGNOSTICS_ERROR, "raftd", "%s", reactor->failure);

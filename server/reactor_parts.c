@@ -308,6 +308,8 @@ static bool start_api(struct reactor *reactor, uint64_t now_ms, struct storage_m
         .listen_port = options->listen.port,
         .listeners = options->ports.listeners,
         .listener_count = options->ports.count,
+        .has_etcd_options = options_follow_etcd(options),
+        .supports_users = options_support_users(options),
         .initial_cluster = options->member.initial_cluster,
         .certificates_name_users = options->ports.client_tls.client_cert_auth,
         .allows_any_host = options->ports.open,

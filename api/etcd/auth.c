@@ -32,7 +32,7 @@ void gateway_respond_without_users(struct gateway_call *call) {
         gateway_respond(call, gateway_revision(call->api), &response);
     } else if (options->tokens != NULL) {
         gateway_fail(call, GRPC_UNIMPLEMENTED,
-                     options->listener_count > 0
+                     options->has_etcd_options
                          ? "etcdserver: raftd's users are the lines of the file in RAFTD_TOKEN_FILE"
                          : "etcdserver: who may do what stands in raftd's --token-file: change it there");
     } else if (call->method->rejection.text != NULL) {

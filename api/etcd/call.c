@@ -73,7 +73,7 @@ static const struct node_outage *find_blocking_outage(const struct api *api) {
 }
 
 static bool may_have_users(const struct api *api, const struct gateway_method *method) {
-    return user_access_is_possible(api) &&
+    return api->options.supports_users &&
            (node_knows_users(api->node) || (node_is_new(api->node) && method->machine_call >= ETCD_CALL_AUTH_ENABLE));
 }
 

@@ -3,6 +3,7 @@
 #include "api/etcd/internal.h"
 #include "server/machine/etcd/reply.h"
 #include "server/machine/etcd/scope.h"
+#include "server/machine/etcd/users.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -58,7 +59,7 @@ struct gateway_error gateway_error_of(const struct problem *problem, const struc
     struct gateway_error error = errors[problem->code];
     const struct etcd_error *denial = problem->cause.by_prefix ? etcd_find_denial(problem->detail) : NULL;
     if (denial != NULL) {
-        const char *name = problem_name(access_restate_problem(principal, problem).code);
+        const char *name = problem_name(access_restate_problem(&etcd_user_source, principal, problem).code);
         return (struct gateway_error){.code = denial->code, .text = denial->text, .name = name};
     }
     if (access_is_denied_by_prefix(principal, problem)) {

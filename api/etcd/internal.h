@@ -409,7 +409,7 @@ void gateway_reject_login(struct gateway_call *call);
 
 /* Like gateway_request_schema, but a node that allows no users ignores the fields of the calls that manage them. */
 static inline const struct etcd_message *gateway_choose_schema(const struct api *api, const struct gateway_method *method) {
-    const bool ignores = method->machine_call >= ETCD_CALL_AUTH_STATUS && !user_access_is_possible(api);
+    const bool ignores = method->machine_call >= ETCD_CALL_AUTH_STATUS && !api->options.supports_users;
     return ignores ? etcd_request_schema(ETCD_CALL_AUTH_STATUS) : gateway_request_schema(method);
 }
 void gateway_authenticate(struct gateway_call *call, const void *message);

@@ -20,7 +20,7 @@ static bool choose_without_users(struct gateway_call *call) {
     const enum etcd_call kind = call->method->machine_call;
     const bool is_alone = (brief.leader == 0 && kind <= ETCD_CALL_ROLE_LIST) || node_outage(call->api->node) != NULL;
     call->fallback = kind <= ETCD_CALL_AUTH_DISABLE ? gateway_respond_without_users : NULL;
-    return !user_access_is_possible(call->api) ||
+    return !call->api->options.supports_users ||
            (is_alone && call->fallback != NULL && !gateway_needs_cluster(call->api, call->method, NULL));
 }
 

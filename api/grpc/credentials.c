@@ -142,7 +142,7 @@ bool grpc_stream_authenticate(struct grpc_stream *stream, const struct grpc_meth
     call->principal.has_token = head.authorization.count > 0;
     const struct user_request user = describe_user(stream, &route);
     bool allowed = access_check(call->api->options.tokens, user.certificate, &route, &head, &call->principal, out_problem);
-    *out_wait_ms = allowed && call->api->options.has_users ? user_access_begin(&user, &head, 0) : 0;
+    *out_wait_ms = allowed && call->api->options.users != NULL ? user_access_begin(&user, &head, 0) : 0;
     if (allowed && !lacks_user(call) &&
         (needs_role(method) || (call->principal.role != TOKENS_NO_ROLE && !call->principal.missing))) {
         grpc_stream_mark_authenticated(stream);

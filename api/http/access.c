@@ -4,8 +4,7 @@
 #include "api/http/connections.h"
 #include "api/http/http.h"
 #include "api/http/internal.h"
-#include "server/machine/etcd/reply.h"
-#include "server/machine/etcd/scope.h"
+#include "server/machine/user_source.h"
 
 #include <inttypes.h>
 #include <net/if.h>
@@ -166,14 +165,15 @@ bool access_is_denied_by_prefix(const struct access_principal *principal, const 
     return problem->code != PROBLEM_NONE && problem->cause.by_prefix && principal->prefixes != NULL && !principal->is_user;
 }
 
-struct problem access_restate_problem(const struct access_principal *principal, const struct problem *problem) {
-    enum { INVALID_ARGUMENT = 3, UNAUTHENTICATED = 16 };
+struct problem access_restate_problem(const struct user_source *users, const struct access_principal *principal,
+                                      const struct problem *problem) {
+    const enum user_denial denial =
+        users != NULL && problem->cause.by_prefix ? users->classify_denial(problem->detail) : USER_NOT_DENIED;
     struct problem restated = *problem;
-    restated.code = access_is_denied_by_prefix(principal, problem) ? PROBLEM_FORBIDDEN : problem->code;
-    const struct etcd_error *denial = problem->cause.by_prefix ? etcd_find_denial(problem->detail) : NULL;
-    if (denial != NULL) {
-        restated.code =
-            denial->code == INVALID_ARGUMENT || denial->code == UNAUTHENTICATED ? PROBLEM_UNAUTHORIZED : PROBLEM_FORBIDDEN;
+    if (denial == USER_UNAUTHENTICATED) {
+        restated.code = PROBLEM_UNAUTHORIZED;
+    } else if (denial == USER_FORBIDDEN || access_is_denied_by_prefix(principal, problem)) {
+        restated.code = PROBLEM_FORBIDDEN;
     }
     return restated;
 }

@@ -13,6 +13,7 @@
 struct answer;
 struct api;
 struct request;
+struct user_source;
 
 /* The copy of etcd's users that has admitted a request (user_access.h). */
 enum access_basis {
@@ -82,8 +83,10 @@ bool access_is_denied_by_prefix(const struct access_principal *principal, const 
 static inline const char *access_find_denial(const struct problem *problem) {
     return problem->code == PROBLEM_FORBIDDEN && problem->cause.by_prefix ? problem->detail : NULL;
 }
-/* Returns the problem as the client gets it: `forbidden` or `unauthorized` if the state machine has denied the request. */
-struct problem access_restate_problem(const struct access_principal *principal, const struct problem *problem);
+/* Returns the problem as the client gets it: `forbidden` or `unauthorized` if the state machine has denied the request.
+ * `users` may be NULL. */
+struct problem access_restate_problem(const struct user_source *users, const struct access_principal *principal,
+                                      const struct problem *problem);
 
 /* Formats the peer address of a socket, or "unknown". */
 void access_read_address(int descriptor, char *out_text, size_t size);

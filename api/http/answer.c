@@ -345,7 +345,7 @@ void answer_problem_with(struct request *request, const struct problem *problem,
         return;
     }
     struct json_writer writer = {0};
-    const struct problem restated = access_restate_problem(&request->who, problem);
+    const struct problem restated = access_restate_problem(request->api->options.users, &request->who, problem);
     answer_problem_body(request, &restated, problem_status(restated.code), member, number, &writer);
     const struct answer answer = describe_problem(request, &restated);
     answer_written(request, &answer, &writer);

@@ -22,7 +22,8 @@ struct api_options {
     const struct listener *listeners; /* Separate ports, which replace the one above. */
     size_t listener_count;
     const char *initial_cluster;  /* NAME=URL, separated by commas; may be NULL. */
-    bool has_users;               /* The state has etcd's users (user_access.h). */
+    bool has_etcd_options;        /* options_follow_etcd */
+    bool supports_users;          /* options_support_users */
     bool certificates_name_users; /* --client-cert-auth */
     bool allows_any_host;         /* Only browsers must send a known Host. */
     const char *advertise_url;
@@ -44,7 +45,8 @@ struct api_options {
     size_t peer_bytes_max;               /* Bodies on /raft/: an AppendEntries or a forwarded batch with its framing. */
     bool prefer_http2;                   /* Selects HTTP/2 for a client that offers both protocols, if gRPC is served. */
     bool audit_writes;                   /* --audit-writes. */
-    const struct machine *machine;       /* api_select_machine sets it, and the three members below. */
+    const struct machine *machine;       /* api_select_machine sets it, and the four members below. */
+    const struct user_source *users;     /* The users of a built-in state machine; NULL: it has none. */
     const struct key_source *key_source; /* The keys of a built-in state machine; NULL: it has none. */
     const struct kv_dialect *kv_dialect; /* The translation for /v1/kv (api/kv/dialect.h); NULL: none. */
     const struct extension_api *extension_api; /* The state machine's own routes (api/http/extension_api.h); NULL: none. */

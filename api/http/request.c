@@ -191,7 +191,7 @@ static void on_users_current(void *context, const struct node_query_answer *resp
 /* The wait for a read index begins before the body arrives, so that a client without a login cannot keep a large one here.
  */
 static void check_user(struct request *request) {
-    if (!request->api->options.has_users || request->route == NULL || request->route->role == TOKENS_PEER ||
+    if (request->api->options.users == NULL || request->route == NULL || request->route->role == TOKENS_PEER ||
         request->refused) {
         return;
     }

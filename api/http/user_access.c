@@ -4,24 +4,25 @@
 #include "server/base/min_max.h"
 
 #include <stdio.h>
+#include <string.h>
 
 _Static_assert((int)USER_TOKEN_KEY_SIZE == (int)USERS_TOKEN_KEY_SIZE, "the state's key signs the tokens");
 
 /* -- The local copy -- */
 
-static bool has_signed_token(const struct users *users, const struct access_principal *principal) {
-    return users->has_token_key && user_token_verify(users->token_key, &principal->token, principal->name);
+static bool has_signed_token(const struct api *api, const struct access_principal *principal) {
+    const char *key = user_access_status(api).token_key;
+    return key != NULL && user_token_verify(key, &principal->token, principal->name);
 }
 
 /* As in etcd, a certificate of an unknown user is a login without permissions. */
 void user_access_identify(const struct api *api, struct access_principal *principal) {
     static const struct prefixes no_keys = {0};
-    const struct users *users = user_access_users(api);
-    principal->is_user = users->enabled;
+    principal->is_user = user_access_status(api).enabled;
     principal->prefixes = NULL;
-    if (users->enabled) {
-        const struct user *user = users_find(users, json_span_of(principal->name));
-        bool is_valid = principal->has_token ? has_signed_token(users, principal) && user != NULL &&
+    if (principal->is_user) {
+        const struct user *user = user_access_find(api, json_span_of(principal->name));
+        bool is_valid = principal->has_token ? has_signed_token(api, principal) && user != NULL &&
                                                    user->password_revision == principal->token.revision
                                              : principal->name[0] != '\0';
         principal->role = !is_valid ? TOKENS_NO_ROLE : user != NULL && user->is_root ? TOKENS_ADMIN : TOKENS_WRITE;
@@ -32,7 +33,7 @@ void user_access_identify(const struct api *api, struct access_principal *princi
 
 const struct prefixes *user_access_ranges(const struct api *api, const struct access_principal *principal) {
     bool has_ranges = principal->is_user && principal->role == TOKENS_WRITE;
-    const struct user *user = has_ranges ? users_find(user_access_users(api), json_span_of(principal->name)) : NULL;
+    const struct user *user = has_ranges ? user_access_find(api, json_span_of(principal->name)) : NULL;
     return user != NULL ? user->ranges : principal->prefixes;
 }
 
@@ -73,7 +74,7 @@ static bool denies_later(const struct route *route) {
 }
 
 bool user_access_recheck(const struct user_request *request, struct problem *out_problem) {
-    return !request->api->options.has_users || is_exempt(request) || check_user(request, out_problem) ||
+    return request->api->options.users == NULL || is_exempt(request) || check_user(request, out_problem) ||
            denies_later(request->route);
 }
 
@@ -103,11 +104,11 @@ uint32_t user_access_begin(const struct user_request *request, const struct head
     }
     struct problem denial;
     const bool is_allowed = check_user(request, &denial);
-    if (principal->has_token && principal->token.revision < MAX(user_access_users(request->api)->disabled_revision, 1U)) {
+    if (principal->has_token && principal->token.revision < MAX(user_access_status(request->api).disabled_revision, 1U)) {
         forget_token(principal);
     }
     const bool has_name = principal->name[0] != '\0';
-    const bool may_be_on = user_access_is_possible(request->api) && node_knows_users(request->api->node);
+    const bool may_be_on = request->api->options.supports_users && node_knows_users(request->api->node);
     const bool is_in_doubt = has_name || (may_be_on && (needs_root(route) || is_incomplete(request->api)));
     if (principal->is_user ? is_allowed && !needs_root(route) : !is_in_doubt) {
         return 0;
@@ -126,10 +127,10 @@ uint32_t user_access_begin(const struct user_request *request, const struct head
 bool user_access_conclude(const struct user_request *request, const struct problem *outcome, struct problem *out_problem) {
     const struct route *route = request->route;
     struct access_principal *principal = request->principal;
-    const struct users *users = user_access_users(request->api);
     const bool is_allowed = check_user(request, out_problem);
     const bool may_be_new_user = principal->name[0] != '\0' && !(is_allowed && principal->is_user);
-    if (principal->has_token && !has_signed_token(users, principal)) { /* The audit log must not show a forged name. */
+    if (principal->has_token &&
+        !has_signed_token(request->api, principal)) { /* The audit log must not show a forged name. */
         forget_token(principal);
     }
     const bool has_failed = outcome->code != PROBLEM_NONE;

@@ -14,22 +14,21 @@
 
 #include "api/http/access.h"
 #include "api/http/internal.h"
-#include "server/machine/etcd/users.h"
+#include "server/machine/user_source.h"
 
 enum { USER_ACCESS_WAIT_MS = 3000, USER_ACCESS_SHORT_WAIT_MS = 1000 };
 
-/* Returns the local copy of the users. Needs `options.has_users`. */
-static inline const struct users *user_access_users(const struct api *api) {
-    return users_of(node_machine_state(api->node));
+/* These two functions read the local copy, and need `options.users`. */
+static inline struct auth_status user_access_status(const struct api *api) {
+    return api->options.users->read_status(node_machine_state(api->node));
 }
 
-/* Users need etcd's options: with raftd's own, any client could bypass them through /raft/, which shares its port. */
-static inline bool user_access_is_possible(const struct api *api) {
-    return api->options.tokens == NULL && api->options.listener_count > 0;
+static inline const struct user *user_access_find(const struct api *api, struct json_span name) {
+    return api->options.users->find(node_machine_state(api->node), name);
 }
 
 static inline bool user_access_is_on(const struct api *api) {
-    return api->options.has_users && user_access_users(api)->enabled;
+    return api->options.users != NULL && user_access_status(api).enabled;
 }
 
 /* Returns true if other machines can use the listener without credentials. Users do not protect a port for peers. */
@@ -53,7 +52,7 @@ struct user_request {
 
 /* Identifies the user of a request that access_check has accepted. Returns 0 if the request may proceed. Otherwise returns
  * how many milliseconds it must wait at most for a read index. `own_timeout_ms` is that of a request that may go to the
- * leader, or 0. Needs `options.has_users`. */
+ * leader, or 0. Needs `options.users`. */
 uint32_t user_access_begin(const struct user_request *request, const struct head *head, uint32_t own_timeout_ms);
 /* Returns true if the request may proceed after that wait, which has ended with `outcome`. */
 bool user_access_conclude(const struct user_request *request, const struct problem *outcome, struct problem *out_problem);

@@ -3,7 +3,6 @@
 #include "api/http/user_access.h"
 #include "api/permission/key_text.h"
 #include "server/base/memory.h"
-#include "server/machine/etcd/scope.h"
 #include "server/machine/traits.h"
 #include "server/machine/operation.h"
 
@@ -115,8 +114,8 @@ static bool needs_scope(const struct api *api, struct json_span request, bool is
 
 bool permission_confine(const struct api *api, const struct access_principal *principal, struct buffer **io_body,
                         struct json_span *io_requests, size_t count, bool are_queries, struct problem *out_problem) {
-    if (are_queries && api->options.has_users && etcd_has_caller(io_requests[0])) {
-        return problem_reject(out_problem, PROBLEM_INVALID_COMMAND, ETCD_REQUEST_USAGE);
+    if (are_queries && api->options.users != NULL && api->options.users->has_caller(io_requests[0])) {
+        return problem_reject(out_problem, PROBLEM_INVALID_COMMAND, "%s", api->options.users->usage);
     }
     if (!principal->is_user && (principal->prefixes == NULL || !can_confine(api))) {
         return true;
@@ -124,7 +123,6 @@ bool permission_confine(const struct api *api, const struct access_principal *pr
     if (!user_access_check_login(principal, out_problem)) {
         return false;
     }
-    const struct etcd_caller caller = {.user = json_span_of(principal->name), .revision = principal->token.revision};
     size_t first = 0;
     while (first < count && !principal->is_user && !needs_scope(api, io_requests[first], are_queries)) {
         first++;
@@ -137,7 +135,8 @@ bool permission_confine(const struct api *api, const struct access_principal *pr
     for (size_t i = 0; i < count && added <= api->options.limits.ndjson_bytes_max; i++) {
         size_t begin = writer.size;
         if (principal->is_user) {
-            etcd_write_with_caller(io_requests[i], &caller, &writer);
+            api->options.users->write_with_caller(io_requests[i], json_span_of(principal->name), principal->token.revision,
+                                                  &writer);
         } else if (i == first || (i > first && needs_scope(api, io_requests[i], are_queries))) {
             machine_traits_of(api->options.machine)->write_with_scope(io_requests[i], principal->prefixes, &writer);
         } else {
@@ -187,7 +186,7 @@ static bool recheck_keys(const struct request *request, struct problem *out_prob
 }
 
 bool permission_hold_keys(struct request *request, const struct machine_keys *keys, struct problem *out_problem) {
-    if (request->api->options.tokens != NULL || request->api->options.has_users) {
+    if (request->api->options.tokens != NULL || request->api->options.users != NULL) {
         struct held *held = hold_bytes(request, (struct json_span){keys->key, keys->key_size},
                                        (struct json_span){keys->end, keys->end_size});
         held->keys = *keys;
@@ -209,7 +208,7 @@ static bool recheck_query(const struct request *request, struct problem *out_pro
 }
 
 bool permission_hold_query(struct request *request, struct json_span query, struct problem *out_problem) {
-    if (request->api->options.tokens != NULL || request->api->options.has_users) {
+    if (request->api->options.tokens != NULL || request->api->options.users != NULL) {
         struct held *held = hold_bytes(request, query, (struct json_span){0});
         held->query = (struct json_span){held->bytes, query.size};
         request->recheck = recheck_query;

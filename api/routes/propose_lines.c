@@ -188,7 +188,7 @@ static void answer_lines(struct request *request, const struct batch *batch, con
             highest = MAX(outcomes->id.index, highest);
             struct message_outcome outcome = *outcomes++;
             if (outcome.problem.code != PROBLEM_NONE) {
-                outcome.problem = access_restate_problem(&request->who, &outcome.problem);
+                outcome.problem = access_restate_problem(request->api->options.users, &request->who, &outcome.problem);
             }
             if (request->who.is_user && !is_denied && access_find_denial(&outcome.problem) != NULL) {
                 auditing_record_revocation(request, &outcome.problem);

@@ -111,7 +111,8 @@ static bool on_result(void *context, const struct node_query_result *result) {
 
 static void on_watch_ended(void *context, const struct problem *problem) {
     struct event_stream *stream = context;
-    const struct problem restated = access_restate_problem(&stream->request->who, problem);
+    const struct problem restated =
+        access_restate_problem(stream->request->api->options.users, &stream->request->who, problem);
     event_stream_end(stream, &restated, NULL, 0);
 }
 

@@ -5,7 +5,6 @@
 #include "api/permission/permission.h"
 #include "api/permission/secrets.h"
 #include "server/base/memory.h"
-#include "server/machine/etcd/request.h"
 #include "server/machine/registry.h"
 #include "server/node/retries.h"
 
@@ -283,8 +282,8 @@ static bool check_permission(const struct submission *submission, struct json_sp
 
 static bool validate_command(const struct api *api, struct json_span command, bool *out_may_ignore,
                              struct problem *out_problem) {
-    return api->options.has_users && !user_access_is_possible(api) && secrets_is_auth_command(api, command)
-               ? problem_reject(out_problem, PROBLEM_INVALID_COMMAND, ETCD_REQUEST_USAGE)
+    return !api->options.supports_users && secrets_is_auth_command(api, command)
+               ? problem_reject(out_problem, PROBLEM_INVALID_COMMAND, "%s", api->options.users->usage)
                : node_check(api->node, command, out_may_ignore, out_problem);
 }
 

@@ -6,6 +6,7 @@
 #include "server/base/level.h"
 #include "server/json/json.h"
 #include "server/machine/machine.h"
+#include "server/machine/user_source.h"
 
 struct ignored_members;
 struct operation;
@@ -34,9 +35,9 @@ struct machine_traits {
     /* Returns a number that increases whenever a key or value of the state changes. */
     uint64_t (*revision)(const void *state);
     const struct key_source *key_source;
+    const struct user_source *users;
     bool stores_text;          /* Values are JSON or UTF-8, so /v1/kv depends on the Content-Type. */
     bool reads_etcd_snapshots; /* The state is the one that server/etcd_backup imports. */
-    bool has_users;            /* The state has users and roles (etcd/users.h). */
 
     /* Adds the members of a command or query that have no effect. */
     void (*list_ignored)(const struct operation *request, struct ignored_members *ignored);
@@ -61,11 +62,6 @@ struct machine_traits {
     bool (*read_needs_scope)(const void *state, struct json_span query);
     void (*write_with_scope)(struct json_span request, const struct prefixes *prefixes, struct json_writer *writer);
     struct json_span (*skip_scope)(struct json_span command);
-
-    /* Users, both with `has_users`. */
-    bool (*uses_auth)(const void *state);
-    /* Returns true if Auth is enabled, and `apply` would reject the command. That includes any without a user. */
-    bool (*denies)(const void *state, struct json_span command);
 
     /* A secret, all or none. A state machine has no randomness, so the leader draws the secret and appends it as a command,
      * from MACHINE_LEVEL_LEASES on. The first such command counts. `check` rejects it, so no client can send one. */

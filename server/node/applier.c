@@ -140,12 +140,13 @@ const void *node_machine_state(const struct node *node) {
 
 bool node_knows_users(const struct node *node) {
     const struct machine_traits *traits = machine_traits_of(node->options.machine);
-    return traits->has_users && (node->applier.applied.index < node->users_index || traits->uses_auth(node->applier.state));
+    return traits->users != NULL &&
+           (node->applier.applied.index < node->users_index || traits->users->uses_auth(node->applier.state));
 }
 
 bool applier_denies(const struct node *node, struct json_span command) {
     const struct machine_traits *traits = machine_traits_of(node->options.machine);
-    return traits->has_users && traits->denies(node->applier.state, command);
+    return traits->users != NULL && traits->users->denies(node->applier.state, command);
 }
 
 /* Retries that were not applied, in log order, the same on every node. */

@@ -146,9 +146,13 @@ enum options_end options_read_few(const char *usage, const char *const *argument
 
 #define OPTIONS_USERS_RULE "Its users need etcd's options (`raftd etcd`) and no token file"
 
+static inline bool options_follow_etcd(const struct options *options) {
+    return options->member.name != NULL;
+}
+
 /* Returns true if etcd's users can protect the node. With raftd's own options, clients could reach the routes of peers. */
 static inline bool options_support_users(const struct options *options) {
-    return options->member.name != NULL && options->token_file == NULL;
+    return options_follow_etcd(options) && options->token_file == NULL;
 }
 
 #endif

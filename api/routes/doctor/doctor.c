@@ -250,7 +250,7 @@ static void list(struct checkup *checkup, const struct request *request, const s
     checkup->service = service_detect();
     checkup->has_token_file = api->options.tokens != NULL;
     checkup->has_audit_log = api->options.audit != NULL;
-    checkup->has_etcd_options = api->options.listener_count > 0;
+    checkup->has_etcd_options = api->options.has_etcd_options;
     (void)ports_find_local_url(api->listeners, api->listener_count, checkup->local_url);
     checkup->outsider = node_outsider(api->node);
     checkup->leader = status->raft.leader;

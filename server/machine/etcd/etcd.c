@@ -247,20 +247,6 @@ static enum machine_verdict apply(void *state, uint64_t index, const char *comma
     return verdict;
 }
 
-static bool uses_auth(const void *state) {
-    return users_are_used(users_of(state));
-}
-
-static bool denies(const void *state, struct json_span command) {
-    struct etcd_arena arena = {0};
-    struct etcd_request request;
-    struct etcd_why why;
-    bool is_denied = users_of(state)->enabled && !(etcd_request_read(command.data, command.size, &request, &arena, &why) &&
-                                                   etcd_check_scope(state, &request, &why));
-    etcd_arena_free(&arena);
-    return is_denied;
-}
-
 /* -- Queries -- */
 
 static bool is_read_only(const struct etcd_request *request) {
@@ -510,9 +496,7 @@ const struct machine_traits etcd_traits = {
     .revision = etcd_revision,
     .key_source = &key_source,
     .reads_etcd_snapshots = true,
-    .has_users = true,
-    .uses_auth = uses_auth,
-    .denies = denies,
+    .users = &etcd_user_source,
     .read_outcome = read_outcome,
     .is_error = reply_is_error,
     .report_lease = etcd_report_lease,

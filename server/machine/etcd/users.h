@@ -6,8 +6,9 @@
 #include "server/machine/btree/cow_tree.h"
 #include "server/machine/etcd/request.h"
 #include "server/machine/prefixes.h"
+#include "server/machine/user_source.h"
 
-enum { USERS_TOKEN_KEY_SIZE = 32, USERS_RECORD_OVERHEAD_BYTES = 64 };
+enum { USERS_RECORD_OVERHEAD_BYTES = 64 };
 enum users_kind { USERS_USER, USERS_ROLE, USERS_KINDS };
 
 struct users {
@@ -36,15 +37,7 @@ struct users_record {
     struct users_revisions revisions;
 };
 
-/* The credentials and permissions of a user. */
-struct user {
-    struct json_span hash;      /* bcrypt. If it is empty, no password matches. */
-    bool no_password;           /* The user was added with that option. */
-    bool is_root;               /* The user has the role `root`, which allows everything. */
-    uint64_t created_revision;  /* Distinguishes the user from a deleted one of the same name. */
-    uint64_t password_revision; /* Grows whenever the user's tokens end: with a new password or AuthDisable. Never 0. */
-    struct prefixes *ranges;    /* The merged ranges of all roles. Never NULL. */
-};
+extern const struct user_source etcd_user_source;
 
 void users_init(struct users *users);
 void users_clear(struct users *users);

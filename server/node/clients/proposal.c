@@ -82,7 +82,7 @@ size_t proposal_request_end(const struct proposal *proposal, size_t line) {
  * the command and waits for a long call. */
 static uint32_t find_command_level_max(const struct machine *machine) {
     if (machine_by_name(machine->name) != NULL) {
-        return machine_traits_of(machine)->has_users ? MACHINE_LEVEL_USERS : MACHINE_LEVEL_EVENTS;
+        return machine_traits_of(machine)->users != NULL ? MACHINE_LEVEL_USERS : MACHINE_LEVEL_EVENTS;
     }
     return machine_is_shipped_library(machine_find_argument(machine->name)) ? MACHINE_LEVEL_SQL : CLUSTER_LEVEL_NEWEST;
 }

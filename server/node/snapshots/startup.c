@@ -125,7 +125,7 @@ static void replay(struct log_reading *reading, const struct raft_entry *entry) 
                !node->applier.is_lost) {
         applier_replay(node, entry);
         checkpoint_verify(node, &node->applier);
-    } else if (entry->type == RAFT_COMMAND && machine_traits_of(node->options.machine)->has_users &&
+    } else if (entry->type == RAFT_COMMAND && machine_traits_of(node->options.machine)->users != NULL &&
                node->options.machine->level(entry->data, entry->size) == MACHINE_LEVEL_USERS) {
         node->users_index = entry->id.index;
     }

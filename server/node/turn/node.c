@@ -434,7 +434,7 @@ void node_observe_state(struct node *node, void (*on_state)(void *context), void
 void node_set_anonymous(struct node *node, uint64_t ticket, bool is_anonymous) {
     struct pending *pending = pending_find(&node->member_requests->requests, ticket);
     pending = pending != NULL ? pending : pending_find(&node->leader_transfer->requests, ticket);
-    pending->is_anonymous = is_anonymous && machine_traits_of(node->options.machine)->has_users;
+    pending->is_anonymous = is_anonymous && machine_traits_of(node->options.machine)->users != NULL;
 }
 
 bool node_check(const struct node *node, struct json_span command, bool *out_may_ignore, struct problem *out_problem) {

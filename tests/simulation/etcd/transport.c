@@ -251,7 +251,7 @@ static void start_server(struct world *world, size_t at) {
     api->node = member->node;
     api_select_machine(&api->options, machine_etcd());
     api->options.limits.ndjson_bytes_max = SCOPE_BYTES_MAX;
-    api->options.has_users = world->has_users;
+    api->options.users = world->has_users ? api->options.users : NULL;
     api->host.storage_bytes = measure_storage;
     api->account.size = API_ACCOUNT_BYTES;
     api->now_ms = member_now_ms(member);

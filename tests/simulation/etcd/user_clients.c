@@ -2,6 +2,7 @@
 #include "world.h"
 
 #include "api/http/user_access.h"
+#include "server/machine/etcd/users.h"
 
 enum { IDLE_STEPS = 4, OLD_TOKEN_ENTRIES = 20 };
 
