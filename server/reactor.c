@@ -124,6 +124,20 @@ static void look_up(struct reactor *reactor) {
     }
 }
 
+/* Followers send each other nothing until the leader fails, and the name server may fail with it. */
+static void prefetch_addresses(struct reactor *reactor, uint64_t now_ms) {
+    if (now_ms < reactor->prefetch_ms) {
+        return;
+    }
+    reactor->prefetch_ms = now_ms + RESOLVER_REFRESH_MS;
+    const struct members *members = node_members(reactor->node);
+    for (size_t i = 0; i < members->count; i++) {
+        if (strcmp(members->list[i].url, reactor->options->advertise_url) != 0) {
+            peers_prefetch(reactor->peers, members->list[i].url);
+        }
+    }
+}
+
 /* What has happened since the last turn. */
 static void audit_events(struct reactor *reactor) {
     if (reactor->audit == NULL) {
@@ -422,6 +436,7 @@ static void run_turn(struct reactor *reactor, uint64_t until_ms) {
     if (!reactor->shutting_down) {
         backups_turn(reactor->backups, reactor->node, now_ms);
         disk_use_turn(&reactor->disk_use, now_ms);
+        prefetch_addresses(reactor, now_ms);
         check_users(reactor);
         report_readiness(reactor, now_ms);
     }

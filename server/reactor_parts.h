@@ -71,6 +71,7 @@ struct reactor {
     uint64_t shutdown_deadline_ms;
     uint64_t closing_ms;           /* Then no more connections are taken; 0: leadership is not handed over yet. */
     uint64_t refresh_ms;           /* When what is watched is looked at next. */
+    uint64_t prefetch_ms;          /* The time of the next prefetch of the members' addresses. */
     struct supervisor *supervisor; /* Borrowed while running; may be NULL. */
     uint64_t ready_by_ms;          /* The latest time to report readiness to it; 0: that is done. */
     bool is_starting;              /* A member with a name has not been ready yet. */

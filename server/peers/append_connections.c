@@ -1,5 +1,6 @@
 #include "server/peers/append_connections.h"
 
+#include "server/access/certificate_identity.h"
 #include "server/base/memory.h"
 #include "server/base/now.h"
 #include "server/peers/response_head.h"
@@ -116,6 +117,22 @@ void append_connections_add(struct append_connections *connections, const char *
     connection->next = connections->first;
     connections->first = connection;
     connections->count++;
+}
+
+void append_connections_close_host(struct append_connections *connections, const char *host) {
+    for (struct append_connection *connection = connections->first; connection != NULL; connection = connection->next) {
+        char own_host[MEMBERS_URL_SIZE];
+        certificate_read_host(connection->origin, own_host, sizeof own_host);
+        if (strcmp(own_host, host) != 0) {
+            continue;
+        }
+        connection->unsupported = false;
+        if (connection->busy) {
+            shutdown(connection->descriptor, SHUT_RDWR);
+        } else {
+            close_connection(connection);
+        }
+    }
 }
 
 /* -- Sending -- */

@@ -45,6 +45,8 @@ void append_connections_clear(struct append_connections *connections);
 bool append_connections_wanted(const struct append_connections *connections, const char *url);
 /* Takes ownership of a connected, non-blocking socket. */
 void append_connections_add(struct append_connections *connections, const char *url, int descriptor);
+/* Ends the connections to a host whose addresses have changed. Their requests count as broken. */
+void append_connections_close_host(struct append_connections *connections, const char *host);
 
 /* Sends a message on an idle connection, with the bearer `token` (NULL: none), and takes ownership of its body. Returns
  * false, and does nothing, if it cannot, as when no connection is idle. */

@@ -3,6 +3,8 @@
 #include "server/base/fatal_message.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
+#include "server/base/now.h"
 #include "server/peers/append_connections.h"
 #include "server/peers/peers_exchange.h"
 
@@ -28,6 +30,9 @@ struct peers {
     struct peers_exchange *under_way; /* Owned, linked both ways. */
     struct peers_exchange *idle;      /* Owned, linked by `next`. */
     size_t idle_count;
+    struct resolver resolver;
+    struct peers_exchange *unresolved; /* Owned; the queue of exchanges that wait for the first address of their host. */
+    struct peers_exchange *last_unresolved;
     struct append_connections appends; /* For AppendEntries, without TLS. */
     struct curl_waitfd *waits;         /* What peers_wait looks at. Owned. */
     size_t waits_capacity;
@@ -37,6 +42,13 @@ struct peers {
     bool running;
     bool due; /* Something may have come, or is to set out: libcurl asks the system about each request when it runs. */
 };
+
+static const struct peers_why name_not_resolved = {"name not resolved", PEERS_NO_NAME};
+static const struct peers_why lookup_timed_out = {"name lookup timed out", PEERS_NO_NAME};
+
+static uint64_t clock_ms(void) {
+    return now_us(CLOCK_MONOTONIC) / 1000;
+}
 
 /* What can fail here fails for want of memory, or because this file breaks libcurl's rules. */
 static void check(CURLMcode result) {
@@ -58,6 +70,16 @@ static struct curl_slist *make_headers(const char *content_type) {
     return add_header(add_header(NULL, content_type), "Expect:");
 }
 
+static void on_lookup_done(void *context) {
+    const struct peers *peers = context;
+    (void)curl_multi_wakeup(peers->multi); /* If it fails, the next turn collects the result. */
+}
+
+static void on_addresses_changed(void *context, const char *host) {
+    struct peers *peers = context;
+    append_connections_close_host(&peers->appends, host);
+}
+
 struct peers *peers_create(const struct peers_options *options) {
     if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) {
         check(CURLM_INTERNAL_ERROR);
@@ -65,6 +87,7 @@ struct peers *peers_create(const struct peers_options *options) {
     struct peers *peers = memory_zalloc(sizeof *peers);
     peers->options = *options;
     peers->appends.response_bytes_max = options->answer_bytes_max;
+    peers->resolver = (struct resolver){.context = peers, .wake = on_lookup_done, .on_change = on_addresses_changed};
     peers->multi = curl_multi_init();
     if (peers->multi == NULL) {
         check(CURLM_OUT_OF_MEMORY);
@@ -104,10 +127,27 @@ static void give_back(struct peers *peers, struct peers_exchange *exchange) {
     peers->idle_count++;
 }
 
-static void start(struct peers *peers, struct peers_exchange *exchange) {
+static void start_transfer(struct peers *peers, struct peers_exchange *exchange) {
     LIST_PUSH(peers->under_way, exchange);
     peers->due = true;
     check(curl_multi_add_handle(peers->multi, exchange->handle));
+}
+
+static void start(struct peers *peers, struct peers_exchange *exchange) {
+    exchange->started_ms = clock_ms();
+    const struct resolver_name *name = resolver_use(&peers->resolver, exchange->url, exchange->started_ms);
+    if (name != NULL && name->addresses.list[0] == '\0') {
+        QUEUE_APPEND(peers->unresolved, peers->last_unresolved, exchange);
+        return;
+    }
+    if (name != NULL) {
+        peers_exchange_set_addresses(exchange, &name->addresses, 0);
+    }
+    start_transfer(peers, exchange);
+}
+
+static void unlink_unresolved(struct peers *peers, struct peers_exchange *exchange) {
+    QUEUE_UNLINK(peers->unresolved, peers->last_unresolved, exchange);
 }
 
 static void stop(struct peers *peers, struct peers_exchange *exchange) {
@@ -121,6 +161,12 @@ void peers_destroy(struct peers *peers) {
         return;
     }
     assert(!peers->running);
+    resolver_clear(&peers->resolver);
+    while (peers->unresolved != NULL) {
+        struct peers_exchange *exchange = peers->unresolved;
+        unlink_unresolved(peers, exchange);
+        peers_exchange_destroy(exchange);
+    }
     while (peers->under_way != NULL) {
         struct peers_exchange *exchange = peers->under_way;
         stop(peers, exchange);
@@ -163,7 +209,7 @@ static void post_by_exchange(struct peers *peers, struct peers_post *post) {
     exchange->kind = post->kind;
     exchange->to = post->to;
     /* What the consensus module must expect twice anyway may be sent twice. */
-    bool repeatable = post->kind == MESSAGE_APPEND_ENTRIES;
+    bool repeatable = post->kind == MESSAGE_APPEND_ENTRIES || post->kind == MESSAGE_REQUEST_VOTE;
     struct buffer *body = message_body_join(&post->body);
     peers_exchange_post(exchange, post->url, peers->json_headers, body, body->data, body->size, repeatable,
                         post->timeout_ms);
@@ -264,6 +310,13 @@ uint64_t peers_post_empty(struct peers *peers, const char *url, uint32_t timeout
 
 void peers_cancel(struct peers *peers, uint64_t ticket) {
     assert(ticket != 0);
+    for (struct peers_exchange *exchange = peers->unresolved; exchange != NULL; exchange = exchange->next) {
+        if (exchange->ticket == ticket) {
+            unlink_unresolved(peers, exchange);
+            peers_exchange_destroy(exchange);
+            return;
+        }
+    }
     for (struct peers_exchange *exchange = peers->under_way; exchange != NULL; exchange = exchange->next) {
         if (exchange->ticket == ticket) {
             stop(peers, exchange);
@@ -286,10 +339,16 @@ static void connect_append(struct peers *peers, const char *url) {
     start(peers, exchange);
 }
 
+static bool is_for_appends(const struct peers_exchange *exchange) {
+    return exchange->is_connecting && exchange->token == 0 && exchange->ticket == 0;
+}
+
 static void take_append_connection(struct peers *peers, struct peers_exchange *exchange, CURLcode result) {
-    int descriptor = result == CURLE_OK ? peers_exchange_socket(exchange) : -1;
+    const struct resolver_name *name = resolver_find(&peers->resolver, exchange->url);
+    const bool has_moved = name != NULL && name->addresses.hash != exchange->addresses_hash;
+    int descriptor = result == CURLE_OK && !has_moved ? peers_exchange_socket(exchange) : -1;
     if (descriptor >= 0) {
-        append_connections_add(&peers->appends, peers_exchange_url(exchange), descriptor);
+        append_connections_add(&peers->appends, exchange->url, descriptor);
     }
     peers->connecting = false;
     stop(peers, exchange);
@@ -313,24 +372,46 @@ static void report_answer(struct peers *peers, enum message_kind kind, uint64_t 
     free(text);
 }
 
-static void report(struct peers *peers, struct peers_exchange *exchange, CURLcode result) {
-    struct peers_why why = result == CURLE_OK ? (struct peers_why){.text = ""} : peers_exchange_why(exchange, result);
+static void report_failure(struct peers *peers, const struct peers_exchange *exchange, enum transport_end end,
+                           struct peers_why why) {
     if (exchange->ticket != 0) {
-        unsigned status = result == CURLE_OK ? peers_exchange_status(exchange) : 0;
-        why.failure = status == 401 ? PEERS_UNAUTHORIZED : status == 403 ? PEERS_FORBIDDEN : why.failure;
+        exchange->got(exchange->got_context, 0, "", 0, why);
+    } else if (exchange->is_connecting) {
+        peers->answered(peers->answered_context, exchange->token, TRANSPORT_NOT_SENT, NULL, "");
+    } else {
+        peers->answered(peers->answered_context, exchange->token, end, NULL, why.text);
+    }
+}
+
+/* Returns the reason for a failure. If the last address of a name that no longer resolves is silent, that is the name. */
+static struct peers_why diagnose_failure(struct peers *peers, const struct peers_exchange *exchange, CURLcode result) {
+    const struct peers_why why = peers_exchange_why(exchange, result);
+    struct resolver_name *name = resolver_find(&peers->resolver, exchange->url);
+    if (name == NULL || !peers_exchange_is_unreachable(exchange, result)) {
+        return why;
+    }
+    resolver_note_unreachable(name);
+    return name->error != 0 && why.failure == PEERS_NO_ROUTE ? name_not_resolved : why;
+}
+
+static void report(struct peers *peers, struct peers_exchange *exchange, CURLcode result) {
+    if (result != CURLE_OK) {
+        report_failure(peers, exchange, peers_exchange_failure(exchange, result),
+                       diagnose_failure(peers, exchange, result));
+    } else if (exchange->ticket != 0) {
+        unsigned status = peers_exchange_status(exchange);
+        const struct peers_why why = {"", status == 401   ? PEERS_UNAUTHORIZED
+                                          : status == 403 ? PEERS_FORBIDDEN
+                                                          : PEERS_OTHER};
         size_t size = status != 0 ? exchange->answer_size : 0;
         exchange->got(exchange->got_context, status, size > 0 ? exchange->answer : "", size, why);
     } else if (exchange->is_connecting) {
-        peers->answered(peers->answered_context, exchange->token,
-                        result == CURLE_OK ? TRANSPORT_CONNECTED : TRANSPORT_NOT_SENT, NULL, "");
-    } else if (result == CURLE_OK) {
+        peers->answered(peers->answered_context, exchange->token, TRANSPORT_CONNECTED, NULL, "");
+    } else {
         char *answer = exchange->answer;
         exchange->answer = NULL;
         report_answer(peers, exchange->kind, exchange->token, peers_exchange_status(exchange), answer,
                       exchange->answer_size);
-    } else {
-        enum transport_end end = peers_exchange_failure(exchange, result);
-        peers->answered(peers->answered_context, exchange->token, end, NULL, why.text);
     }
 }
 
@@ -347,7 +428,71 @@ static void append_broke(void *context, struct peers_post *post) {
     post_by_exchange(context, post);
 }
 
+/* -- Names -- */
+
+void peers_prefetch(struct peers *peers, const char *url) {
+    resolver_prefetch(&peers->resolver, url, clock_ms());
+}
+
+bool peers_format_lookup_problem(const struct peers *peers, const char *url, char out_text[RESOLVER_PROBLEM_SIZE]) {
+    const struct resolver_name *name = resolver_find(&peers->resolver, url);
+    return name != NULL && resolver_format_problem(name, clock_ms(), out_text);
+}
+
+/* Returns the time for which an exchange may still wait for an address. */
+static uint64_t get_lookup_wait_ms(const struct peers *peers, const struct peers_exchange *exchange, uint64_t now_ms) {
+    const uint64_t deadline_ms = exchange->started_ms + MIN(exchange->timeout_ms, peers->options.connect_timeout_ms);
+    return deadline_ms > now_ms ? deadline_ms - now_ms : 0;
+}
+
+/* Starts or fails an exchange that has waited for an address. Returns false if it has to wait on. */
+static bool resume_unresolved(struct peers *peers, struct peers_exchange *exchange, uint64_t now_ms) {
+    const struct resolver_name *name = resolver_find(&peers->resolver, exchange->url);
+    const bool has_address = name != NULL && name->addresses.list[0] != '\0';
+    const bool is_pending = name != NULL && name->lookup != NULL;
+    /* The report of one failure may have started the next lookup already. */
+    const bool has_failed = !is_pending || name->started_ms > exchange->started_ms;
+    if (!has_address && !has_failed && get_lookup_wait_ms(peers, exchange, now_ms) > 0) {
+        return false;
+    }
+    unlink_unresolved(peers, exchange);
+    if (has_address) {
+        peers_exchange_set_addresses(exchange, &name->addresses, now_ms - exchange->started_ms);
+        start_transfer(peers, exchange);
+        return true;
+    }
+    if (is_for_appends(exchange)) {
+        peers->connecting = false;
+    } else {
+        report_failure(peers, exchange, TRANSPORT_NOT_SENT, has_failed ? name_not_resolved : lookup_timed_out);
+    }
+    peers_exchange_destroy(exchange);
+    return true;
+}
+
+/* A report may cancel any exchange, so the scan restarts after each change. It may also send, so the steps are counted. */
+static void run_unresolved(struct peers *peers) {
+    size_t left = 0;
+    for (const struct peers_exchange *exchange = peers->unresolved; exchange != NULL; exchange = exchange->next) {
+        left++;
+    }
+    for (struct peers_exchange *exchange = peers->unresolved; exchange != NULL && left > 0;) {
+        if (resume_unresolved(peers, exchange, clock_ms())) {
+            exchange = peers->unresolved;
+            left--;
+        } else {
+            exchange = exchange->next;
+        }
+    }
+}
+
+/* -- The event loop -- */
+
 void peers_wait(struct peers *peers, struct curl_waitfd *extra, unsigned extra_count, int timeout_ms) {
+    for (const struct peers_exchange *exchange = peers->unresolved; exchange != NULL; exchange = exchange->next) {
+        const uint64_t wait_ms = get_lookup_wait_ms(peers, exchange, clock_ms());
+        timeout_ms = (int)MIN((uint64_t)timeout_ms, wait_ms);
+    }
     size_t needed = extra_count + peers->appends.count;
     peers->waits = memory_grow(peers->waits, &peers->waits_capacity, needed, sizeof *peers->waits);
     struct curl_waitfd *waits = peers->waits;
@@ -377,7 +522,7 @@ static void run_exchanges(struct peers *peers) {
         char *private = NULL;
         curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &private);
         struct peers_exchange *exchange = (struct peers_exchange *)(void *)private;
-        if (exchange->is_connecting && exchange->token == 0 && exchange->ticket == 0) {
+        if (is_for_appends(exchange)) {
             take_append_connection(peers, exchange, result);
             continue;
         }
@@ -386,7 +531,7 @@ static void run_exchanges(struct peers *peers) {
         report(peers, exchange, result);
         if (result == CURLE_OK && !exchange->is_connecting) {
             if (exchange->kind == MESSAGE_APPEND_ENTRIES && exchange->ticket == 0) {
-                connect_append(peers, peers_exchange_url(exchange));
+                connect_append(peers, exchange->url);
             }
             give_back(peers, exchange);
         } else {
@@ -399,6 +544,8 @@ static void run_exchanges(struct peers *peers) {
 void peers_run(struct peers *peers) {
     assert(!peers->running);
     peers->running = true;
+    resolver_collect(&peers->resolver);
+    run_unresolved(peers);
     const struct append_connections_callbacks ends = {
         .context = peers, .on_response = append_answered, .on_timeout = append_timed_out, .on_broken = append_broke};
     append_connections_run(&peers->appends, &ends);

@@ -1,18 +1,21 @@
 /* The other nodes over HTTP: libcurl's multi interface behind `struct transport`, turned by the reactor. Nothing blocks:
  * not a slow name look-up, not a dead host, not a peer that reads slowly; one peer's trouble delays no other.
  *
- * Names are resolved anew for each new connection, redirects are not followed and the environment's proxies not used.
+ * Only a request to a name without any known address waits for a lookup (resolver.h).
+ *
+ * Redirects are not followed and the environment's proxies not used.
  * libcurl by itself would repeat a request when a reused connection dies: it does so only with what must be expected twice
- * anyway, AppendEntries and the question how much of a snapshot there is (a piece without bytes), and with gets.
+ * anyway: AppendEntries, RequestVote, a snapshot's chunk without bytes, and gets.
  *
  * AppendEntries mostly go over connections of their own (append_connections.h), as a write waits for them.
  *
- * Threads: the reactor's only (libcurl uses one of its own for each name that it resolves). */
+ * Threads: the reactor's only. */
 #ifndef RAFTD_PEERS_H
 #define RAFTD_PEERS_H
 
 #include "server/access/tls.h"
 #include "server/peers/peer_traffic.h"
+#include "server/peers/resolver.h"
 #include "server/peers/transport.h"
 
 #include <curl/curl.h>
@@ -22,7 +25,7 @@ enum { PEERS_URL_SIZE = MEMBERS_URL_SIZE + 64 + MESSAGE_QUERY_SIZE }; /* Bytes o
 struct peers;
 
 struct peers_options {
-    uint32_t connect_timeout_ms; /* For a connection to be made, name look-up included. */
+    uint32_t connect_timeout_ms; /* For a connection to be made, and for a name's first address. */
     size_t answer_bytes_max;     /* A larger answer is BROKEN. */
     const struct tls_files *tls; /* https; NULL: http. Borrowed for the peers' life. */
     bool tls_optional;           /* With it, http as well, as the URL says. */
@@ -65,6 +68,11 @@ void peers_set_token(struct peers *peers, const char *token);
 struct transport peers_transport(struct peers *peers);
 /* Returns the counts of bytes. The caller adds the requests that this node receives, and its responses to them. */
 struct peer_traffic *peers_traffic(struct peers *peers);
+
+/* Keeps the address of a member ready, even if no request goes there. Call it every RESOLVER_REFRESH_MS. */
+void peers_prefetch(struct peers *peers, const char *url);
+/* Returns true if lookups of the host in `url` are slow or fail, and writes a phrase such as "took 5 s". */
+bool peers_format_lookup_problem(const struct peers *peers, const char *url, char out_text[RESOLVER_PROBLEM_SIZE]);
 
 /* GET of `url` (whole), for what a node shows of others (/v1/cluster). `got` is called exactly once, in peers_run, unless
  * cancelled. */

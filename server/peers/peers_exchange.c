@@ -10,12 +10,16 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 /* A peer closes a connection that was idle for a minute. One that is about to be closed is not used again: a request that
  * meets the closing has an unknown end. */
 enum { IDLE_SECONDS_MAX = 30 };
+
+/* Time for which libcurl keeps the addresses that a request gave it. The request needs them again if it reconnects. */
+enum { ADDRESSES_KEPT_SECONDS = 3600 };
 
 /* With constant options, setting fails only for want of memory. */
 static void check(CURLcode result) {
@@ -78,7 +82,7 @@ static int on_connected(void *context, char *address, char *own_address, int por
     (void)address, (void)own_address, (void)port, (void)own_port;
     long connects = 0;
     check(curl_easy_getinfo(exchange->handle, CURLINFO_NUM_CONNECTS, &connects));
-    const char *url = peers_exchange_url(exchange);
+    const char *url = exchange->url;
     if (connects > 0 && strncmp(url, "http:", 5) != 0) {
         exchange->rejection = server_check(exchange->handle, exchange->tls, url, exchange->to);
     }
@@ -110,10 +114,7 @@ static void set_manners(CURL *handle, const struct peers_options *options) {
     check(curl_easy_setopt(handle, CURLOPT_TCP_NODELAY, 1L));
     check(curl_easy_setopt(handle, CURLOPT_MAXAGE_CONN, (long)IDLE_SECONDS_MAX));
     check(curl_easy_setopt(handle, CURLOPT_CONNECTTIMEOUT_MS, (long)options->connect_timeout_ms));
-    check(curl_easy_setopt(handle, CURLOPT_DNS_CACHE_TIMEOUT, 0L));
-    /* Without QUICK_EXIT the end of a request whose name is still being looked up waits for the look-up, and everybody with
-     * it. */
-    check(curl_easy_setopt(handle, CURLOPT_QUICK_EXIT, 1L));
+    check(curl_easy_setopt(handle, CURLOPT_DNS_CACHE_TIMEOUT, (long)ADDRESSES_KEPT_SECONDS));
     check(curl_easy_setopt(handle, CURLOPT_NOSIGNAL, 1L));
 }
 
@@ -166,9 +167,8 @@ void peers_exchange_destroy(struct peers_exchange *exchange) {
     if (exchange == NULL) {
         return;
     }
+    peers_exchange_clear(exchange);
     curl_easy_cleanup(exchange->handle);
-    buffer_release(exchange->buffer);
-    free(exchange->answer);
     free(exchange->error);
     free(exchange);
 }
@@ -179,14 +179,25 @@ void peers_exchange_set_token(struct peers_exchange *exchange, const char *token
     exchange->token_number = number;
 }
 
+static void set_timeout(struct peers_exchange *exchange, uint64_t waited_ms) {
+    /* To libcurl 0 means for ever. */
+    const long left_ms = exchange->timeout_ms > waited_ms ? (long)(exchange->timeout_ms - waited_ms) : 1L;
+    check(curl_easy_setopt(exchange->handle, CURLOPT_TIMEOUT_MS, left_ms));
+}
+
 static void set_request(struct peers_exchange *exchange, const char *url, uint32_t timeout_ms) {
     assert(exchange->buffer == NULL && exchange->answer == NULL);
     check(curl_easy_setopt(exchange->handle, CURLOPT_URL, url));
-    /* To libcurl 0 means for ever. */
-    check(curl_easy_setopt(exchange->handle, CURLOPT_TIMEOUT_MS, timeout_ms > 0 ? (long)timeout_ms : 1L));
-    /* Who is asked for its id may be any node, and later requests of a connection look at no certificate. */
-    bool names_nodes = exchange->tls != NULL && !exchange->tls->by_host;
-    check(curl_easy_setopt(exchange->handle, CURLOPT_FORBID_REUSE, names_nodes && exchange->to == 0 ? 1L : 0L));
+    exchange->url = memory_text(url, strlen(url));
+    exchange->timeout_ms = timeout_ms;
+    set_timeout(exchange, 0);
+    /* A request without a node ID accepts the certificate of any node, so no message may reuse its connection. With
+     * FORBID_REUSE alone, it would take a connection of the heartbeats from the pool, and close that. */
+    if (exchange->tls != NULL && !exchange->tls->by_host) {
+        const long is_separate = exchange->to == 0 ? 1L : 0L;
+        check(curl_easy_setopt(exchange->handle, CURLOPT_FRESH_CONNECT, is_separate));
+        check(curl_easy_setopt(exchange->handle, CURLOPT_FORBID_REUSE, is_separate));
+    }
 }
 
 void peers_exchange_post(struct peers_exchange *exchange, const char *url, struct curl_slist *headers,
@@ -214,19 +225,53 @@ void peers_exchange_connect(struct peers_exchange *exchange, const char *url, ui
     check(curl_easy_setopt(exchange->handle, CURLOPT_CONNECT_ONLY, 1L));
 }
 
+/* Returns the port of a URL whose host is a name. */
+static unsigned long read_port(const char *url) {
+    const char *host = strchr(url, ':') + strlen("://");
+    const char *end = host + strcspn(host, ":/");
+    if (*end == ':') {
+        return strtoul(end + 1, NULL, 10);
+    }
+    return strncmp(url, "https:", 6) == 0 ? 443 : 80;
+}
+
+/* libcurl reuses a connection for the same host, wherever it leads: after two members have swapped addresses, to the wrong
+ * one for ever. So the request connects to an alias that stands for the set of addresses. The Host field and the checks of
+ * TLS still use the host in the URL. */
+void peers_exchange_set_addresses(struct peers_exchange *exchange, const struct resolver_addresses *addresses,
+                                  uint64_t waited_ms) {
+    assert(exchange->resolve == NULL);
+    char alias[48];
+    char entry[sizeof alias + RESOLVER_ADDRESSES_SIZE + 2];
+    snprintf(alias, sizeof alias, "%016" PRIx64 ".invalid:%lu", addresses->hash, read_port(exchange->url));
+    snprintf(entry, sizeof entry, "::%s", alias);
+    exchange->connect_to = curl_slist_append(NULL, entry);
+    snprintf(entry, sizeof entry, "+%s:%s", alias, addresses->list);
+    exchange->resolve = curl_slist_append(NULL, entry);
+    if (exchange->connect_to == NULL || exchange->resolve == NULL) {
+        check(CURLE_OUT_OF_MEMORY);
+    }
+    check(curl_easy_setopt(exchange->handle, CURLOPT_CONNECT_TO, exchange->connect_to));
+    check(curl_easy_setopt(exchange->handle, CURLOPT_RESOLVE, exchange->resolve));
+    (void)curl_easy_setopt(exchange->handle, CURLOPT_ADDRESS_SCOPE, (long)addresses->scope); /* Unknown without IPv6. */
+    exchange->addresses_hash = addresses->hash;
+    set_timeout(exchange, waited_ms);
+}
+
 int peers_exchange_socket(const struct peers_exchange *exchange) {
     curl_socket_t socket = CURL_SOCKET_BAD;
     check(curl_easy_getinfo(exchange->handle, CURLINFO_ACTIVESOCKET, &socket));
     return socket == CURL_SOCKET_BAD ? -1 : fcntl(socket, F_DUPFD_CLOEXEC, 0);
 }
 
-const char *peers_exchange_url(const struct peers_exchange *exchange) {
-    const char *url = NULL;
-    check(curl_easy_getinfo(exchange->handle, CURLINFO_EFFECTIVE_URL, &url));
-    return url;
-}
-
 void peers_exchange_clear(struct peers_exchange *exchange) {
+    if (exchange->resolve != NULL) {
+        check(curl_easy_setopt(exchange->handle, CURLOPT_CONNECT_TO, NULL));
+        check(curl_easy_setopt(exchange->handle, CURLOPT_RESOLVE, NULL));
+        curl_slist_free_all(exchange->connect_to);
+        curl_slist_free_all(exchange->resolve);
+    }
+    free(exchange->url);
     buffer_release(exchange->buffer);
     free(exchange->answer);
     *exchange = (struct peers_exchange){.handle = exchange->handle,
@@ -244,12 +289,17 @@ unsigned peers_exchange_status(const struct peers_exchange *exchange) {
     return status > 0 ? (unsigned)status : 0;
 }
 
+bool peers_exchange_is_unreachable(const struct peers_exchange *exchange, CURLcode result) {
+    long sent = 0;
+    check(curl_easy_getinfo(exchange->handle, CURLINFO_REQUEST_SIZE, &sent));
+    return sent == 0 && (result == CURLE_COULDNT_CONNECT || result == CURLE_OPERATION_TIMEDOUT);
+}
+
 /* A message without its body is none: as long as libcurl has asked for no byte of it, it surely did not arrive. Once it
  * has, or when there is no body, nobody can tell. Of a repeatable one it only counts that nobody is there now. */
 enum transport_end peers_exchange_failure(const struct peers_exchange *exchange, CURLcode result) {
     if (exchange->repeatable) {
-        bool absent = result == CURLE_COULDNT_CONNECT || result == CURLE_COULDNT_RESOLVE_HOST;
-        return absent ? TRANSPORT_NOT_SENT : TRANSPORT_BROKEN;
+        return result == CURLE_COULDNT_CONNECT ? TRANSPORT_NOT_SENT : TRANSPORT_BROKEN;
     }
     return exchange->body_size > 0 && exchange->body_taken == 0 ? TRANSPORT_NOT_SENT : TRANSPORT_BROKEN;
 }
@@ -291,9 +341,9 @@ static const char *why_not_trusted(const struct peers_exchange *exchange) {
 /* A URL from before the cluster had TLS, or from when it had; or an answer in a version of HTTP that is none. */
 static const char *why_not_spoken(const struct peers_exchange *exchange) {
     long asked = 0;
-    const char *url = peers_exchange_url(exchange);
+    const char *url = exchange->url;
     check(curl_easy_getinfo(exchange->handle, CURLINFO_REQUEST_SIZE, &asked));
-    if (asked > 0 || url == NULL) {
+    if (asked > 0) {
         return "answer not understood";
     }
     return strncmp(url, "https:", 6) == 0 ? "not asked: its URL is https, this node has no --tls-cert"
@@ -306,10 +356,10 @@ static const char no_tls[] = "no TLS connection: do both nodes have --tls-cert?"
 static const char *why_broken(const struct peers_exchange *exchange, CURLcode result) {
     long begun = 0;
     curl_off_t shaken_us = 0;
-    const char *url = peers_exchange_url(exchange);
+    const char *url = exchange->url;
     check(curl_easy_getinfo(exchange->handle, CURLINFO_NUM_CONNECTS, &begun));
     check(curl_easy_getinfo(exchange->handle, CURLINFO_APPCONNECT_TIME_T, &shaken_us));
-    if (begun > 0 && url != NULL && strncmp(url, "https:", 6) == 0) {
+    if (begun > 0 && strncmp(url, "https:", 6) == 0) {
         return shaken_us == 0 && exchange->body_taken == 0 ? no_tls : "connection broken";
     }
     bool silent = result != CURLE_PARTIAL_FILE && result != CURLE_SEND_FAIL_REWIND;
@@ -319,7 +369,6 @@ static const char *why_broken(const struct peers_exchange *exchange, CURLcode re
 /* Returns the text for a failure that is PEERS_OTHER. */
 static const char *describe_failure(const struct peers_exchange *exchange, CURLcode result) {
     switch (result) {
-    case CURLE_COULDNT_RESOLVE_HOST:
     case CURLE_COULDNT_CONNECT:
         return "connection broken";
     case CURLE_GOT_NOTHING:
@@ -359,8 +408,7 @@ struct peers_why peers_exchange_why(const struct peers_exchange *exchange, CURLc
     /* When a reused connection dies libcurl makes another one, before it finds that the body cannot be had again. What then
      * goes wrong with that one is not what happened to the message. */
     bool is_first = exchange->body_taken == 0;
-    return is_first && result == CURLE_COULDNT_CONNECT        ? why_not_connected(exchange)
-           : is_first && result == CURLE_COULDNT_RESOLVE_HOST ? (struct peers_why){"name not resolved", PEERS_NO_NAME}
+    return is_first && result == CURLE_COULDNT_CONNECT ? why_not_connected(exchange)
            : result == CURLE_OPERATION_TIMEDOUT
                ? (struct peers_why){"timed out", PEERS_NO_ROUTE}
                : (struct peers_why){describe_failure(exchange, result),

@@ -20,6 +20,13 @@ struct peers_exchange {
     bool is_connecting; /* It only makes a connection: for AppendEntries, or as a check if it has a token or ticket. */
     char *error;        /* Owned; libcurl's text of the last failure. NULL unless certificates name hosts. */
 
+    char *url; /* Owned. */
+    uint32_t timeout_ms;
+    uint64_t started_ms;
+    uint64_t addresses_hash;       /* Identifies the addresses that libcurl was given; 0: the host needs no lookup. */
+    struct curl_slist *connect_to; /* Owned; the value of CURLOPT_CONNECT_TO. */
+    struct curl_slist *resolve;    /* Owned; the value of CURLOPT_RESOLVE. */
+
     const struct tls_files *tls; /* Borrowed; for server_check. NULL: libcurl's own check of the server is enough. */
     const char *rejection;       /* The reason why server_check has failed, a literal; NULL: it has not. */
 
@@ -51,15 +58,18 @@ void peers_exchange_post(struct peers_exchange *exchange, const char *url, struc
 void peers_exchange_get(struct peers_exchange *exchange, const char *url, uint32_t timeout_ms);
 /* Only makes a connection to the host in `url`. It is of no use for anything else afterwards. */
 void peers_exchange_connect(struct peers_exchange *exchange, const char *url, uint32_t timeout_ms);
+/* Directs the request to these addresses of its host, and deducts `waited_ms` from its timeout. Call it at most once. */
+void peers_exchange_set_addresses(struct peers_exchange *exchange, const struct resolver_addresses *addresses,
+                                  uint64_t waited_ms);
 /* A descriptor of that connection, for the caller; -1: there is none. Before libcurl lets go of the handle. */
 int peers_exchange_socket(const struct peers_exchange *exchange);
-/* Where its request went; borrowed. */
-const char *peers_exchange_url(const struct peers_exchange *exchange);
 /* Forgets the request and the answer, so that it can be used for others. */
 void peers_exchange_clear(struct peers_exchange *exchange);
 
 /* The HTTP status of an exchange that ended with an answer. */
 unsigned peers_exchange_status(const struct peers_exchange *exchange);
+/* Returns true if the exchange failed because no address accepted a connection. */
+bool peers_exchange_is_unreachable(const struct peers_exchange *exchange, CURLcode result);
 /* How one ended that got no answer. */
 enum transport_end peers_exchange_failure(const struct peers_exchange *exchange, CURLcode result);
 /* Returns the reason for that failure. */

@@ -12,7 +12,7 @@
 enum transport_end {
     TRANSPORT_ANSWERED,
     TRANSPORT_NOT_SENT, /* No byte of the request left: name not resolved, connection refused. It surely did not arrive
-                           (but for AppendEntries, which may be sent twice: the second time). */
+                           (but for AppendEntries and RequestVote, which may be sent twice: the second time). */
     TRANSPORT_BROKEN,   /* It may have arrived: the connection broke, the time ran out, or the response was invalid. */
     TRANSPORT_CONNECTED /* The success of `connect`. */
 };

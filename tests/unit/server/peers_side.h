@@ -27,13 +27,21 @@ _Static_assert(sizeof PROPOSE_BODY - 1 == 122, "the Content-Length above");
     "HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/problem+json\r\nContent-Length: 91\r\n\r\n" REFUSAL_BODY
 _Static_assert(sizeof REFUSAL_BODY - 1 == 91, "the Content-Length above");
 
-/* -- Names. getaddrinfo is the test program's own: libcurl's calls come here. -- */
+/* -- Names. getaddrinfo is the test program's own. -- */
 
 static pthread_mutex_t names_mutex = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t names_changed = PTHREAD_COND_INITIALIZER;
 static bool names_released;
 static size_t names_waiting;
-static size_t names_asked;
+static const char *names_addresses; /* The addresses of moving.test, separated by spaces. */
+static int names_error;             /* The result of getaddrinfo for moving.test. */
+
+static inline void set_moving_name(const char *addresses, int error) {
+    pthread_mutex_lock(&names_mutex);
+    names_addresses = addresses;
+    names_error = error;
+    pthread_mutex_unlock(&names_mutex);
+}
 
 int getaddrinfo(const char *node, const char *service, const struct addrinfo *hints, struct addrinfo **result) {
     int (*real)(const char *, const char *, const struct addrinfo *, struct addrinfo **);
@@ -56,8 +64,15 @@ int getaddrinfo(const char *node, const char *service, const struct addrinfo *hi
     }
     if (node != NULL && strcmp(node, "moving.test") == 0) {
         pthread_mutex_lock(&names_mutex);
-        node = names_asked++ == 0 ? "127.0.0.1" : "127.0.0.2";
+        const char *rest = names_addresses;
+        int error = names_error;
         pthread_mutex_unlock(&names_mutex);
+        char address[64];
+        for (int size = 0; error == 0 && sscanf(rest, "%63s%n", address, &size) == 1; rest += size) {
+            error = real(address, service, hints, result);
+            result = &(*result)->ai_next;
+        }
+        return error;
     }
     return real(node, service, hints, result);
 }
@@ -120,6 +135,9 @@ static inline void send_kind(struct side *side, const char *url, enum message_ki
     }
     if (kind == MESSAGE_APPEND_ENTRIES) {
         request.raft = (struct raft_message){.type = RAFT_APPEND_ENTRIES, .term = 7};
+    }
+    if (kind == MESSAGE_REQUEST_VOTE) {
+        request.raft = (struct raft_message){.type = RAFT_REQUEST_VOTE, .term = 7};
     }
     struct buffer *file = NULL;
     if (kind == MESSAGE_INSTALL_SNAPSHOT) {

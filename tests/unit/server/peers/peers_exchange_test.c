@@ -152,6 +152,17 @@ START_TEST(entries_on_a_reused_connection_that_dies_are_sent_again) {
 }
 END_TEST
 
+START_TEST(vote_request_on_a_dead_connection_is_sent_again) {
+    struct fake_peer *peer = fake_peer_start(FAKE_PEER_ANSWERS_FIRST, REFUSAL);
+    struct side *side = side_start();
+    assert_end(ask(side, peer->url, MESSAGE_REQUEST_VOTE, 3, LONG_MS), TRANSPORT_ANSWERED, "");
+    assert_end(ask(side, peer->url, MESSAGE_REQUEST_VOTE, 4, LONG_MS), TRANSPORT_ANSWERED, "");
+    ck_assert_uint_eq(fake_peer_connections(peer), 2);
+    side_stop(side);
+    fake_peer_stop(peer);
+}
+END_TEST
+
 START_TEST(entries_for_a_dead_peer_say_that_it_is_absent) {
     struct fake_peer *peer = fake_peer_start(FAKE_PEER_ANSWERS_FIRST, REFUSAL);
     struct side *side = side_start();
@@ -373,6 +384,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_proposal_whose_leader_closes_without_an_answer_arrives_once);
     tcase_add_test(tcase, a_proposal_on_a_reused_connection_that_dies_arrives_once_too);
     tcase_add_test(tcase, entries_on_a_reused_connection_that_dies_are_sent_again);
+    tcase_add_test(tcase, vote_request_on_a_dead_connection_is_sent_again);
     tcase_add_test(tcase, entries_for_a_dead_peer_say_that_it_is_absent);
     tcase_add_test(tcase, a_proposal_whose_leader_dies_with_the_connection_may_have_arrived);
     tcase_add_test(tcase, a_dead_leader_spoils_nothing_for_the_others);

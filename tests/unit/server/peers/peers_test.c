@@ -115,7 +115,7 @@ START_TEST(a_stalled_look_up_delays_nobody) {
         token = (token + 1) % 100;
     }
     /* Then no turn waited, neither for the end of that request nor of the one that is cancelled */
-    assert_end(&side->ends[200], TRANSPORT_NOT_SENT, "timed out");
+    assert_end(&side->ends[200], TRANSPORT_NOT_SENT, "name lookup timed out");
     uint64_t before = now_ms();
     peers_cancel(side->peers, ticket);
     ck_assert_uint_lt(now_ms() - before, 250);
@@ -126,26 +126,6 @@ START_TEST(a_stalled_look_up_delays_nobody) {
     ck_assert_uint_lt(now_ms() - before, 1000);
     release_names();
     fake_peer_stop(peer);
-}
-END_TEST
-
-START_TEST(a_name_is_resolved_anew_for_each_connection) {
-    /* Given a server, and another one at the same port of another address */
-    struct fake_peer *old = fake_peer_start(FAKE_PEER_ANSWERS, READ_INDEX_ANSWER);
-    unsigned port = fake_peer_port(old->url);
-    struct fake_peer *new = fake_peer_start_at("127.0.0.2", port, FAKE_PEER_ANSWERS, READ_INDEX_ANSWER);
-    struct side *side = side_start();
-    char url[64];
-    snprintf(url, sizeof url, "http://moving.test:%u", port);
-    assert_end(ask(side, url, MESSAGE_READ_INDEX, 0, LONG_MS), TRANSPORT_ANSWERED, "");
-    ck_assert_uint_eq(fake_peer_requests(old), 1);
-    /* When the first one is gone */
-    fake_peer_stop(old);
-    /* Then the name leads to the second */
-    assert_end(ask(side, url, MESSAGE_READ_INDEX, 1, LONG_MS), TRANSPORT_ANSWERED, "");
-    ck_assert_uint_eq(fake_peer_requests(new), 1);
-    side_stop(side);
-    fake_peer_stop(new);
 }
 END_TEST
 
@@ -381,7 +361,6 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_hundred_requests_are_under_way_at_once);
     tcase_add_test(tcase, who_is_told_of_an_end_may_send);
     tcase_add_test(tcase, a_stalled_look_up_delays_nobody);
-    tcase_add_test(tcase, a_name_is_resolved_anew_for_each_connection);
     tcase_add_test(tcase, every_request_carries_the_newest_token);
     tcase_add_test(tcase, a_token_that_is_refused_is_not_sent_again);
     tcase_add_test(tcase, entries_go_over_lines_and_all_else_through_libcurl);

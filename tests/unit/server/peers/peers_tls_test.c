@@ -45,6 +45,14 @@ START_TEST(another_authority_and_another_name_are_told_apart) {
 }
 END_TEST
 
+START_TEST(certificate_must_name_the_host_and_not_only_its_address) {
+    begin("node1");
+    set_moving_name("127.0.0.1", 0);
+    assert_why(&files, "https", "moving.test", "its certificate does not name the host in its URL");
+    fake_tls_stop(&server);
+}
+END_TEST
+
 static void note_status(void *context, unsigned status, const char *body, size_t size, struct peers_why why) {
     (void)body;
     (void)size;
@@ -97,6 +105,7 @@ static void add_tests(TCase *tcase) {
     tcase_set_timeout(tcase, 30);
     tcase_add_test(tcase, a_certificate_that_has_expired_is_called_so);
     tcase_add_test(tcase, another_authority_and_another_name_are_told_apart);
+    tcase_add_test(tcase, certificate_must_name_the_host_and_not_only_its_address);
     tcase_add_test(tcase, who_was_asked_without_being_known_is_looked_at_again_before_a_message);
     tcase_add_test(tcase, one_with_tls_and_one_without_are_told_who_has_it);
 }

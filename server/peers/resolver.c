@@ -1,0 +1,200 @@
+#include "server/peers/resolver.h"
+
+#include "server/access/certificate_identity.h"
+#include "server/base/fnv.h"
+#include "server/base/memory.h"
+#include "server/base/now.h"
+#include "server/base/text.h"
+#include "server/common/detached.h"
+
+#include <arpa/inet.h>
+#include <inttypes.h>
+#include <netdb.h>
+#include <stdlib.h>
+#include <strings.h>
+
+/* A lookup may outlive the resolver, so it shares no memory with it. */
+struct resolver_lookup {
+    struct detached *thread;
+    char host[MEMBERS_URL_SIZE];
+    struct resolver_addresses addresses;
+    int error;
+    uint64_t duration_ms;
+};
+
+/* -- The lookup's thread -- */
+
+static void add_address(struct resolver_addresses *addresses, const struct addrinfo *found) {
+    char text[INET6_ADDRSTRLEN];
+    if (found->ai_family == AF_INET6) {
+        const struct sockaddr_in6 *address = (const void *)found->ai_addr;
+        inet_ntop(AF_INET6, &address->sin6_addr, text, sizeof text);
+        addresses->scope = addresses->scope != 0 ? addresses->scope : address->sin6_scope_id;
+    } else {
+        const struct sockaddr_in *address = (const void *)found->ai_addr;
+        inet_ntop(AF_INET, &address->sin_addr, text, sizeof text);
+    }
+    /* One pass is nearly linear in the last digit, so the sum for .1 and .4 could equal that for .2 and .3. */
+    addresses->hash += fnv_add(fnv_add(FNV_BASIS, text, strlen(text)), text, strlen(text));
+    const size_t size = strlen(addresses->list);
+    if (!text_append(addresses->list, sizeof addresses->list, "%s%s", size > 0 ? "," : "", text)) {
+        addresses->list[size] = '\0';
+    }
+}
+
+static void run_lookup(void *context) {
+    struct resolver_lookup *lookup = context;
+    const struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
+    struct addrinfo *list = NULL;
+    const uint64_t started_us = now_us(CLOCK_MONOTONIC);
+    lookup->error = getaddrinfo(lookup->host, NULL, &hints, &list);
+    lookup->duration_ms = (now_us(CLOCK_MONOTONIC) - started_us) / 1000;
+    if (lookup->error != 0) {
+        return;
+    }
+    for (const struct addrinfo *found = list; found != NULL; found = found->ai_next) {
+        add_address(&lookup->addresses, found);
+    }
+    freeaddrinfo(list);
+}
+
+/* -- Lookups -- */
+
+static void start_lookup(struct resolver *resolver, struct resolver_name *name, uint64_t now_ms) {
+    struct resolver_lookup *lookup = memory_zalloc(sizeof *lookup);
+    memcpy(lookup->host, name->host, sizeof lookup->host);
+    name->started_ms = now_ms;
+    struct detached *thread = detached_begin(&(struct detached_work){
+        .context = lookup, .run = run_lookup, .release = free, .wake = resolver->wake, .wake_context = resolver->context});
+    if (thread == NULL) {
+        name->error = EAI_MEMORY;
+        return;
+    }
+    lookup->thread = thread;
+    name->lookup = lookup;
+    resolver->lookup_count++;
+}
+
+static void release_lookup(struct resolver *resolver, struct resolver_name *name) {
+    detached_leave(name->lookup->thread);
+    name->lookup = NULL;
+    resolver->lookup_count--;
+}
+
+void resolver_collect(struct resolver *resolver) {
+    for (struct resolver_name *name = resolver->names; name != NULL && resolver->lookup_count > 0; name = name->next) {
+        const struct resolver_lookup *lookup = name->lookup;
+        if (lookup == NULL || !detached_wait(lookup->thread, 0)) {
+            continue;
+        }
+        const uint64_t old_hash = name->addresses.hash;
+        name->error = lookup->error;
+        name->duration_ms = lookup->duration_ms;
+        if (lookup->error == 0) {
+            name->addresses = lookup->addresses;
+        }
+        release_lookup(resolver, name);
+        if (name->addresses.hash != old_hash) {
+            resolver->on_change(resolver->context, name->host);
+        }
+    }
+}
+
+/* -- Names -- */
+
+/* Returns false for the hosts that libcurl resolves by itself: IP addresses, and localhost with its subdomains. */
+static bool needs_lookup(const char *host) {
+    struct in_addr address;
+    const char *dot = strrchr(host, '.');
+    return strchr(host, ':') == NULL && inet_pton(AF_INET, host, &address) != 1 &&
+           strcasecmp(dot != NULL ? dot + 1 : host, "localhost") != 0;
+}
+
+static struct resolver_name *find_host(const struct resolver *resolver, const char *host) {
+    struct resolver_name *name = resolver->names;
+    while (name != NULL && strcmp(name->host, host) != 0) {
+        name = name->next;
+    }
+    return name;
+}
+
+struct resolver_name *resolver_find(const struct resolver *resolver, const char *url) {
+    char host[MEMBERS_URL_SIZE];
+    certificate_read_host(url, host, sizeof host);
+    return find_host(resolver, host);
+}
+
+static void evict_unused(struct resolver *resolver, uint64_t now_ms) {
+    for (struct resolver_name **link = &resolver->names; *link != NULL;) {
+        struct resolver_name *name = *link;
+        if (name->lookup == NULL && now_ms - name->used_ms >= RESOLVER_UNUSED_MS) {
+            *link = name->next;
+            free(name);
+        } else {
+            link = &name->next;
+        }
+    }
+}
+
+static struct resolver_name *refresh_name(struct resolver *resolver, const char *url, uint64_t interval_ms,
+                                          uint64_t now_ms) {
+    char host[MEMBERS_URL_SIZE];
+    certificate_read_host(url, host, sizeof host);
+    if (!needs_lookup(host)) {
+        return NULL;
+    }
+    struct resolver_name *name = find_host(resolver, host);
+    if (name == NULL) {
+        evict_unused(resolver, now_ms);
+        name = memory_zalloc(sizeof *name);
+        memcpy(name->host, host, strlen(host) + 1);
+        name->next = resolver->names;
+        resolver->names = name;
+    }
+    name->used_ms = now_ms;
+    const bool is_due = now_ms - name->started_ms >= (name->error != 0 ? RESOLVER_REFRESH_MS : interval_ms);
+    if (name->lookup == NULL && (is_due || name->addresses.list[0] == '\0')) {
+        start_lookup(resolver, name, now_ms);
+    }
+    return name;
+}
+
+const struct resolver_name *resolver_use(struct resolver *resolver, const char *url, uint64_t now_ms) {
+    return refresh_name(resolver, url, RESOLVER_REFRESH_MS, now_ms);
+}
+
+void resolver_prefetch(struct resolver *resolver, const char *url, uint64_t now_ms) {
+    refresh_name(resolver, url, RESOLVER_PREFETCH_MS, now_ms);
+}
+
+void resolver_clear(struct resolver *resolver) {
+    while (resolver->names != NULL) {
+        struct resolver_name *name = resolver->names;
+        resolver->names = name->next;
+        if (name->lookup != NULL) {
+            release_lookup(resolver, name);
+        }
+        free(name);
+    }
+}
+
+/* -- Failures -- */
+
+void resolver_note_unreachable(struct resolver_name *name) {
+    /* If another source follows DNS in nsswitch.conf, a timeout of the name servers can end as EAI_NONAME, too. */
+    if (name->error == EAI_NONAME && name->duration_ms < RESOLVER_SLOW_MS) {
+        name->addresses = (struct resolver_addresses){0};
+    }
+}
+
+bool resolver_format_problem(const struct resolver_name *name, uint64_t now_ms, char out_text[RESOLVER_PROBLEM_SIZE]) {
+    out_text[0] = '\0';
+    if (name->error != 0) {
+        snprintf(out_text, RESOLVER_PROBLEM_SIZE, "failed: %s", gai_strerror(name->error));
+    } else if (name->duration_ms >= RESOLVER_SLOW_MS) {
+        snprintf(out_text, RESOLVER_PROBLEM_SIZE, "took %" PRIu64 " s", name->duration_ms / 1000);
+    } else if (name->lookup != NULL && now_ms - name->started_ms >= RESOLVER_SLOW_MS) {
+        snprintf(out_text, RESOLVER_PROBLEM_SIZE, "has no result after %" PRIu64 " s", (now_ms - name->started_ms) / 1000);
+    }
+    return out_text[0] != '\0';
+}

@@ -1,0 +1,68 @@
+/* Resolves the host names of other nodes in the background, and keeps the last addresses that each name had.
+ *
+ * getaddrinfo needs 5 s to skip a dead name server, which is longer than most requests may take. So a request uses the
+ * cached addresses, however old they are, and only triggers the next lookup. Each name has at most one lookup in progress,
+ * on a thread of its own.
+ *
+ * Only the event loop may call these functions. */
+#ifndef RAFTD_RESOLVER_H
+#define RAFTD_RESOLVER_H
+
+#include "server/members/members.h"
+
+enum {
+    RESOLVER_REFRESH_MS = 1000,     /* Interval between lookups of a name that requests use, or that fails to resolve. */
+    RESOLVER_PREFETCH_MS = 5000,    /* Interval between lookups of a name that is only prefetched. */
+    RESOLVER_UNUSED_MS = 600000,    /* Time after which an unused name may be evicted. */
+    RESOLVER_SLOW_MS = 1000,        /* Duration from which a lookup is reported as slow. */
+    RESOLVER_ADDRESSES_SIZE = 1024, /* Enough for 25 addresses of IPv6, or 64 of IPv4. Further ones are dropped. */
+    RESOLVER_PROBLEM_SIZE = 64
+};
+
+struct resolver_addresses {
+    char list[RESOLVER_ADDRESSES_SIZE]; /* Numeric, separated by commas, in the system's order; empty if none is known. */
+    uint64_t hash;                      /* Identifies the set of addresses, regardless of their order. */
+    uint32_t scope;                     /* The interface of link-local IPv6 addresses, or 0. */
+};
+
+struct resolver_lookup;
+
+struct resolver_name {
+    struct resolver_name *next;
+    char host[MEMBERS_URL_SIZE];
+    struct resolver_addresses addresses;
+    struct resolver_lookup *lookup; /* The lookup in progress, or NULL. */
+    int error;                      /* The result of getaddrinfo in the last completed lookup. */
+    uint64_t duration_ms;           /* The duration of the last completed lookup. */
+    uint64_t started_ms;            /* The start of the newest lookup. */
+    uint64_t used_ms;
+};
+
+struct resolver {
+    void *context;
+    void (*wake)(void *context);                        /* Called on a lookup's thread when its result is ready. */
+    void (*on_change)(void *context, const char *host); /* Called by resolver_collect if a name has new addresses. */
+    struct resolver_name *names;                        /* Owned. */
+    size_t lookup_count;                                /* The lookups in progress. */
+};
+
+/* Frees all names. Does not wait for the lookups in progress, which no longer call `wake`. */
+void resolver_clear(struct resolver *resolver);
+
+/* Returns the entry for the host in `url`, and starts a lookup if one is due or no address is known. The entry is valid
+ * until another name is added. Returns NULL for an IP address or localhost, which need no lookup. */
+const struct resolver_name *resolver_use(struct resolver *resolver, const char *url, uint64_t now_ms);
+/* Keeps the addresses ready for a later request. Call it every RESOLVER_REFRESH_MS. */
+void resolver_prefetch(struct resolver *resolver, const char *url, uint64_t now_ms);
+/* Returns the entry for the host in `url`, or NULL if there is none. */
+struct resolver_name *resolver_find(const struct resolver *resolver, const char *url);
+/* Stores the results of the lookups that have completed. */
+void resolver_collect(struct resolver *resolver);
+
+/* Records that no address of the name accepted a connection. Drops them if the name has ceased to exist, too: the host has
+ * left, and the next owner of its address must not receive the peer token. */
+void resolver_note_unreachable(struct resolver_name *name);
+/* Returns true if lookups of the name are slow or fail, and writes a phrase such as "took 5 s". */
+bool resolver_format_problem(const struct resolver_name *name, uint64_t now_ms, char out_text[RESOLVER_PROBLEM_SIZE]);
+
+#endif

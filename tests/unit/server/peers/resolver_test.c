@@ -1,0 +1,203 @@
+/* The cache of addresses, and the requests that use it. */
+#include "server/base/text.h"
+#include "server/peers/resolver.h"
+#include "tests/unit/server/peers_side.h"
+
+#include <semaphore.h>
+
+/* -- The cache, with a simulated clock -- */
+
+#define MOVING_URL "http://moving.test:8001"
+
+static struct resolver resolver;
+static sem_t completions;
+static size_t changes;
+static char problem[RESOLVER_PROBLEM_SIZE];
+
+static void on_wake(void *context) {
+    sem_post(context);
+}
+
+static void on_change(void *context, const char *host) {
+    (void)context;
+    ck_assert_str_eq(host, "moving.test");
+    changes++;
+}
+
+static void init_resolver(void) {
+    sem_init(&completions, 0, 0);
+    changes = 0;
+    resolver = (struct resolver){.context = &completions, .wake = on_wake, .on_change = on_change};
+}
+
+static void complete_lookup(void) {
+    sem_wait(&completions);
+    resolver_collect(&resolver);
+}
+
+static const struct resolver_name *resolve_to(const char *addresses, int error, uint64_t at_ms) {
+    set_moving_name(addresses, error);
+    const struct resolver_name *name = resolver_use(&resolver, MOVING_URL, at_ms);
+    ck_assert_ptr_nonnull(name->lookup);
+    complete_lookup();
+    return name;
+}
+
+START_TEST(addresses_and_localhost_need_no_lookup) {
+    static const char *const urls[] = {"http://127.0.0.1:1", "https://[::1]", "http://localhost/a", "http://a.LOCALHOST:1"};
+    init_resolver();
+    ck_assert_ptr_null(resolver_use(&resolver, urls[_i], 0));
+}
+END_TEST
+
+START_TEST(only_another_set_of_addresses_is_a_change) {
+    init_resolver();
+    ck_assert_str_eq(resolve_to("127.0.0.1 ::1 127.0.0.2", 0, 0)->addresses.list, "127.0.0.1,::1,127.0.0.2");
+    ck_assert_str_eq(resolve_to("::1 127.0.0.2 127.0.0.1", 0, 1000)->addresses.list, "::1,127.0.0.2,127.0.0.1");
+    ck_assert_uint_eq(changes, 1);
+    resolve_to("::1 127.0.0.0 127.0.0.3", 0, 2000);
+    ck_assert_uint_eq(changes, 2);
+    ck_assert_uint_eq(resolve_to("fe80::1%1", 0, 3000)->addresses.scope, 1);
+    resolver_clear(&resolver);
+}
+END_TEST
+
+START_TEST(long_list_is_cut_between_addresses) {
+    char addresses[2 * RESOLVER_ADDRESSES_SIZE] = "";
+    for (int i = 100; i < 200; i++) {
+        text_append(addresses, sizeof addresses, "127.0.0.%d ", i);
+    }
+    init_resolver();
+    ck_assert_str_eq(strrchr(resolve_to(addresses, 0, 0)->addresses.list, ','), ",127.0.0.184");
+    resolver_clear(&resolver);
+}
+END_TEST
+
+START_TEST(lookups_keep_their_intervals) {
+    init_resolver();
+    resolve_to("127.0.0.1", 0, 0);
+    resolver_use(&resolver, MOVING_URL, RESOLVER_REFRESH_MS - 1);
+    resolver_prefetch(&resolver, MOVING_URL, RESOLVER_PREFETCH_MS - 1);
+    ck_assert_uint_eq(resolver.lookup_count, 0);
+    resolver_prefetch(&resolver, MOVING_URL, RESOLVER_PREFETCH_MS);
+    ck_assert_uint_eq(resolver.lookup_count, 1);
+    complete_lookup();
+    resolver_use(&resolver, "http://nobody.test", RESOLVER_PREFETCH_MS + RESOLVER_UNUSED_MS);
+    ck_assert_ptr_null(resolver_find(&resolver, MOVING_URL));
+    complete_lookup();
+    resolver_clear(&resolver);
+}
+END_TEST
+
+START_TEST(hanging_lookup_has_one_thread_and_delays_no_other_name) {
+    init_resolver();
+    const struct resolver_name *name = resolver_use(&resolver, "http://stalled.test:1", 0);
+    ck_assert(!resolver_format_problem(name, RESOLVER_SLOW_MS - 1, problem));
+    resolver_use(&resolver, "https://stalled.test:2", 7000);
+    ck_assert_uint_eq(resolver.lookup_count, 1);
+    ck_assert_str_eq(resolve_to("127.0.0.1", 0, 7000)->addresses.list, "127.0.0.1");
+    ck_assert(resolver_format_problem(name, 7000, problem));
+    ck_assert_str_eq(problem, "has no result after 7 s");
+    resolver_clear(&resolver);
+    release_names();
+}
+END_TEST
+
+/* -- Requests -- */
+
+static struct fake_peer *peer;
+static struct side *sender;
+static char peer_url[64];
+
+static void start_peer(const char *addresses, int error, enum fake_peer_manner manner, const char *response) {
+    set_moving_name(addresses, error);
+    peer = fake_peer_start(manner, response);
+    sender = side_start();
+    snprintf(peer_url, sizeof peer_url, "http://moving.test:%u", fake_peer_port(peer->url));
+}
+
+static void stop_peer(void) {
+    side_stop(sender);
+    fake_peer_stop(peer);
+}
+
+static const struct end *call_peer(enum message_kind kind) {
+    sender->ends[1].count = 0;
+    return ask(sender, peer_url, kind, 1, LONG_MS);
+}
+
+START_TEST(request_tries_all_addresses_and_keeps_its_host) {
+    start_peer("::1 127.0.0.2 127.0.0.1", 0, FAKE_PEER_ANSWERS, REFUSAL);
+    assert_end(call_peer(MESSAGE_INSTALL_SNAPSHOT), TRANSPORT_ANSWERED, "");
+    assert_end(call_peer(MESSAGE_PROPOSE), TRANSPORT_ANSWERED, "");
+    ck_assert_uint_eq(fake_peer_connections(peer), 1);
+    ck_assert_ptr_nonnull(strstr(peer->last_request, "\r\nHost: moving.test:"));
+    /* The next request gets the same handle, but not its addresses. */
+    struct fake_peer *other = fake_peer_start(FAKE_PEER_ANSWERS, REFUSAL);
+    ask(sender, other->url, MESSAGE_PROPOSE, 2, LONG_MS);
+    ck_assert_uint_eq(fake_peer_requests(other), 1);
+    stop_peer();
+    fake_peer_stop(other);
+}
+END_TEST
+
+START_TEST(name_that_appears_later_is_found_at_once) {
+    start_peer("", EAI_NONAME, FAKE_PEER_ANSWERS, REFUSAL);
+    assert_end(call_peer(MESSAGE_PROPOSE), TRANSPORT_NOT_SENT, "name not resolved");
+    set_moving_name("127.0.0.1", 0);
+    assert_end(call_peer(MESSAGE_PROPOSE), TRANSPORT_ANSWERED, "");
+    stop_peer();
+}
+END_TEST
+
+START_TEST(last_address_is_used_until_both_name_and_host_are_gone) {
+    const int error = _i == 0 ? EAI_AGAIN : EAI_NONAME;
+    start_peer("127.0.0.1", 0, FAKE_PEER_ANSWERS_AND_CLOSES,
+               ANSWER_HEAD "Connection: close\r\nContent-Length: 94\r\n\r\n" READ_INDEX_BODY);
+    call_peer(MESSAGE_READ_INDEX);
+    set_moving_name("", error);
+    while (!peers_format_lookup_problem(sender->peers, peer_url, problem) || strstr(problem, "failed") == NULL) {
+        assert_end(call_peer(MESSAGE_READ_INDEX), TRANSPORT_ANSWERED, "");
+    }
+    assert_end(call_peer(MESSAGE_READ_INDEX), TRANSPORT_ANSWERED, "");
+    fake_peer_stop(peer);
+    assert_end(call_peer(MESSAGE_READ_INDEX), TRANSPORT_NOT_SENT, "connection refused");
+    assert_end(call_peer(MESSAGE_READ_INDEX), TRANSPORT_NOT_SENT,
+               error == EAI_NONAME ? "name not resolved" : "connection refused");
+    side_stop(sender);
+}
+END_TEST
+
+/* The old address keeps responding, as it does if two members swap theirs. */
+START_TEST(new_address_replaces_open_connections) {
+    const enum message_kind kind = _i == 0 ? MESSAGE_PROPOSE : MESSAGE_APPEND_ENTRIES;
+    start_peer("127.0.0.1", 0, FAKE_PEER_ANSWERS, REFUSAL);
+    struct fake_peer *moved = fake_peer_start_at("127.0.0.2", fake_peer_port(peer->url), FAKE_PEER_ANSWERS, REFUSAL);
+    call_peer(kind);
+    set_moving_name("127.0.0.2", 0);
+    while (fake_peer_requests(moved) == 0) {
+        call_peer(kind);
+        call_peer(MESSAGE_READ_INDEX);
+    }
+    const size_t before = fake_peer_requests(peer);
+    assert_end(call_peer(kind), TRANSPORT_ANSWERED, "");
+    ck_assert_uint_eq(fake_peer_requests(peer), before);
+    stop_peer();
+    fake_peer_stop(moved);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_set_timeout(tcase, 30);
+    tcase_add_loop_test(tcase, addresses_and_localhost_need_no_lookup, 0, 4);
+    tcase_add_test(tcase, only_another_set_of_addresses_is_a_change);
+    tcase_add_test(tcase, long_list_is_cut_between_addresses);
+    tcase_add_test(tcase, lookups_keep_their_intervals);
+    tcase_add_test(tcase, hanging_lookup_has_one_thread_and_delays_no_other_name);
+    tcase_add_test(tcase, request_tries_all_addresses_and_keeps_its_host);
+    tcase_add_test(tcase, name_that_appears_later_is_found_at_once);
+    tcase_add_loop_test(tcase, last_address_is_used_until_both_name_and_host_are_gone, 0, 2);
+    tcase_add_loop_test(tcase, new_address_replaces_open_connections, 0, 2);
+}
+
+CHECK_MAIN(add_tests)
