@@ -290,13 +290,21 @@ static bool check_advertised_url(const struct options *options, const struct mem
 }
 
 /* etcd takes the members from the directory that it has restored, so its options need not repeat them. A single member is
- * this node, whatever its name and URL. Among several, a node without a list has the URLs of its name. */
-static void adopt_restored_place(struct options *options, struct members *recorded) {
+ * this node, whatever its name and URL. Among several, a node without a list has the URLs of its name. A node that
+ * would otherwise found a cluster alone has the URLs of `restored_name`, for which the directory was made. The options go
+ * first, because one directory may have been copied to all members. */
+static void adopt_restored_place(struct options *options, struct members *recorded, const char *restored_name) {
     struct options_member *given = &options->member;
-    const struct members_member *named = members_find_by_name(recorded, given->name);
+    const struct members_member *named =
+        given->initial_cluster == NULL ? members_find_by_name(recorded, given->name) : NULL;
+    const struct members_member *place;
+    if (named == NULL && options->cluster.count == 1 &&
+        rules_find_place(&given->self, recorded, &place) == RULES_PLACE_NONE) {
+        named = members_find_by_name(recorded, restored_name);
+    }
     if (recorded->count == 1) {
         recorded->list[0] = given->self;
-    } else if (named != NULL && given->initial_cluster == NULL) {
+    } else if (named != NULL) {
         options->id = given->self.id = named->id;
         memcpy(given->self.url, named->url, sizeof named->url);
         memcpy(given->self.profile.other_urls, named->profile.other_urls, sizeof named->profile.other_urls);
@@ -324,7 +332,7 @@ bool named_member_derive_restored(struct options *options, struct restore_reques
     }
     const bool is_directory = check->import != NULL && check->import->is_directory;
     if (is_directory) {
-        adopt_restored_place(options, &recorded);
+        adopt_restored_place(options, &recorded, check->import->member_name);
     }
     const struct members_member *self;
     (void)rules_find_place(&given->self, &recorded, &self);

@@ -38,7 +38,8 @@ bool takeover_prepare(struct options *options, bool has_store, struct storage_me
                     (unsigned)getuid(), directory);
     }
     struct json_writer members = {0};
-    const bool is_restored = etcd_wal_read_restored(directory, &members);
+    char name[ETCD_WAL_NAME_SIZE];
+    const bool is_restored = etcd_wal_read_restored(directory, &members, name);
     json_writer_discard(&members);
     char snap[PATH_MAX];
     snprintf(snap, sizeof snap, "%s/" DIRECTORY_ETCD, directory);

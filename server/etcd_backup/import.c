@@ -522,7 +522,8 @@ struct etcd_import *etcd_import_file(const char *path, const struct etcd_import_
     snprintf(database, sizeof database, "%s/" DIRECTORY_ETCD "/db", path);
     struct json_writer members = {0};
     struct etcd_import *import = NULL;
-    if (etcd_wal_read_restored(path, &members)) {
+    char name[ETCD_WAL_NAME_SIZE];
+    if (etcd_wal_read_restored(path, &members, name)) {
         import = import_path(database, false, options, out_message);
     } else {
         failure_tell(out_message, STORAGE_UNUSABLE, "is a data directory of etcd, not a snapshot. " SAVE_ADVICE);
@@ -533,5 +534,6 @@ struct etcd_import *etcd_import_file(const char *path, const struct etcd_import_
     }
     json_writer_discard(&import->members); /* etcd 3.4 leaves those of the old cluster in the database. */
     import->members = members;
+    memcpy(import->member_name, name, sizeof name);
     return import;
 }

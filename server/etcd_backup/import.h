@@ -3,6 +3,7 @@
 #ifndef RAFTD_ETCD_BACKUP_IMPORT_H
 #define RAFTD_ETCD_BACKUP_IMPORT_H
 
+#include "server/etcd_backup/wal.h"
 #include "server/machine/etcd/store.h"
 #include "storage/snapshot/snapshot_file.h"
 #include "storage/snapshot/snapshot_medium.h"
@@ -21,8 +22,9 @@ struct etcd_import {
     uint64_t removed_count; /* Members that were removed at some time. */
     /* Owned. A JSON array of etcd's records of its members. Empty if there are none, or if one is not usable. */
     struct json_writer members;
-    bool is_directory;  /* The source is a data directory, and `members` are those that its restore has listed. */
-    bool is_from_raftd; /* raftd wrote the file, and etcd has not run on it since. */
+    bool is_directory; /* The source is a data directory, and `members` are those that its restore has listed. */
+    char member_name[ETCD_WAL_NAME_SIZE]; /* If is_directory, the member that it was restored for. */
+    bool is_from_raftd;                   /* raftd wrote the file, and etcd has not run on it since. */
     /* If is_from_raftd, the header of the snapshot that the file was made from. Otherwise that of a new cluster, but its
      * index and term are not below those of a raftd cluster that the data once came from. */
     struct snapshot_head head;

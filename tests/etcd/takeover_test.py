@@ -90,6 +90,19 @@ class TakeoverTest(unittest.TestCase):
         self.expect_cluster(installation, self.restored)
         put(installation.nodes[2], "later")
 
+    def test_members_with_other_names_and_urls_form_one_cluster(self):
+        installation = self.restore(3)
+        for number, options in enumerate(installation.options):
+            url = options[options.index("--listen-peer-urls") + 1].replace("127.0.0.1", "localhost")
+            remove_options(options, "--name", "--initial-cluster", "--initial-advertise-peer-urls", "--listen-peer-urls")
+            options += ["--name", f"machine{number}", "--listen-peer-urls", url]
+            if number == 0:
+                options += ["--initial-cluster", f"machine0={url}", "--initial-advertise-peer-urls", url]
+        self.expect_cluster(installation, self.restored)
+        installation.kill()
+        self.expect_cluster(installation, self.restored)
+        put(installation.nodes[0], "later")
+
     def test_killed_members_continue(self):
         installation = self.restore(3)
         for number, line in enumerate(["waits at most", "creates cluster"]):

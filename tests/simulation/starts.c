@@ -32,6 +32,7 @@ struct started {
 /* Global, because the replaced functions have no context. */
 static struct {
     uint64_t random;
+    bool is_renamed;   /* Without a list, the options have neither the name nor the URL of the restore. */
     bool is_directory; /* The source is a directory that etcd has restored, not a file. */
     bool has_removed;  /* The snapshot records a removed member. */
     size_t recorded;   /* The members in the snapshot. */
@@ -69,8 +70,10 @@ bool __wrap_cluster_probe_fetch(const struct cluster_probe_request *request, clu
 }
 
 __typeof__(etcd_wal_read_restored) __wrap_etcd_wal_read_restored;
-bool __wrap_etcd_wal_read_restored(const char *directory, struct json_writer *out_members) {
+bool __wrap_etcd_wal_read_restored(const char *directory, struct json_writer *out_members,
+                                   char out_name[ETCD_WAL_NAME_SIZE]) {
     (void)directory, (void)out_members;
+    out_name[0] = '\0';
     return !world.has_etcd_run;
 }
 
@@ -87,6 +90,7 @@ struct etcd_import *__wrap_etcd_import_file(const char *path, const struct etcd_
     struct etcd_import *import = memory_alloc(sizeof *import);
     *import = (struct etcd_import){.store = store_create(),
                                    .is_directory = world.is_directory,
+                                   .member_name = "m0",
                                    .removed_count = world.has_removed ? 1 : 0,
                                    .head = {.id = {1, 1}, .machine = "etcd", .level = LEVEL_NEWEST}};
     import->store->revision = REVISION;
@@ -136,6 +140,10 @@ static bool run_bootstrap(struct started *out) {
                                          .client_urls = "http://m0:2379",
                                          .initial_cluster = lists[world.given],
                                          .keeps_list = world.keeps_list}};
+    if (world.is_renamed && world.given == 0) {
+        options.member.name = "machine";
+        options.member.peer_urls = "http://localhost:2380";
+    }
     if (!named_member_prepare(&options, &out->message)) {
         return false;
     }
@@ -228,7 +236,11 @@ static size_t predict_list(void) {
 static void check_list(const struct members *list, size_t expected) {
     ck_assert_msg(list->count == expected, "the member awaits %zu members instead of %zu", list->count, expected);
     for (size_t i = 0; i < expected; i++) {
-        ck_assert_ptr_nonnull(members_find_by_name(list, (char[]){'m', (char)('0' + i), '\0'}));
+        struct members_member wanted = {0};
+        snprintf(wanted.url, sizeof wanted.url, "http://m%zu:2380", i);
+        const struct members_member *member = members_find_by_urls(list, &wanted);
+        ck_assert_ptr_nonnull(member);
+        ck_assert((i == 0 && world.is_renamed) || strcmp(member->profile.name, (char[]){'m', (char)('0' + i), '\0'}) == 0);
     }
 }
 
@@ -241,6 +253,7 @@ void starts_run(const struct simulation_options *options) {
     world.recorded = 1 + choose(LIST_MAX);
     world.given = choose(LIST_MAX + 1);
     world.keeps_list = choose(4) == 0;
+    world.is_renamed = world.is_directory && world.recorded > 1 && !world.keeps_list && choose(2) == 0;
     if (world.is_directory) {
         restore_with_etcd();
     }
