@@ -278,8 +278,10 @@ static void tell_time(const struct applier *applier, const struct machine *machi
     }
 }
 
-/* Gives the table its first budget. A snapshot that was made from etcd's format has the level, but may lack the budget. */
+/* Gives the table the level and its first budget. A snapshot that was made from etcd's format has the level, but may lack
+ * the budget. */
 static void begin_budget(const struct applier *applier) {
+    sessions_set_level(applier->sessions, applier->level);
     if (applier->level >= CLUSTER_LEVEL_BUDGET && sessions_budget(applier->sessions) == 0) {
         sessions_set_budget(applier->sessions, SESSIONS_BUDGET_MAX);
     }
@@ -341,6 +343,7 @@ void applier_replace(struct applier *applier, const struct machine *machine, voi
     applier->sessions = sessions;
     applier->applied = head->id;
     applier->level = head->level;
+    sessions_set_restored_index(sessions, head->id.index);
     applier->pause_at = applier->failed_at = 0;
     (void)applier_check(applier);
     begin_budget(applier);

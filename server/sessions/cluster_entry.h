@@ -30,6 +30,7 @@ enum {
     CLUSTER_LEVEL_IDLE_HASH = 6,             /* Idle nodes report their state hash at any index. */
     CLUSTER_LEVEL_HANDOVER = 6,    /* While versions are mixed, the leader serves all queries and hands its state over. */
     CLUSTER_LEVEL_CHECKPOINTS = 6, /* A state machine with a version may depend on a checkpoint. */
+    CLUSTER_LEVEL_SMALL_KEYS = 6,  /* An idempotency key takes less of the budget. */
     CLUSTER_LEVEL_NEWEST = LEVEL_NEWEST
 };
 

@@ -151,6 +151,16 @@ bool sessions_find_first(const struct sessions *sessions, const struct sessions_
     return origin->key != NULL && begin_with_key(sessions, origin, command, out_answer) == SESSIONS_DUPLICATE;
 }
 
+bool sessions_is_key_unused(const struct sessions *sessions, const struct sessions_origin *origin, raft_index first) {
+    return sessions_keys_is_unused(&sessions->keys, origin->key, origin->key_size, first);
+}
+
+/* Keys are dropped in the order of the log, so the table has all from its oldest one on. */
+void sessions_set_restored_index(struct sessions *sessions, raft_index index) {
+    const struct pair *oldest = sessions_record_first(&sessions->keys.ages);
+    sessions->keys.lost_index = oldest != NULL ? MIN(index, sessions_keys_read(oldest).id.index - 1) : index;
+}
+
 /* Sessions' results get a quarter of the budget. */
 static void trim_clients(struct sessions *sessions) {
     uint64_t memory_max = sessions->budget_bytes != 0 ? sessions->budget_bytes / 4 : UINT64_MAX;
@@ -163,11 +173,11 @@ static void trim_keys(struct sessions *sessions) {
     struct sessions_keys *keys = &sessions->keys;
     const uint64_t budget = sessions->budget_bytes;
     for (;;) {
-        bool drops_key =
-            cow_tree_count(&keys->ages) > sessions->limits.keys ||
-            (budget != 0 ? keys->key_memory > budget * 5 / 8 : keys->result_bytes > sessions->limits.result_bytes);
+        const uint64_t key_memory = sessions_keys_memory(keys, sessions->level);
+        bool drops_key = cow_tree_count(&keys->ages) > sessions->limits.keys ||
+                         (budget != 0 ? key_memory > budget * 5 / 8 : keys->result_bytes > sessions->limits.result_bytes);
         bool drops_result = budget != 0 && (keys->long_bytes > sessions->limits.result_bytes ||
-                                            keys->key_memory + keys->long_bytes > budget * 3 / 4);
+                                            key_memory + keys->long_bytes > budget * 3 / 4);
         if (!drops_key && !drops_result) {
             return;
         }
@@ -180,6 +190,10 @@ static void trim_keys(struct sessions *sessions) {
             sessions_keys_drop_result(keys);
         }
     }
+}
+
+void sessions_set_level(struct sessions *sessions, uint32_t level) {
+    sessions->level = level;
 }
 
 void sessions_set_budget(struct sessions *sessions, uint64_t bytes) {

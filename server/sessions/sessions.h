@@ -98,6 +98,9 @@ bool sessions_would_apply(const struct sessions *sessions, const struct sessions
 /* Returns true, and sets `out_answer`, if sessions_begin would return SESSIONS_DUPLICATE. Changes nothing. */
 bool sessions_find_first(const struct sessions *sessions, const struct sessions_origin *origin, struct json_span command,
                          struct sessions_answer *out_answer);
+/* Returns true if no command with the origin's idempotency key has taken effect from index `first` on. Returns false if one
+ * has, or if the table has lost keys that are as recent. */
+bool sessions_is_key_unused(const struct sessions *sessions, const struct sessions_origin *origin, raft_index first);
 /* Remembers the answer of a command that SESSIONS_APPLY was said of, with no other change in between. `refused` commands
  * leave no trace. */
 void sessions_end(struct sessions *sessions, const struct sessions_origin *origin, struct json_span command,
@@ -115,6 +118,8 @@ uint64_t sessions_time_ms(const struct sessions *sessions);
 void sessions_set_inherited_bytes(struct sessions *sessions, uint64_t bytes);
 uint64_t sessions_inherited_bytes(const struct sessions *sessions);
 
+/* Sets the cluster's feature level, which decides how keys count against the budget. Snapshots do not store it. */
+void sessions_set_level(struct sessions *sessions, uint32_t level);
 /* Limits the memory of keys and results to `bytes`, 1 to SESSIONS_BUDGET_MAX, and drops what exceeds it. */
 void sessions_set_budget(struct sessions *sessions, uint64_t bytes);
 /* Returns the budget, or 0 below CLUSTER_LEVEL_BUDGET. */
@@ -133,5 +138,7 @@ void sessions_release(struct sessions *sessions, void *frozen);
 /* Into an empty table; everything is checked. False: `why` holds the sentence, and the table is only good for
  * sessions_destroy. */
 bool sessions_restore(struct sessions *sessions, struct machine_input snapshot, struct machine_output why);
+/* Records the index of the snapshot that the table was restored from, for sessions_is_key_unused. */
+void sessions_set_restored_index(struct sessions *sessions, raft_index index);
 
 #endif

@@ -22,6 +22,7 @@ struct sessions {
     uint64_t now_ms;          /* Cluster time: the latest stamp seen. */
     uint64_t inherited_bytes; /* See sessions_set_inherited_bytes. */
     uint64_t budget_bytes;    /* See sessions_set_budget. */
+    uint32_t level;           /* See sessions_set_level. */
     struct sessions_clients clients;
     struct sessions_keys keys;
 };

@@ -66,13 +66,14 @@ struct cow_node *cow_node_own(struct cow_node **slot) {
     return copy;
 }
 
-size_t cow_node_search(const struct cow_node *node, const char *key, size_t key_size, bool *out_found) {
+static inline size_t search_pairs(const struct cow_node *node, size_t offset, const char *key, size_t key_size,
+                                  bool *out_found) {
     size_t low = 0;
     size_t high = node->count;
     work_count(SEARCHED_PAIRS, key_size);
     while (low < high) {
         size_t middle = (low + high) / 2;
-        int order = pair_compare(key, key_size, node->pairs[middle]);
+        int order = pair_compare_suffix(key, key_size, node->pairs[middle], offset);
         if (order == 0) {
             *out_found = true;
             return middle;
@@ -85,6 +86,15 @@ size_t cow_node_search(const struct cow_node *node, const char *key, size_t key_
     }
     *out_found = false;
     return low;
+}
+
+size_t cow_node_search(const struct cow_node *node, const char *key, size_t key_size, bool *out_found) {
+    return search_pairs(node, 0, key, key_size, out_found);
+}
+
+size_t cow_node_search_suffix(const struct cow_node *node, size_t offset, const char *key, size_t key_size,
+                              bool *out_found) {
+    return search_pairs(node, offset, key, key_size, out_found);
 }
 
 /* Makes room for one pair at place `at`; the caller fills it. */

@@ -48,6 +48,9 @@ struct cow_node *cow_node_own(struct cow_node **slot);
 
 /* The place of the first pair whose key is not below `key`; `*out_found` tells whether it is equal. */
 size_t cow_node_search(const struct cow_node *node, const char *key, size_t key_size, bool *out_found);
+/* Like cow_node_search, but ignores the first `offset` bytes of each pair's key. */
+size_t cow_node_search_suffix(const struct cow_node *node, size_t offset, const char *key, size_t key_size,
+                              bool *out_found);
 
 /* Puts `pair_take` into a leaf with room, at place `at`. */
 void cow_node_insert(struct cow_node *leaf, size_t at, struct pair *pair_take);

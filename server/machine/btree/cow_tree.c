@@ -12,17 +12,28 @@ void cow_tree_clear(struct cow_tree *tree) {
     *tree = (struct cow_tree){0};
 }
 
-const struct pair *cow_tree_get(const struct cow_tree *tree, const char *key, size_t key_size) {
+/* Most trees have no offset, and their search is faster without one. */
+static inline size_t search_node(const struct cow_node *node, size_t offset, const char *key, size_t key_size,
+                                 bool *out_found) {
+    return offset == 0 ? cow_node_search(node, key, key_size, out_found)
+                       : cow_node_search_suffix(node, offset, key, key_size, out_found);
+}
+
+const struct pair *cow_tree_get_suffix(const struct cow_tree *tree, size_t offset, const char *key, size_t key_size) {
     const struct cow_node *node = tree->root;
     while (node != NULL) {
         bool found;
-        size_t at = cow_node_search(node, key, key_size, &found);
+        size_t at = search_node(node, offset, key, key_size, &found);
         if (found) {
             return node->pairs[at];
         }
         node = node->leaf ? NULL : node->children[at];
     }
     return NULL;
+}
+
+const struct pair *cow_tree_get(const struct cow_tree *tree, const char *key, size_t key_size) {
+    return cow_tree_get_suffix(tree, 0, key, key_size);
 }
 
 uint64_t cow_tree_count_below(const struct cow_tree *tree, const char *key, size_t key_size) {
@@ -63,13 +74,15 @@ static struct pair *replace(struct pair **place, struct pair *pair_take) {
 }
 
 /* Full nodes are split on the way down, so that a split never has to go back up. */
-struct pair *cow_tree_put(struct cow_tree *tree, struct pair *pair_take) {
+struct pair *cow_tree_put_suffix(struct cow_tree *tree, size_t offset, struct pair *pair_take) {
+    const char *key = pair_take->bytes + offset;
+    const size_t key_size = pair_take->key_size - offset;
     struct cow_node *above[COW_NODE_LEVELS_MAX];
     size_t depth = 0;
     struct cow_node *node = roomy_root(tree);
     for (;;) {
         bool found;
-        size_t at = cow_node_search(node, pair_take->bytes, pair_take->key_size, &found);
+        size_t at = search_node(node, offset, key, key_size, &found);
         if (found) {
             return replace(&node->pairs[at], pair_take);
         }
@@ -82,7 +95,7 @@ struct pair *cow_tree_put(struct cow_tree *tree, struct pair *pair_take) {
         }
         if (node->children[at]->count == COW_NODE_PAIRS_MAX) {
             cow_node_split(node, at);
-            int order = pair_compare(pair_take->bytes, pair_take->key_size, node->pairs[at]);
+            int order = pair_compare_suffix(key, key_size, node->pairs[at], offset);
             if (order == 0) {
                 return replace(&node->pairs[at], pair_take);
             }
@@ -92,6 +105,10 @@ struct pair *cow_tree_put(struct cow_tree *tree, struct pair *pair_take) {
         above[depth++] = node;
         node = cow_node_own(&node->children[at]);
     }
+}
+
+struct pair *cow_tree_put(struct cow_tree *tree, struct pair *pair_take) {
+    return cow_tree_put_suffix(tree, 0, pair_take);
 }
 
 void cow_tree_append(struct cow_tree *tree, struct pair *pair_take) {
@@ -151,10 +168,10 @@ static struct pair *take_first(struct cow_node *node) {
 }
 
 /* Takes out a pair that is known to be there. `node` is the owned root. */
-static struct pair *take(struct cow_node *node, const char *key, size_t key_size) {
+static struct pair *take(struct cow_node *node, size_t offset, const char *key, size_t key_size) {
     for (;;) {
         bool found;
-        size_t at = cow_node_search(node, key, key_size, &found);
+        size_t at = search_node(node, offset, key, key_size, &found);
         if (node->leaf) {
             assert(found);
             return cow_node_extract(node, at);
@@ -187,13 +204,17 @@ static void drop_empty_root(struct cow_tree *tree) {
     }
 }
 
-struct pair *cow_tree_remove(struct cow_tree *tree, const char *key, size_t key_size) {
-    if (cow_tree_get(tree, key, key_size) == NULL) {
+struct pair *cow_tree_remove_suffix(struct cow_tree *tree, size_t offset, const char *key, size_t key_size) {
+    if (cow_tree_get_suffix(tree, offset, key, key_size) == NULL) {
         return NULL;
     }
-    struct pair *pair = take(cow_node_own(&tree->root), key, key_size);
+    struct pair *pair = take(cow_node_own(&tree->root), offset, key, key_size);
     drop_empty_root(tree);
     return pair;
+}
+
+struct pair *cow_tree_remove(struct cow_tree *tree, const char *key, size_t key_size) {
+    return cow_tree_remove_suffix(tree, 0, key, key_size);
 }
 
 /* -- Removing a run of pairs. Positions count the pairs of the whole tree, from 0. -- */

@@ -49,4 +49,10 @@ struct pair *cow_tree_remove(struct cow_tree *tree, const char *key, size_t key_
  * subtrees, so it needs no comparisons of keys and little more time than releasing the pairs. */
 void cow_tree_remove_run(struct cow_tree *tree, uint64_t first, uint64_t count);
 
+/* A second index over the pairs of another tree: these order the pairs by their keys without the first `offset` bytes. Such
+ * a tree always gets the same offset, and is passed to no other function that takes keys or removes pairs. */
+const struct pair *cow_tree_get_suffix(const struct cow_tree *tree, size_t offset, const char *key, size_t key_size);
+struct pair *cow_tree_put_suffix(struct cow_tree *tree, size_t offset, struct pair *pair_take);
+struct pair *cow_tree_remove_suffix(struct cow_tree *tree, size_t offset, const char *key, size_t key_size);
+
 #endif

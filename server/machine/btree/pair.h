@@ -40,14 +40,20 @@ void pair_release(struct pair *pair);
 /* The value's bytes, borrowed from the pair. */
 struct json_span pair_value(const struct pair *pair);
 
-/* Byte order of `key` against the pair's key: below, equal to or above 0. A key comes after its own beginnings. */
-static inline int pair_compare(const char *key, size_t key_size, const struct pair *pair) {
-    size_t shorter = key_size < pair->key_size ? key_size : pair->key_size;
-    int order = shorter > 0 ? memcmp(key, pair->bytes, shorter) : 0; /* An empty key may be NULL. */
+/* Like pair_compare, but ignores the first `offset` bytes of the pair's key. */
+static inline int pair_compare_suffix(const char *key, size_t key_size, const struct pair *pair, size_t offset) {
+    const size_t suffix_size = pair->key_size - offset;
+    size_t shorter = key_size < suffix_size ? key_size : suffix_size;
+    int order = shorter > 0 ? memcmp(key, pair->bytes + offset, shorter) : 0; /* An empty key may be NULL. */
     if (order != 0) {
         return order;
     }
-    return (key_size > pair->key_size) - (key_size < pair->key_size);
+    return (key_size > suffix_size) - (key_size < suffix_size);
+}
+
+/* Byte order of `key` against the pair's key: below, equal to or above 0. A key comes after its own beginnings. */
+static inline int pair_compare(const char *key, size_t key_size, const struct pair *pair) {
+    return pair_compare_suffix(key, key_size, pair, 0);
 }
 
 #endif

@@ -63,6 +63,39 @@ START_TEST(retention_is_the_age_of_the_last_dropped_key) {
 }
 END_TEST
 
+START_TEST(more_keys_fit_from_level_6_on) {
+    struct log log = log_begin();
+    sessions_set_budget(log.sessions, BUDGET_BYTES);
+    for (unsigned level = 5; level <= 6; level++) {
+        sessions_set_level(log.sessions, level);
+        for (unsigned i = 0; i < 400; i++) {
+            propose_numbered(&log, (level * 1000) + i, 20);
+        }
+        ck_assert_uint_eq(sessions_key_count(log.sessions), 50000 / (level == 5 ? 200U : 142U));
+    }
+    log_end(&log);
+}
+END_TEST
+
+START_TEST(key_is_unused_only_after_the_last_dropped_one) {
+    struct log log = log_begin();
+    sessions_set_budget(log.sessions, BUDGET_BYTES);
+    for (unsigned i = 1; i <= 300; i++) {
+        propose_numbered(&log, i, 20);
+    }
+    if (_i == 1) {
+        restart_from_snapshot(&log);
+        sessions_set_restored_index(log.sessions, 300);
+    }
+    const struct sessions_origin other = {.key = "other", .key_size = 5};
+    const struct sessions_origin used = {.key = "0000000200", .key_size = 10};
+    ck_assert(!sessions_is_key_unused(log.sessions, &other, 50) && sessions_is_key_unused(log.sessions, &other, 51));
+    sessions_advance(log.sessions, log.time_ms + SESSIONS_EXPIRY_MS); /* It removes only a few of the expired keys. */
+    ck_assert(!sessions_is_key_unused(log.sessions, &used, 200) && sessions_is_key_unused(log.sessions, &used, 201));
+    log_end(&log);
+}
+END_TEST
+
 START_TEST(lower_budget_drops_results_of_sessions_but_no_session) {
     struct log log = log_begin();
     const uint64_t first = log_open(&log);
@@ -103,6 +136,8 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, long_results_are_dropped_and_keys_stay, 0, 2);
     tcase_add_test(tcase, retention_is_the_age_of_the_last_dropped_key);
+    tcase_add_test(tcase, more_keys_fit_from_level_6_on);
+    tcase_add_loop_test(tcase, key_is_unused_only_after_the_last_dropped_one, 0, 2);
     tcase_add_test(tcase, lower_budget_drops_results_of_sessions_but_no_session);
     tcase_add_test(tcase, restored_table_drops_the_same_as_the_original);
 }
