@@ -24,3 +24,9 @@ bool node_find_first_outcome(const struct node *node, const struct origin *origi
         (struct message_outcome){.id = first.id, .result = first.result, .duplicate = true, .omitted = first.omitted};
     return true;
 }
+
+bool node_is_key_unused(const struct node *node, const struct origin *origin, raft_index first) {
+    struct origin_key key;
+    const struct sessions_origin decoded = origin_decode(origin, node->applier.applied.index, &key);
+    return sessions_is_key_unused(node->applier.sessions, &decoded, first);
+}

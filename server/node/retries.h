@@ -11,5 +11,7 @@ bool node_is_known_retry(const struct node *node, const struct origin *origin);
  * the next entry is applied. In a session, `command` may be empty. */
 bool node_find_first_outcome(const struct node *node, const struct origin *origin, struct json_span command,
                              struct message_outcome *out_outcome);
+/* Returns true if this node has certainly applied no command with the origin's idempotency key from index `first` on. */
+bool node_is_key_unused(const struct node *node, const struct origin *origin, raft_index first);
 
 #endif

@@ -66,6 +66,7 @@ struct message_propose {
     struct origin *origins;     /* Owned array, as long; NULL: all are plain. Keys inside the body. */
     bool *starts;               /* Owned array, as long: true where a client's request begins. NULL: all are one request. */
     bool continues;             /* The commands are a later piece of a request that a leader has admitted. */
+    bool repeats;               /* The sender has used the sequence number before, and lost the response. */
 };
 
 /* A query or the read of a session, which the leader is to run. The members are those of struct node_query. */

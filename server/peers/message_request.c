@@ -257,6 +257,7 @@ static void write_propose(const struct message_propose *propose, struct json_wri
     write_origins(propose, writer);
     write_starts(propose, writer);
     json_write_optional_bool(writer, "continues", propose->continues);
+    json_write_optional_bool(writer, "repeats", propose->repeats);
 }
 
 static void write_read_index(const struct message_request *request, struct json_writer *writer) {
@@ -488,7 +489,7 @@ static bool read_propose(struct json_span value, struct head *head, struct messa
     struct json_span origins = {0};
     struct json_span requests = {0};
     propose->run = 0;
-    propose->continues = false;
+    propose->continues = propose->repeats = false;
     add_field(head, "term", MESSAGE_FIELD_NUMBER, false, &propose->term);
     add_field(head, "run", MESSAGE_FIELD_NUMBER, true, &propose->run);
     add_field(head, "sequence", MESSAGE_FIELD_NUMBER, false, &propose->sequence);
@@ -497,6 +498,7 @@ static bool read_propose(struct json_span value, struct head *head, struct messa
     add_field(head, "origins", MESSAGE_FIELD_ARRAY, true, &origins);
     add_field(head, "requests", MESSAGE_FIELD_ARRAY, true, &requests);
     add_field(head, "continues", MESSAGE_FIELD_BOOL, true, &propose->continues);
+    add_field(head, "repeats", MESSAGE_FIELD_BOOL, true, &propose->repeats);
     if (!read_fields(value, head, out_problem)) {
         return false;
     }

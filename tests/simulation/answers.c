@@ -92,13 +92,14 @@ static void apply_cluster_entry(struct replay *replay, const struct raft_entry *
     ck_assert(cluster_entry_read((struct json_span){entry->data, entry->size}, &known));
     if (known.kind == CLUSTER_ENTRY_LEVEL && known.level > replay->level) {
         replay->level = known.level;
+        retries_model_set_level(replay->retries, known.level);
         if (replay->machine->raise != NULL) {
             replay->machine->raise(replay->state, known.level, entry->id.index);
         }
     }
     if (known.kind == CLUSTER_ENTRY_BUDGET) {
         ck_assert_uint_ge(replay->level, CLUSTER_LEVEL_BUDGET);
-        retries_model_set_budget(replay->retries, known.bytes, replay->now_ms);
+        retries_model_set_budget(replay->retries, entry->id.index, known.bytes, replay->now_ms);
     }
     ck_assert_uint_gt(replay->level, 0);
     tell_time(replay);

@@ -1,17 +1,21 @@
 #include "retries.h"
 
-enum { KEY_COUNT = 24, KEY_SIZE = 2, KEY_BYTES = 160 + (2 * KEY_SIZE), SHORT_BYTES = 160, BUDGET_MAX = 12000 };
+/* The client repeats the keys below KEY_COUNT, and sends each of the others only once. */
+enum { KEY_COUNT = 24, KEY_SIZE = 6, SHORT_BYTES = 160, BUDGET_MAX = 12000, TINY_BUDGET_MAX = 600 };
 
 struct stored_key {
     uint64_t key;
     raft_index index; /* The entry that was applied. */
     uint64_t time_ms;
     const char *result; /* Borrowed; "" once it is dropped. */
+    raft_index dropped; /* The entry at which the model dropped the key; 0 if it has not. */
+    raft_index omitted; /* The entry at which the model dropped the result; 0 if it has not. */
 };
 
 struct retries_model {
     uint64_t budget;
-    struct stored_key keys[KEY_COUNT]; /* The oldest is first. */
+    uint32_t level;
+    struct stored_key *keys; /* Owned. The oldest is first. */
     size_t count;
     struct stored_key responses[]; /* The expected response of each log index. */
 };
@@ -22,7 +26,8 @@ static uint64_t draw_below(struct simulation *simulation, uint64_t bound) {
 
 /* Also changes a running node, as if it had been restarted with another memory limit. */
 static void resize_member(struct simulation *simulation, struct member *member) {
-    uint64_t bytes = draw_below(simulation, 2) == 0 ? 0 : 1 + draw_below(simulation, BUDGET_MAX);
+    const uint64_t bytes_max = draw_below(simulation, 4) == 0 ? TINY_BUDGET_MAX : BUDGET_MAX;
+    uint64_t bytes = draw_below(simulation, 2) == 0 ? 0 : 1 + draw_below(simulation, bytes_max);
     TELL(simulation, "node %zu has %" PRIu64 " bytes for retries (0: ample)", member->at + 1, bytes);
     member->options.limits.retry_bytes = bytes;
     if (member->node != NULL) {
@@ -56,8 +61,10 @@ void retries_step(struct simulation *simulation) {
         return;
     }
     const int number = (int)draw_below(simulation, KEY_COUNT);
-    char key[16], command[1024];
-    snprintf(key, sizeof key, "%0*d", KEY_SIZE, number);
+    const size_t key_number =
+        draw_below(simulation, 2) == 0 ? (size_t)number : KEY_COUNT + simulation->cluster->client_count;
+    char key[24], command[1024];
+    snprintf(key, sizeof key, "%0*zu", KEY_SIZE, key_number);
     snprintf(command, sizeof command,
              "{\"op\":\"txn\",\"number\":%d,\"then\":[{\"op\":\"put\",\"key\":\"retry\",\"value\":\"%0*d\"},"
              "{\"op\":\"delete\",\"key\":\"retry\"}]}",
@@ -65,7 +72,7 @@ void retries_step(struct simulation *simulation) {
     TELL(simulation, "node %zu gets a command with the idempotency key %s", member->at + 1, key);
     struct client *client = cluster_propose_once(simulation->cluster, member->at, command, key, 0, 0);
     client->op = "retry";
-    client->number = (uint64_t)number;
+    client->number = key_number;
     client->floor = simulation->truth->committed;
     client->commit_index = member->node->leader_commit;
 }
@@ -85,33 +92,41 @@ struct retries_model *retries_model_create(const struct simulation *simulation) 
     struct retries_model *model =
         memory_zalloc(sizeof *model + ((simulation->truth->committed + 1) * sizeof *model->responses));
     model->budget = SESSIONS_BUDGET_MAX;
+    model->keys = memory_alloc((simulation->truth->committed + 1) * sizeof *model->keys);
     return model;
 }
 
 static uint64_t sum_bytes(const struct retries_model *model, size_t result_max) {
+    const uint64_t key_bytes = model->level >= 6 ? 112 + KEY_SIZE : 160 + (2 * KEY_SIZE);
     uint64_t bytes = 0;
     for (size_t i = 0; i < model->count; i++) {
         size_t size = strlen(model->keys[i].result);
-        bytes += KEY_BYTES + (size <= result_max ? size : 0);
+        bytes += key_bytes + (size <= result_max ? size : 0);
     }
     return bytes;
 }
 
-static void trim_keys(struct retries_model *model, uint64_t now_ms) {
+static void trim_keys(struct retries_model *model, raft_index index, uint64_t now_ms) {
     while (model->count > 0 && (now_ms - model->keys[0].time_ms >= SESSIONS_EXPIRY_MS ||
                                 sum_bytes(model, SHORT_BYTES) > model->budget * 5 / 8)) {
+        model->responses[model->keys[0].index].dropped = index;
         memmove(model->keys, model->keys + 1, --model->count * sizeof *model->keys);
     }
     for (size_t i = 0; i < model->count && sum_bytes(model, SIZE_MAX) > model->budget * 3 / 4; i++) {
         if (strlen(model->keys[i].result) > SHORT_BYTES) {
             model->keys[i].result = "";
+            model->responses[model->keys[i].index].omitted = index;
         }
     }
 }
 
-void retries_model_set_budget(struct retries_model *model, uint64_t bytes, uint64_t now_ms) {
+void retries_model_set_level(struct retries_model *model, uint32_t level) {
+    model->level = level;
+}
+
+void retries_model_set_budget(struct retries_model *model, raft_index index, uint64_t bytes, uint64_t now_ms) {
     model->budget = bytes;
-    trim_keys(model, now_ms);
+    trim_keys(model, index, now_ms);
 }
 
 static uint64_t parse_key(const struct raft_entry *entry) {
@@ -119,7 +134,7 @@ static uint64_t parse_key(const struct raft_entry *entry) {
 }
 
 bool retries_model_find(struct retries_model *model, const struct raft_entry *entry, uint64_t now_ms) {
-    trim_keys(model, now_ms);
+    trim_keys(model, entry->id.index, now_ms);
     for (size_t i = 0; i < model->count; i++) {
         if (model->keys[i].key == parse_key(entry)) {
             model->responses[entry->id.index] = model->keys[i];
@@ -130,9 +145,15 @@ bool retries_model_find(struct retries_model *model, const struct raft_entry *en
 }
 
 void retries_model_add(struct retries_model *model, const struct raft_entry *entry, const char *result, uint64_t now_ms) {
-    model->responses[entry->id.index] = (struct stored_key){parse_key(entry), entry->id.index, now_ms, result};
+    const uint64_t key = parse_key(entry);
+    for (raft_index index = 1; key >= KEY_COUNT && index < entry->id.index; index++) {
+        ck_assert_msg(model->responses[index].key != key, "one request was applied at %" PRIu64 " and at %" PRIu64, index,
+                      entry->id.index);
+    }
+    model->responses[entry->id.index] =
+        (struct stored_key){.key = key, .index = entry->id.index, .time_ms = now_ms, .result = result};
     model->keys[model->count++] = model->responses[entry->id.index];
-    trim_keys(model, now_ms);
+    trim_keys(model, entry->id.index, now_ms);
 }
 
 /* A duplicate's response does not name its own entry, so any entry after the request may match. */
@@ -151,6 +172,18 @@ static bool is_predicted(const struct retries_model *model, const struct client 
     return false;
 }
 
+/* After a lost response, a node returns the record in a table, without a further entry. */
+static bool is_stored(const struct retries_model *model, const struct client *client) {
+    const struct client_line *line = client->lines;
+    const struct stored_key *stored = &model->responses[line->id.index];
+    const bool has_right_flag = line->duplicate ? client->number < KEY_COUNT : stored->index > client->commit_index;
+    return stored->index == line->id.index && stored->key == client->number && has_right_flag &&
+           (stored->dropped == 0 || stored->dropped > client->floor) &&
+           (line->omitted
+                ? stored->omitted != 0
+                : strcmp(line->text, stored->result) == 0 && (stored->omitted == 0 || stored->omitted > client->floor));
+}
+
 void retries_model_finish(struct retries_model *model, const struct simulation *simulation) {
     for (size_t i = 0; i < simulation->cluster->client_count; i++) {
         const struct client *client = simulation->cluster->clients[i];
@@ -159,9 +192,10 @@ void retries_model_finish(struct retries_model *model, const struct simulation *
         }
         ck_assert(client->lines->problem.code != PROBLEM_KEY_REUSED);
         ck_assert_msg(client->lines->problem.code != PROBLEM_NONE ||
-                          is_predicted(model, client, simulation->truth->committed),
+                          is_predicted(model, client, simulation->truth->committed) || is_stored(model, client),
                       "the response with index %" PRIu64 " for the idempotency key %" PRIu64 " differs from the model's",
                       client->lines->id.index, client->number);
     }
+    free(model->keys);
     free(model);
 }

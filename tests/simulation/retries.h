@@ -16,7 +16,8 @@ void retries_step(struct simulation *simulation);
 bool retries_is_settled(const struct simulation *simulation, const struct node *leader, const struct members *members);
 
 struct retries_model *retries_model_create(const struct simulation *simulation);
-void retries_model_set_budget(struct retries_model *model, uint64_t bytes, uint64_t now_ms);
+void retries_model_set_level(struct retries_model *model, uint32_t level);
+void retries_model_set_budget(struct retries_model *model, raft_index index, uint64_t bytes, uint64_t now_ms);
 /* Returns true if the entry is a duplicate. Otherwise the caller applies it, and calls retries_model_add. */
 bool retries_model_find(struct retries_model *model, const struct raft_entry *entry, uint64_t now_ms);
 void retries_model_add(struct retries_model *model, const struct raft_entry *entry, const char *result, uint64_t now_ms);

@@ -2,6 +2,7 @@
 
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
+#include "server/node/clients/resends.h"
 #include "server/node/membership/admission.h"
 #include "server/node/node_state.h"
 #include "server/node/pending.h"
@@ -19,13 +20,18 @@ void forwards_init(struct node *node) {
     node->forwards->run = run % RAFT_NUMBER_MAX + 1;
 }
 
-void forwards_clear(struct forwards *forwards) {
-    while (forwards->list != NULL) {
-        struct forward *forward = forwards->list;
-        forwards->list = forward->next;
+static void free_list(struct forward *list) {
+    while (list != NULL) {
+        struct forward *forward = list;
+        list = forward->next;
         proposal_list_clear(&forward->proposals);
         free(forward);
     }
+}
+
+void forwards_clear(struct forwards *forwards) {
+    free_list(forwards->list);
+    free_list(forwards->in_doubt);
     free(forwards->senders);
     *forwards = (struct forwards){0};
 }
@@ -69,8 +75,6 @@ static struct forward *fill(struct node *node, size_t *out_count, uint64_t *out_
         *out_deadline_ms = MAX(*out_deadline_ms, proposal->deadline_ms);
         proposal_list_push(&forward->proposals, proposal);
     }
-    forward->next = node->forwards->list;
-    node->forwards->list = forward;
     return forward;
 }
 
@@ -89,15 +93,12 @@ static raft_index find_first_index(const struct node *node, raft_term term) {
     return (known > node->served.index ? known : node->served.index) + 1;
 }
 
-static void send_one(struct node *node, const struct members_member *leader, raft_term term) {
-    size_t count;
-    uint64_t deadline_ms;
-    struct forward *forward = fill(node, &count, &deadline_ms);
+/* Sends the `count` commands of a forward, and adds it to those in progress. */
+static void send_forward(struct node *node, const struct members_member *leader, struct forward *forward, size_t count,
+                         uint64_t deadline_ms) {
     assert(forward->proposals.head != NULL);
-    forward->to = leader->id;
-    forward->term = term;
-    const raft_index first_index = find_first_index(node, term);
-    forward->first_index = first_index > node->leader_commit ? first_index : node->leader_commit + 1;
+    forward->next = node->forwards->list;
+    node->forwards->list = forward;
     struct json_span *commands = memory_alloc(count * sizeof *commands);
     struct origin *origins = NULL; /* Stays NULL if all are plain, as most are. */
     bool *starts = forward->proposals.head != forward->proposals.tail ? memory_zalloc(count * sizeof *starts) : NULL;
@@ -122,20 +123,45 @@ static void send_one(struct node *node, const struct members_member *leader, raf
     request.propose = (struct message_propose){
         .term = forward->term,
         .run = node->forwards->run,
-        .sequence = ++node->forwards->next_sequence,
+        .sequence = forward->sequence,
         .timeout_ms = timeout_ms,
         .count = count,
         .commands = commands,
         .origins = origins,
         .starts = starts,
         .continues = forward->piece > 0 && forward->proposals.head->resolved > 0,
+        .repeats = forward->is_repeated,
     };
     /* A leader of an older version can keep a command until it is elected again, so the log proves nothing. */
     requests_in_flight_forward(node, leader, &request, forward->number, (uint32_t)timeout_ms + WAITING_MARGIN_MS,
-                               node->applier.level >= CLUSTER_LEVEL_ONE_TERM ? first_index : 0);
+                               node->applier.level >= CLUSTER_LEVEL_ONE_TERM ? find_first_index(node, forward->term) : 0);
     free(starts);
     free(origins);
     free(commands);
+}
+
+static void send_one(struct node *node, const struct members_member *leader, raft_term term) {
+    size_t count;
+    uint64_t deadline_ms;
+    struct forward *forward = fill(node, &count, &deadline_ms);
+    forward->to = leader->id;
+    forward->term = term;
+    forward->sequence = ++node->forwards->next_sequence;
+    const raft_index first_index = find_first_index(node, term);
+    forward->first_index = MAX(first_index, node->leader_commit + 1);
+    send_forward(node, leader, forward, count, deadline_ms);
+}
+
+static void repeat_forward(struct node *node, const struct members_member *leader, struct forward *forward) {
+    size_t count = 0;
+    uint64_t deadline_ms = node->now_ms;
+    for (struct proposal *proposal = forward->proposals.head; proposal != NULL; proposal = proposal->next) {
+        proposal->moved_ms = node->now_ms;
+        deadline_ms = MAX(deadline_ms, proposal->deadline_ms);
+        count++;
+    }
+    forward->is_repeated = true;
+    send_forward(node, leader, forward, count, deadline_ms);
 }
 
 /* Those to an earlier leader do not count: it may never answer, and nothing is to wait for that. */
@@ -156,6 +182,10 @@ static void send_queued(struct node *node) {
         return;
     }
     size_t under_way = count_under_way(forwards, leader->id, term);
+    struct forward *forward;
+    for (; under_way < FORWARDS_AT_ONCE && (forward = resends_take_repeatable(forwards, term)) != NULL; under_way++) {
+        repeat_forward(node, leader, forward);
+    }
     for (; under_way < FORWARDS_AT_ONCE && node->proposals->queued.head != NULL; under_way++) {
         send_one(node, leader, term);
     }
@@ -178,7 +208,7 @@ static void end_overdue(struct node *node) {
 }
 
 void forwards_turn(struct node *node) {
-    if (node->proposals->queued.head != NULL && !node_is_leader(node)) {
+    if ((node->proposals->queued.head != NULL || node->forwards->in_doubt != NULL) && !node_is_leader(node)) {
         send_queued(node);
     }
     end_overdue(node);
@@ -219,11 +249,12 @@ static bool is_idempotent(const struct proposal *proposal) {
     return proposal->count == 1 && origin != NULL && origin->type == RAFT_COMMAND && !origin_is_plain(origin);
 }
 
-/* Queues a proposal again if only its idempotency allows that. Returns true if it did. Each attempt may add an entry to
- * the log, so a second one without an outcome is the last for the current leader. */
-static bool try_to_resend(struct node *node, const struct forward *forward, struct proposal *proposal,
+/* Keeps a proposal for another attempt if only its idempotency allows that. Returns true if it did. In a session, each
+ * attempt may add an entry to the log, so a second one without an outcome is the last for the current leader. */
+static bool try_to_resend(struct node *node, struct forward *forward, struct proposal *proposal,
                           const struct problem *problem) {
-    const bool is_last = proposal->doubt_term == forward->term && forward->term >= raft_current_term(node->core);
+    const bool is_last =
+        !forward->is_repeated && proposal->doubt_term == forward->term && forward->term >= raft_current_term(node->core);
     if (!is_idempotent(proposal) || !pending_may_retry(problem, true) || pending_may_retry(problem, false) || is_last ||
         node->now_ms >= proposal->deadline_ms) {
         return false;
@@ -236,8 +267,12 @@ static bool try_to_resend(struct node *node, const struct forward *forward, stru
         proposal->doubt_term = forward->term;
     }
     back_off(node, forward);
-    proposal->moved_ms = 0;
-    proposals_requeue(node, proposal);
+    if (problem->outcome_unknown && proposal->origins->session == 0) {
+        proposal_list_push(&forward->unknown, proposal);
+    } else {
+        proposal->moved_ms = 0;
+        proposals_requeue(node, proposal);
+    }
     return true;
 }
 
@@ -310,6 +345,13 @@ void forwards_ended(struct node *node, uint64_t number, enum transport_end end, 
                     const char *why) {
     struct forward *forward = take(node->forwards, number);
     assert(forward != NULL);
+    if (forward->is_repeated && (end != TRANSPORT_ANSWERED || answer->problem.code != PROBLEM_NONE)) {
+        /* The first request may still take effect. */
+        forward->is_repeated = end != TRANSPORT_NOT_SENT;
+        back_off(node, forward);
+        resends_add(node, forward);
+        return;
+    }
     struct problem problem;
     if (end == TRANSPORT_NOT_SENT) {
         requeue(node, forward);
@@ -333,7 +375,13 @@ void forwards_ended(struct node *node, uint64_t number, enum transport_end end, 
     } else {
         resend_or_fail_all(node, forward, &answer->problem);
     }
-    free(forward);
+    if (forward->unknown.head == NULL) {
+        free(forward);
+        return;
+    }
+    forward->proposals = forward->unknown;
+    forward->unknown = (struct proposal_list){0};
+    resends_add(node, forward);
 }
 
 bool forwards_has_clients(const struct forwards *forwards) {
@@ -344,7 +392,7 @@ bool forwards_has_clients(const struct forwards *forwards) {
             }
         }
     }
-    return false;
+    return forwards->in_doubt != NULL;
 }
 
 /* -- The leader's side -- */
@@ -406,6 +454,29 @@ static void answer_peer(void *context, const struct message_outcome *outcomes, s
     waiting_peer_end(context, &answer);
 }
 
+/* Responds to a request whose sequence number was accepted before. */
+static void respond_again(struct node *node, const struct message_request *request, uint64_t ticket) {
+    const struct message_propose *propose = &request->propose;
+    struct problem problem;
+    problem_set(&problem, PROBLEM_LEADERSHIP_LOST, true,
+                "the leader has processed this request before, but its response was lost");
+    if (!propose->repeats || propose->origins == NULL) {
+        node_reply_problem(node, ticket, MESSAGE_PROPOSE, request->round, &problem);
+        return;
+    }
+    struct message_outcome *outcomes = memory_alloc(propose->count * sizeof *outcomes);
+    size_t result_bytes = 0;
+    for (size_t i = 0; i < propose->count; i++) {
+        if (result_bytes > FORWARDS_BYTES_MAX ||
+            !resends_find_outcome(node, &propose->origins[i], propose->commands[i], &outcomes[i])) {
+            outcomes[i] = (struct message_outcome){.problem = problem};
+        }
+        result_bytes += outcomes[i].result.size;
+    }
+    answer_peer(waiting_peer_create(node, request, ticket), outcomes, propose->count);
+    free(outcomes);
+}
+
 void forwards_receive(struct node *node, const struct message_request *request, struct buffer *body, uint64_t ticket) {
     const struct message_propose *propose = &request->propose;
     struct forwards_sender *sender = find_sender(node, &request->address, propose->run);
@@ -413,9 +484,7 @@ void forwards_receive(struct node *node, const struct message_request *request, 
     struct problem problem;
     /* Before anything else is said: it may be in the log, whoever leads now. */
     if (was_taken(sender, propose->sequence)) {
-        problem_set(&problem, PROBLEM_LEADERSHIP_LOST, true,
-                    "the leader has processed this request before, but its response was lost");
-        node_reply_problem(node, ticket, MESSAGE_PROPOSE, request->round, &problem);
+        respond_again(node, request, ticket);
         return;
     }
     if (!node_is_leader(node) || raft_current_term(node->core) != propose->term) {

@@ -23,7 +23,14 @@ struct forward {
     raft_term term;
     raft_index first_index; /* The lowest index at which its commands can be committed. */
     size_t piece;           /* The number of commands, if they are a piece of one long proposal; otherwise 0. */
+    uint64_t sequence;      /* The leader accepts one request with this number. */
     struct proposal_list proposals;
+
+    /* After a lost response (resends.h): */
+    struct proposal_list unknown; /* Collects the proposals for resends_add while the forward ends. */
+    bool is_repeated;             /* The request has been sent a second time. */
+    raft_term wait_term;          /* The term in which `wait_until_ms` was set. */
+    uint64_t wait_until_ms;       /* The end of the wait for an outcome. */
 };
 
 /* Which sequence numbers of one run of a sender's incarnation have been taken. */
@@ -37,8 +44,9 @@ struct forwards_sender {
 };
 
 struct forwards {
-    struct forward *list; /* Under way. */
-    uint64_t run;         /* Of this process: a member that was started again counts its forwards from one. */
+    struct forward *list;     /* Under way. */
+    struct forward *in_doubt; /* Ended without an outcome (resends.h). */
+    uint64_t run;             /* Of this process: a member that was started again counts its forwards from one. */
     uint64_t next_sequence;
     raft_node_id refused_by; /* This leader of this term refused or could not be reached: */
     raft_term refused_term;

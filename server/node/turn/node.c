@@ -4,6 +4,7 @@
 #include "server/base/min_max.h"
 #include "server/machine/registry.h"
 #include "server/machine/operation.h"
+#include "server/node/clients/resends.h"
 #include "server/node/snapshots/restoring.h"
 #include "server/node/snapshots/startup.h"
 #include "server/node/turn/custom_machine.h"
@@ -361,6 +362,7 @@ void node_turn(struct node *node, uint64_t now_ms) {
     if (node->core != NULL) {
         raft_hint_committed(node->core, node->served.committed);
         perform_actions(node);
+        resends_turn(node);
         own_membership_check_added(node);
         learn_ready_index(node);
         snapshot_sends_turn(node);

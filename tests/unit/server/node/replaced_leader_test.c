@@ -75,16 +75,17 @@ END_TEST
 
 START_TEST(failure_of_a_resent_command_is_no_rejection) {
     form_cluster(1);
-    struct client *keyed = cluster_propose_once(cluster, follower, PUT("a", "1"), "key", 0, 0);
+    const uint64_t session = client_await(cluster_change_session(cluster, follower, 0))->lines[0].id.index;
+    struct client *numbered = cluster_propose_once(cluster, follower, PUT("a", "1"), NULL, session, 1);
     cluster->refused[follower][third] = true;
     commit_and_freeze();
     ck_assert_ptr_nonnull(cluster_node(cluster, follower)->proposals->queued.head);
     if (_i == 0) {
-        ck_assert(!node_withdraw(cluster_node(cluster, follower), keyed->ticket));
-        keyed->cancelled = true;
+        ck_assert(!node_withdraw(cluster_node(cluster, follower), numbered->ticket));
+        numbered->cancelled = true;
     } else {
         node_shut_down(cluster_node(cluster, follower));
-        assert_problem(client_await(keyed), PROBLEM_SHUTTING_DOWN, true);
+        assert_problem(client_await(numbered), PROBLEM_SHUTTING_DOWN, true);
     }
     cluster_destroy(cluster);
 }
@@ -92,8 +93,9 @@ END_TEST
 
 START_TEST(command_is_resent_once_to_the_same_leader) {
     form_cluster(1);
+    const uint64_t session = client_await(cluster_change_session(cluster, leader, 0))->lines[0].id.index;
     cluster->breaking[follower][leader] = true;
-    assert_problem(client_await(cluster_propose_once(cluster, follower, PUT("a", "1"), "key", 0, 0)),
+    assert_problem(client_await(cluster_propose_once(cluster, follower, PUT("a", "1"), NULL, session, 1)),
                    PROBLEM_LEADERSHIP_LOST, true);
     ck_assert_uint_eq(cluster_node(cluster, follower)->forwards->next_sequence, 2);
     cluster_destroy(cluster);

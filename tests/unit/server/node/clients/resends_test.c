@@ -1,0 +1,101 @@
+/* Tests forwarded commands with an idempotency key whose response is lost. */
+#include "tests/support/check_main.h"
+#include "tests/unit/server/cluster_members.h"
+
+#define ADD "{\"op\":\"add\",\"key\":\"n\",\"by\":1}"
+
+static struct cluster *cluster;
+static size_t leader;
+static size_t follower;
+
+/* A budget of 1 holds no key, and 0 is ample. */
+static void form_cluster(uint64_t retry_bytes) {
+    cluster = members_cluster(3, 3, 1);
+    leader = cluster_leader(cluster);
+    follower = (leader + 1) % 3;
+    cluster_node(cluster, follower)->options.limits.retry_bytes = retry_bytes;
+    cluster_run(cluster, 4 * HEARTBEAT_MS);
+}
+
+static struct client *propose_with_key(const char *command) {
+    struct client *client = cluster_propose_once(cluster, follower, command, "key", 0, 0);
+    cluster_settle(cluster);
+    return client;
+}
+
+static void assert_added_once(void) {
+    assert_result(client_await(cluster_propose(cluster, follower, ADD)), "{\"value\":2}");
+}
+
+START_TEST(next_leader_does_not_apply_a_command_whose_key_was_dropped) {
+    form_cluster(1);
+    cluster->lost[leader][follower] = true;
+    struct client *client = propose_with_key(ADD);
+    cluster->members[leader].paused = true;
+    assert_problem(client_await(client), PROBLEM_LEADERSHIP_LOST, true);
+    assert_added_once();
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(same_leader_does_not_apply_a_command_whose_key_was_dropped) {
+    form_cluster(1);
+    cluster->breaking[follower][leader] = true;
+    struct client *client = propose_with_key(ADD);
+    cluster->breaking[follower][leader] = false;
+    assert_problem(client_await(client), PROBLEM_LEADERSHIP_LOST, true);
+    assert_added_once();
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(command_that_was_not_committed_goes_to_the_next_leader) {
+    form_cluster(1);
+    cluster->blocked[follower][leader] = true;
+    struct client *client = propose_with_key(ADD);
+    client_await(cluster_propose(cluster, leader, PUT("a", "1"))); /* The log alone no longer proves anything. */
+    cluster->members[leader].paused = true;
+    assert_result(client_await(client), "{\"value\":1}");
+    assert_added_once();
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(follower_returns_the_result_from_its_own_table) {
+    form_cluster(0);
+    cluster->breaking[follower][leader] = true;
+    struct client *client = client_await(propose_with_key(ADD));
+    assert_result(client, "{\"value\":1}");
+    ck_assert(!client->lines[0].duplicate);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(end_of_the_wait_is_no_rejection) {
+    form_cluster(1);
+    cluster->breaking[follower][leader] = true;
+    struct client *client = propose_with_key(ADD);
+    struct node *node = cluster_node(cluster, follower);
+    ck_assert_ptr_nonnull(node->forwards->in_doubt);
+    if (_i == 0) {
+        ck_assert(!node_withdraw(node, client->ticket));
+        client->cancelled = true;
+        cluster_settle(cluster);
+        ck_assert_ptr_null(node->forwards->in_doubt);
+    } else {
+        node_shut_down(node);
+        assert_problem(client_await(client), PROBLEM_SHUTTING_DOWN, true);
+    }
+    cluster_destroy(cluster);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, next_leader_does_not_apply_a_command_whose_key_was_dropped);
+    tcase_add_test(tcase, same_leader_does_not_apply_a_command_whose_key_was_dropped);
+    tcase_add_test(tcase, command_that_was_not_committed_goes_to_the_next_leader);
+    tcase_add_test(tcase, follower_returns_the_result_from_its_own_table);
+    tcase_add_loop_test(tcase, end_of_the_wait_is_no_rejection, 0, 2);
+}
+
+CHECK_MAIN(add_tests)
