@@ -4,6 +4,7 @@
 
 #include "api/grpc/grpc.h"
 #include "api/http/connections.h"
+#include "api/http/header_limit.h"
 #include "api/http/http.h"
 #include "api/http/internal.h"
 #include "api/http/listen.h"
@@ -40,8 +41,9 @@ static size_t count_affordable(void *context, size_t wanted) {
     enum { RESERVE_BYTES = 3 << 20 };
     const struct api *api = context;
     const int64_t free_bytes = api->account.excess > 0 ? heap_free_bytes() : INT64_MAX;
+    const int64_t connection_bytes = (int64_t)header_limit_connection_bytes(api);
     const int64_t count =
-        ((free_bytes - RESERVE_BYTES) / 2 / API_HTTP_BYTES) - (int64_t)acceptor_pending_count(api->acceptor);
+        ((free_bytes - RESERVE_BYTES) / 2 / connection_bytes) - (int64_t)acceptor_pending_count(api->acceptor);
     return count <= 0 ? 0 : count < (int64_t)wanted ? (size_t)count : wanted;
 }
 

@@ -1,5 +1,6 @@
 #include "api/http/connections.h"
 
+#include "api/http/header_limit.h"
 #include "server/access/tls_policy.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
@@ -167,11 +168,12 @@ static bool is_fresh(const struct connection *connection) {
 /* Returns the resident memory of all connections. That of an HTTP/1 connection is first touched by a request, and is freed
  * some time after it has left the account. */
 static int64_t count_resident_bytes(const struct connections *connections) {
+    const int64_t connection_bytes = (int64_t)header_limit_connection_bytes(connections->api);
     int64_t bytes = (int64_t)connections->api->account.buffers;
     for (size_t i = 0; i < connections->slot_count; i++) {
         const struct connection *connection = connections->slots[i];
         if (connection != NULL && connection->mhd != NULL && connection->closing == connection->used) {
-            bytes += connection->closing ? API_HTTP_BYTES : -API_HTTP_BYTES;
+            bytes += connection->closing ? connection_bytes : -connection_bytes;
         }
     }
     return bytes;
@@ -289,7 +291,8 @@ struct connection *connections_add(struct connections *connections, struct MHD_C
         begin_draining(connection);
     }
     gnutls_session_t session = connections_session(connection);
-    account_set_buffers(connection->request.client, API_HTTP_BYTES + (session != NULL ? API_TLS_BYTES : 0));
+    account_set_buffers(connection->request.client,
+                        header_limit_connection_bytes(connections->api) + (session != NULL ? API_TLS_BYTES : 0));
     connection->may_be_rejected = session != NULL && connection->listener != LISTENER_ALL;
     if (session != NULL &&
         !tls_policy_prepare_session(api_tls(connections->api, connection->listener), session, &connection->handshake)) {

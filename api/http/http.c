@@ -1,6 +1,7 @@
 /* The HTTP/1 server: runs libmicrohttpd, and passes its connections and requests on. */
 #include "api/http/http.h"
 
+#include "api/http/header_limit.h"
 #include "api/http/library.h"
 #include "api/http/revocation.h"
 
@@ -246,14 +247,14 @@ static struct MHD_Daemon *start_daemon(struct connections *connections, enum dae
         {MHD_OPTION_HTTPS_PRIORITIES, 0, (void *)(uintptr_t)TLS_PRIORITIES},
         {MHD_OPTION_END, 0, NULL},
     };
-    return MHD_start_daemon(MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_NO_LISTEN_SOCKET | MHD_USE_ERROR_LOG |
-                                (secured ? MHD_USE_TLS : 0),
-                            0, NULL, NULL, on_request, connections, MHD_OPTION_EXTERNAL_LOGGER, library_on_log,
-                            connections->api, MHD_OPTION_NOTIFY_CONNECTION, on_connection, connections,
-                            MHD_OPTION_NOTIFY_COMPLETED, on_completed, connections, MHD_OPTION_URI_LOG_CALLBACK, on_target,
-                            connections, MHD_OPTION_UNESCAPE_CALLBACK, leave_encoded, connections,
-                            MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)HTTP_POOL_BYTES, MHD_OPTION_CONNECTION_LIMIT, limit,
-                            MHD_OPTION_CONNECTION_TIMEOUT, 0U, MHD_OPTION_ARRAY, more, MHD_OPTION_END);
+    return MHD_start_daemon(
+        MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_USE_NO_LISTEN_SOCKET | MHD_USE_ERROR_LOG |
+            (secured ? MHD_USE_TLS : 0),
+        0, NULL, NULL, on_request, connections, MHD_OPTION_EXTERNAL_LOGGER, library_on_log, connections->api,
+        MHD_OPTION_NOTIFY_CONNECTION, on_connection, connections, MHD_OPTION_NOTIFY_COMPLETED, on_completed, connections,
+        MHD_OPTION_URI_LOG_CALLBACK, on_target, connections, MHD_OPTION_UNESCAPE_CALLBACK, leave_encoded, connections,
+        MHD_OPTION_CONNECTION_MEMORY_LIMIT, header_limit_pool_bytes(connections->api), MHD_OPTION_CONNECTION_LIMIT, limit,
+        MHD_OPTION_CONNECTION_TIMEOUT, 0U, MHD_OPTION_ARRAY, more, MHD_OPTION_END);
 }
 
 /* -- The server -- */

@@ -51,7 +51,7 @@ const char *http_field(const struct request *request, const char *name, size_t *
 /* A connection's memory in the library, where the head of the answer has to find room beside that of the request. The
  * library clears all of it after each request. */
 enum {
-    HTTP_POOL_BYTES = 48 * 1024, /* For 24 KiB in fields of 70 bytes. */
+    HTTP_POOL_BYTES = 48 * 1024, /* Without --max-header-bytes: for 24 KiB in fields of 70 bytes. */
     HTTP_FIELD_BYTES = 64,       /* Of it, for each field of the request beside its text, */
     HTTP_HEAD_BYTES = 1024       /* and for all that answers have in their heads but what is as long as clients like. */
 };

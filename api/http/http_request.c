@@ -2,6 +2,7 @@
 #include "api/http/http.h"
 
 #include "api/http/connections.h"
+#include "api/http/header_limit.h"
 
 #include "server/base/fatal_message.h"
 
@@ -44,8 +45,9 @@ bool http_has_room(const struct request *request, size_t size) {
         return true; /* The request's fields take no space from the response's. */
     }
     struct MHD_Connection *mhd = request->connection->mhd;
+    const size_t pool_bytes = header_limit_pool_bytes(request->api);
     size_t text = MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_REQUEST_HEADER_SIZE)->header_size;
-    if (!request->head.chunked && text * (2 + HTTP_FIELD_BYTES) + HTTP_HEAD_BYTES + size <= HTTP_POOL_BYTES) {
+    if (!request->head.chunked && text * (2 + HTTP_FIELD_BYTES) + HTTP_HEAD_BYTES + size <= pool_bytes) {
         return true; /* Even if each byte is a cookie. */
     }
     size_t fields = (size_t)MHD_get_connection_values(mhd, MHD_HEADER_KIND, NULL, NULL);
@@ -54,7 +56,7 @@ bool http_has_room(const struct request *request, size_t size) {
     (void)http_field(request, MHD_HTTP_HEADER_COOKIE, &cookies);
     fields += (size_t)MHD_get_connection_values(mhd, MHD_COOKIE_KIND, NULL, NULL);
     text += cookies;
-    return text + fields * HTTP_FIELD_BYTES + HTTP_HEAD_BYTES + size <= HTTP_POOL_BYTES;
+    return text + fields * HTTP_FIELD_BYTES + HTTP_HEAD_BYTES + size <= pool_bytes;
 }
 
 void http_stream(struct request *request, ssize_t (*read)(struct request *request, char *buffer, size_t capacity)) {

@@ -29,7 +29,7 @@ enum {
     API_RECHECK_MS = 10000,                /* Interval at which open requests are checked for an expired certificate. */
     API_ACCOUNT_BYTES = 640 * 1024 * 1024, /* The size of the account if the options give none. */
     API_AMPLE_BYTES = 512 * 1024 * 1024,   /* With an account of this size, only their number limits connections. */
-    API_HTTP_BYTES = 52 * 1024,            /* Memory of an HTTP/1 connection; most of it is HTTP_POOL_BYTES. */
+    API_HTTP_BYTES = 52 * 1024,            /* Memory of an HTTP/1 connection whose pool has HTTP_POOL_BYTES. */
     API_TLS_BYTES = 24 * 1024,             /* Memory of a connection's TLS session. */
     API_ANONYMOUS_PART = 8,                /* Anonymous calls get the size of the account divided by this. */
     API_SMALL_RESPONSE = 1024,             /* Size up to which a response, such as an error, is never rejected. */

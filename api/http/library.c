@@ -103,7 +103,10 @@ void library_on_log(void *api, const char *format, va_list arguments) {
 void library_write_past(const struct connection *connection, const struct answer *answer, const struct fields *fields) {
     char text[4096];
     snprintf(text, sizeof text, "HTTP/1.1 %u %s\r\nConnection: close\r\nContent-Length: %zu\r\n", answer->status,
-             answer->status == 413 ? "Content Too Large" : "Refused", answer->size);
+             answer->status == 413   ? "Content Too Large"
+             : answer->status == 431 ? "Request Header Fields Too Large"
+                                     : "Refused",
+             answer->size);
     for (size_t i = 0; i < fields->count; i++) {
         text_append(text, sizeof text, "%s: %s\r\n", fields->names[i], fields->values[i]);
     }

@@ -3,6 +3,7 @@
 #include "api/http/access.h"
 #include "api/http/answer.h"
 #include "api/http/connections.h"
+#include "api/http/header_limit.h"
 #include "api/http/http.h"
 #include "api/http/misdirected.h"
 #include "api/http/parameters.h"
@@ -340,6 +341,10 @@ void request_check_head(struct request *request, const char *method, bool comple
         refuse(request, PROBLEM_BAD_REQUEST, MISDIRECTED_GRPC);
     }
     judge_sender(request);
+    if (header_limit_is_exceeded(request)) {
+        header_limit_reject(request);
+        return;
+    }
     judge_access(request);
     judge_cluster(request);
     judge_route(request);

@@ -12,6 +12,7 @@ struct limits {
     uint64_t txn_operations_max;  /* Operations in a txn of `etcd`; 0: the default. */
     uint64_t query_bytes_max;
     uint64_t ndjson_bytes_max;
+    uint64_t header_bytes_max; /* The URL and the header fields by HTTP/1; 0: as many as fit into the default pool. */
     uint64_t account_bytes;    /* Memory for all clients (server/common/account.h); 0: the default. */
     uint64_t spare_bytes;      /* Memory beside the program and the account, which the state and the connections share. */
     uint64_t connections_max;  /* Client connections; beyond it the longest idle one is closed. */

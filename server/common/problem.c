@@ -41,7 +41,8 @@ static const struct problem_row rows[PROBLEM_CODE_COUNT] = {
     [PROBLEM_COMPACTED] = {"compacted", "No longer in the log", 410},
     /* The session has expired, and nothing was applied. Retry: with a new session. */
     [PROBLEM_SESSION_EXPIRED] = {"session_expired", "No such session", 410},
-    /* The body is larger than its [limit](limits.md#requests). Retry: no. */
+    /* The body is larger than its [limit](limits.md#requests). For a header beyond `--max-header-bytes`, the status is 431.
+       Retry: no. */
     [PROBLEM_TOO_LARGE] = {"too_large", "Too large", 413},
     /* The request was meant for another cluster. Retry: no. */
     [PROBLEM_WRONG_CLUSTER] = {"wrong_cluster", "Wrong cluster", 421},

@@ -84,6 +84,8 @@ const struct option options_table[] = {
      "maximum size of a query"},
     {"max-ndjson-bytes", "SIZE", "64MiB", NULL, false, OPTION_SIZE, FIELD(limits.ndjson_bytes_max), 1024, GIB,
      "maximum size of an NDJSON batch of commands; the default is lower with little memory"},
+    {"max-header-bytes", "SIZE", NULL, NULL, false, OPTION_SIZE, FIELD(limits.header_bytes_max), 4096, 65536,
+     "maximum size of the URL and header fields by HTTP/1; less speeds up small requests (24KiB, more in few fields)"},
     {"max-connections", "N", "1024", NULL, false, OPTION_NUMBER, FIELD(limits.connections_max), 1, 1000000,
      "maximum number of concurrent client connections; with --machine etcd the default is up to 10000"},
     {"idle-timeout", "TIME", "75s", NULL, false, OPTION_DURATION, FIELD(limits.idle_timeout_ms), 1000, 86400000,

@@ -94,6 +94,7 @@ static bool same(const struct options *left, const struct options *right) {
            same_text(left->token_file, right->token_file) && left->insecure == right->insecure &&
            same_list(left->allow_hosts, right->allow_hosts) && same_list(left->allow_origins, right->allow_origins) &&
            left->limits.command_bytes_max == right->limits.command_bytes_max &&
+           left->limits.header_bytes_max == right->limits.header_bytes_max &&
            left->limits.query_bytes_max == right->limits.query_bytes_max &&
            left->limits.ndjson_bytes_max == right->limits.ndjson_bytes_max &&
            left->limits.connections_max == right->limits.connections_max &&

@@ -50,7 +50,7 @@ def check_status(status, body):
 class SmallCluster(Cluster):
     def __init__(self, program, scenario, cgroup):
         # With the default election timeout, a busy host loses its leader, and etcd's clients are then disconnected on purpose.
-        super().__init__(heartbeat="100ms", election="3s", extra=["--machine", scenario.machine])
+        super().__init__(heartbeat="100ms", election="3s", extra=["--machine", scenario.machine, *scenario.flags])
         for node in self.nodes:
             node.program = program.path
         self.program, self.scenario = program, scenario

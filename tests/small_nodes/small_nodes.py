@@ -18,7 +18,7 @@ from harness import RAFTD
 from memory import find_cgroup
 from small_cluster import MIB, CutOff, Failure, SmallCluster
 
-Scenario = namedtuple("Scenario", "mib machine data")
+Scenario = namedtuple("Scenario", "mib machine data flags", defaults=[()])
 Program = namedtuple("Program", "path name features")
 # `data` lists the data sets on which it runs. `needs` is a feature of the program; "etcd" and "grpc" also need that state machine.
 Workload = namedtuple("Workload", "run data needs", defaults=[None])
@@ -50,7 +50,7 @@ WORKLOADS = {
     "catch-up": Workload(writes.catch_up_by_snapshot, FILLED),
     "restart": Workload(writes.restart_nodes, FILLED),
 }
-# The one exception to the comparison. It excuses only a rejection.
+# The one exception to the comparison. It excuses only a rejection, and only if the same load is served with smaller buffers.
 EXCEPTED_WORKLOAD, EXCEPTED_MIB, EXCEPTED_DATA = "connections", 128, "expiring"
 EXCEPTION = "1,000 idle connections may not fit beside a full quota of small keys with a TTL; the smaller buffers of 0.3.0 broke pipelining"
 
@@ -164,7 +164,11 @@ def run_scenario(scenario, options):
         print("".join(f"{cell:20}" for cell in row).rstrip(), flush=True)
     excepted = scenario.mib == EXCEPTED_MIB and scenario.data == EXCEPTED_DATA and results.get(EXCEPTED_WORKLOAD)
     if excepted and excepted.outcome == "rejected":
-        print(f"known exception: {EXCEPTION} ({results.pop(EXCEPTED_WORKLOAD).detail})", flush=True)
+        print(f"known exception: {EXCEPTION} ({excepted.detail})", flush=True)
+        smaller = scenario._replace(flags=("--max-header-bytes", "4096"))
+        *_, again = Run(options.raftd, smaller, options).run(excepted.load[1:]).values()
+        print(f"again, with {' '.join(smaller.flags)}: {format_result(again.load[-1], again)}", flush=True)
+        results[EXCEPTED_WORKLOAD] = again
 
     def repeat(load):
         *before, last = Run(options.raftd, scenario, options).run(load[1:]).values()

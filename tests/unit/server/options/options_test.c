@@ -131,6 +131,7 @@ START_TEST(without_an_argument_it_is_a_cluster_of_one_on_loopback) {
     ck_assert_ptr_null(options.allow_origins[0]);
     ck_assert_uint_eq(options.limits.command_bytes_max, 1048576);
     ck_assert_uint_eq(options.limits.query_bytes_max, 65536);
+    ck_assert_uint_eq(options.limits.header_bytes_max, 0);
     ck_assert_uint_eq(options.limits.ndjson_bytes_max, 64 * 1048576);
     ck_assert_uint_eq(options.limits.connections_max, 1024);
     ck_assert_uint_eq(options.limits.idle_timeout_ms, 75000);
