@@ -25,6 +25,7 @@ import outages
 import paths
 import plot
 import programs
+import releases
 import tls
 from cost import ratios
 from servers import Raftd, fill, get, load
@@ -255,6 +256,11 @@ class Cells(unittest.TestCase):
 
     def test_paths_are_compared_with_commands_and_queries(self):
         self.assertEqual({method: len(pairs) for method, pairs in paths.compare("hashmap", 1, 0.05).items()}, {"PUT": 1, "GET": 1})
+
+    def test_releases_are_compared(self):
+        self.assertEqual(releases.format_ratio([2, 6, 40], [1, 2, 10]), "3.00 (2.00 to 4.00)")
+        table = releases.compare([os.environ["RAFTD"]], os.environ["RAFTD"], 1, 0.3)
+        self.assertRegex(table, r"reads, 64 connections: requests/s \| [\d,.]+ \|( [\d.]+ \(.*?\) \|){2}\n")
 
     def test_state_machines_are_measured(self):
         self.assertGreater(machines.measure_command_us(machines.PROGRAM, 3), 0)
