@@ -294,7 +294,7 @@ uint64_t raft_next_deadline_ms(const struct raft *raft);
 void raft_receive(struct raft *raft, const struct raft_message *message);
 void raft_send_failed(struct raft *raft, raft_node_id to, raft_round round);
 
-/* Appends commands, in order, to the leader's log: type, bytes and buffer are given, the ids are filled in. Or, alone, a
+/* Appends commands or no-ops, in order, to the log: type, bytes and buffer are given, the ids are filled in. Or, alone, a
  * configuration, the one that raft_change answered in this turn or that was due in the last actions. False, and nothing
  * happens, when raft_accepts does not, or when that configuration may not be appended any more; what is then due is said.
  * The commands may still be lost if the leader is deposed: entry (index, term) is committed when the host is told to apply

@@ -5,7 +5,6 @@
 #include "server/machine/registry.h"
 #include "server/node/contacts.h"
 #include "server/node/disk_space.h"
-#include "server/node/disk_watch.h"
 #include "server/node/membership/leaderless.h"
 #include "server/node/handover.h"
 #include "server/node/node_state.h"
@@ -106,7 +105,7 @@ struct rules_progress member_change_leader_progress(const struct node *node, raf
 
 /* Checks that a majority of the voters of a future configuration responds. Only responses to requests that the leader sends
  * after the check has started count: a member that responded a moment ago may have stopped since. A heartbeat
- * needs no disk, so a voter must also have space, and must have stored the log. */
+ * needs no disk, so a voter must also have space, and must store an entry that is newer than the check. */
 
 enum majority_check_verdict {
     MAJORITY_CHECK_PENDING,
@@ -145,10 +144,11 @@ static struct majority_check_result poll_majority(struct node *node, struct majo
     size_t unwritable = 0;
     const bool is_late = node->now_ms - check->begun_ms >= node->options.election_timeout_ms + MEMBER_CHANGE_LEADER_LAG_MS;
     const bool is_voter = members_has_id(target->voters, target->voter_count, node->options.id);
-    if (is_voter && (disk_space_excludes(node, node->options.id) || (node->disk_watch->stalled && is_late))) {
+    const bool is_writing = raft_persisted_index(node->core) < check->index;
+    if (is_voter && (disk_space_excludes(node, node->options.id) || (is_writing && is_late))) {
         result.unwritable = node->options.id;
         unwritable++;
-    } else if (is_voter && node->disk_watch->stalled) {
+    } else if (is_voter && is_writing) {
         pending++;
     }
     raft_index furthest_index = 0;
@@ -157,9 +157,10 @@ static struct majority_check_result poll_majority(struct node *node, struct majo
         if (!members_has_id(target->voters, target->voter_count, peer->id)) {
             continue;
         }
-        /* The consensus core lets a learner catch up before it votes. */
+        /* A learner catches up only after the change has begun. */
         const bool lags =
-            peer->match_index < check->index && quorum_has_voter(raft_current_configuration(node->core, NULL), peer->id);
+            peer->match_index < check->index && (node->member_change_leader->state == MEMBER_CHANGE_LEADER_RUNNING ||
+                                                 quorum_has_voter(raft_current_configuration(node->core, NULL), peer->id));
         const bool cannot_write = disk_space_excludes(node, peer->id) || (lags && is_late);
         if (is_silent(node, check, peer)) {
             result.silent[result.silent_count++] = peer->id;
@@ -180,6 +181,22 @@ static struct majority_check_result poll_majority(struct node *node, struct majo
         result.verdict = MAJORITY_CHECK_PASSED;
     }
     return result;
+}
+
+/* Returns true if the check that has just passed included a fresh write. Otherwise appends a no-op, which the check then
+ * awaits. The no-op comes last, so that retries of a rejected change do not fill the log. */
+static bool require_fresh_write(struct node *node, struct majority_check *check) {
+    if (check->has_noop) {
+        return true;
+    }
+    struct raft_entry noop = {.type = RAFT_NOOP};
+    if (raft_propose(node->core, &noop, 1)) { /* It fails during a transfer. */
+        check->has_noop = true;
+        check->index = noop.id.index;
+        check->begun_ms = node->now_ms;
+        node->work = true;
+    }
+    return false;
 }
 
 /* Ends the change with a conflict that names the silent voters. */
@@ -260,7 +277,7 @@ void member_change_leader_append_due(struct node *node) {
             lead->due_configuration = membership_take_back(node->core);
             lead->given_up_on = result.unwritable;
             lead->cannot_write = true;
-        } else if (result.verdict != MAJORITY_CHECK_PASSED) {
+        } else if (result.verdict != MAJORITY_CHECK_PASSED || !require_fresh_write(node, &lead->majority)) {
             return; /* The core repeats the step, or gives the change up if the silence lasts. */
         }
     }
@@ -300,7 +317,7 @@ static bool check_majority(struct node *node, const struct raft_configuration *t
     } else if (result.verdict == MAJORITY_CHECK_FAILED) {
         fail_silent(node, result.silent, result.silent_count);
     }
-    if (result.verdict != MAJORITY_CHECK_PASSED) {
+    if (result.verdict != MAJORITY_CHECK_PASSED || !require_fresh_write(node, &lead->majority)) {
         return false;
     }
     if (lead->change.kind == CHANGE_REMOVE && change_subject(&lead->change)->id == node->options.id) {

@@ -30,7 +30,8 @@ enum member_change_leader_state {
 struct majority_check {
     raft_round round; /* The first round of the consensus core that counts. */
     uint64_t since;   /* The node's number (node_new_number) at the start. */
-    raft_index index; /* The last index of the log at the start. */
+    raft_index index; /* The index that voters must store: the last at the start, and then that of the no-op. */
+    bool has_noop;    /* The leader has appended a no-op for this check. */
     uint64_t begun_ms;
 };
 

@@ -107,8 +107,8 @@ START_TEST(uncommitted_entry_leaves_node_unready) {
     struct cluster *cluster = members_cluster(4, 3, 1);
     const size_t leader = cluster_leader(cluster);
     char why[PROBLEM_DETAIL_SIZE];
-    for (size_t i = 0; i < NEW; i++) {
-        cluster->members[i].hold_writes = i != leader;
+    for (size_t i = 0; i < NEW; i++) { /* The disks stop after the no-op that precedes the change. */
+        cluster->members[i].write_limit = i == leader ? UINT64_MAX : cluster->members[i].writes_done + 1;
     }
     cluster_start(cluster, NEW);
     while (!cluster_node(cluster, NEW)->ready_known) {
@@ -116,7 +116,7 @@ START_TEST(uncommitted_entry_leaves_node_unready) {
     }
     ck_assert(!node_ready(cluster_node(cluster, NEW), why, sizeof why));
     for (size_t i = 0; i < NEW; i++) {
-        cluster->members[i].hold_writes = false;
+        cluster->members[i].write_limit = UINT64_MAX;
     }
     members_await(cluster, NEW, "1,2,3,4");
     ck_assert(node_ready(cluster_node(cluster, NEW), why, sizeof why));
@@ -184,15 +184,15 @@ END_TEST
 START_TEST(crashed_learner_serves_without_a_leader) {
     struct cluster *cluster = create_cluster();
     cluster->members[NEW].options.learner = true;
-    for (size_t i = 0; i < NEW; i++) {
-        cluster->members[i].hold_writes = true;
+    for (size_t i = 0; i < NEW; i++) { /* The disks stop after the no-op that precedes the change. */
+        cluster->members[i].write_limit = cluster->members[i].writes_done + 1;
     }
     cluster_start(cluster, NEW);
     while (cluster_status(cluster, NEW).members.count < 4) {
         cluster_run(cluster, 1);
     }
     for (size_t i = 0; i < NEW; i++) {
-        cluster->members[i].hold_writes = false;
+        cluster->members[i].write_limit = UINT64_MAX;
     }
     members_await(cluster, NEW, "1,2,3+4");
     cluster_set_around(cluster, cluster->lost, NEW, true);

@@ -450,8 +450,8 @@ END_TEST
 START_TEST(who_has_to_be_taken_in_again_asks_whoever_answered) {
     struct cluster *cluster = members_cluster(4, 3, 60);
     size_t leader = cluster_leader(cluster);
-    for (size_t i = 0; i < 3; i++) {
-        cluster->members[i].hold_writes = i != leader;
+    for (size_t i = 0; i < 3; i++) { /* The disks stop after the no-op that precedes the change. */
+        cluster->members[i].write_limit = i == leader ? UINT64_MAX : cluster->members[i].writes_done + 1;
     }
     cluster->members[3].options.learner = true;
     cluster_start(cluster, 3);
@@ -465,6 +465,7 @@ START_TEST(who_has_to_be_taken_in_again_asks_whoever_answered) {
     cluster_restart(cluster, (leader + 2) % 3);
     struct leaderless *check = node->leaderless;
     for (size_t i = 0; i < 3; i++) {
+        cluster->members[i].write_limit = UINT64_MAX;
         check->notified[check->notified_count++] = i + 1;
     }
     members_await(cluster, cluster_await_leader(cluster), "1,2,3+4");

@@ -138,7 +138,7 @@ END_TEST
 
 /* -- Members that respond, but cannot write -- */
 
-enum { FULL_AND_CURRENT, FULL_AND_BEHIND, STALLED, DISK_COUNT };
+enum { FULL_AND_CURRENT, FULL_AND_BEHIND, STALLED_AND_CURRENT, STALLED_AND_BEHIND, DISK_COUNT };
 
 static void fill_disk(struct cluster *cluster, size_t at) {
     node_room(cluster_node(cluster, at), &(struct storage_room){.free_bytes = 100});
@@ -159,17 +159,29 @@ START_TEST(change_that_needs_an_unwritable_voter_is_rejected) {
     struct cluster *cluster = members_cluster(3, 3, 1);
     const size_t leader = cluster_leader(cluster);
     const size_t failed = (leader + 1) % 3;
-    if (_i % DISK_COUNT == STALLED) {
+    const int disk = _i % DISK_COUNT;
+    if (disk == STALLED_AND_CURRENT || disk == STALLED_AND_BEHIND) {
         cluster->members[failed].hold_writes = true;
     } else {
         fill_disk(cluster, failed);
     }
-    if (_i % DISK_COUNT != FULL_AND_CURRENT) {
+    if (disk == FULL_AND_BEHIND || disk == STALLED_AND_BEHIND) {
         assert_write(cluster, leader);
     }
     assert_unwritable(send_request(cluster, (enum request)(_i / DISK_COUNT), leader, (leader + 2) % 3), failed);
     assert_write(cluster, leader);
     assert_problem(client_await(members_by_id(cluster, leader, CHANGE_REMOVE, failed)), PROBLEM_NONE, false);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(removal_beside_an_idle_leader_with_a_hung_disk_is_rejected) {
+    struct cluster *cluster = members_cluster(3, 3, 1);
+    const size_t hung = cluster_leader(cluster);
+    cluster->members[hung].hold_writes = true;
+    /* The leader steps down, and falls silent because it cannot store the next term. */
+    assert_conflict(members_by_id(cluster, (hung + 1) % 3, CHANGE_REMOVE, (hung + 2) % 3), hung);
+    assert_write(cluster, (hung + 1) % 3);
     cluster_destroy(cluster);
 }
 END_TEST
@@ -254,6 +266,7 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, change_that_needs_an_unwritable_voter_is_rejected, 0, DISK_COUNT * REQUEST_COUNT);
+    tcase_add_test(tcase, removal_beside_an_idle_leader_with_a_hung_disk_is_rejected);
     tcase_add_test(tcase, removal_waits_for_a_slow_voter_while_writes_continue);
     tcase_add_test(tcase, disk_that_fills_during_catch_up_reverts_the_change);
     tcase_add_test(tcase, promotion_that_cannot_be_committed_does_not_block_a_removal);
