@@ -2,7 +2,6 @@
 
 #include "server/base/min_max.h"
 #include "server/node/contacts.h"
-#include "server/node/disk_space.h"
 #include "server/node/handover.h"
 #include "server/node/node_state.h"
 #include "server/node/requests_in_flight.h"
@@ -16,12 +15,11 @@ enum {
     TICK_MIN_MS = 500,
     FAILING_CHECKS = 3, /* Checks without a success after which a link is reported. */
     CUT_OFF_CHECKS = 6, /* Checks without a response after which a follower is not ready. */
-    STARVED_TICKS = 10, /* Time with heartbeats but without the missing entries, after which a follower is not ready. */
     TRANSFER_TICKS = 3, /* Longer than the interval of checks, so that all reports describe the same network. */
     RETRY_TICKS = 20    /* A voter may decline to lead, and each attempt delays writes. */
 };
 
-static uint64_t get_tick_ms(const struct node *node) {
+uint64_t links_tick_ms(const struct node *node) {
     return MAX(node->options.election_timeout_ms / 2, TICK_MIN_MS);
 }
 
@@ -49,7 +47,7 @@ static void check_link(struct node *node, const struct members_member *member) {
     const uint64_t interval_ticks = link->probes == 0 && link->connects == 0 ? 2 : 1;
     if (!link->is_checked) { /* A successor has to prove its links; the leader does not. */
         link->probes = link->connects = is_leader ? 0 : FAILING_CHECKS;
-    } else if (node->now_ms < link->checked_ms + (interval_ticks * get_tick_ms(node))) {
+    } else if (node->now_ms < link->checked_ms + (interval_ticks * links_tick_ms(node))) {
         return;
     }
     link->is_checked = true;
@@ -60,8 +58,8 @@ static void check_link(struct node *node, const struct members_member *member) {
         node->links->reaches_leader = false;
     }
     struct message_request request = {.kind = MESSAGE_PROBE, .probe.machine = node->options.machine->name};
-    requests_in_flight_send(node, member, &request, 0, (uint32_t)(CUT_OFF_CHECKS * get_tick_ms(node)));
-    requests_in_flight_connect(node, member, (uint32_t)(CUT_OFF_CHECKS * get_tick_ms(node)));
+    requests_in_flight_send(node, member, &request, 0, (uint32_t)(CUT_OFF_CHECKS * links_tick_ms(node)));
+    requests_in_flight_connect(node, member, (uint32_t)(CUT_OFF_CHECKS * links_tick_ms(node)));
 }
 
 static void survey_voters(struct node *node) {
@@ -80,40 +78,15 @@ static void survey_voters(struct node *node) {
     }
 }
 
-/* Makes a follower catch up before it is ready again, if it gets heartbeats but no entries. That happens if the leader has
- * only one connection left, or if the network drops large packets. A batch may pass now and then, so a good tick
- * only cancels one bad tick. */
-static void check_entries(struct node *node, bool is_installing) {
-    struct links *links = node->links;
-    const raft_index index = raft_commit_index(node->core);
-    const bool waits_for_disk = is_installing || node->writes_done < node->writes_begun || disk_space_lacks(node);
-    const bool is_starved = index == links->commit_index && index < node->leader_commit && !waits_for_disk;
-    links->commit_index = index;
-    if (is_starved && ++links->starved_ticks >= STARVED_TICKS) {
-        links->starved_ticks = STARVED_TICKS;
-        links->is_starving = true;
-        node->ready_index = node->leader_commit;
-    } else if (!is_starved && links->starved_ticks > 0) {
-        links->starved_ticks--;
-    }
-    links->is_starving &= links->starved_ticks > 0;
-}
-
 void links_on_connected(struct node *node, raft_node_id id) {
     get_link(node, id)->connects = 0;
 }
 
 bool links_is_cut_off(const struct node *node) {
-    return (!node->links->reaches_leader || node->links->is_starving) && node_leader(node) != 0 && !node_is_leader(node);
+    return !node->links->reaches_leader && node_leader(node) != 0 && !node_is_leader(node);
 }
 
 void links_format_cut_off(const struct node *node, char *out_why, size_t why_size) {
-    if (node->links->reaches_leader) {
-        snprintf(out_why, why_size,
-                 "catching up: the entries of the leader, node %s, arrive late; check the firewall and the MTU",
-                 node_label(node, node_leader(node)).text);
-        return;
-    }
     const struct contact *contact = contacts_find(node->contacts, node_leader(node));
     const char *url = node_member_url(node, node_leader(node));
     snprintf(out_why, why_size, "cannot call the leader, node %s, at %s: %s", node_label(node, node_leader(node)).text,
@@ -123,10 +96,8 @@ void links_format_cut_off(const struct node *node, char *out_why, size_t why_siz
 /* -- Reports -- */
 
 void links_receive(struct node *node, const struct message_request *request) {
-    if (request->kind == MESSAGE_INSTALL_SNAPSHOT) {
-        node->links->starved_ticks = 0;
-    } else if (request->kind == MESSAGE_REQUEST_VOTE && contacts_find(node->contacts, request->address.from) != NULL) {
-        get_link(node, request->address.from)->campaigns_until_ms = node->now_ms + (TRANSFER_TICKS * get_tick_ms(node));
+    if (request->kind == MESSAGE_REQUEST_VOTE && contacts_find(node->contacts, request->address.from) != NULL) {
+        get_link(node, request->address.from)->campaigns_until_ms = node->now_ms + (TRANSFER_TICKS * links_tick_ms(node));
     } else if (request->kind == MESSAGE_APPEND_ENTRIES && request->survey != node->links->is_surveying &&
                request->address.from == node_leader(node)) {
         node->links->is_surveying = request->survey;
@@ -221,7 +192,7 @@ static void review_leadership(struct node *node) {
         links->is_surveying |= !can_call(node, status.peers[i].id, node->options.id);
     }
     const raft_node_id to = links->is_surveying ? find_successor(node, &status) : 0;
-    const uint64_t tick_ms = get_tick_ms(node);
+    const uint64_t tick_ms = links_tick_ms(node);
     if (to == 0 || links->better_since_ms == 0) {
         links->better_since_ms = to == 0 ? 0 : node->now_ms;
     } else if (node->now_ms >= links->better_since_ms + (TRANSFER_TICKS * tick_ms) && handover_begin(node, to)) {
@@ -232,7 +203,7 @@ static void review_leadership(struct node *node) {
     }
 }
 
-void links_turn(struct node *node, bool is_installing) {
+void links_turn(struct node *node) {
     struct links *links = node->links;
     const raft_node_id leader = node_leader(node);
     if (leader != links->leader) {
@@ -248,13 +219,12 @@ void links_turn(struct node *node, bool is_installing) {
     if (listed == NULL) {
         return; /* A new member does not have the leader's URL yet. */
     }
-    links->next_tick_ms = node->now_ms + get_tick_ms(node);
+    links->next_tick_ms = node->now_ms + links_tick_ms(node);
     node_wake(node, links->next_tick_ms);
     if (node_is_leader(node)) {
         review_leadership(node);
     } else {
         check_link(node, listed);
-        check_entries(node, is_installing);
     }
     survey_voters(node);
 }

@@ -21,15 +21,13 @@ struct links {
     bool reaches_leader;      /* A leader has responded since this node started or was last cut off, or this node leads. */
     bool is_surveying;        /* All voters check each other. */
     uint64_t next_tick_ms;    /* The time of the next checks and of the leader's next decision. */
-    raft_index commit_index;  /* This follower's commit index at the last tick. */
-    uint64_t starved_ticks;   /* Ticks in which this follower lacked committed entries and got none, less the others. */
-    bool is_starving;         /* `starved_ticks` has reached its limit, and has not returned to 0. */
     uint64_t better_since_ms; /* Another voter has been better placed than this leader since then; 0 if none is. */
 };
 
-/* Sends the checks that are due. On the leader, starts a transfer if another voter is better placed. `is_installing`
- * is true while this node installs a snapshot. */
-void links_turn(struct node *node, bool is_installing);
+/* Returns the interval at which a failing link is checked. */
+uint64_t links_tick_ms(const struct node *node);
+/* Sends the checks that are due. On the leader, starts a transfer if another voter is better placed. */
+void links_turn(struct node *node);
 /* Records a response of member `id` to any request. */
 void links_on_response(struct node *node, raft_node_id id, const struct message_answer *response);
 /* Records that a check has opened a connection to member `id`. */
@@ -38,8 +36,8 @@ void links_on_connected(struct node *node, raft_node_id id);
 void links_receive(struct node *node, const struct message_request *request);
 /* Lists the voters that this node cannot call in a response to AppendEntries. */
 void links_complete_response(const struct node *node, struct message_answer *response);
-/* Returns true if another node leads, and either does not respond to this one or hardly gets entries through. Open
- * connections suffice, so an outage of the name service does not cut a node off. */
+/* Returns true if another node leads, and does not respond to this one. Open connections suffice, so an outage of the
+ * name service does not cut a node off. */
 bool links_is_cut_off(const struct node *node);
 /* Formats the reason for links_is_cut_off. */
 void links_format_cut_off(const struct node *node, char *out_why, size_t why_size);

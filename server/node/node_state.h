@@ -23,6 +23,7 @@ enum { NODE_SHUT_DOWN_GRACE_MS = 2000 };
     PART(outbox)                                                                                                           \
     PART(requests_in_flight)                                                                                               \
     PART(contacts)                                                                                                         \
+    PART(lag)                                                                                                              \
     PART(links)                                                                                                            \
     PART(peer_table)                                                                                                       \
     PART(proposals)                                                                                                        \
@@ -97,7 +98,7 @@ struct node {
     struct served served;
 
     bool ready_known;         /* `ready_index` is known. */
-    raft_index ready_index;   /* Readiness waits for it: a leader's first commit index in this run, or see links.c. */
+    raft_index ready_index;   /* The node is not ready until it has applied this index; see lag.h. */
     raft_index leader_commit; /* The highest commit index that a leader has sent; the log may not reach it yet. */
     raft_index users_index;   /* Entries up to this index are known to concern users; see node_knows_users. */
     bool unready;             /* The node cannot serve, since `unready_since_ms`. If that lasts, it has an outage. */

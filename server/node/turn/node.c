@@ -258,17 +258,6 @@ void node_peer_gone(struct node *node, raft_node_id id) {
     }
 }
 
-static void learn_ready_index(struct node *node) {
-    struct raft_status status;
-    if (!node->ready_known && node_is_leader(node)) {
-        raft_status(node->core, &status);
-        if (status.has_committed_in_term) {
-            node->ready_known = true;
-            node->ready_index = status.commit_index;
-        }
-    }
-}
-
 /* Whose state differs, or is far behind, may still be the only one left with all that is committed. When nobody else has
  * come to lead for long it stands after all; the one that differs hands over as soon as it leads. */
 static bool is_last_resort(const struct node *node) {
@@ -312,7 +301,7 @@ static void check_fitness(struct node *node) {
         raft_set_unfit(node->core, must_not_lead(node));
     }
     disk_space_turn(node);
-    links_turn(node, node->snapshot_receipt->installing.length != 0);
+    links_turn(node);
 }
 
 /* The parts that need the state, or append entries, wait while the node is busy (struct node_standby). */
@@ -364,7 +353,7 @@ void node_turn(struct node *node, uint64_t now_ms) {
         perform_actions(node);
         resends_turn(node);
         own_membership_check_added(node);
-        learn_ready_index(node);
+        lag_turn(node);
         snapshot_sends_turn(node);
     }
     node_status_turn(node);

@@ -17,6 +17,7 @@
 #include "server/node/disk_watch.h"
 #include "server/node/events.h"
 #include "server/node/handover.h"
+#include "server/node/lag.h"
 #include "server/node/links.h"
 #include "server/node/machine_failures.h"
 #include "server/node/membership/discovery.h"

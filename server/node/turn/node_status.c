@@ -275,15 +275,14 @@ bool node_ready(const struct node *node, char *out_why, size_t why_size) {
         snprintf(out_why, why_size, "no leader is known in term %" PRIu64, raft_current_term(node->core));
     } else if (!node->ready_known) {
         snprintf(out_why, why_size, "the commit index is not known yet");
-    } else if (node->applier.applied.index < node->ready_index && !serves_despite_drift(node)) {
-        snprintf(out_why, why_size, "catching up: applied index %" PRIu64 " of %" PRIu64, node->applier.applied.index,
-                 node->ready_index);
+    } else if (disk_space_lacks(node)) {
+        snprintf(out_why, why_size, "no room is left on its disk for newly committed entries");
+    } else if (lag_is_behind(node) && !serves_despite_drift(node)) {
+        lag_format(node, out_why, why_size);
     } else if (node_is_new(node)) {
         snprintf(out_why, why_size, "catching up: the entry that added this node is not applied yet");
     } else if (links_is_cut_off(node)) {
         links_format_cut_off(node, out_why, why_size);
-    } else if (disk_space_lacks(node)) {
-        snprintf(out_why, why_size, "no room is left on its disk for newly committed entries");
     } else if (disk_space_is_full(node)) {
         snprintf(out_why, why_size, "its disk has no space for commands; reads continue");
     } else if (disk_space_majority_is_full(node) || (node_is_leader(node) && disk_space_bars_commands(node))) {
@@ -310,8 +309,7 @@ static enum node_outage_cause find_cause(const struct node *node) {
     if (node_is_leader(node)) { /* Every other node depends on this one. */
         return NODE_OUTAGE_NONE;
     }
-    if (links_is_cut_off(node) || node_is_new(node) || !node->ready_known ||
-        node->applier.applied.index < node->ready_index) {
+    if (links_is_cut_off(node) || node_is_new(node) || !node->ready_known || lag_is_behind(node)) {
         return NODE_OUTAGE_NOT_READY;
     }
     return disk_space_is_full(node) && !disk_space_majority_is_full(node) ? NODE_OUTAGE_DISK_LOW : NODE_OUTAGE_NONE;

@@ -75,15 +75,6 @@ static void refuse_for_now(struct node *node, const struct message_request *requ
     node_reply_problem(node, ticket, request->kind, request->round, &problem);
 }
 
-static void learn_ready_index(struct node *node, const struct raft_append_entries *append) {
-    node->leader_commit = append->leader_commit > node->leader_commit ? append->leader_commit : node->leader_commit;
-    /* The leader has committed in its term, so its commit index covers all that was committed before. */
-    if (!node->ready_known && raft_term_at(node->core, append->leader_commit) == raft_current_term(node->core)) {
-        node->ready_known = true;
-        node->ready_index = append->leader_commit;
-    }
-}
-
 /* One forged number shall not use up the terms. Who has nothing yet cannot know where the cluster is, and believes all but
  * what would leave no room. */
 static bool is_term_absurd(const struct node *node, raft_term term) {
@@ -128,7 +119,7 @@ static void receive_raft(struct node *node, const struct message_request *reques
     }
     if (request->kind == MESSAGE_APPEND_ENTRIES) {
         failovers_contact(node, message.from);
-        learn_ready_index(node, &message.append_entries);
+        lag_receive(node, message.append_entries.leader_commit);
         node->users_index = request->has_users ? node->leader_commit : node->users_index;
         disk_space_heard_leader(node, request);
         state_quota_receive(node, request);

@@ -170,13 +170,13 @@ START_TEST(follower_that_rarely_gets_entries_stays_unready) {
         set_fault(0, 0, 1, false);
         set_fault(KIND_NO_CONNECT, 0, 1, true);
         cluster->idle[leader][get_member(1)] = 1;
-        cluster_run(cluster, 3 * (uint64_t)ELECTION_MS);
+        cluster_run(cluster, (i == 0 ? 6 : 4) * (uint64_t)ELECTION_MS);
         set_fault(KIND_NO_CONNECT, 0, 1, false);
         while (raft_commit_index(cluster_node(cluster, get_member(1))->core) <
                raft_commit_index(cluster_node(cluster, leader)->core)) {
             cluster_run(cluster, HEARTBEAT_MS);
         }
-        ck_assert(i < 2 || !is_ready(1));
+        ck_assert(!is_ready(1));
     }
     cluster_run(cluster, 6 * (uint64_t)ELECTION_MS);
     ck_assert(is_ready(1));
