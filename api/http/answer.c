@@ -78,6 +78,16 @@ static bool needs_new_handshake(const struct request *request, const struct answ
     return !certificate->verified || certificate->expires_ms <= request->api->now_ms + CERTIFICATE_MARGIN_MS;
 }
 
+/* Returns true if the next request should go to another node. Behind a TCP balancer, only a new connection does. */
+static bool sends_client_away(const struct request *request) {
+    const struct api *api = request->api;
+    if (api->stopping || (request->route != NULL && request->route->class == ROUTE_CLASS_PEER)) {
+        return api->stopping;
+    }
+    const struct node_outage *outage = node_outage(api->node);
+    return api->draining || (outage != NULL && outage->cause != NODE_OUTAGE_DISK_LOW && !request->connection->peer);
+}
+
 static void collect(struct fields *fields, const struct request *request, const struct answer *answer) {
     fields->count = 0;
     fields->number_count = 0;
@@ -111,8 +121,7 @@ static void collect(struct fields *fields, const struct request *request, const 
         add(fields, "Access-Control-Max-Age", answer->preflight ? "600" : NULL);
         add(fields, "Vary", "Origin");
     }
-    bool drains = request->api->draining && (request->route == NULL || request->route->class != ROUTE_CLASS_PEER);
-    add(fields, "Connection", request->api->stopping || drains || needs_new_handshake(request, answer) ? "close" : NULL);
+    add(fields, "Connection", sends_client_away(request) || needs_new_handshake(request, answer) ? "close" : NULL);
 }
 
 static void out_of_memory(void) {

@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import re
+import socket
 import subprocess
 import sys
 import unittest
@@ -53,7 +54,7 @@ class ProxiesTest(ClusterTest):
     def start_proxy(self, configuration, *command):
         path = pathlib.Path(self.folder, "proxy.conf")
         configuration = re.sub(r"node\d:8001", f"127.0.0.1:{self.node.port}", configuration)
-        configuration = re.sub(r":?2379", f"127.0.0.1:{self.port}", configuration)
+        configuration = re.sub(r":?\b2379\b", f"127.0.0.1:{self.port}", configuration)
         path.write_text(configuration.replace("/etc/raftd/ca.pem", self.authority), encoding="utf-8")
         self.start_process(*command, path)
 
@@ -206,6 +207,17 @@ class ProxiesTest(ClusterTest):
         self.start_node(True)
         self.start_nginx(True)
         self.check_everything()
+
+    def test_nginx_skips_a_machine_that_is_off(self):
+        self.start_node(False)
+        self.url = f"http://127.0.0.1:{self.port}"
+        # With its backlog full, the socket ignores further connections.
+        with socket.create_server(("127.0.0.1", 0), backlog=0) as off, socket.create_connection(off.getsockname()):
+            text = read_configuration("nginx").replace("listen 80", "listen 2379").replace("node1:8001", f"127.0.0.1:{off.getsockname()[1]}")
+            self.start_proxy(NGINX.format(folder=self.folder, servers=text), "/usr/sbin/nginx", "-e", "stderr", "-c")
+            wait_for(lambda: self.curl("/raft/").startswith("404"), "nginx listens")
+            for _ in range(3):
+                self.assertRegex(self.curl("/readyz"), "^200 ")
 
     def test_nginx_without_tls_to_the_nodes(self):
         self.start_node(False)

@@ -4,6 +4,7 @@
 #include "tests/unit/api/harness.h"
 
 #include <string.h>
+#include <unistd.h>
 
 START_TEST(healthz_is_ok_while_the_process_serves) {
     struct harness *harness = harness_begin();
@@ -27,7 +28,23 @@ START_TEST(readyz_says_why_it_is_not) {
 }
 END_TEST
 
+START_TEST(node_that_cannot_serve_closes_connections_after_the_response) {
+    struct harness *harness = harness_begin();
+    const int client = client_open(harness);
+    fake_node_begin_outage(harness->node, (enum node_outage_cause)_i, harness->now_ms);
+    client_send_text(harness, client, "GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    struct reply reply = client_read(harness, client);
+    const bool serves = _i == NODE_OUTAGE_NONE || _i == NODE_OUTAGE_DISK_LOW;
+    ck_assert(reply_has(&reply, "Connection", "close") != serves);
+    check_reply(&reply, 200, "{\"status\":\"ok\"}");
+    ck_assert(serves ? client_is_open(harness, client) : client_sees_end(harness, client));
+    close(client);
+    harness_end(harness);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_loop_test(tcase, node_that_cannot_serve_closes_connections_after_the_response, 0, NODE_OUTAGE_NOT_READY + 1);
     tcase_add_test(tcase, healthz_is_ok_while_the_process_serves);
     tcase_add_test(tcase, readyz_says_why_it_is_not);
 }
