@@ -152,8 +152,6 @@ void connections_mark_quiet(struct connection *connection);
 void connections_remove(struct connection *connection);
 /* Keeps a socket that the caller is about to close, so that its client can read the last response or TLS alert. */
 void connections_linger(struct connections *connections, int descriptor);
-/* One is open that the peer has kept for more than one request. */
-bool connections_keeps(const struct connections *connections, uint64_t id);
 
 /* The client has closed its side. It may be gone, or have said all it wanted and read on (`nc -N`): an answer that comes
  * soon is still sent to whoever sent a command or a query. */

@@ -100,8 +100,8 @@ static void on_connection(void *context, struct MHD_Connection *mhd, void **sock
         uint64_t peer_id = connection->kept && !connection->closing ? connection->peer_id : 0;
         request_clear(&connection->request);
         connections_remove(connection);
-        if (peer_id != 0 && !connections->ending && !connections_keeps(connections, peer_id)) {
-            node_peer_gone(connections->api->node, peer_id);
+        if (peer_id != 0 && !connections->ending) {
+            node_peer_disconnected(connections->api->node, peer_id);
         }
     }
 }

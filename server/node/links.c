@@ -41,6 +41,12 @@ static bool can_call(const struct node *node, raft_node_id from, raft_node_id to
 
 /* -- Checks -- */
 
+static void send_check(struct node *node, const struct members_member *member, uint64_t connect_timeout_ms) {
+    struct message_request request = {.kind = MESSAGE_PROBE, .probe.machine = node->options.machine->name};
+    requests_in_flight_send(node, member, &request, 0, (uint32_t)(CUT_OFF_CHECKS * links_tick_ms(node)));
+    requests_in_flight_connect(node, member, (uint32_t)connect_timeout_ms);
+}
+
 static void check_link(struct node *node, const struct members_member *member) {
     struct contact_link *link = get_link(node, member->id);
     const bool is_leader = member->id == node_leader(node);
@@ -57,9 +63,7 @@ static void check_link(struct node *node, const struct members_member *member) {
     if (is_leader && link->probes >= CUT_OFF_CHECKS) {
         node->links->reaches_leader = false;
     }
-    struct message_request request = {.kind = MESSAGE_PROBE, .probe.machine = node->options.machine->name};
-    requests_in_flight_send(node, member, &request, 0, (uint32_t)(CUT_OFF_CHECKS * links_tick_ms(node)));
-    requests_in_flight_connect(node, member, (uint32_t)(CUT_OFF_CHECKS * links_tick_ms(node)));
+    send_check(node, member, CUT_OFF_CHECKS * links_tick_ms(node));
 }
 
 static void survey_voters(struct node *node) {
@@ -78,8 +82,26 @@ static void survey_voters(struct node *node) {
     }
 }
 
-void links_on_connected(struct node *node, raft_node_id id) {
-    get_link(node, id)->connects = 0;
+/* The probe detects a dead leader behind a proxy. The connection detects a container whose address has vanished with it.
+ * Its timeout can be short, because the kernel accepts it even while the leader is busy. */
+void links_on_disconnected(struct node *node, raft_node_id id) {
+    const struct members_member *leader = members_history_find(&node->members_history, id);
+    if (leader != NULL && id == node_leader(node) && !node_is_leader(node) && node->links->closed_number == 0) {
+        node->links->closed_number = node_new_number(node);
+        send_check(node, leader, node->options.heartbeat_ms * UINT64_C(3) / 2);
+    }
+}
+
+void links_on_check_ended(struct node *node, const struct call *call, bool has_failed) {
+    struct links *links = node->links;
+    if (call->is_connect && !has_failed) {
+        get_link(node, call->to)->connects = 0;
+    } else if (links->closed_number != 0 && call->token > links->closed_number && call->to == node_leader(node)) {
+        links->closed_number = 0;
+        if (has_failed) {
+            raft_hint_gone(node->core, call->to);
+        }
+    }
 }
 
 bool links_is_cut_off(const struct node *node) {
@@ -96,6 +118,9 @@ void links_format_cut_off(const struct node *node, char *out_why, size_t why_siz
 /* -- Reports -- */
 
 void links_receive(struct node *node, const struct message_request *request) {
+    if (node->links->closed_number != 0 && request->address.from == node_leader(node)) {
+        node->links->closed_number = 0;
+    }
     if (request->kind == MESSAGE_REQUEST_VOTE && contacts_find(node->contacts, request->address.from) != NULL) {
         get_link(node, request->address.from)->campaigns_until_ms = node->now_ms + (TRANSFER_TICKS * links_tick_ms(node));
     } else if (request->kind == MESSAGE_APPEND_ENTRIES && request->survey != node->links->is_surveying &&

@@ -8,12 +8,17 @@
  * all voters check each other. It transfers the leadership only to a voter that is linked, in both directions, with a
  * majority and with more voters than itself. That number grows with each transfer, so the leadership cannot circulate.
  *
+ * A follower also checks at once if the leader closes a connection. Only if that check fails, and the leader has sent
+ * nothing since, does the election begin early. The connections alone prove nothing: a running leader closes expired ones,
+ * and one that is half-open outlives the leader.
+ *
  * A node before 0.5.0 reports nothing, and counts as able to call every member. */
 #ifndef RAFTD_LINKS_H
 #define RAFTD_LINKS_H
 
 #include "server/peers/message.h"
 
+struct call;
 struct node;
 
 struct links {
@@ -22,6 +27,7 @@ struct links {
     bool is_surveying;        /* All voters check each other. */
     uint64_t next_tick_ms;    /* The time of the next checks and of the leader's next decision. */
     uint64_t better_since_ms; /* Another voter has been better placed than this leader since then; 0 if none is. */
+    uint64_t closed_number;   /* The node's number when the leader closed a connection; 0 if it has proved alive since. */
 };
 
 /* Returns the interval at which a failing link is checked. */
@@ -30,8 +36,10 @@ uint64_t links_tick_ms(const struct node *node);
 void links_turn(struct node *node);
 /* Records a response of member `id` to any request. */
 void links_on_response(struct node *node, raft_node_id id, const struct message_answer *response);
-/* Records that a check has opened a connection to member `id`. */
-void links_on_connected(struct node *node, raft_node_id id);
+/* Starts a check if `id`, which has closed a connection, is the leader. */
+void links_on_disconnected(struct node *node, raft_node_id id);
+/* Records the end of a probe or of a check's connection. */
+void links_on_check_ended(struct node *node, const struct call *call, bool has_failed);
 /* Records a peer's request. An AppendEntries starts or ends the survey. */
 void links_receive(struct node *node, const struct message_request *request);
 /* Lists the voters that this node cannot call in a response to AppendEntries. */

@@ -123,9 +123,9 @@ static void change_links(struct simulation *simulation) {
     if (fault_happens(simulation, FAULT_HINT)) {
         size_t at = somebody(simulation, FAULT_HINT);
         size_t gone = somebody(simulation, FAULT_HINT);
-        if (cluster->members[at].node != NULL) {
+        if (cluster->members[at].node != NULL && cluster->members[at].node->core != NULL) {
             TELL(simulation, "node %zu takes node %zu for gone", at + 1, gone + 1);
-            node_peer_gone(cluster->members[at].node, gone + 1);
+            raft_hint_gone(cluster->members[at].node->core, gone + 1);
         }
     }
 }

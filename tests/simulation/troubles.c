@@ -36,7 +36,7 @@ void troubles_tell(struct simulation *simulation, const struct trouble *trouble,
 void troubles_break_connections(struct cluster *cluster, size_t from, unsigned receivers) {
     for (size_t i = 0; i < cluster->count; i++) {
         if ((receivers >> i & 1) != 0 && cluster->members[i].node != NULL) {
-            node_peer_gone(cluster->members[i].node, from + 1);
+            node_peer_disconnected(cluster->members[i].node, from + 1);
         }
     }
 }

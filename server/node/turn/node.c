@@ -252,9 +252,9 @@ void node_tick(struct node *node, uint64_t now_ms) {
     }
 }
 
-void node_peer_gone(struct node *node, raft_node_id id) {
+void node_peer_disconnected(struct node *node, raft_node_id id) {
     if (node->core != NULL) {
-        raft_hint_gone(node->core, id);
+        links_on_disconnected(node, id);
     }
 }
 

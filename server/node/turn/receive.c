@@ -294,7 +294,8 @@ static void dispatch_end(struct node *node, const struct call *call, enum transp
         snapshot_sends_answered(node, call->context, absurd ? NULL : answer, absurd ? "an implausibly high term" : why);
         break;
     }
-    case MESSAGE_PROBE: /* The check of a link needs only the contact. */
+    case MESSAGE_PROBE:
+        links_on_check_ended(node, call, answer == NULL);
         break;
     case MESSAGE_KIND_COUNT:
         assert(false);
@@ -311,9 +312,7 @@ void node_answered(struct node *node, uint64_t token, enum transport_end end, co
     node->work = true;
     assert((end == TRANSPORT_ANSWERED) == (answer != NULL));
     if (call.is_connect) {
-        if (end == TRANSPORT_CONNECTED) {
-            links_on_connected(node, call.to);
-        }
+        links_on_check_ended(node, &call, end != TRANSPORT_CONNECTED);
         return;
     }
     node_metrics_call_ended(node, &call, answer != NULL);

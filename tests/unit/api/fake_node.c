@@ -444,7 +444,7 @@ void node_receive(struct node *node, const struct message_request *request, stru
     call->count = request->kind == MESSAGE_INSTALL_SNAPSHOT ? request->install.size : 0;
 }
 
-void node_peer_gone(struct node *node, raft_node_id id) {
+void node_peer_disconnected(struct node *node, raft_node_id id) {
     assert(node->gone_count < sizeof node->gone / sizeof *node->gone);
     node->gone[node->gone_count++] = id;
 }

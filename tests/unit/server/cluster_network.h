@@ -366,7 +366,7 @@ static inline void network_member_died(struct cluster *cluster, size_t at) {
     for (size_t i = 0; i < cluster->count; i++) {
         cluster->idle[at][i] = cluster->idle[i][at] = 0;
         if (cluster->members[i].node != NULL && !cluster->lost[at][i] && !cluster->held[at][i]) {
-            node_peer_gone(cluster->members[i].node, at + 1);
+            node_peer_disconnected(cluster->members[i].node, at + 1);
         }
     }
 }

@@ -463,7 +463,7 @@ static void send_vote(struct harness *harness, int client) {
     ck_assert(exchange(harness, client, text));
 }
 
-START_TEST(a_peer_whose_last_connection_closes_is_told_to_be_gone) {
+START_TEST(each_kept_connection_that_a_peer_closes_is_reported) {
     struct harness *harness = harness_begin();
     int peers[2] = {client_open(harness), client_open(harness)};
     for (int i = 0; i < 4; i++) {
@@ -474,14 +474,14 @@ START_TEST(a_peer_whose_last_connection_closes_is_told_to_be_gone) {
     close(client);
     close(peers[0]);
     settle(harness);
-    ck_assert_uint_eq(harness->node->gone_count, 0);
+    ck_assert_uint_eq(harness->node->gone_count, 1);
     int once = client_open(harness); /* It says nothing, one way or the other. */
     send_vote(harness, once);
     close(peers[1]);
     settle(harness);
     close(once);
     settle(harness);
-    ck_assert_uint_eq(harness->node->gone_count, 1);
+    ck_assert_uint_eq(harness->node->gone_count, 2);
     ck_assert_uint_eq(harness->node->gone[0], 2);
     /* What its last request asks still reaches the node before. */
     int last = client_open(harness);
@@ -495,7 +495,7 @@ START_TEST(a_peer_whose_last_connection_closes_is_told_to_be_gone) {
     close(last);
     settle(harness);
     ck_assert_uint_eq(harness->node->call_count, calls + 1);
-    ck_assert_uint_eq(harness->node->gone_count, 2);
+    ck_assert_uint_eq(harness->node->gone_count, 3);
     harness_end(harness);
 }
 END_TEST
@@ -694,7 +694,7 @@ static void add_tests(TCase *tcase) {
                         (int)(sizeof half_closed / sizeof *half_closed));
     tcase_add_test(tcase, beyond_the_limit_the_longest_idle_client_goes);
     tcase_add_test(tcase, beyond_the_limit_who_is_refused_goes_before_newcomers);
-    tcase_add_test(tcase, a_peer_whose_last_connection_closes_is_told_to_be_gone);
+    tcase_add_test(tcase, each_kept_connection_that_a_peer_closes_is_reported);
     tcase_add_test(tcase, a_connection_for_one_request_says_nothing_of_the_peer);
     tcase_add_test(tcase, a_connection_that_this_side_closes_says_nothing_of_the_peer);
     tcase_add_test(tcase, a_peer_is_never_closed_to_make_room_and_may_be_idle_for_longer);

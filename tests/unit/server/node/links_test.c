@@ -184,7 +184,41 @@ START_TEST(follower_that_rarely_gets_entries_stays_unready) {
 }
 END_TEST
 
+static void close_connections_of_leader(void) {
+    for (size_t i = 1; i < cluster->count; i++) {
+        node_peer_disconnected(cluster_node(cluster, get_member(i)), leader + 1);
+    }
+}
+
+/* All connections of a leader expire together, and the heartbeats then wait for new handshakes. */
+START_TEST(expired_connections_start_no_election) {
+    form_cluster(3);
+    set_fault(0, 0, 1, true);
+    set_fault(0, 0, 2, true);
+    close_connections_of_leader();
+    cluster_run(cluster, ELECTION_MS / 2);
+    ck_assert_uint_eq(node_leader(cluster_node(cluster, get_member(1))), leader + 1);
+    ck_assert_uint_eq(node_leader(cluster_node(cluster, get_member(2))), leader + 1);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(closed_connection_and_failed_check_start_an_early_election) {
+    form_cluster(3);
+    for (size_t i = 1; i < cluster->count; i++) {
+        set_fault(0, 0, i, true);
+        set_fault(_i, i, 0, true);
+    }
+    close_connections_of_leader();
+    cluster_run(cluster, ELECTION_MS / 2);
+    ck_assert_uint_gt(raft_current_term(cluster_node(cluster, get_member(1))->core), term);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, expired_connections_start_no_election);
+    tcase_add_loop_test(tcase, closed_connection_and_failed_check_start_an_early_election, 0, KINDS);
     tcase_add_test(tcase, follower_that_rarely_gets_entries_stays_unready);
     tcase_add_test(tcase, voter_that_the_leader_cannot_call_counts_for_the_successor);
     tcase_add_test(tcase, follower_that_gets_only_heartbeats_is_not_ready);
