@@ -182,6 +182,26 @@ static void recheck_access(struct api *api) {
     }
 }
 
+static void warn_of_loopback(const struct api *api) {
+    const struct api_options *options = &api->options;
+    char local_url[PORTS_URL_SIZE];
+    if (!ports_find_local_url(api->listeners, api->listener_count, local_url)) {
+        return;
+    }
+    if (!url_is_loopback(local_url)) {
+        diagnostics_write(options->diagnostics, DIAGNOSTICS_WARNING, "raftd",
+                          "no other machine can reach this node: it listens on %s, and that name resolves to a loopback "
+                          "address here (such as 127.0.1.1 in /etc/hosts). Use 0.0.0.0 in %s",
+                          local_url,
+                          options->listener_count > 0 ? "--listen-peer-urls" : "--listen, and the name in --advertise");
+    } else if (options->has_remote_members) {
+        diagnostics_write(options->diagnostics, DIAGNOSTICS_WARNING, "raftd",
+                          "no other machine can reach this node: it listens only on %s, but its member list names other "
+                          "hosts. Use 0.0.0.0 in %s, unless a local proxy forwards their requests",
+                          local_url, options->listener_count > 0 ? "--listen-peer-urls" : "--listen");
+    }
+}
+
 struct api *api_create(const struct api_options *options, const struct api_host *host, struct node *node,
                        struct peers *peers, struct storage_message *out_message) {
     struct api *api = memory_zalloc(sizeof *api);
@@ -213,14 +233,7 @@ struct api *api_create(const struct api_options *options, const struct api_host 
     for (size_t i = 0; i < options->listener_count; i++) {
         ports_log(&api->listeners[i], api_is_open(api, &api->listeners[i]), options->diagnostics);
     }
-    char local_url[PORTS_URL_SIZE];
-    if (ports_find_local_url(api->listeners, api->listener_count, local_url) && !url_is_loopback(local_url)) {
-        diagnostics_write(options->diagnostics, DIAGNOSTICS_WARNING, "raftd",
-                          "no other machine can reach this node: it listens on %s, and that name resolves to a loopback "
-                          "address here (such as 127.0.1.1 in /etc/hosts). Use 0.0.0.0 in %s",
-                          local_url,
-                          options->has_etcd_options ? "--listen-peer-urls" : "--listen, and the name in --advertise");
-    }
+    warn_of_loopback(api);
     if (options->peer_tls != NULL) {
         api->peer_hosts = peer_hosts_create(peers, options->advertise_url, options->initial_cluster);
     }

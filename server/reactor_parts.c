@@ -9,6 +9,7 @@
 #include "storage/failure.h"
 #include "server/bootstrap/renumber.h"
 #include "server/bootstrap/library_crash.h"
+#include "server/members/urls.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -299,6 +300,17 @@ static void open_downtimes(struct reactor *reactor) {
     free(status);
 }
 
+static bool has_remote_members(const struct reactor *reactor) {
+    const struct members *stored = node_members(reactor->node);
+    const struct members *members = stored->count > 0 ? stored : &reactor->options->cluster;
+    for (size_t i = 0; i < members->count; i++) {
+        if (members->list[i].id != reactor->options->id && !url_is_loopback(members->list[i].url)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool start_api(struct reactor *reactor, uint64_t now_ms, struct storage_message *out_message) {
     const struct options *options = reactor->options;
     start_backups(reactor); /* The API tells of them. */
@@ -314,6 +326,7 @@ static bool start_api(struct reactor *reactor, uint64_t now_ms, struct storage_m
         .certificates_name_users = options->ports.client_tls.client_cert_auth,
         .allows_any_host = options->ports.open,
         .advertise_url = options->advertise_url,
+        .has_remote_members = has_remote_members(reactor),
         .client_url = options->client_url,
         .allow_hosts = (const char *const *)options->allow_hosts,
         .allow_origins = (const char *const *)options->allow_origins,

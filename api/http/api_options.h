@@ -27,6 +27,7 @@ struct api_options {
     bool certificates_name_users; /* --client-cert-auth */
     bool allows_any_host;         /* Only browsers must send a known Host. */
     const char *advertise_url;
+    bool has_remote_members; /* At the start, another listed member has a URL that is not loopback. */
     const char *client_url;
     const char *const *allow_hosts;        /* --allow-host, NULL-terminated; may be NULL. */
     const char *const *allow_origins;      /* --allow-origin, NULL-terminated; may be NULL. */

@@ -32,6 +32,10 @@ static const struct finding_kind finding_refused = {"refused", CHECKUP_PROBLEM};
 static const struct finding_kind finding_advertise_unreachable = {"advertise_unreachable", CHECKUP_PROBLEM};
 /* The node listens on a host name that resolves to a loopback address, so no other machine can reach it. */
 static const struct finding_kind finding_loopback_name = {"loopback_name", CHECKUP_HINT};
+/* The node knows no leader and listens only on a loopback address, but its member list names other hosts. */
+static const struct finding_kind finding_loopback_listener = {"loopback_listener", CHECKUP_WARNING};
+/* A node's lookups of a member's host name fail, or take 1 s or more. It still reaches the last known address. */
+static const struct finding_kind finding_name_lookup = {"name_lookup", CHECKUP_WARNING};
 /* Some nodes do not reach a member. */
 static const struct finding_kind finding_partly_unreachable = {"partly_unreachable", CHECKUP_PROBLEM};
 /* A member can be reached, but the leader has had no contact with it for 10 s. */

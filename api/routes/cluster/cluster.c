@@ -68,6 +68,10 @@ static void write_reach(const struct node_request *node, struct json_writer *wri
         json_write_member_text(writer, "why", why.text[0] != '\0' ? why.text : status_text);
         json_write_member_uint64(writer, "failure", why.failure);
     }
+    char problem[RESOLVER_PROBLEM_SIZE];
+    if (has_responded && peers_format_lookup_problem(node->requests->api->peers, node->url, problem)) {
+        json_write_member_text(writer, "lookup", problem);
+    }
     json_write_object_end(writer);
 }
 

@@ -145,6 +145,8 @@ struct checkup_node {
     uint64_t without_tls;                  /* without TLS. */
     char open_urls[CHECKUP_TEXT_SIZE / 2]; /* Its listeners that need no credentials, separated by commas. */
     char url_problem[PROBLEM_DETAIL_SIZE]; /* Why the leader cannot call its new URL; otherwise empty. */
+    raft_node_id lookup_of; /* A member that it reaches although the lookups of its name are slow or fail; 0: none. */
+    char lookup_problem[RESOLVER_PROBLEM_SIZE];
     struct checkup_clock clocks[2];
     struct checkup_clients clients;
     struct checkup_limit limits[LIMIT_COUNT];
@@ -181,6 +183,7 @@ struct checkup {
     raft_node_id self;
     struct service service; /* The manager of this node. */
     bool has_etcd_options;  /* The node was started with etcd's options, so the commands use these. */
+    bool has_remote_members;
     bool has_token_file;
     bool has_audit_log;
     char client_url[MEMBERS_URL_SIZE];            /* Of the node that was asked. */

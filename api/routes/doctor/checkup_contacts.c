@@ -1,5 +1,6 @@
 #include "api/routes/doctor/checkup.h"
 
+#include "server/access/certificate_identity.h"
 #include "server/base/text.h"
 #include "server/members/urls.h"
 
@@ -180,6 +181,15 @@ static void tell_refusal(const struct checkup *checkup, size_t place, const stru
     }
 }
 
+static void advise_lookup(const char *url, const char *callers, struct checkup_finding *found) {
+    char host[MEMBERS_URL_SIZE];
+    certificate_read_host(url, host, sizeof host);
+    checkup_say(
+        found->command,
+        "time getent ahosts %s   # on %s: check each name server in /etc/resolv.conf, or add the name to /etc/hosts", host,
+        callers);
+}
+
 static void tell_silent(const struct checkup *checkup, size_t place, const struct view *view,
                         struct checkup_findings *findings) {
     const struct checkup_node *node = &checkup->nodes[place];
@@ -203,6 +213,9 @@ static void tell_silent(const struct checkup *checkup, size_t place, const struc
                     "changes, start node %s with an --advertise URL that the others can reach",
                     checkup->client_url, node->label.text);
         advise_member_update(checkup, found);
+        if (failure == PEERS_NO_NAME) {
+            advise_lookup(node->url, view->missed_by, found);
+        }
         return;
     }
     if (failure == PEERS_NO_NAME && (manager == SERVICE_CONTAINER || manager == SERVICE_KUBERNETES)) {
@@ -213,7 +226,12 @@ static void tell_silent(const struct checkup *checkup, size_t place, const struc
                     checkup_command(checkup, found, SERVICE_STATUS).text, view->missed_by);
         return;
     }
-    if (failure == PEERS_NO_ROUTE || failure == PEERS_NO_NAME) {
+    if (failure == PEERS_NO_NAME) {
+        checkup_say(found->problem, "node %s does not respond: %s cannot resolve its host name", node->label.text,
+                    view->missed_by);
+        advise_lookup(node->url, view->missed_by, found);
+        text_append(found->command, sizeof found->command, "; if the machine is down, start it");
+    } else if (failure == PEERS_NO_ROUTE) {
         checkup_say(found->problem, "node %s does not respond: %s cannot call it at %s", node->label.text, view->missed_by,
                     node->url);
         checkup_say(found->command,
@@ -244,7 +262,7 @@ static const char *guess_cause(const struct checkup *checkup, const struct check
     }
     return failure == PEERS_WRONG_NODE ? "DNS, /etc/hosts or a proxy leads to the wrong node"
            : failure == PEERS_REFUSED  ? "it listens on another address or port, or a firewall rejects the calls"
-           : failure == PEERS_NO_NAME  ? "the caller's DNS or /etc/hosts lacks the name"
+           : failure == PEERS_NO_NAME  ? "the caller's DNS is slow, is down or lacks the name"
                                        : "a firewall, a proxy or a route drops the calls";
 }
 
@@ -258,7 +276,9 @@ static void report_links(const struct checkup *checkup, size_t place, const stru
                 guess_cause(checkup, node, checkup->reach_failure[view->caller][place]), view->reasons);
     checkup_say(found->command, "curl -v %s/healthz   # on %s: check host name, firewall and route", node->url,
                 view->missed_by);
-    if (view->reached == 0 && checkup->reach_failure[view->caller][place] != PEERS_NO_ROUTE) {
+    if (checkup->reach_failure[view->caller][place] == PEERS_NO_NAME) {
+        advise_lookup(node->url, view->missed_by, found);
+    } else if (view->reached == 0 && checkup->reach_failure[view->caller][place] != PEERS_NO_ROUTE) {
         checkup_say(
             found->command,
             "raftd --listen 0.0.0.0:PORT --advertise %.*s://NAME-THAT-OTHERS-REACH:PORT ...   # start node %s again with these",
@@ -294,6 +314,27 @@ static void check_listener(const struct checkup *checkup, struct checkup_finding
                     checkup->local_url);
         checkup_say(found->command, "listen on 0.0.0.0, or remove the name from 127.0.1.1 in /etc/hosts");
     }
+}
+
+/* If other members have tried to call this node, report_links gives the cause instead. */
+static void check_loopback(const struct checkup *checkup, const struct view *view, struct checkup_findings *findings) {
+    if (checkup->has_remote_members && url_is_loopback(checkup->local_url) && checkup->leader == 0 && view->tried == 0) {
+        struct checkup_finding *found = checkup_add(findings, &finding_loopback_listener, checkup->self);
+        checkup_say(found->problem, "no other machine can reach node %s", checkup_label(checkup, checkup->self).text);
+        checkup_say(found->evidence, "it listens only on %s, but its member list names other hosts", checkup->local_url);
+        checkup_say(found->command, "restart it with 0.0.0.0 in %s, unless a local proxy forwards their requests",
+                    checkup->has_etcd_options ? "--listen-peer-urls" : "--listen");
+    }
+}
+
+static void report_lookup(const struct checkup *checkup, const struct checkup_node *node,
+                          struct checkup_findings *findings) {
+    const char *url = checkup_find(checkup, node->lookup_of)->url;
+    struct checkup_finding *found = checkup_add(findings, &finding_name_lookup, node->id);
+    checkup_say(found->problem, "name lookups on node %s are slow or fail", node->label.text);
+    checkup_say(found->evidence, "the lookup for %s %s; the node uses the last known address, which a restart discards",
+                url, node->lookup_problem);
+    advise_lookup(url, "its machine", found);
 }
 
 /* Returns true if a member advertises a new URL, and is not found at the listed one. */
@@ -345,6 +386,12 @@ void checkup_contacts(const struct checkup *checkup, struct checkup_findings *fi
         const struct checkup_node *node = &checkup->nodes[i];
         bool self = node->id == checkup->self;
         struct view view = view_of(checkup, i);
+        if (self) {
+            check_loopback(checkup, &view, findings);
+        }
+        if (node->lookup_of != 0) {
+            report_lookup(checkup, node, findings);
+        }
         if (!node->member && !(node->awaited && do_both_serve(checkup, node))) {
             continue;
         }

@@ -244,6 +244,11 @@ void checkup_take_reach(struct checkup *checkup, size_t place, const cJSON *reac
             continue;
         }
         size_t to = (size_t)(other - checkup->nodes);
+        if (response_json_text(element, "lookup")[0] != '\0') {
+            struct checkup_node *caller = &checkup->nodes[place];
+            caller->lookup_of = id;
+            read_text(element, "lookup", caller->lookup_problem, sizeof caller->lookup_problem);
+        }
         if (response_json_is_true(element, "reachable")) {
             checkup->reach[place][to] = CHECKUP_REACHED;
         } else {

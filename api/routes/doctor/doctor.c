@@ -153,6 +153,11 @@ static void take_status(struct visit *visit, const struct node_request *one, con
         checkup->reach_failure[self][place] = one->connect_why.failure;
         snprintf(checkup->reach_why[self][place], sizeof checkup->reach_why[self][place], "%s", one->connect_why.text);
     }
+    struct checkup_node *caller = &checkup->nodes[self];
+    if (visit->time == 1 && answered && caller->lookup_of == 0 &&
+        peers_format_lookup_problem(visit->request->api->peers, one->url, caller->lookup_problem)) {
+        caller->lookup_of = one->id;
+    }
 }
 
 static void take(struct visit *visit, const struct node_request *one) {
@@ -248,6 +253,7 @@ static void list(struct checkup *checkup, const struct request *request, const s
     const struct api *api = request->api;
     checkup->self = status->id;
     checkup->service = service_detect();
+    checkup->has_remote_members = api->options.has_remote_members;
     checkup->has_token_file = api->options.tokens != NULL;
     checkup->has_audit_log = api->options.audit != NULL;
     checkup->has_etcd_options = api->options.has_etcd_options;

@@ -1156,6 +1156,7 @@ START_TEST(failed_link_has_its_likely_cause) {
         {"https://127.example:1", "", PEERS_WRONG_NODE, "the wrong node", "--advertise https://"},
         {"http://a:1", "http://[::1]:1", PEERS_REFUSED, "listens only on a loopback", "--listen 0.0.0.0"},
         {"http://a:1", "", PEERS_NO_ROUTE, "a firewall", "curl -v http://a:1/healthz"},
+        {"http://a:1", "", PEERS_NO_NAME, "DNS is slow", "getent ahosts a "},
     };
     given_a_healthy_cluster();
     strcpy(checkup->nodes[0].url, rows[_i].url);
@@ -1214,7 +1215,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, url_that_leads_to_a_member_with_another_url_is_a_failed_link);
     tcase_add_test(tcase, leader_that_cannot_call_this_node_is_named);
-    tcase_add_loop_test(tcase, failed_link_has_its_likely_cause, 0, 4);
+    tcase_add_loop_test(tcase, failed_link_has_its_likely_cause, 0, 5);
     tcase_add_test(tcase, wrong_url_of_a_running_member_is_no_lost_disk);
     tcase_add_test(tcase, name_on_loopback_is_a_hint);
     tcase_add_test(tcase, a_healthy_cluster_has_nothing);
