@@ -171,6 +171,12 @@ preloads: $(PRELOADS) $(BUILD)/tests/crash/calls.so $(BUILD)/tests/support/clien
 cluster-tests: all preloads linear ## run the tests that start real processes: CLUSTER_TESTS='tls failover' runs some
 	@tests/run-cluster-tests $(BUILD)/raftd $(BUILD)/tests/cluster $(CLUSTER_TESTS)
 
+# Exit code 77 means that the test is skipped.
+.PHONY: production-faults
+production-faults: all linear $(BUILD)/tests/cluster/hold_sync.so | $(SETUP)-faults ## inject faults into a cluster with host names, TLS and a balancer: FAULT_MINUTES=30
+	@RAFTD=$(abspath $(or $(RAFTD),$(BUILD)/raftd)) LINEAR=$(abspath $(BUILD)/linear) TEST_LIBRARIES=$(abspath $(BUILD)/tests/cluster) \
+	    python3 -B tests/cluster/production/run.py --seconds $$((60 * $(or $(FAULT_MINUTES),0))) || [ $$? = 77 ]
+
 # Every program that `make test` runs.
 .PHONY: test-programs unit-programs thread-programs crash-programs
 test-programs: all libraries preloads unit-programs
@@ -227,6 +233,7 @@ test-all: test sanitized-tests soak ## run the long tests, too: simulation, fuzz
 	@$(MAKE) --no-print-directory growth
 	@for test in tests/cluster/long/*_test.py; do echo "$$test"; RAFTD=$(abspath $(BUILD)/raftd) python3 $$test || exit 1; done
 	@$(MAKE) --no-print-directory soak-cluster SOAK_MINUTES=2
+	@$(MAKE) --no-print-directory production-faults FAULT_MINUTES=5
 	@$(MAKE) --no-print-directory soak-leaks
 	@$(MAKE) --no-print-directory sanitized-faults
 	@$(MAKE) --no-print-directory coverage

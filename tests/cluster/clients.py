@@ -6,7 +6,6 @@ import random
 import threading
 import time
 
-from harness import Client
 from history import ABSENT, OK, REJECTED, UNKNOWN, UNTOLD
 
 NO_ANSWER = (OSError, http.client.HTTPException)
@@ -14,6 +13,7 @@ KEYS = 4               # Live at a time;
 KEY_OPERATIONS = 1200  # each is given up for a fresh one after so many, so that no search for an order is long.
 RETRIES_SECONDS = 8.0
 ASKED_KEPT = 1000
+KEY_SECONDS = 3000  # Nodes keep an idempotency key for an hour.
 PADDING = "~"
 TRANSIENT = {429, 503, 504, 507}
 
@@ -78,7 +78,7 @@ class User(Worker):
         self.values = 0
         self.known = {}    # What was last seen of a key: swaps that succeed need it.
         self.session, self.sequence = None, 0
-        self.asked = []    # Proposals with an Idempotency-Key that were answered: (headers, body, answer).
+        self.asked = []    # Proposals with an Idempotency-Key that were answered: (headers, body, answer, time).
         self.kept = {}     # Keys of our own that were acknowledged, with their values,
         self.refused = []  # and those that must not be there.
         self.own = 0
@@ -110,7 +110,7 @@ class User(Worker):
     def ask(self, node, method, path, body=None, headers=None, patience=2.0):
         client = self.clients.get(node.number)
         if client is None:
-            client = self.clients[node.number] = Client(node.port, 20.0, node.host)
+            client = self.clients[node.number] = node.make_client(node.port, 20.0, node.host)
         connection = client.connection
         connection.timeout = patience + 1.0
         if connection.sock is not None:
@@ -192,7 +192,7 @@ class User(Worker):
             if outcome == OK:
                 if len(self.asked) == ASKED_KEPT:
                     self.asked.pop(self.random.randrange(ASKED_KEPT))
-                self.asked.append((headers, body, answer))
+                self.asked.append((headers, body, answer, time.monotonic()))
             return outcome, answer
         if how == "session":
             self.sequence += 1
@@ -206,7 +206,9 @@ class User(Worker):
         """What was answered long ago, asked again: it is not done again, and the answer is the first one."""
         if not self.asked:
             return
-        headers, body, first = self.random.choice(self.asked)
+        headers, body, first, at = self.random.choice(self.asked)
+        if time.monotonic() > at + KEY_SECONDS:
+            return
         outcome, answer = self.attempt(self.node(), "", body, headers)
         if outcome == OK and answer != {**first, "duplicate": True}:
             raise Failure(f"{headers} {body}: first {first}, then {answer}")
@@ -377,7 +379,7 @@ class Watcher(Worker):
         self.seen, self.skipped = set(), []  # Indexes; ranges that its log had no more (410).
 
     def step(self):
-        connection = http.client.HTTPConnection(self.node.host, self.node.port, timeout=2.0)
+        connection = self.node.make_client(self.node.port, 2.0, self.node.host).connection
         try:
             connection.request("GET", "/v1/watch?from=1", headers={"Last-Event-ID": str(self.last)})
             response = connection.getresponse()
@@ -426,7 +428,7 @@ class Pager(Worker):
         self.node, self.committed, self.next = node, committed, 1
 
     def step(self):
-        client = Client(self.node.port, 2.0, self.node.host)
+        client = self.node.make_client(self.node.port, 2.0, self.node.host)
         try:
             answer = client.ask("GET", f"/v1/log?from={self.next}&limit=500")
         except NO_ANSWER:

@@ -37,7 +37,7 @@ SHARED = {"op": "list", "prefix": "k", "limit": 1000}  # What the followers ask:
 class World:
     """The cluster, its network and its clients."""
 
-    def __init__(self, options):
+    def __init__(self, options, count=NODES):
         self.options = options
         self.directory = tempfile.mkdtemp(prefix="raftd-faults-")
         network.mount(self.directory, 1024)
@@ -50,7 +50,7 @@ class World:
         self.members_lock = threading.Lock()
         self.keys = Keys()
         self.pause = options.pause / 1000
-        self.network = network.Network(NODES)
+        self.network = network.Network(count)
         self.nodes = [self.make_node(number) for number in self.network.numbers]
         self.users = [User(number, self, options.seed) for number in range(CLIENTS)]
         self.committed = Committed()
@@ -58,16 +58,20 @@ class World:
         self.followers = [kind(self.nodes, SHARED, first, 2.0) for first, kind in enumerate((followers.Streamer, followers.Waiter))]
         self.workers = self.users + self.lockers + [kind(node, self.committed) for node in self.nodes for kind in (Watcher, Pager)]
 
+    def network_arguments(self, number):
+        address = f"{self.network.address(number)}:{network.PORT}"
+        listed = ",".join(f"{n}=http://{self.network.address(n)}:{network.PORT}" for n in self.network.numbers)
+        return ["--listen", address, "--advertise", f"http://{address}", "--insecure", "--cluster", listed]
+
     def make_node(self, number):
         address = self.network.address(number)
-        listed = ",".join(f"{n}=http://{self.network.address(n)}:{network.PORT}" for n in self.network.numbers)
         disk = os.path.join(self.directory, f"disk{number}")
         os.mkdir(disk)
         network.mount(disk, self.options.disk_mib)
         hold = os.path.join(self.directory, f"hold{number}")
         node = Node(number, network.PORT, os.path.join(disk, "data"), [
-            "--id", str(number), "--listen", f"{address}:{network.PORT}", "--advertise", f"http://{address}:{network.PORT}", "--insecure",
-            "--data-dir", os.path.join(disk, "data"), "--cluster", listed, "--replace", "--heartbeat", f"{self.options.election // 10}ms",
+            "--id", str(number), *self.network_arguments(number),
+            "--data-dir", os.path.join(disk, "data"), "--replace", "--heartbeat", f"{self.options.election // 10}ms",
             "--election-timeout", f"{self.options.election}ms", "--snapshot-entries", str(self.options.snapshot_entries)],
             {"LD_PRELOAD": os.path.join(LIBRARIES, "hold_sync.so"), "TEST_HOLD_FILE": hold}, address, self.network.within(number))
         node.log_path = os.path.join(self.directory, f"node{number}.log")
@@ -99,14 +103,14 @@ class World:
         with self.lock:
             if self.held - {node}:
                 return False
-        return self.voters_are_all(self.nodes[node.number % NODES])
+        return self.voters_are_all(self.nodes[node.number % len(self.nodes)])
 
     def voters_are_all(self, through):
         answer = nemeses.ask(through, "GET", "/v1/members", timeout=2.0)
         if answer is None or answer.status != 200:
             return False
         found = answer.json()
-        return len(found["voters"]) == NODES and not found["learners"] and not found["outgoing"]
+        return len(found["voters"]) == len(self.nodes) and not found["learners"] and not found["outgoing"]
 
     def all_vote(self, chance):
         """Asks until all nodes are voters, as they were."""
@@ -211,6 +215,11 @@ class Schedule:
         thread.start()
         return thread
 
+    def run(self, seconds):
+        end = time.monotonic() + seconds
+        while time.monotonic() < end and not self.world.failures:
+            self.round()
+
     def round(self):
         begin = self.world.history.now()
         self.rounds += 1
@@ -235,7 +244,7 @@ class Schedule:
         self.spans.append((kind, begin, self.world.history.now()))
 
 
-def run(world, options):
+def run(world, schedule, options):
     for node in world.nodes:
         node.start()
     for node in world.nodes:
@@ -243,11 +252,8 @@ def run(world, options):
     for worker in world.workers + world.followers:
         worker.start()
     world.wait(2.0)
-    schedule = Schedule(world, options)
     schedule.spans.append(("calm", int(0.5e6) + world.history.now() - int(2e6), world.history.now()))
-    end = time.monotonic() + options.seconds
-    while time.monotonic() < end and not world.failures:
-        schedule.round()
+    schedule.run(options.seconds)
     for worker in world.workers:
         worker.stopping.set()
     for worker in world.workers:
@@ -370,16 +376,16 @@ def keep(world, options, spans):
     return folder
 
 
-def inside(options):
+def inside(options, make_world, make_schedule):
     for path in (RAFTD, LINEAR, os.path.join(LIBRARIES, "hold_sync.so")):
         if not os.path.exists(path):
             print(f"{path} is missing: make cluster-tests builds it")
             return 1
-    world = World(options)
+    world = make_world(options)
     spans = []
     try:
         try:
-            spans = run(world, options)
+            spans = run(world, make_schedule(world, options), options)
             if not world.failures:
                 check_end(world)
         except (AssertionError, RuntimeError, OSError, ValueError, http.client.HTTPException) as error:
@@ -400,33 +406,37 @@ def inside(options):
     return 1 if world.failures else 0
 
 
-def arguments():
-    parser = argparse.ArgumentParser(description=__doc__)
+def make_parser(description, pause):
+    parser = argparse.ArgumentParser(description=description)
     parser.add_argument("--seconds", type=float, default=60, help="of faults (60)")
     parser.add_argument("--seed", type=int, default=0, help="repeats a choice of faults")
     parser.add_argument("--election", type=int, default=1000, help="--election-timeout in ms; heartbeats a tenth (1000)")
     parser.add_argument("--snapshot-entries", type=int, default=1000)
     parser.add_argument("--disk-mib", type=int, default=256, help="of each node")
-    parser.add_argument("--pause", type=float, default=15, help="of each client between operations, on average, in ms (15)")
-    parser.add_argument("--only", action="append", choices=sorted(nemeses.ALL), help="these faults (all)")
-    parser.add_argument("--mixed", action="store_true", help="only rounds of several faults at once")
+    parser.add_argument("--pause", type=float, default=pause, help="of each client between operations, on average, in ms (%(default)s)")
     parser.add_argument("--history", help="write the history to this file, whatever came of it")
     parser.add_argument("--keep", default=os.path.join(ROOT, "build", "faults"), help="where failures are kept (build/faults)")
-    options = parser.parse_args()
+    return parser
+
+
+def launch(options, make_world, make_schedule):
+    """Restarts the program in a sandbox, and runs the test there. Returns the exit code."""
     options.seed = options.seed or random.SystemRandom().randrange(1, 1 << 32)
-    return options
-
-
-def main():
-    options = arguments()
     if os.environ.get(network.INSIDE):
-        return inside(options)
+        return inside(options, make_world, make_schedule)
     why = network.why_not()
     if why:
         print(f"skipped: {why}")
         return SKIPPED
     print(f"seed {options.seed}", flush=True)
-    return network.go_inside(os.path.abspath(__file__), [*sys.argv[1:], "--seed", str(options.seed)])
+    return network.go_inside(os.path.abspath(sys.argv[0]), [*sys.argv[1:], "--seed", str(options.seed)])
+
+
+def main():
+    parser = make_parser(__doc__, pause=15)
+    parser.add_argument("--only", action="append", choices=sorted(nemeses.ALL), help="these faults (all)")
+    parser.add_argument("--mixed", action="store_true", help="only rounds of several faults at once")
+    return launch(parser.parse_args(), World, Schedule)
 
 
 if __name__ == "__main__":

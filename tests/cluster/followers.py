@@ -1,6 +1,5 @@
 """Clients that watch the result of a query and fail over between nodes, by streaming or by long polling with `wait=`."""
 
-import http.client
 import json
 import time
 import urllib.parse
@@ -21,7 +20,7 @@ class Follower(Worker):
 
     def step(self):
         node = self.nodes[self.node_index % len(self.nodes)]
-        connection = http.client.HTTPConnection(node.host, node.port, timeout=self.timeout)
+        connection = node.make_client(node.port, self.timeout, node.host).connection
         try:
             self.watch(connection)
         except NO_ANSWER:

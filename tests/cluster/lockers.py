@@ -11,7 +11,6 @@ import threading
 import time
 
 from clients import Failure, Worker
-from harness import Client
 
 NETWORK_ERRORS = (OSError, http.client.HTTPException)
 PREFIX = "lock."
@@ -82,7 +81,7 @@ class Locker(Worker):
     def post(self, path, body, timeout=1.0):
         """Posts the body to a random node. Returns the result, or None if the request failed or its outcome is unknown."""
         node = self.random.choice(self.world.nodes)
-        client = Client(node.port, timeout, node.host)
+        client = node.make_client(node.port, timeout, node.host)
         try:
             response = client.ask("POST", f"{path}?timeout={int(timeout * 900)}ms", json.dumps(body))
             return response.json()["result"] if response.status == 200 else None

@@ -11,7 +11,7 @@ import shutil
 import threading
 import time
 
-from harness import Client, wait_for
+from harness import wait_for
 from network import FIREWALLS
 
 NO_ANSWER = (OSError, http.client.HTTPException, ValueError)
@@ -27,7 +27,7 @@ def nemesis(function):
 
 def ask(node, method, path, body=None, timeout=5.0):
     """None: no answer."""
-    client = Client(node.port, timeout, node.host)
+    client = node.make_client(node.port, timeout, node.host)
     try:
         return client.ask(method, path, body and json.dumps(body))
     except NO_ANSWER:

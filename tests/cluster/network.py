@@ -71,18 +71,28 @@ class Network:
         os.makedirs("/run/netns", exist_ok=True)
         mount("/run/netns", 1)
         shell("ip", "link", "set", "lo", "up")
-        shell("ip", "link", "add", "name", "bridge", "type", "bridge")
+        shell("ip", "link", "add", "name", "bridge", "address", "02:00:00:00:00:fe", "type", "bridge")
         shell("ip", "address", "add", "10.77.0.254/24", "dev", "bridge")
         shell("ip", "link", "set", "bridge", "up")
         for number in self.numbers:
-            name = f"n{number}"
-            shell("ip", "netns", "add", name)
-            shell("ip", "link", "add", f"to-{name}", "type", "veth", "peer", "name", "eth0", "netns", name)
-            shell("ip", "link", "set", f"to-{name}", "master", "bridge", "up")
-            shell("ip", "-n", name, "address", "add", f"{self.address(number)}/24", "dev", "eth0")
-            shell("ip", "-n", name, "link", "set", "eth0", "up")
-            shell("ip", "-n", name, "link", "set", "lo", "up")
+            self.plug(number)
         self.delays = Delays(self.numbers)
+
+    def plug(self, number):
+        """Gives a machine a new network stack, with the same addresses each time."""
+        name = f"n{number}"
+        shell("ip", "netns", "add", name)
+        shell("ip", "link", "add", f"to-{name}", "type", "veth", "peer", "name", "eth0", "address", f"02:00:00:00:00:{number:02x}", "netns", name)
+        shell("ip", "link", "set", f"to-{name}", "master", "bridge", "up")
+        shell("ip", "-n", name, "address", "add", f"{self.address(number)}/24", "dev", "eth0")
+        shell("ip", "-n", name, "link", "set", "eth0", "up")
+        shell("ip", "-n", name, "link", "set", "lo", "up")
+
+    @staticmethod
+    def unplug(number):
+        """Removes a machine's network stack, which leaves its connections half open. `delay` has no effect on the next stack."""
+        shell("ip", "link", "delete", f"to-n{number}")
+        shell("ip", "netns", "delete", f"n{number}")
 
     @staticmethod
     def address(number):
