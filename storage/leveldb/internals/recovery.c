@@ -24,6 +24,7 @@ struct logs {
     uint64_t *numbers;
     size_t count;
     size_t capacity;
+    int link_error; /* The errno of a failure of remove_stray_link; 0: none. */
 };
 
 static void name_log(uint64_t number, char out_name[DATABASE_FILES_NAME_MAX]) {
@@ -31,9 +32,7 @@ static void name_log(uint64_t number, char out_name[DATABASE_FILES_NAME_MAX]) {
 }
 
 /* Notes `name` when it is a .log in use. */
-static void note_log(void *context, int directory, const char *name) {
-    (void)directory;
-    struct logs *logs = context;
+static void note_log(struct logs *logs, const char *name) {
     uint64_t number = 0;
     char again[DATABASE_FILES_NAME_MAX];
     if (sscanf(name, "%20" SCNu64 ".log", &number) != 1) {
@@ -47,10 +46,39 @@ static void note_log(void *context, int directory, const char *name) {
     }
 }
 
+/* Removes `name` if it is a link to a table that the MANIFEST does not name. A copy of a store has links to the original's
+ * tables. LevelDB may give that number to a new table, and would then overwrite the original. Returns false with errno. */
+static bool remove_stray_link(const struct manifest *manifest, int directory, const char *name) {
+    char *suffix;
+    const uint64_t number = strtoull(name, &suffix, 10);
+    if (strcmp(suffix, ".ldb") != 0) {
+        return true;
+    }
+    for (size_t i = 0; i < manifest->table_count; i++) {
+        if (manifest->tables[i].number == number) {
+            return true;
+        }
+    }
+    char target;
+    return readlinkat(directory, name, &target, 1) < 0 ? errno == EINVAL : unlinkat(directory, name, 0) == 0;
+}
+
+static void on_name(void *context, int directory, const char *name) {
+    struct logs *logs = context;
+    note_log(logs, name);
+    if (!remove_stray_link(logs->manifest, directory, name)) {
+        logs->link_error = errno;
+    }
+}
+
 static enum storage_error find_logs(const struct database_files *files, struct logs *logs) {
-    enum storage_error error = database_files_for_each(files, note_log, logs);
+    enum storage_error error = database_files_for_each(files, on_name, logs);
     if (error != STORAGE_OK) {
         return error;
+    }
+    if (logs->link_error != 0) {
+        errno = logs->link_error;
+        return database_files_failed(files, "remove an unused table from", "");
     }
     bool found = false;
     for (size_t i = 0; i < logs->count; i++) {
