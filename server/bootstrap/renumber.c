@@ -11,29 +11,14 @@
 
 /* -- A node that only applies its log and writes a snapshot -- */
 
-struct renumbering {
-    struct disk_job job;
-    struct snapshot_taken taken;
-};
-
-static void capture_job(void *context, enum disk_lane lane, const struct disk_job *job) {
-    (void)lane;
-    ((struct renumbering *)context)->job = *job;
-}
-
-static void on_snapshot_taken(struct node *node, const struct snapshot_taken *taken) {
-    ((struct renumbering *)node->io.disk.context)->taken = *taken;
-}
-
 /* Applies the whole log and takes a snapshot at its last index. */
 static bool take_snapshot(const struct node_options *options, const struct node_io *io, struct storage *storage,
                           struct storage_snapshot *out_snapshot, struct members *out_members,
                           struct storage_message *out_message) {
-    struct renumbering renumbering = {0};
     struct node_options sole_options = *options;
     struct node_io offline_io = *io;
     sole_options.sole_voter = true;
-    offline_io.disk = (struct disk){.context = &renumbering, .run = capture_job};
+    offline_io.disk = (struct disk){0};
     offline_io.clock_us = NULL; /* No time limit for applying. */
     struct node *node = node_create(&sole_options, &offline_io, storage, 1, out_message);
     if (node == NULL) {
@@ -47,12 +32,10 @@ static bool take_snapshot(const struct node_options *options, const struct node_
         return false;
     }
     *out_members = members_history_current(&node->members_history)->members;
-    snapshot_taking_begin(node, on_snapshot_taken);
-    renumbering.job.work(renumbering.job.context);
-    renumbering.job.done(renumbering.job.context, true);
+    const struct snapshot_taken taken = snapshot_taking_run(node);
     node_destroy(node);
-    *out_snapshot = renumbering.taken.snapshot;
-    *out_message = renumbering.taken.why;
+    *out_snapshot = taken.snapshot;
+    *out_message = taken.why;
     return out_snapshot->length > 0;
 }
 

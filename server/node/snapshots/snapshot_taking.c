@@ -74,8 +74,7 @@ static void work(void *context) {
 
 /* -- On the reactor's thread -- */
 
-static void end(void *context, bool ran) {
-    struct snapshot_taking *taking = context;
+static void release_views(struct snapshot_taking *taking) {
     assert(!node_is_busy(taking->node));
     if (taking->taken.machine_failed) {
         const char *failure = machine_failure(taking->machine, taking->state);
@@ -85,6 +84,11 @@ static void end(void *context, bool ran) {
     taking->machine->release(taking->state, taking->frozen_state);
     sessions_release(taking->sessions, taking->frozen_sessions);
     json_writer_discard(&taking->members);
+}
+
+static void end(void *context, bool ran) {
+    struct snapshot_taking *taking = context;
+    release_views(taking);
     taking->taken.cancelled = taking->taken.snapshot.length == 0 && (!ran || atomic_load(&taking->cancelled));
     taking->done(taking->node, &taking->taken);
     free(taking);
@@ -105,13 +109,11 @@ static struct snapshot_head head_of(const struct node *node, const struct member
     return head;
 }
 
-struct snapshot_taking *snapshot_taking_begin(struct node *node,
-                                              void (*done)(struct node *node, const struct snapshot_taken *taken)) {
+static struct snapshot_taking *freeze_views(struct node *node) {
     const struct members_history_at *members = members_history_as_of(&node->members_history, node->applier.applied.index);
     assert(node->applier.applied.index > 0 && members->index > 0);
     struct snapshot_taking *taking = memory_zalloc(sizeof *taking);
     taking->node = node;
-    taking->done = done;
     taking->directory = node->io.snapshots;
     taking->machine = node->options.machine;
     taking->head = head_of(node, members);
@@ -124,9 +126,25 @@ struct snapshot_taking *snapshot_taking_begin(struct node *node,
     applier_end_call(node);
     (void)applier_check(&node->applier);
     taking->frozen_sessions = sessions_freeze(taking->sessions);
+    return taking;
+}
+
+struct snapshot_taking *snapshot_taking_begin(struct node *node,
+                                              void (*done)(struct node *node, const struct snapshot_taken *taken)) {
+    struct snapshot_taking *taking = freeze_views(node);
+    taking->done = done;
     const struct disk_job job = {.context = taking, .work = work, .done = end};
     node->io.disk.run(node->io.disk.context, DISK_LANE_LONG, &job);
     return taking;
+}
+
+struct snapshot_taken snapshot_taking_run(struct node *node) {
+    struct snapshot_taking *taking = freeze_views(node);
+    work(taking);
+    release_views(taking);
+    const struct snapshot_taken taken = taking->taken;
+    free(taking);
+    return taken;
 }
 
 void snapshot_taking_cancel(struct snapshot_taking *taking) {

@@ -23,6 +23,8 @@ struct snapshot_taken {
  * handle is gone after it. */
 struct snapshot_taking *snapshot_taking_begin(struct node *node,
                                               void (*done)(struct node *node, const struct snapshot_taken *taken));
+/* Takes the snapshot on the calling thread, and returns the result. Only for a node without an event loop. */
+struct snapshot_taken snapshot_taking_run(struct node *node);
 /* Nobody needs it any more: it ends soon. */
 void snapshot_taking_cancel(struct snapshot_taking *taking);
 
