@@ -18,6 +18,7 @@
 #include "server/raftd_run.h"
 #include "server/reactor.h"
 #include "server/subcommands/recover.h"
+#include "server/subcommands/replay.h"
 #include "storage/storage.h"
 
 #include <crypt.h>
@@ -112,11 +113,6 @@ static int run_recover(const char *const *arguments, const char *const *environm
     return recover_run(&request) ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
-static const struct {
-    const char *name;
-    int (*run)(const char *const *arguments, const char *const *environment);
-} subcommands[] = {{"health", run_health}, {"doctor", run_doctor}, {"inspect", run_inspect}, {"recover", run_recover}};
-
 /* What raftd makes is its own user's alone, whatever the umask it was started with; nothing it runs may gain rights. Where
  * it holds tokens or a key, a crash writes no image of its memory: not to a program either, which a limit of 0 would not
  * keep from it (core(5)). */
@@ -162,6 +158,27 @@ static void ignore_signals(void) {
         signal(ignored[i], SIG_IGN);
     }
 }
+
+static int run_replay(const char *const *arguments, const char *const *environment) {
+    struct replay_request request;
+    struct options_message message;
+    int code;
+    if (!is_to_run(replay_read(arguments, environment, &request, &message), help_replay, &message, &code)) {
+        return code;
+    }
+    ignore_signals();
+    raise_descriptor_limit(); /* Each of LevelDB's tables stays open. */
+    return report_end(replay_run(&request) ? EXIT_SUCCESS : EXIT_FAILURE);
+}
+
+static const struct {
+    const char *name;
+    int (*run)(const char *const *arguments, const char *const *environment);
+} subcommands[] = {{"health", run_health},
+                   {"doctor", run_doctor},
+                   {"inspect", run_inspect},
+                   {"replay", run_replay},
+                   {"recover", run_recover}};
 
 /* With SIGHUP it reads certificates and tokens anew. */
 static enum raftd_end run_node(struct options *options) {

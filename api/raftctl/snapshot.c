@@ -161,7 +161,8 @@ static bool pass_on(void *context, const char *bytes, size_t size, uint64_t tota
 static int save_to_output(struct ctl *ctl) {
     struct save save = {.file = STDOUT_FILENO};
     if (isatty(STDOUT_FILENO)) {
-        return ctl_wrong("a backup is binary and is not written to a terminal: add >FILE");
+        return ctl_wrong("a backup is binary and is not written to a terminal: add >FILE. If you did, the likely cause is "
+                         "`docker exec -t`: leave out -t, or use `docker compose exec -T`");
     }
     int code = download(ctl, pass_on, &save);
     if (save.error != 0 || (save.written > 0 && (code != CTL_DONE || (save.total != 0 && save.written != save.total)))) {

@@ -33,6 +33,7 @@ struct record {
 
 static struct sigaction previous_actions[NSIG];
 static pid_t node_process; /* A child that the library forks inherits the handlers. */
+static bool is_offline;
 static const char *machine_name;
 static uint64_t library_hash;
 static int directory = -1;
@@ -194,6 +195,11 @@ static void report_crash(uint64_t signal) {
     if (call.index != 0) {
         append_number(&line, " at index ", call.index);
     }
+    if (is_offline) {
+        append_text(&line, "\n");
+        fatal_message_write(line.text);
+        _exit(EXIT_FAILURE);
+    }
     append_text(&line, ", so this node stops; ");
     append_text(&line, record_crash(call, signal));
     fatal_message_write(line.text);
@@ -226,6 +232,11 @@ void library_crash_install_handlers(void) {
     }
     (void)atexit(on_process_exit);
     machine_library_track_calls();
+}
+
+void library_crash_install_offline_handlers(void) {
+    is_offline = true;
+    library_crash_install_handlers();
 }
 
 static uint64_t hash_file(const char *path) {

@@ -11,6 +11,8 @@
 /* Installs the handlers. Call it before the library is loaded, so that a runtime that recovers from faults, such as Go's,
  * receives them first. */
 void library_crash_install_handlers(void);
+/* The same for a process that runs no node. A crash is only logged, and the process exits with 1. */
+void library_crash_install_offline_handlers(void);
 
 /* Notes the name and the hash of the library that was just loaded. */
 void library_crash_watch(const struct machine *machine);

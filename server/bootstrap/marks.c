@@ -27,6 +27,10 @@ static int open_directory(const char *path) {
     return path == NULL ? -1 : open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
+const char *marks_get_name(enum mark mark) {
+    return names[mark];
+}
+
 bool marks_has(const char *directory, enum mark mark) {
     return directory != NULL && file_exists(directory, names[mark]);
 }
@@ -248,6 +252,10 @@ struct state_hash_report marks_read_applied(struct storage *storage) {
 
 /* -- The state machine's name -- */
 
+void marks_read_machine(const char *directory, char *out_name, size_t capacity) {
+    read_line(directory, MARK_MACHINE, out_name, capacity);
+}
+
 bool marks_check_machine(const char *directory, bool has_log, const char *machine, const struct diagnostics *diagnostics,
                          struct storage_message *out_message) {
     if (directory == NULL) {
@@ -256,7 +264,7 @@ bool marks_check_machine(const char *directory, bool has_log, const char *machin
     char marked[NAME_MAX_BYTES + 1];
     char line[NAME_MAX_BYTES + 2];
     struct storage_message message;
-    read_line(directory, MARK_MACHINE, marked, sizeof marked);
+    marks_read_machine(directory, marked, sizeof marked);
     snprintf(line, sizeof line, "%.*s\n", NAME_MAX_BYTES, machine);
     bool is_other = marked[0] != '\0' && strncmp(marked, machine, NAME_MAX_BYTES) != 0;
     if ((marked[0] == '\0' || (is_other && !has_log)) &&

@@ -21,6 +21,7 @@ enum mark {
     MARK_TAKEOVER /* `raftd-takeover`: identifies the database of etcd that was taken over (server/bootstrap/takeover.h). */
 };
 
+const char *marks_get_name(enum mark mark);
 bool marks_has(const char *directory, enum mark mark);
 /* Creates the marker and syncs the directory. Returns false with a message. */
 bool marks_set(const char *directory, enum mark mark, struct storage_message *out_message);
@@ -57,6 +58,8 @@ enum node_founding marks_founding(const char *directory);
  * true if `cluster` was given, and is no default. */
 void marks_load(const char *directory, struct storage *storage, bool has_list, struct node_options *options);
 
+/* Reads the name in MARK_MACHINE, which is empty if the marker is missing. */
+void marks_read_machine(const char *directory, char *out_name, size_t capacity);
 /* Checks that the log belongs to the state machine `machine`, by the name in the file `machine`. Another state machine
  * would apply commands that are not its own, and the nodes could diverge. Snapshots also name their state machine, but a
  * new log has no snapshot.

@@ -7,6 +7,7 @@
 #define HEALTH  "  raftd health [--ready] [URL]  check that a node is serving\n"
 #define DOCTOR  "  raftd doctor [--json] [URL]   find a cluster's problems, and print what to do\n"
 #define INSPECT "  raftd inspect [--json]        verify and summarize a stopped node's data\n"
+#define REPLAY  "  raftd replay [OPTION...]      list past commands, or save an earlier state\n"
 #define RECOVER "  raftd recover [--yes]         make a stopped node a new cluster of one\n"
 
 #define DATA_DIR "\nOptions:\n  --data-dir FOLDER  the data directory (RAFTD_DATA_DIR, else ./raftd-data)\n"
@@ -32,6 +33,15 @@ const char help_inspect[] = INSPECT
     "  --json             print the summary as JSON\n"
     "\nExit codes:\n  0  the data is sound\n  1  it is damaged, missing, or in use by a running node\n  2  a wrong option";
 
+const char help_replay[] = REPLAY
+    "\nApplies the committed log to the oldest usable snapshot, and prints each command with its index and result as a line of "
+    "JSON. It changes nothing, and the node may be running. See docs/backup.md, \"Undo a mistake\".\n" DATA_DIR
+    "  --machine NAME     as for the node (RAFTD_MACHINE); needed only for your own state machine\n"
+    "  --from FILE        start from this backup, which the log must still reach\n"
+    "  --until INDEX      stop after this entry\n"
+    "  --output FILE      write the final state as a backup, and print no commands\n"
+    "\nExit codes:\n  0  the replay is complete\n  1  it failed, or the index is out of reach\n  2  a wrong option";
+
 const char help_recover[] = RECOVER
     "\nUse it only if a majority of the nodes is lost for good: acknowledged writes may be lost. It prints what the node has, and waits "
     "for confirmation. Read docs/troubleshooting.md, \"When a majority is lost\", first.\n" DATA_DIR
@@ -41,7 +51,7 @@ const char help_recover[] = RECOVER
 static const char commands[] =
     "raftd: a node of a Raft cluster, with state machines that you can curl.\n\n"
     "  raftd [OPTION...]             run a node; without options, a cluster of one\n"
-    "  raftd etcd [FLAG...]          run a node with the options of etcd\n" HEALTH DOCTOR INSPECT RECOVER;
+    "  raftd etcd [FLAG...]          run a node with the options of etcd\n" HEALTH DOCTOR INSPECT REPLAY RECOVER;
 
 static const struct {
     const char *first_option;

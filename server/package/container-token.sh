@@ -43,7 +43,7 @@ find_etcd_node() {
 
 case $program:${1:-} in
 raftd:etcd) shift && exec /usr/local/bin/etcd "$@" ;;
-raftd:health | raftd:doctor) find_etcd_node ;;
+raftd:health | raftd:doctor | raftd:replay) find_etcd_node ;;
 esac
 if [ -r "$tokens" ]; then
     case $program:${1:-} in

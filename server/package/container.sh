@@ -23,11 +23,11 @@ has_any_option() {
 }
 
 case ${1:-} in
-'' | -* | health | doctor | inspect | recover) ;;
+'' | -* | health | doctor | inspect | replay | recover) ;;
 *) exec "$@" ;;
 esac
 case ${1:-} in
-health | doctor | inspect | recover | -h | --help | --version) exec raftd "$@" ;;
+health | doctor | inspect | replay | recover | -h | --help | --version) exec raftd "$@" ;;
 esac
 
 # A compose file for etcd may have only variables. A container that raftd's own options or data define stays a raftd node.

@@ -108,7 +108,7 @@ static bool copy_directory(const char *from, const char *to, unsigned depth, str
 
 /* -- All of it -- */
 
-static enum storage_error lock(const char *data_dir, int *out_lock, struct storage_message *out_message) {
+enum storage_error inspect_copy_check(const char *data_dir, struct storage_message *out_message) {
     char path[PATH_SIZE];
     struct stat status;
     snprintf(path, sizeof path, "%s/identity", data_dir);
@@ -126,6 +126,11 @@ static enum storage_error lock(const char *data_dir, int *out_lock, struct stora
         return failure_tell(out_message, STORAGE_UNUSABLE,
                             "%.300s is not a data directory of raftd: it has no file identity", data_dir);
     }
+    return STORAGE_OK;
+}
+
+static enum storage_error lock(const char *data_dir, int *out_lock, struct storage_message *out_message) {
+    char path[PATH_SIZE];
     snprintf(path, sizeof path, "%s/lock", data_dir);
     *out_lock = open(path, O_RDONLY | O_CLOEXEC);
     if (*out_lock < 0 && errno != ENOENT) {
@@ -142,7 +147,10 @@ static enum storage_error lock(const char *data_dir, int *out_lock, struct stora
 enum storage_error inspect_copy_make(const char *data_dir, struct inspect_copy *out_copy,
                                      struct storage_message *out_message) {
     char original[PATH_SIZE];
-    enum storage_error error = lock(data_dir, &out_copy->lock, out_message);
+    enum storage_error error = inspect_copy_check(data_dir, out_message);
+    if (error == STORAGE_OK) {
+        error = lock(data_dir, &out_copy->lock, out_message);
+    }
     if (error != STORAGE_OK) {
         return error;
     }

@@ -12,6 +12,8 @@ struct inspect_copy {
     struct scratch scratch;
 };
 
+/* Returns STORAGE_UNUSABLE unless the path is a data directory that this user can read. */
+enum storage_error inspect_copy_check(const char *data_dir, struct storage_message *out_message);
 /* STORAGE_LOCKED: a node uses the directory. STORAGE_UNUSABLE: it is none. STORAGE_FAILED. */
 enum storage_error inspect_copy_make(const char *data_dir, struct inspect_copy *out_copy,
                                      struct storage_message *out_message);

@@ -108,25 +108,14 @@ static bool read_store(const char *copy, const char *data_dir, struct inspect_re
     return sound && report->why.text[0] == '\0';
 }
 
-/* What was said of the stand-in is meant for the original. */
-static void name_original(char *line, size_t capacity, const char *copy, const char *data_dir) {
-    char before[sizeof(struct storage_message)];
-    char *at = strstr(line, copy);
-    if (at != NULL) {
-        snprintf(before, sizeof before, "%s", line);
-        size_t begin = (size_t)(at - line);
-        snprintf(at, capacity - begin, "%s%s", data_dir, before + begin + strlen(copy));
-    }
-}
-
 struct inspect_report *inspect_report_make(const char *data_dir) {
     struct inspect_report *report = memory_zalloc(sizeof *report);
     struct inspect_copy copy = {.lock = -1};
     if (inspect_copy_make(data_dir, &copy, &report->why) == STORAGE_OK) {
         report->sound = read_store(copy.scratch.path, data_dir, report);
-        name_original(report->why.text, sizeof report->why.text, copy.scratch.path, data_dir);
+        scratch_name_original(&copy.scratch, data_dir, report->why.text, sizeof report->why.text);
         for (size_t i = 0; i < report->mended_count; i++) {
-            name_original(report->mended[i], sizeof report->mended[i], copy.scratch.path, data_dir);
+            scratch_name_original(&copy.scratch, data_dir, report->mended[i], sizeof report->mended[i]);
         }
         inspect_copy_remove(&copy);
     }

@@ -1,11 +1,14 @@
 #include "server/subcommands/scratch.h"
 
+#include "server/base/memory.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -21,6 +24,11 @@ static bool make_directory(struct scratch *scratch) {
         made = mkdtemp(scratch->path) != NULL;
     }
     return made;
+}
+
+static bool make_directory_beside(struct scratch *scratch, const char *neighbour) {
+    snprintf(scratch->path, sizeof scratch->path, "%s.partial-XXXXXX", neighbour);
+    return mkdtemp(scratch->path) != NULL;
 }
 
 static int remove_entry(const char *path, const struct stat *status, int kind, struct FTW *place) {
@@ -48,12 +56,12 @@ _Noreturn static void run_cleaner(const char *path, int pipe_read_end) {
     _exit(EXIT_SUCCESS);
 }
 
-bool scratch_make(struct scratch *out_scratch) {
+bool scratch_make_beside(const char *neighbour, struct scratch *out_scratch) {
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) != 0) {
         return false;
     }
-    bool made = make_directory(out_scratch);
+    bool made = neighbour != NULL ? make_directory_beside(out_scratch, neighbour) : make_directory(out_scratch);
     out_scratch->cleaner = made ? fork() : -1;
     if (out_scratch->cleaner == 0) {
         run_cleaner(out_scratch->path, ends[0]);
@@ -69,6 +77,19 @@ bool scratch_make(struct scratch *out_scratch) {
     }
     errno = error;
     return out_scratch->cleaner > 0;
+}
+
+bool scratch_make(struct scratch *out_scratch) {
+    return scratch_make_beside(NULL, out_scratch);
+}
+
+void scratch_name_original(const struct scratch *scratch, const char *original, char *message, size_t capacity) {
+    for (char *at = message; (at = strstr(at, scratch->path)) != NULL; at += strnlen(at, strlen(original))) {
+        const char *end = at + strlen(scratch->path);
+        char *rest = memory_text(end, strlen(end));
+        snprintf(at, capacity - (size_t)(at - message), "%s%s", original, rest);
+        free(rest);
+    }
 }
 
 void scratch_remove(const struct scratch *scratch) {

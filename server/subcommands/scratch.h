@@ -13,6 +13,10 @@ struct scratch {
 
 /* Creates the directory. Returns false with errno set. Call it before starting any thread. */
 bool scratch_make(struct scratch *out_scratch);
+/* Like scratch_make, in the directory of the file `neighbour`. */
+bool scratch_make_beside(const char *neighbour, struct scratch *out_scratch);
+/* Replaces the directory's path in a message with that of `original`, of which it has a copy. */
+void scratch_name_original(const struct scratch *scratch, const char *original, char *message, size_t capacity);
 /* Removes the directory, and waits until it is gone. */
 void scratch_remove(const struct scratch *scratch);
 

@@ -26,6 +26,7 @@ import paths
 import plot
 import programs
 import releases
+import replay
 import tls
 from cost import ratios
 from servers import Raftd, fill, get, load
@@ -273,6 +274,10 @@ class Cells(unittest.TestCase):
             expiry.set_all(node, 2, expiry.LATER_MS)
             expiry.set_all(node, 3)
             self.assertEqual(node.query({"op": "count"}).json()["result"]["count"], 3)
+
+    def test_replay_is_measured_beside_a_start(self):
+        costs = replay.measure(entries=100, rounds=1)
+        self.assertEqual([cost.peak_mib > 0 for cost in costs.values()], [True] * 3)
 
     def test_raftd_answers_calls_of_grpc(self):
         server = grpc.Grpc().start()

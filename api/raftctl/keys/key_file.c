@@ -735,7 +735,18 @@ static enum reader_format detect_object(struct source *source) {
     return has_second_object || is_export(object) ? READER_EXPORT : READER_OBJECT;
 }
 
+/* Returns true for the head of a snapshot file: its magic, its version, and the first byte of its index. */
+static bool is_backup(struct source *source) {
+    static const char magic[] = "raftsnap";
+    return source_has_text(source, 0, magic) && source_peek(source, strlen(magic) + 1) == 0;
+}
+
 static enum reader_format detect_format(struct source *source) {
+    if (is_backup(source)) {
+        source_fail(
+            source, source->line,
+            "this is a backup, not a file of keys; to bring keys back from it, see docs/backup.md, \"Undo a mistake\"");
+    }
     int first = source_skip_space(source);
     source->is_json = first == '[' || first == '{';
     switch (first) {

@@ -27,6 +27,10 @@ static uint64_t make_id(const struct node *node, raft_term term) {
     return ((term % TERM_MODULUS) + 1) << 32 | node->lineage->version_hash;
 }
 
+raft_term lineage_get_first_term(const struct node_lineage *record) {
+    return record->id != 0 ? (record->id >> 32) - 1 : 0;
+}
+
 static bool has_version(const struct node *node) {
     return node->lineage->version[0] != '\0';
 }

@@ -42,6 +42,9 @@ struct lineage {
     uint64_t transfer_ms;          /* The earliest time for the next attempt of that search. */
 };
 
+/* Returns a lower bound for the term in which the record's lineage began. */
+raft_term lineage_get_first_term(const struct node_lineage *record);
+
 /* Limits what the start replays. Call it between loading the state and reading the log, and lineage_start afterwards. */
 void lineage_init(struct node *node);
 /* Returns false with a message if the state is incomplete, and no other node can have it. */

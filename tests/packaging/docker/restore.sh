@@ -27,6 +27,7 @@ rejects() { # FILE CAUSE
 }
 
 docker image inspect raftd >/dev/null 2>&1 || build_image
+undo_steps=$(sed -n '/^## Undo a mistake/,/^### /p' docs/backup.md | awk '/```/ { inside = !inside; next } inside')
 ln -s "$PWD/server" "$work"
 cd "$work"
 umask 077 # The image's user cannot read the backup.
@@ -34,6 +35,17 @@ umask 077 # The image's user cannot read the backup.
 until_true 60 "the cluster takes a write" put blue
 from_page 'snapshot save'
 until_true 20 "it takes a write after the backup" put red
+
+# The steps of docs/backup.md, in a container with a read-only root.
+"${compose[@]}" exec -T -e "STEPS=$undo_steps" -w /backups node1 bash -e >"$log" 2>&1 <<'END' || fail "a mistake is undone: $(cat "$log")"
+raftctl put app/a kept
+raftctl del --prefix app/
+until line=$(raftd replay | grep delete); do [ $SECONDS -lt 30 ]; done
+index=$(grep -o '[0-9]*' <<<"$line" | head -n 1)
+timeout 60 bash -ec "${STEPS/811/$((index - 1))}" </dev/null
+[ "$(raftctl get app/a)" = kept ]
+END
+check "a mistake is undone"
 
 head -c -1 raftd.snapshot >short.snapshot
 rejects missing.snapshot 'cannot read'

@@ -1,0 +1,287 @@
+"""`raftd replay`: the manual's recipe, running nodes, errors, and state machines that change or crash."""
+
+import json
+import os
+import pathlib
+import re
+import resource
+import signal
+import subprocess
+import unittest
+
+import manual
+from harness import DEADLINE, RAFTD, Node, Writer, free_ports, wait_for
+from replays import commit, list_commands, replay_state, run_replay, save_backup
+from shop import ShopTest, edit
+from terminal import Terminal
+
+BUILD = os.path.dirname(os.path.abspath(RAFTD))
+
+
+def put(node: Node, key: str, value: object = 1) -> int:
+    return commit(node, {"op": "put", "key": key, "value": value})
+
+
+def read_files(node: Node) -> dict[pathlib.Path, object]:
+    return {path: (path.stat().st_ctime_ns, path.is_file() and path.name != "ballast" and path.read_bytes())
+            for path in pathlib.Path(node.directory).rglob("*")}
+
+
+def flip_byte(path: pathlib.Path, offset: int) -> None:
+    data = bytearray(path.read_bytes())
+    data[offset] ^= 1
+    path.write_bytes(data)
+
+
+class LargeWriter(Writer):
+    """Makes LevelDB create and delete files all the time."""
+
+    def command(self, key: str, number: int) -> object:
+        return {"op": "set", "key": "large", "value": [key, "x" * 200_000]}
+
+
+class ReplayTest(ShopTest):
+    def start_node(self, *options: str) -> Node:
+        return self.cluster(1, extra=options).start().nodes[0]
+
+    def assert_fails(self, node: Node, cause: str, *options: object, **popen: object) -> None:
+        """Asserts the message, and that neither a backup nor a temporary file stays."""
+        folder = pathlib.Path(node.directory + ".output")
+        folder.mkdir(exist_ok=True)
+        result = run_replay(node, "--output", folder / "backup", *options, env={**os.environ, "TMPDIR": str(folder)}, **popen)
+        self.assertRegex(result.stderr, cause)
+        self.assertEqual((result.returncode, result.stdout), (1, ""))
+        wait_for(lambda: not list(folder.iterdir()), "no file stays")
+
+
+class RecipeTest(ReplayTest):
+    def run_script(self, node: Node, script: str) -> str:
+        environment = {**os.environ, "PATH": f"{BUILD}:{os.environ['PATH']}", "RAFTCTL_ENDPOINTS": f"http://127.0.0.1:{node.port}"}
+        script = script.replace("/var/lib/raftd", node.directory).replace(":8009", f":{free_ports(1)[0]}")
+        result = subprocess.run(["timeout", str(DEADLINE), "bash", "-ec", "trap 'jobs -p | xargs -r kill' EXIT\n" + script], env=environment,
+                                cwd=os.path.dirname(node.directory), capture_output=True, text=True, check=False)
+        self.assertEqual(result.returncode, 0, result)
+        return result.stdout
+
+    def test_undo_a_mistake(self) -> None:
+        find, save, bring_back = re.findall(r"^```sh\n(.*?)^```$", manual.page("docs/backup.md", "Undo a mistake"), re.MULTILINE | re.DOTALL)
+        cluster = self.cluster().start()
+        node = cluster.followers()[0]
+        self.run_script(node, "raftctl put app/a 1; raftctl put app/b 2; raftctl del --prefix app/; raftctl put app/later 3")
+        wait_for(lambda: "app/later" in run_replay(node).stdout, "the follower has stored all")
+
+        line = self.run_script(node, find)
+        self.assertRegex(line, manual.pattern(find.splitlines()[-1].removeprefix("# ")))
+        self.run_script(node, save.replace("811", str(json.loads(line)["index"] - 1)) + bring_back)
+        self.assertEqual(self.run_script(node, "raftctl get --prefix app/").split(), ["app/a", "1", "app/b", "2", "app/later", "3"])
+
+        restored = self.start_node("--restore", os.path.join(cluster.directory, "undo.snapshot"))
+        self.assertEqual(self.run_script(restored, "raftctl get --prefix app/").split(), ["app/a", "1", "app/b", "2"])
+
+    def test_import_recognises_a_backup(self) -> None:
+        node = self.start_node()
+        self.assertRegex(self.run_script(node, f"! raftctl import {save_backup(node)[1]} 2>&1"), "this is a backup.*Undo a mistake")
+        self.run_script(node, "echo raftsnap=1 | raftctl import -")
+
+    def test_terminal_gets_progress_and_no_backup(self) -> None:
+        node = self.start_node()
+        index = put(node, "a")
+        terminal = Terminal(os.path.dirname(node.directory), {"RAFTD_DATA_DIR": node.directory, "RAFTCTL_ENDPOINTS": f"http://127.0.0.1:{node.port}"})
+        self.addCleanup(terminal.close)
+        terminal.run(f"raftd replay --until {index} --output backup")
+        terminal.wait(f"applying entry 1 of {index}")
+        terminal.run("raftctl snapshot save -")
+        terminal.wait("docker exec -t")
+
+
+class StoreTest(ReplayTest):
+    def test_running_node_under_writes_and_compactions(self) -> None:
+        node = self.start_node("--snapshot-entries", "40")
+        writer = LargeWriter(node, "writer")
+        writer.start()
+        self.addCleanup(writer.stop)
+        replayed = {}
+
+        def replay_once() -> bool:
+            replayed.update({line["command"]["value"][0]: index for index, line in list_commands(node).items()})
+            return len(replayed) >= 150
+
+        wait_for(replay_once, "the replays span several snapshots", 4 * DEADLINE)
+        writer.stop()
+        self.assertLessEqual({(key, index) for key, index in replayed.items() if key not in writer.unknown}, writer.acknowledged.items())
+
+    def test_replay_outlives_the_files_that_it_reads(self) -> None:
+        cluster = self.start_shop(1)
+        node = cluster.nodes[0]
+        node.arguments[:0] = ["--snapshot-entries", "4"]
+        for _ in range(5):
+            self.book(node, "ann", 1)
+        self.deploy(node)
+        index, expected = save_backup(node)
+        wait_for(lambda: node.ask("GET", "/v1/log").json()["first_index"] > 1, "the log is compacted")
+        node.stop()
+        script = pathlib.Path(cluster.directory, "deleting.sh")  # It starts after the copy, and before the first read.
+        script.write_text(f"rm -rf '{node.directory}'; exec {node.arguments[-1].removeprefix('exec:')}")
+        self.assertEqual(replay_state(node, index, "--machine", f"exec:/bin/sh {script}"), expected.read_bytes())
+
+    def test_unfinished_table_is_not_overwritten(self) -> None:
+        node = self.start_node()
+        index = put(node, "a")
+        node.kill()
+        for number in range(1, 30):  # LevelDB gives one of these numbers to its next table.
+            path = pathlib.Path(node.directory, "log.db", f"{number:06}.ldb")
+            if not path.exists():
+                path.write_text("the node is writing this table")
+        before = read_files(node)
+        self.assertIn(index, list_commands(node))
+        subprocess.run([RAFTD, "inspect", "--data-dir", node.directory], capture_output=True, check=True)
+        self.assertEqual({path for path, _ in read_files(node).items() ^ before.items()}, set())
+
+    def test_uncommitted_command_is_listed_but_not_applied(self) -> None:
+        cluster = self.cluster(2, election="2s").start()
+        leader, follower = cluster.leader(), cluster.followers()[0]
+        committed = put(leader, "kept")
+        follower.kill()
+        command = {"op": "put", "key": "doubtful", "value": 1}
+        self.assertEqual(leader.propose(command, "?timeout=300ms").json()["outcome"], "unknown")
+        line = wait_for(lambda: list_commands(leader)[committed + 1], "the leader has stored the command")
+        self.assertEqual(line, {"index": committed + 1, "command": command, "outcome": "unknown"})
+        self.assert_fails(leader, f"--until can be 1 to {committed}; .* next write", "--until", committed + 1)
+        path = pathlib.Path(cluster.directory, "backup")
+        self.assertIn(f"after index {committed} are left out", run_replay(leader, "--output", path).stderr)
+        self.assertEqual(path.read_bytes(), replay_state(leader, committed))
+
+    def test_backup_extends_the_reach_of_a_compacted_log(self) -> None:
+        node = self.start_node("--snapshot-entries", "40")
+        too_old = save_backup(node)[1]
+        for number in range(20):
+            put(node, "a", number)
+        reached = save_backup(node)[1]
+        put(node, "b")
+        wanted, expected = save_backup(node)
+        put(node, "c")
+        first = save_backup(node)[0]
+        last = put(node, "d")
+
+        self.assertEqual(list(list_commands(node)), [last])
+        self.assert_fails(node, f"--until can be {first} to {last}; give --from a backup", "--until", wanted)
+        for index in (0, last + 1):
+            self.assert_fails(node, f"index {index} is out of reach: --until can be {first} to {last}\n", "--until", index)
+        self.assert_fails(node, rf"reaches only backups from index \d+ to {last}", "--from", too_old)
+        self.assertEqual(replay_state(node, wanted, "--from", reached), expected.read_bytes())
+
+        node.stop()
+        snapshot = next(pathlib.Path(node.directory, "snapshots").glob(f"{first}-*"))
+        flip_byte(snapshot, -10)
+        self.assert_fails(node, re.escape(str(snapshot)) + ".*checksum")
+        snapshot.unlink()
+        self.assert_fails(node, re.escape(str(snapshot)) + " is missing")
+        self.assertIn(last, list_commands(node, "--from", reached))
+
+    def test_failures_name_their_cause(self) -> None:
+        node = self.start_node()
+        put(node, "a", "needle")
+        backup = save_backup(node)[1]
+        self.assert_fails(node, "is a backup of cluster .*, but this log belongs to", "--from", save_backup(self.start_node())[1])
+        self.assert_fails(node, "No such file", "--from", f"{backup}.absent")
+        self.assert_fails(node, "belongs to the state machine hashmap", "--machine", "etcd")
+        self.assert_fails(node, "is not a data directory", "--data-dir", backup.parent)
+        self.assert_fails(node, "not a regular file", "--output", backup.parent)
+        self.assert_fails(node, "would replace", "--output", os.path.join(node.directory, "identity"))
+        self.assert_fails(node, "would replace", "--from", backup, "--output", backup)
+        for options in (["--until", "-1"], ["--machine", "hashmop"], ["--output", "-"], ["word"]):
+            self.assertEqual(run_replay(node, *options).returncode, 2, options)
+        flip_byte(backup, -10)
+        self.assert_fails(node, "checksum", "--from", backup)
+        node.kill()
+        log = max(pathlib.Path(node.directory, "log.db").glob("*.log"))
+        flip_byte(log, log.read_bytes().index(b"needle"))
+        self.assert_fails(node, re.escape(str(log)) + " is damaged")
+
+    def test_failed_writes(self) -> None:
+        def limit_files() -> None:
+            resource.setrlimit(resource.RLIMIT_FSIZE, (300_000, 300_000))
+
+        node = self.start_node()
+        put(node, "a", "x" * 500_000)
+        self.assert_fails(node, "cannot make a temporary copy .* File too large", preexec_fn=limit_files)
+        node.stop()
+        wait_for(node.start().ready, "the node has moved the entry to a table")
+        self.assert_fails(node, "cannot write .*backup: .*File too large", preexec_fn=limit_files)
+        with open("/dev/full", "wb") as full:
+            self.assertIn("No space left on device", run_replay(node, stdout=full).stderr)
+        read_end, write_end = os.pipe()
+        os.close(read_end)
+        with open(write_end, "wb") as closed:
+            result = run_replay(node, stdout=closed)
+        self.assertEqual((result.returncode, result.stderr), (-signal.SIGPIPE, ""))
+
+    def test_secrets_are_hidden_as_in_the_log(self) -> None:
+        cluster = self.cluster(1)
+        node = cluster.nodes[0]
+        client_url, peer_url = (f"http://127.0.0.1:{port}" for port in (node.port, *free_ports(1)))
+        node.arguments = ["etcd", "--data-dir", node.directory, "--listen-client-urls", client_url, "--advertise-client-urls", client_url,
+                          "--listen-peer-urls", peer_url, "--initial-advertise-peer-urls", peer_url, "--initial-cluster", f"default={peer_url}"]
+        cluster.start()
+        response = node.ask("POST", "/v3/auth/user/add", json.dumps({"name": "ann", "password": "secret"}))
+        self.assertEqual(response.status, 200, response)
+        shown = {entry["index"]: entry["command"] for entry in node.committed() if entry["type"] == "command"}
+        self.assertIn({"useradd": {"name": "ann"}}, shown.values())
+        self.assertEqual({index: line["command"] for index, line in list_commands(node).items()}, shown)
+
+
+class OwnMachineTest(ReplayTest):
+    def test_new_code_shows_in_the_output(self) -> None:
+        node = self.start_shop(1, VERSION="1").nodes[0]
+        machine = node.arguments[-2:]
+        small, large = self.book(node, "ann", 5), self.book(node, "bob", 500)
+        self.assert_fails(node, "belongs to the state machine shop")
+        old = list_commands(node, *machine)
+        edit(node, VERSION="2", LIMIT=100)
+        rejected = {"index": large, "command": ["bob", 500], "outcome": "rejected", "code": "invalid_command", "detail": "too much"}
+        self.assertEqual(list_commands(node, *machine), {small: old[small], large: rejected})
+        self.assertRegex(run_replay(node, *machine).stderr, "warning: .* version 1 .* runs version 2")
+
+    def test_commands_of_earlier_code_are_not_applied_again(self) -> None:
+        for count, old, new in ((1, None, None), (1, "1", "2"), (3, "1", "2")):
+            with self.subTest(count=count, version=old):
+                cluster = self.start_shop(count, VERSION=old)
+                early = self.book(cluster.nodes[0], "ann", 10)
+                self.book(cluster.nodes[0], "ann", 10)
+                for node in [*cluster.followers(), cluster.leader()]:
+                    self.deploy(node, VERSION=new, FEE=1)
+                self.book(cluster.leader(), "ann", 10)
+                index = cluster.wait_equal()
+                self.book(cluster.leader(), "bob", 10)
+                for node in cluster.nodes:
+                    machine = node.arguments[-2:]
+                    wait_for(lambda: '"bob"' in run_replay(node, *machine).stdout, "the node has stored all")
+                    self.assertIn(b'{"ann": 29}', replay_state(node, index, *machine))
+                    self.assertRegex(run_replay(node, "--until", early, *machine).stderr, "warning: an earlier version|out of reach")
+
+    def test_state_before_a_command_that_halts_a_program(self) -> None:
+        node = self.start_shop(1).nodes[0]
+        machine = node.arguments[-2:]
+        good = self.book(node, "ann", 5)
+        node.propose(["bob", "7"], "?timeout=200ms")
+        wait_for(lambda: b'"halted"' in node.ask("GET", "/v1/doctor").body, "the node halts")
+        self.assert_fails(node, f"failed at index {good + 1}: .*--until {good} gives", *machine)
+        self.assertIn(b'{"ann": 5}', replay_state(node, good, *machine))
+        edit(node, ACCEPTS_TEXT=True, SNAPSHOT="crash")
+        self.assertEqual(list_commands(node, *machine)[good + 1]["result"], "booked")
+        self.assert_fails(node, "failed to write its snapshot", *machine)
+
+    def test_state_before_a_command_that_crashes_a_library(self) -> None:
+        machine = ["--machine", os.path.join(BUILD, "tests", "support", "machines", "crashing.so")]
+        node = self.start_node(*machine)
+        good = commit(node, "count")
+        expected = save_backup(node)[1]
+        self.assertRaises(OSError, node.propose, "abort")
+        node.wait_exit()
+        self.assert_fails(node, rf"\(SIGABRT\) in apply at index {good + 1}\n", *machine)
+        self.assertEqual(json.loads(run_replay(node, *machine).stdout)["index"], good)
+        self.assertEqual(replay_state(node, good, *machine), expected.read_bytes())
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,28 @@
+"""`raftd replay` reads the data directory and the backups of a running node of the release PREVIOUS_RAFTD."""
+
+import os
+import unittest
+
+from harness import ClusterTest
+from replays import commit, list_commands, replay_state, save_backup
+
+
+class OlderLogTest(ClusterTest):
+    def test_replay_gives_the_results_and_the_state_of_the_release(self) -> None:
+        cluster = self.cluster(1)
+        node = cluster.nodes[0]
+        node.program = os.environ["PREVIOUS_RAFTD"]
+        cluster.start()
+        backups = []
+        for number in range(3):
+            response = node.propose({"op": "put", "key": "a", "value": number}, headers={"Idempotency-Key": f"key-{number}"}).json()
+            self.assertEqual(list_commands(node)[response["index"]]["result"], response["result"])
+            backups.append(save_backup(node))
+        commit(node, {"op": "delete", "key": "a"})
+        for index, path in backups:
+            self.assertEqual(replay_state(node, index), path.read_bytes())
+            self.assertEqual(replay_state(node, index, "--from", backups[0][1]), path.read_bytes())
+
+
+if __name__ == "__main__":
+    unittest.main()
