@@ -153,6 +153,20 @@ class FileTest(SqliteTest):
         response = node.query({"sql": "SELECT last_insert_rowid(), changes(), random()"})
         self.assertEqual((response.status, response.headers.get("raft-ignored")), (200, "last_insert_rowid, changes"))
 
+    def test_header_names_last_rowid_before_an_insert(self):
+        node = self.begin().nodes[0]
+        node.propose({"sql": "CREATE TABLE t (id INTEGER PRIMARY KEY, n)"})
+        select, insert = "SELECT changes(), last_insert_rowid()", "INSERT INTO t (n) VALUES (';')"
+        named = [["UPDATE t SET n = 1", select], ["UPDATE t SET n = 'into' -- INTO", select, insert],
+                 ["INSERT INTO t (n) VALUES (';' || last_insert_rowid())"],
+                 ["INSERT INTO t VALUES (1, 0) ON CONFLICT DO UPDATE SET n = 2 RETURNING last_insert_rowid()"]]
+        unnamed = [[insert, "UPDATE t SET n = 1", select], ["WITH c AS (SELECT 1) replace into t (n) SELECT * FROM c", select],
+                   [insert + " RETURNING last_insert_rowid()"], ["SELECT 1 AS [last_insert_rowid()] /* last_insert_rowid()"]]
+        for batches, names in ((named, "last_insert_rowid"), (unnamed, None)):
+            for batch in batches:
+                response = node.propose({"batch": [{"sql": sql} for sql in batch]})
+                self.assertEqual((response.status, response.headers.get("raft-ignored")), (200, names), batch)
+
     def test_messages_name_a_machine_that_starts(self):
         self.begin()
         self.assertIn("is empty", self.ctl("snapshot", "export", self.folder / "out.db", code=FAILED))

@@ -41,7 +41,7 @@ static void set_limits(sqlite3 *db, enum role role) {
         {SQLITE_LIMIT_COLUMN, 500, 2000},
         {SQLITE_LIMIT_EXPR_DEPTH, 200, 1000},
         {SQLITE_LIMIT_COMPOUND_SELECT, 50, 500},
-        {SQLITE_LIMIT_FUNCTION_ARG, 100, 100},
+        {SQLITE_LIMIT_FUNCTION_ARG, ARGUMENTS_MAX, ARGUMENTS_MAX},
         {SQLITE_LIMIT_ATTACHED, 0, 0},
         {SQLITE_LIMIT_LIKE_PATTERN_LENGTH, 50, 1000},
         {SQLITE_LIMIT_VARIABLE_NUMBER, PARAMETERS_MAX, PARAMETERS_MAX},
@@ -53,10 +53,18 @@ static void set_limits(sqlite3 *db, enum role role) {
     }
 }
 
-bool connection_open(struct connection *connection, const struct image *image, enum role role, bool is_exact) {
+static bool open_database(struct connection *connection, const struct image *image, enum role role, uint32_t level,
+                          bool is_native) {
     /* To overwrite freed pages, SQLite would hold all of them in memory, and no large table could be dropped. */
     static const char single_settings[] = "PRAGMA secure_delete=FAST; PRAGMA cache_size=-65536; PRAGMA analysis_limit=1000";
-    *connection = (struct connection){.image = image, .role = role, .is_exact = is_exact, .foreign_keys = true, .why = ""};
+    const bool is_exact = level >= MACHINE_LEVEL_SQL;
+    *connection = (struct connection){.image = image,
+                                      .role = role,
+                                      .level = level,
+                                      .is_native = is_native,
+                                      .is_exact = is_exact,
+                                      .foreign_keys = true,
+                                      .why = ""};
     int flags = role == ROLE_READER ? SQLITE_OPEN_READONLY : SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE;
     char settings[300];
     /* No page is written before the commit (cache_spill): a rollback would not restore those that were free. */
@@ -84,6 +92,18 @@ bool connection_open(struct connection *connection, const struct image *image, e
     sqlite3_progress_handler(connection->db, STEPS_UNIT, count, connection);
     return rules_install(connection) && connection_run(connection, settings) &&
            (role != ROLE_SINGLE || connection_run(connection, single_settings));
+}
+
+/* A schema from below MACHINE_LEVEL_SQL may call a function with the wrong number of arguments. It loads only with the
+ * older wrappers, which take any number. */
+bool connection_open(struct connection *connection, const struct image *image, enum role role, uint32_t level) {
+    if (level >= LEVEL_NATIVE_SQL) {
+        if (open_database(connection, image, role, level, true)) {
+            return true;
+        }
+        connection_close(connection);
+    }
+    return open_database(connection, image, role, level, false);
 }
 
 void connection_close(struct connection *connection) {

@@ -1,6 +1,6 @@
 /* A connection to the database that lets SQL do only what comes out the same on every node: see rules.c. And only so much
- * of it: work is counted in steps of SQLite's virtual machine, which are the same everywhere, too. A function that can take
- * long in one step is charged for as many as take as long: see functions.c. */
+ * of it: work is counted in steps of SQLite's virtual machine, which are the same everywhere, too. Some functions are
+ * charged further steps: see functions.c. */
 #ifndef SQLITE_CONNECTION_H
 #define SQLITE_CONNECTION_H
 
@@ -19,9 +19,13 @@ enum {
     STEPS_UNIT = 1000,            /* SQLite tells of so many at a time. */
     VALUE_BYTES_MAX = 1000000,    /* Of one text, blob or row. */
     SQL_BYTES_MAX = 100000,       /* Of one statement. */
+    ARGUMENTS_MAX = 100,          /* The most arguments that a function takes. */
     PARAMETERS_MAX = 1000,        /* Of one statement. */
     PAGES_MAX = 262144            /* Of the database, for a command without a stamp: 1 GiB. */
 };
+
+/* The feature level from which commands call SQLite's own functions, and a table may have the name of a virtual one. */
+enum { LEVEL_NATIVE_SQL = 6 };
 
 /* No result may depend on a connection's past, which differs between nodes. But opening a connection takes far longer than
  * a small write. So a command is first tried on a lasting one, and is repeated on a new one if the past could matter. */
@@ -37,6 +41,8 @@ struct connection {
     sqlite3 *plain; /* Functions that are wrapped are asked of this one, which follows no rules. */
     const struct image *image;
     enum role role;
+    uint32_t level;      /* The feature level whose rules apply. */
+    bool is_native;      /* The connection has only the wrappers of LEVEL_NATIVE_SQL. */
     bool is_exact;       /* The rules of MACHINE_LEVEL_SQL apply, which follow SQLite more closely. */
     bool is_plain_utf16; /* `plain` has the encoding of a database in UTF-16. */
     bool free;           /* What runs is the machine's own. */
@@ -69,7 +75,7 @@ struct connection {
 };
 
 /* False: it cannot be opened; `connection` is then good for connection_close only. */
-bool connection_open(struct connection *connection, const struct image *image, enum role role, bool is_exact);
+bool connection_open(struct connection *connection, const struct image *image, enum role role, uint32_t level);
 void connection_close(struct connection *connection);
 /* A command or query begins: nothing of earlier ones is left. `stamp` may be NULL. */
 void connection_begin(struct connection *connection, const struct machine_stamp *stamp);
@@ -89,8 +95,6 @@ bool connection_fail(const struct connection *connection, struct text *why);
 bool rules_install(struct connection *connection);
 /* rules.c: reports the name of a pragma that has no effect. `is_last`: no statement follows `sql` in its command. */
 void rules_report_ignored(const char *sql, bool is_last, struct machine_output names);
-/* rules.c: reports the calls in a request's first statement that return 0 instead of describing an earlier command. */
-void rules_report_counters(const char *sql, bool is_query, struct machine_output names);
 /* functions.c: wraps those that are looked at before they run. */
 bool functions_install(struct connection *connection);
 

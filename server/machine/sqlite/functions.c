@@ -1,6 +1,8 @@
-/* Functions of SQLite's that are checked before they run: dates in a command without a stamp, which has no time, and
- * those whose one step can take many seconds with long arguments. SQLite's own function does the work then, on a connection
- * that follows no rules. Random numbers derive from the stamp. */
+/* The functions that replace SQLite's own. Random numbers derive from the stamp. A wrapper checks or charges a call, and
+ * then passes it to a connection that follows no rules.
+ *
+ * A wrapper takes several times as long as the function, so few remain from LEVEL_NATIVE_SQL on: see install_wrappers.
+ * The others replay older logs, where each step and each allocation can decide whether a command is rejected. */
 #include "connection.h"
 
 #include "server/base/memory.h"
@@ -22,51 +24,63 @@ struct function {
     void (*call)(sqlite3_context *, int, sqlite3_value **);
 };
 
+struct prepared_call {
+    sqlite3_stmt *statement; /* Calls the function with `count` arguments. NULL before the first call. */
+    int count;
+};
+
 struct wrapped {
     struct connection *connection;
     const struct function *function;
-    sqlite3_stmt *statement; /* That calls it with `count` arguments; NULL: not called yet. */
-    int count;
+    /* One for each number of arguments. Below LEVEL_NATIVE_SQL, all share the first, and pay for compiling it again. */
+    struct prepared_call calls[ARGUMENTS_MAX + 1];
 };
 
 static void destroy(void *context) {
     struct wrapped *wrapped = context;
-    sqlite3_finalize(wrapped->statement);
+    for (int i = 0; i <= ARGUMENTS_MAX; i++) {
+        sqlite3_finalize(wrapped->calls[i].statement);
+    }
     free(wrapped);
 }
 
-static bool prepare(struct wrapped *wrapped, int count) {
-    if (wrapped->statement != NULL && wrapped->count == count) {
-        return true;
+/* Returns the statement that calls the function with `count` arguments, or NULL on error. */
+static sqlite3_stmt *prepare(struct wrapped *wrapped, int count) {
+    const bool has_own = wrapped->connection->level >= LEVEL_NATIVE_SQL && count <= ARGUMENTS_MAX;
+    struct prepared_call *call = &wrapped->calls[has_own ? count : 0];
+    if (call->statement != NULL && call->count == count) {
+        return call->statement;
     }
     /* As text, a bound blob is UTF-8. The result of a function has the database's encoding, as a stored blob does. */
     const char *argument = wrapped->connection->is_plain_utf16 ? "nullif(?,NULL)" : "?";
-    char sql[40 + (100 * sizeof ",nullif(?,NULL)")];
+    char sql[40 + (ARGUMENTS_MAX * sizeof ",nullif(?,NULL)")];
     snprintf(sql, sizeof sql, "SELECT %s(", wrapped->function->name);
-    for (int i = 0; i < count && i < 100; i++) {
+    for (int i = 0; i < count && i < ARGUMENTS_MAX; i++) {
         text_append(sql, sizeof sql, "%s%s", i == 0 ? "" : ",", argument);
     }
     text_append(sql, sizeof sql, ")");
-    sqlite3_finalize(wrapped->statement);
-    wrapped->count = count;
-    return went_well(sqlite3_prepare_v2(wrapped->connection->plain, sql, -1, &wrapped->statement, NULL));
+    sqlite3_finalize(call->statement);
+    call->count = count;
+    return went_well(sqlite3_prepare_v2(wrapped->connection->plain, sql, -1, &call->statement, NULL)) ? call->statement
+                                                                                                      : NULL;
 }
 
 static void calculate(sqlite3_context *context, struct wrapped *wrapped, int count, sqlite3_value **values) {
-    if (!prepare(wrapped, count)) {
+    sqlite3_stmt *statement = prepare(wrapped, count);
+    if (statement == NULL) {
         sqlite3_result_error(context, sqlite3_errmsg(wrapped->connection->plain), -1);
         return;
     }
     for (int i = 0; i < count; i++) {
-        went_well(sqlite3_bind_value(wrapped->statement, i + 1, values[i]));
+        went_well(sqlite3_bind_value(statement, i + 1, values[i]));
     }
-    if (went_well(sqlite3_step(wrapped->statement))) {
-        sqlite3_result_value(context, sqlite3_column_value(wrapped->statement, 0));
+    if (went_well(sqlite3_step(statement))) {
+        sqlite3_result_value(context, sqlite3_column_value(statement, 0));
     } else {
         sqlite3_result_error(context, sqlite3_errmsg(wrapped->connection->plain), -1);
     }
-    sqlite3_reset(wrapped->statement);
-    sqlite3_clear_bindings(wrapped->statement);
+    sqlite3_reset(statement);
+    sqlite3_clear_bindings(statement);
 }
 
 /* -- Dates -- */
@@ -113,6 +127,13 @@ static void call_one(sqlite3_context *context, int count, sqlite3_value **values
 
 static void call_two(sqlite3_context *context, int count, sqlite3_value **values) {
     charge(context, count, values, count > 1 ? size_of(values[0]) * size_of(values[1]) : 0);
+}
+
+/* Charges a query only for a search that could delay the check of its deadline. Most take far less than the worst case. */
+static void call_search(sqlite3_context *context, int count, sqlite3_value **values) {
+    const struct wrapped *search = sqlite3_user_data(context);
+    const int64_t bytes = size_of(values[0]) * size_of(values[1]);
+    charge(context, count, values, bytes / search->function->bytes_a_step < STEPS_UNIT ? 0 : bytes);
 }
 
 /* The allocator charges for the copy of the argument, which also pays for scanning it. */
@@ -231,7 +252,46 @@ static bool add_function(struct connection *connection, const char *name, int co
     return went_well(sqlite3_create_function(connection->db, name, count, flags, connection, call, NULL, NULL));
 }
 
-bool functions_install(struct connection *connection) {
+/* Wraps the calls with `count` arguments, or all calls if that is -1. Returns SQLite's result code. */
+static int add_wrapper(struct connection *connection, const struct function *function, int count) {
+    struct wrapped *wrapped = memory_zalloc(sizeof *wrapped);
+    wrapped->connection = connection;
+    wrapped->function = function;
+    return sqlite3_create_function_v2(connection->db, function->name, count,
+                                      SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS, wrapped, function->call, NULL,
+                                      NULL, destroy);
+}
+
+/* Installs the wrappers of LEVEL_NATIVE_SQL. Returns false on error.
+ * - Beyond the limit of a value, SQLite's printf returns NULL, which a command would store.
+ * - SQLite cannot interrupt a search, whose time is the product of two lengths. A client that may only read could block
+ *   the node for hours. */
+static bool install_wrappers(struct connection *connection) {
+    static const struct {
+        struct function function;
+        int count;
+        int first_version; /* The version of SQLite that added the function, or 0. */
+    } wrappers[] = {
+        {{"format", 30, call_format}, -1, 0},     {{"printf", 30, call_format}, -1, 0},
+        {{"instr", 250, call_search}, 2, 0},      {{"replace", 250, call_search}, 3, 0},
+        {{"like", 50, call_search}, 2, 0},        {{"like", 50, call_search}, 3, 0},
+        {{"glob", 50, call_search}, 2, 0},        {{"trim", 10, call_search}, 2, 0},
+        {{"ltrim", 10, call_search}, 2, 0},       {{"rtrim", 10, call_search}, 2, 0},
+        {{"json_patch", 250, call_search}, 2, 0}, {{"jsonb_patch", 250, call_search}, 2, 3045000},
+        {{"unhex", 50, call_search}, 2, 3041000},
+    };
+    int code = SQLITE_OK;
+    for (size_t i = 0; i < sizeof wrappers / sizeof wrappers[0] && code == SQLITE_OK; i++) {
+        const bool is_needed = connection->role == ROLE_READER || wrappers[i].function.call != call_search;
+        if (is_needed && sqlite3_libversion_number() >= wrappers[i].first_version) {
+            code = add_wrapper(connection, &wrappers[i].function, wrappers[i].count);
+        }
+    }
+    return went_well(code);
+}
+
+/* Installs the wrappers of the levels below LEVEL_NATIVE_SQL. Returns false on error. */
+static bool install_older_wrappers(struct connection *connection) {
     static const struct function functions[] = {
         {"date", 1, call_date},         {"time", 1, call_date},      {"datetime", 1, call_date},
         {"julianday", 1, call_date},    {"unixepoch", 1, call_date}, {"strftime", 1, call_date},
@@ -245,7 +305,7 @@ bool functions_install(struct connection *connection) {
     bool is_stamped = connection->role != ROLE_UNSTAMPED;
     /* A wrapper must not supply a function that this version lacks. No other may go: stored schemas need them to load. */
     const bool lacks_newer = !is_stamped || (connection->is_exact && sqlite3_libversion_number() < 3041000);
-    /* A query has a deadline, and stores no wrong rowid. */
+    /* A query has a deadline. */
     const bool is_exact_writer = connection->is_exact && connection->role != ROLE_READER;
     int code =
         is_exact_writer ? sqlite3_create_collation(connection->db, "NOCASE", SQLITE_UTF8, NULL, compare_nocase) : SQLITE_OK;
@@ -256,13 +316,16 @@ bool functions_install(struct connection *connection) {
             (lacks_newer && has_word("jsonb_patch unhex", name, strlen(name)))) {
             continue;
         }
-        struct wrapped *wrapped = memory_zalloc(sizeof *wrapped);
-        *wrapped = (struct wrapped){connection, &functions[i], NULL, 0};
-        code = sqlite3_create_function_v2(connection->db, name, -1, SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS,
-                                          wrapped, functions[i].call, NULL, NULL, destroy);
+        code = add_wrapper(connection, &functions[i], -1);
     }
-    return went_well(code) && (!is_stamped || add_function(connection, "random", 0, call_random)) &&
+    return went_well(code) && (!is_exact_writer || add_function(connection, "length", 1, call_length));
+}
+
+bool functions_install(struct connection *connection) {
+    const bool is_stamped = connection->role != ROLE_UNSTAMPED;
+    const bool checks_rowid = connection->level == MACHINE_LEVEL_SQL && connection->role != ROLE_READER;
+    return (connection->is_native ? install_wrappers(connection) : install_older_wrappers(connection)) &&
+           (!is_stamped || add_function(connection, "random", 0, call_random)) &&
            (!is_stamped || add_function(connection, "randomblob", 1, call_randomblob)) &&
-           (!is_exact_writer || add_function(connection, "length", 1, call_length)) &&
-           (!is_exact_writer || add_function(connection, "last_insert_rowid", 0, call_last_rowid));
+           (!checks_rowid || add_function(connection, "last_insert_rowid", 0, call_last_rowid));
 }

@@ -93,7 +93,7 @@ bool restored_prepare(struct image *image, struct text *why) {
     struct connection connection = {0};
     int code = SQLITE_CORRUPT;
     if (image_accept_header(image)) {
-        bool is_open = connection_open(&connection, image, ROLE_READER, false);
+        bool is_open = connection_open(&connection, image, ROLE_READER, 0);
         connection.free = true;
         code = is_open ? check_pages(&connection) : SQLITE_ERROR;
     }

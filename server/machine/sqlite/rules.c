@@ -4,7 +4,6 @@
 
 #include "server/base/memory.h"
 
-#include <ctype.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -63,10 +62,14 @@ static bool may_call(enum role role, const char *name) {
 }
 
 /* Tables that SQLite makes up: of those json_each and json_tree depend on nothing but what they are given. */
-static bool may_read(enum role role, const char *table) {
+static bool may_read(const struct connection *connection, const char *table) {
+    if (connection->level >= LEVEL_NATIVE_SQL) { /* rules_install has dropped the others, so this is a user's table. */
+        return true;
+    }
     return !is_listed("bytecode completion dbstat fts3tokenize sqlite_dbpage sqlite_stmt sqlite_memstat tables_used",
                       table) &&
-           (role != ROLE_UNSTAMPED || sqlite3_strnicmp(table, "pragma_", 7) != 0); /* The pragma is authorized, too. */
+           (connection->role != ROLE_UNSTAMPED ||
+            sqlite3_strnicmp(table, "pragma_", 7) != 0); /* The pragma is authorized, too. */
 }
 
 static int refuse(struct connection *connection, const char *what, const char *name) {
@@ -125,18 +128,6 @@ void rules_report_ignored(const char *sql, bool is_last, struct machine_output n
     bool is_lost = is_listed(tuning_pragmas, name) || (is_last && is_listed(setting_pragmas, name));
     if (((next == '=' || next == '(') && is_lost) || is_listed(maintenance_pragmas, name)) {
         names.append(names.context, name, strlen(name));
-    }
-}
-
-void rules_report_counters(const char *sql, bool is_query, struct machine_output names) {
-    const char *counters = is_query ? "changes total_changes last_insert_rowid" : counting_functions;
-    bool is_quoted = false;
-    for (size_t size = 0; *sql != '\0'; sql++) {
-        is_quoted ^= *sql == '\'';
-        if (!is_quoted && strncmp(sql, "()", 2) == 0 && has_word(counters, sql - size, size)) {
-            names.append(names.context, sql - size, size);
-        }
-        size = isalpha((unsigned char)*sql) || *sql == '_' ? size + 1 : 0;
     }
 }
 
@@ -221,7 +212,7 @@ static int authorize(void *context, int action, const char *first, const char *s
     case SQLITE_FUNCTION:
         return may_call(connection->role, second) ? SQLITE_OK : refuse(connection, "the function", second);
     case SQLITE_READ:
-        return may_read(connection->role, first) ? SQLITE_OK : refuse(connection, "the table", first);
+        return may_read(connection, first) ? SQLITE_OK : refuse(connection, "the table", first);
     case SQLITE_CREATE_INDEX:
     case SQLITE_CREATE_TABLE:
     case SQLITE_CREATE_TRIGGER:
@@ -334,7 +325,8 @@ static bool refuse_functions(struct connection *connection) {
 
 bool rules_install(struct connection *connection) {
     static const char *kept_modules[] = {"json_each", "json_tree", NULL};
-    if (connection->role == ROLE_TRIAL || connection->role == ROLE_SINGLE) { /* SQLite does not authorize USING columns. */
+    /* The authorizer sees no USING columns, and cannot distinguish a virtual table from a user's table of that name. */
+    if (connection->role == ROLE_TRIAL || connection->role == ROLE_SINGLE || connection->level >= LEVEL_NATIVE_SQL) {
         sqlite3_drop_modules(connection->db, kept_modules);
     }
     sqlite3_set_authorizer(connection->db, authorize, connection);

@@ -10,6 +10,7 @@
  * The machine's name ends with a number, which grows with each change after which a command in an old log would do
  * something else. `sqlite` had no number yet: it did not count what one step does with long values. */
 #include "connection.h"
+#include "ignored.h"
 #include "image.h"
 #include "restored.h"
 #include "script.h"
@@ -41,15 +42,21 @@ struct state {
     struct connection *reader;  /* Read-only. A query changes its counters, which are not part of the state. */
     uint8_t small_runs[SHAPES]; /* The successive runs of each shape that added little. Only estimates depend on it. */
     struct machine_stamp stamp;
-    bool is_exact;   /* The cluster has reached MACHINE_LEVEL_SQL. */
+    uint32_t level;  /* The cluster's feature level. */
     bool is_stamped; /* `stamp` belongs to the next command. */
 };
 
 static bool open_both(struct state *state) {
     connection_close(state->reader);
     connection_close(&state->writer);
-    return connection_open(&state->writer, state->image, ROLE_TRIAL, state->is_exact) &&
-           connection_open(state->reader, state->image, ROLE_READER, state->is_exact);
+    return connection_open(&state->writer, state->image, ROLE_TRIAL, state->level) &&
+           connection_open(state->reader, state->image, ROLE_READER, state->level);
+}
+
+static void reopen_both(struct state *state) {
+    if (!open_both(state)) {
+        stop_process("the database cannot be opened");
+    }
 }
 
 static void close_database(struct state *state) {
@@ -63,7 +70,7 @@ static void *create(void) {
     state->reader = memory_zalloc(sizeof *state->reader);
     state->image = image_create();
     /* open_writer relies on the test of ROLE_UNSTAMPED. */
-    if (!connection_open(&state->writer, state->image, ROLE_UNSTAMPED, false) || !open_both(state)) {
+    if (!connection_open(&state->writer, state->image, ROLE_UNSTAMPED, 0) || !open_both(state)) {
         stop_process("the database cannot be opened");
     }
     return state;
@@ -82,10 +89,8 @@ static void destroy(void *opaque) {
 static void raise_level(void *opaque, uint32_t level, uint64_t index) {
     struct state *state = opaque;
     (void)index;
-    state->is_exact = level >= MACHINE_LEVEL_SQL;
-    if (!open_both(state)) {
-        stop_process("the database cannot be opened");
-    }
+    state->level = level;
+    reopen_both(state);
 }
 
 /* -- Commands -- */
@@ -283,10 +288,10 @@ static bool run_on_single(struct state *state, struct json_span command, bool is
     /* SQLite would not notice new statistics by itself. */
     static const char reload[] = "PRAGMA writable_schema=RESET; SELECT 1 FROM sqlite_schema LIMIT 1";
     struct connection single;
-    if (!connection_open(&single, state->image, ROLE_SINGLE, state->is_exact)) {
+    if (!connection_open(&single, state->image, ROLE_SINGLE, state->level)) {
         stop_process("the database cannot be opened");
     }
-    single.before = state->is_exact && is_script ? image_freeze(state->image) : NULL;
+    single.before = single.is_exact && is_script ? image_freeze(state->image) : NULL;
     single.runs_script = is_script;
     bool done = run_transaction(&single, &state->stamp, command, result, why);
     struct image_frozen *before = single.before;
@@ -330,7 +335,7 @@ static bool open_writer(struct state *state, enum role role, struct text *why) {
         return true;
     }
     connection_close(&state->writer);
-    if (!connection_open(&state->writer, state->image, role, state->is_exact && role != ROLE_UNSTAMPED)) {
+    if (!connection_open(&state->writer, state->image, role, role != ROLE_UNSTAMPED ? state->level : 0)) {
         if (role != ROLE_UNSTAMPED) {
             stop_process("the database cannot be opened");
         }
@@ -359,6 +364,10 @@ static enum machine_verdict apply(void *opaque, uint64_t index, const char *comm
                 (state->is_stamped ? run_stamped(state, object, is_script, &result, &why)
                                    : run_transaction(&state->writer, NULL, object, &result, &why));
     state->is_stamped = false;
+    const bool may_change_schema = is_script || state->writer.needs_single || state->writer.adds_writes;
+    if (may_change_schema && state->level >= LEVEL_NATIVE_SQL && !state->writer.is_native) {
+        reopen_both(state); /* The schema decides which wrappers they have, as on a node that restarts. */
+    }
     state->reader->is_surveyed &= !state->writer.adds_writes;
     state->writer.adds_writes = false;
     if (done && !is_script) {
@@ -401,48 +410,6 @@ static enum machine_verdict query(const void *opaque, const char *text, size_t s
     budget_end();
     join_lines(&why);
     return answer(output, done, &result, &why);
-}
-
-/* -- Raft-Ignored -- */
-
-enum { IS_FIRST = 1, IS_LAST = 2, IS_QUERY = 4 }; /* The place of a statement in its request. */
-
-/* Reports the members other than `kind` and its arguments, and SQL without effect. Of equal names, the last counts. */
-static void report_members(struct json_span object, const char *kind, int place, struct machine_output names) {
-    struct json_span used, arguments = {0}, name, value;
-    if (!value_member(object, kind, &used)) {
-        return;
-    }
-    (void)value_member(object, strcmp(kind, "sql") == 0 ? "args" : kind, &arguments);
-    for (struct json_cursor cursor = json_open(object); json_next_member(&cursor, &name, &value);) {
-        if (value.data != used.data && value.data != arguments.data) {
-            names.append(names.context, name.data + 1, name.size - 2);
-        }
-    }
-    size_t size;
-    char *sql = used.data[0] == '"' ? value_text(used, &size) : NULL;
-    if (sql != NULL && (strchr(sql, ';') == NULL || *skip_comments(strchr(sql, ';') + 1) == '\0')) {
-        rules_report_ignored(sql, (place & IS_LAST) != 0, names);
-        if ((place & IS_FIRST) != 0 && strstr(sql, "()") != NULL && !starts_with(sql, "CREATE")) {
-            rules_report_counters(sql, (place & IS_QUERY) != 0, names);
-        }
-    }
-    free(sql);
-}
-
-static void report_ignored(const char *request, size_t size, bool is_query, struct machine_output names) {
-    struct json_span object = {request, size}, member, statement;
-    if (is_query || !value_member(object, "batch", &member) || member.data[0] != '[') {
-        report_members(object, script_find(object, &member) ? "script" : "sql",
-                       IS_FIRST | IS_LAST | (is_query ? IS_QUERY : 0), names);
-        return;
-    }
-    report_members(object, "batch", 0, names);
-    int place = IS_FIRST;
-    for (struct json_cursor cursor = json_open(member); json_next_element(&cursor, &statement); place = 0) {
-        struct json_cursor rest = cursor;
-        report_members(statement, "sql", json_next_element(&rest, &member) ? place : place | IS_LAST, names);
-    }
 }
 
 /* -- The quota -- */
@@ -616,7 +583,7 @@ const struct machine *raftd_machine(void) {
         .size_max = get_size_max,
         .stamp = set_stamp,
         .version = sqlite3_libversion,
-        .ignored = report_ignored,
+        .ignored = ignored_report,
     };
     pthread_once(&once, set_up_process);
     return &machine;

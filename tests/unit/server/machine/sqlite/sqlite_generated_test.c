@@ -1,5 +1,6 @@
 /* Generated SQL in each text encoding: the state machine loads whatever it has accepted, and computes what plain SQLite
  * does. SQL_SEEDS=N runs N seeds. SQL_SEED=N runs one, and prints its commands. */
+#include "server/base/level.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/server/machine/sqlite/sqlite_machine.h"
 
@@ -70,6 +71,7 @@ static const char first_schema[] =
 
 struct run {
     int seed;
+    uint32_t level;
     uint64_t random;
     struct driver driver;
     struct bytes sql;
@@ -111,7 +113,8 @@ static bool execute(sqlite3 *db, const char *sql) {
 }
 
 static struct run begin_run(int seed, uint32_t level, const char *schema) {
-    struct run run = {seed, 0x9e3779b97f4a7c15 * (uint64_t)(seed + 1), sqlite_driver(), bytes_empty(), 0, NULL, false};
+    struct run run = {seed, level, 0x9e3779b97f4a7c15 * (uint64_t)(seed + 1), sqlite_driver(), bytes_empty(), 0,
+                      NULL, false};
     sqlite3 *db = NULL;
     sqlite3_int64 size = 0;
     sqlite3_open(":memory:", &db);
@@ -215,9 +218,9 @@ static char *dump_and_close(sqlite3 *db) {
     return is_usable ? text : NULL;
 }
 
-/* Level 4 accepts mistakes, as release 0.4.0 did. Its snapshots must load, too, also at level 5. */
+/* Level 4 accepts mistakes, as release 0.4.0 did. Its snapshots must load, too, also at higher levels. */
 START_TEST(accepted_schema_loads_again) {
-    for (uint32_t level = MACHINE_LEVEL_STAMPS; level <= MACHINE_LEVEL_SQL; level++) {
+    for (uint32_t level = MACHINE_LEVEL_STAMPS; level <= LEVEL_NEWEST; level++) {
         struct run run = begin_run(_i, level, first_schema);
         for (int i = 0; i < SCHEMA_COMMANDS; i++) {
             generate(&run, i % 2 == 0 ? "$D" : "$M");
@@ -229,6 +232,7 @@ START_TEST(accepted_schema_loads_again) {
             const bool loads = driver_restore(&copy, snapshot.data, snapshot.size, SIZE_MAX);
             require(&run, loads, "the snapshot does not load", copy.result.data);
             copy.machine->raise(copy.state, MACHINE_LEVEL_SQL, 0);
+            copy.machine->raise(copy.state, LEVEL_NEWEST, 0);
             char *dump = dump_and_close(open_export(&run));
             require(&run, dump != NULL || level < MACHINE_LEVEL_SQL, "plain SQLite cannot read the export", "");
             sqlite3_free(dump);
@@ -268,7 +272,8 @@ static bool run_plainly(struct run *run, sqlite3 *db, const char *member) {
         sqlite3_set_authorizer(db, on_action, run);
         return execute(db, run->sql.data) && sqlite3_get_autocommit(db);
     }
-    sqlite3_set_last_insert_rowid(db, run->last_rowid);
+    /* Level 5 rejects a command that reads the rowid of an earlier one. Later levels start at 0. */
+    sqlite3_set_last_insert_rowid(db, run->level == MACHINE_LEVEL_SQL ? run->last_rowid : 0);
     bool done = execute(db, "PRAGMA foreign_keys = ON; BEGIN") && execute(db, run->sql.data) && execute(db, "COMMIT");
     run->last_rowid = sqlite3_last_insert_rowid(db);
     return done;
@@ -321,7 +326,7 @@ static void compare_query(struct run *run) {
 
 START_TEST(rows_are_those_of_plain_sqlite) {
     static const char *const kinds[][2] = {{"sql", "$C"}, {"script", "$S"}, {"batch", "$B"}};
-    struct run run = begin_run(_i, MACHINE_LEVEL_SQL, first_schema);
+    struct run run = begin_run(_i, _i % 2 == 0 ? LEVEL_NEWEST : MACHINE_LEVEL_SQL, first_schema);
     char *dump = dump_and_close(open_export(&run));
     int accepted = 0;
     for (int i = 0; i < COMPARED_COMMANDS; i++) {
@@ -335,13 +340,13 @@ START_TEST(rows_are_those_of_plain_sqlite) {
 }
 END_TEST
 
-/* Returns the size of the longest search that still fits into the budget after `script`. A byte takes about one step. */
+/* Returns the steps that remain after `script` and a fixed charge. printf takes a step for a precision of 30. */
 static int measure_spare_steps(struct run *run, const char *script) {
     int spare = 0;
     for (int bit = 1 << 18; bit > 0; bit /= 2) {
         char sql[1000];
         (void)snprintf(sql, sizeof sql,
-                       "%s; SELECT instr(zeroblob(250000), zeroblob(199500)), instr(zeroblob(%d), zeroblob(250)); ROLLBACK",
+                       "%s; SELECT printf('%%.*s%%.*s%%.*s', 1995e6, '', 1995e6, '', 1995e6 + 30 * %d, ''); ROLLBACK",
                        script, spare + bit);
         generate(run, sql);
         ck_assert(!propose(run, "script"));
@@ -351,7 +356,7 @@ static int measure_spare_steps(struct run *run, const char *script) {
     return spare;
 }
 
-/* One node has erased its free pages and has a warm cache. _i is the mode of auto_vacuum. */
+/* One node has erased its free pages and has a warm cache. _i selects the mode of auto_vacuum and the feature level. */
 START_TEST(steps_depend_on_neither_free_pages_nor_caches) {
     int spare[2];
     for (int erases = 0; erases < 2; erases++) {
@@ -361,8 +366,8 @@ START_TEST(steps_depend_on_neither_free_pages_nor_caches) {
             "PRAGMA auto_vacuum = %d; PRAGMA secure_delete = %d; CREATE TABLE t (v);"
             "WITH c(n) AS (SELECT 1 UNION SELECT n + 1 FROM c LIMIT 400) INSERT INTO t SELECT zeroblob(300) FROM c;"
             "DELETE FROM t",
-            _i, erases);
-        struct run run = begin_run(0, MACHINE_LEVEL_SQL, schema);
+            _i % 3, erases);
+        struct run run = begin_run(0, _i < 3 ? MACHINE_LEVEL_SQL : LEVEL_NEWEST, schema);
         generate(&run, "SELECT * FROM t");
         ck_assert(!erases || propose(&run, "sql"));
         spare[erases] =
@@ -383,7 +388,7 @@ static int read_variable(const char *name, int otherwise) {
 static void add_tests(TCase *tcase) {
     const int first = read_variable("SQL_SEED", 0);
     const int count = read_variable("SQL_SEEDS", getenv("SQL_SEED") != NULL ? 1 : SEEDS);
-    tcase_add_loop_test(tcase, steps_depend_on_neither_free_pages_nor_caches, 0, 3);
+    tcase_add_loop_test(tcase, steps_depend_on_neither_free_pages_nor_caches, 0, 6);
     tcase_add_loop_test(tcase, accepted_schema_loads_again, first, first + count);
     tcase_add_loop_test(tcase, rows_are_those_of_plain_sqlite, first, first + count);
 }

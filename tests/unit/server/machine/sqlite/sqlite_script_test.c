@@ -1,4 +1,5 @@
 /* The SQLite state machine with stamps: scripts, pragmas, time, randomness and the budget. */
+#include "server/base/level.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/server/machine/sqlite/sqlite_machine.h"
 
@@ -236,6 +237,7 @@ START_TEST(deterministic_sql_is_accepted) {
     };
     struct driver driver = sqlite_driver();
     run_script(&driver, shop);
+    driver.machine->raise(driver.state, (uint32_t)_i, 0);
     for (size_t i = 0; i < COUNT_OF(reads); i++) {
         contains(driver_query(&driver, plain(reads[i][0])), reads[i][1]);
         contains(run_sql(&driver, reads[i][0]), reads[i][1]);
@@ -422,7 +424,7 @@ START_TEST(costly_generated_columns_load) {
 END_TEST
 
 /* instr is charged 199,000,000 steps, and returns at once. The rest suffices only if the bytes of values are free. */
-START_TEST(scanned_bytes_count_from_level_5) {
+START_TEST(scanned_bytes_count_at_level_5) {
     static const struct {
         const char *expression;
         bool scans;
@@ -471,30 +473,146 @@ START_TEST(committed_pages_of_a_script_count_as_memory) {
 }
 END_TEST
 
+static struct driver *raise_to_newest(struct driver *driver) {
+    driver->machine->raise(driver->state, LEVEL_NEWEST, ++driver->index);
+    return driver;
+}
+
+/* This call returns at once, and leaves about 400,000 steps: printf takes a step for a precision of 30. */
+#define SPEND_MOST_STEPS "printf('%.*s%.*s%.*s', 1996e6, '', 1996e6, '', 1996e6, '')"
+
+static const char *const ordinary_expressions[] = {
+    "upper(substr(name, 1, 1)) || substr(name, 2)",
+    "substring(name, 1, 1) || substring(name, 2)",
+    "trim(name) || trim(name, 'n')",
+    "printf('%s', name) || printf('%s %d', name, 1)",
+    "(name LIKE 'n%') + (name LIKE 'n!%' ESCAPE '!')",
+    "body LIKE '%a phrase that no row has%'",
+    "body GLOB '*a phrase that no row has*'",
+    "hex(body)",
+};
+
+/* The remaining steps give each row as many as the whole budget gives each of two million rows. */
+START_TEST(ordinary_functions_are_cheap_from_level_6) {
+    char sql[300];
+    (void)snprintf(sql, sizeof sql, "SELECT %s, count(%s) FROM t", SPEND_MOST_STEPS, ordinary_expressions[_i]);
+    struct driver driver = sqlite_driver();
+    run_script(&driver, "CREATE TABLE t AS " ENDLESS "SELECT 'name' AS name, hex(zeroblob(450)) AS body FROM c LIMIT 4000");
+    raise_to_exact(&driver);
+    contains(reject_sql(&driver, sql), "200000000 steps");
+    contains(run_sql(raise_to_newest(&driver), sql), ",4000]]");
+    contains(driver_query(&driver, plain(sql)), ",4000]]");
+    driver_destroy(&driver);
+}
+END_TEST
+
+START_TEST(printf_and_searches_of_queries_keep_their_limits) {
+    static const char *const searches[] = {"instr(a, a)",         "replace(a, a, '')", "a LIKE a",
+                                           "a LIKE a ESCAPE '!'", "a GLOB a",          "trim(a, a)",
+                                           "ltrim(a, a)",         "rtrim(a, a)",       "json_patch(a, a)"};
+    struct driver driver = sqlite_driver();
+    run_sql(raise_to_newest(&driver), "CREATE TABLE t AS SELECT hex(zeroblob(200000)) AS a");
+    for (size_t i = 0; i < COUNT_OF(searches); i++) {
+        char sql[100];
+        (void)snprintf(sql, sizeof sql, "SELECT %s FROM t", searches[i]);
+        contains(driver_query_refusal(&driver, plain(sql)), "200000000 steps");
+    }
+    contains(run_sql(&driver, "SELECT instr(a, a) FROM t"), "[[1]]");
+    contains(reject_sql(&driver, "UPDATE t SET a = printf('%s%s%s', a, a, a)"), "too big");
+    contains(reject_sql(&driver, "UPDATE t SET a = format('%s%s%s', a, a, a)"), "too big");
+    driver_destroy(&driver);
+}
+END_TEST
+
+START_TEST(last_rowid_starts_at_0_from_level_6) {
+    struct driver driver = sqlite_driver();
+    run_script(raise_to_newest(&driver), shop);
+    run_sql(&driver, "INSERT INTO customer VALUES (7, 'B')");
+    contains(run_sql(&driver, "INSERT INTO customer VALUES (7, 'C') ON CONFLICT DO UPDATE SET name = 'C' "
+                              "RETURNING id, last_insert_rowid()"),
+             "[[7,0]]");
+    contains(sqlite_done(stamp_with(&driver, 1), "{\"batch\":[{\"sql\":\"UPDATE customer SET name = 'D'\"},"
+                                                 "{\"sql\":\"SELECT changes(), last_insert_rowid()\"}]}"),
+             "[[2,0]]");
+    driver_destroy(&driver);
+}
+END_TEST
+
+static const char *const virtual_tables[] = {"completion", "bytecode", "DbStat", "fts3tokenize", "tables_used"};
+
+START_TEST(table_named_like_a_virtual_one_is_read_from_level_6) {
+    char create[100], select[100], drop[100];
+    (void)snprintf(create, sizeof create, "CREATE TABLE %s AS SELECT 7", virtual_tables[_i]);
+    (void)snprintf(select, sizeof select, "SELECT * FROM %s", virtual_tables[_i]);
+    (void)snprintf(drop, sizeof drop, "DROP TABLE %s", virtual_tables[_i]);
+    struct driver driver = sqlite_driver();
+    raise_to_exact(&driver);
+    run_sql(&driver, create);
+    contains(reject_sql(&driver, select), "may not be used");
+    contains(run_sql(raise_to_newest(&driver), select), "[[7]]");
+    contains(driver_query(&driver, plain(select)), "[[7]]");
+    run_sql(&driver, drop);
+    contains(reject_sql(&driver, select), "no such table");
+    contains(apply_text(&driver, "script", select, MACHINE_REFUSED), "no such table");
+    contains(driver_query_refusal(&driver, plain(select)), "no such table");
+    driver_destroy(&driver);
+}
+END_TEST
+
+/* Only SQLite's own LIKE uses the index, so the order of the rows shows which function a connection has. */
+static void assert_order_also_after_restore(struct driver *driver, const char *rows) {
+    static const char sql[] = "SELECT b FROM t WHERE a LIKE 'x%'";
+    struct driver copy = copy_driver(driver);
+    contains(run_sql(raise_to_newest(&copy), sql), rows);
+    contains(run_sql(driver, sql), rows);
+    contains(driver_query(driver, plain("SELECT count(*) FROM t")), "[[2]]");
+    driver_destroy(&copy);
+}
+
+START_TEST(wrong_call_in_the_schema_keeps_the_wrappers_until_its_repair) {
+    static const char mistake[] = "CREATE TABLE wrong (a, b AS (hex(a, a)))";
+    struct driver driver = sqlite_driver();
+    run_script(&driver, "CREATE TABLE t (a TEXT COLLATE NOCASE UNIQUE, b); INSERT INTO t VALUES ('xb', 1), ('xa', 2)");
+    run_sql(&driver, mistake);
+    assert_order_also_after_restore(raise_to_newest(&driver), "[[1],[2]]");
+    run_sql(&driver, "DROP TABLE wrong");
+    assert_order_also_after_restore(&driver, "[[2],[1]]");
+    contains(reject_sql(&driver, mistake), "wrong number of arguments");
+    sqlite_done(&driver, plain(mistake)); /* A command without a stamp keeps its older rules. */
+    assert_order_also_after_restore(&driver, "[[1],[2]]");
+    run_script(&driver, "DROP TABLE wrong");
+    assert_order_also_after_restore(&driver, "[[2],[1]]");
+    driver_destroy(&driver);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, table_of_the_connection_cannot_be_joined);
     if (!sqlite_there()) {
         return;
     }
-    tcase_add_loop_test(tcase, foreign_keys_are_off_for_the_rest_of_the_proposal, MACHINE_LEVEL_STAMPS,
-                        MACHINE_LEVEL_SQL + 1);
-    tcase_add_loop_test(tcase, script_runs_as_in_the_shell, MACHINE_LEVEL_STAMPS, MACHINE_LEVEL_SQL + 1);
-    tcase_add_loop_test(tcase, failed_script_names_the_line_and_changes_nothing, MACHINE_LEVEL_STAMPS,
-                        MACHINE_LEVEL_SQL + 1);
+    tcase_add_loop_test(tcase, foreign_keys_are_off_for_the_rest_of_the_proposal, MACHINE_LEVEL_STAMPS, LEVEL_NEWEST + 1);
+    tcase_add_loop_test(tcase, script_runs_as_in_the_shell, MACHINE_LEVEL_STAMPS, LEVEL_NEWEST + 1);
+    tcase_add_loop_test(tcase, failed_script_names_the_line_and_changes_nothing, MACHINE_LEVEL_STAMPS, LEVEL_NEWEST + 1);
     tcase_add_test(tcase, script_needs_a_stamp);
     tcase_add_test(tcase, time_is_that_of_the_stamp_in_any_zone);
     tcase_add_test(tcase, random_numbers_derive_from_the_seed);
     tcase_add_loop_test(tcase, restored_state_computes_the_same, 0, COUNT_OF(pasts));
     tcase_add_test(tcase, trigger_of_a_script_or_snapshot_counts_as_growth);
-    tcase_add_test(tcase, deterministic_sql_is_accepted);
+    tcase_add_loop_test(tcase, deterministic_sql_is_accepted, MACHINE_LEVEL_STAMPS, LEVEL_NEWEST + 1);
     tcase_add_loop_test(tcase, bomb_is_rejected_as_command_and_as_query, 0, COUNT_OF(bombs));
     tcase_add_loop_test(tcase, rejection_begins_at_level_5, 0, COUNT_OF(corrections));
     tcase_add_test(tcase, added_column_names_its_rejected_function);
     tcase_add_test(tcase, older_mistakes_can_be_repaired_one_by_one);
     tcase_add_loop_test(tcase, costly_generated_columns_load, 0, 2);
-    tcase_add_loop_test(tcase, scanned_bytes_count_from_level_5, 0, 7);
+    tcase_add_loop_test(tcase, scanned_bytes_count_at_level_5, 0, 7);
     tcase_add_test(tcase, nocase_of_commands_sorts_like_that_of_queries);
     tcase_add_test(tcase, committed_pages_of_a_script_count_as_memory);
+    tcase_add_loop_test(tcase, ordinary_functions_are_cheap_from_level_6, 0, COUNT_OF(ordinary_expressions));
+    tcase_add_test(tcase, printf_and_searches_of_queries_keep_their_limits);
+    tcase_add_test(tcase, last_rowid_starts_at_0_from_level_6);
+    tcase_add_loop_test(tcase, table_named_like_a_virtual_one_is_read_from_level_6, 0, COUNT_OF(virtual_tables));
+    tcase_add_test(tcase, wrong_call_in_the_schema_keeps_the_wrappers_until_its_repair);
     tcase_add_test(tcase, nesting_has_a_limit);
     tcase_add_test(tcase, steps_have_a_limit);
     tcase_add_test(tcase, printf_costs_what_its_conversions_take);
