@@ -50,6 +50,8 @@ cost-release:
 	@$(if $(COST_PREVIOUS),,BUILD=$(BUILD)/optimized PREVIOUS=$(cost_commit) PREVIOUS_OPTIMIZE=-O2 \
 	    MAKEFLAGS= MAKELEVEL=0 CC='$(CC)' tests/cluster/upgrade/run --build)
 
+cost cost-record: $(if $(RAFTD),,$(BUILD)/machines/sqlite.so)
+
 cost: $(cost_programs) cost-release ## count the instructions of each operation, beside the previous release
 	@$(run_cost)
 

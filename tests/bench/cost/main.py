@@ -12,7 +12,7 @@ import ratios
 from counts import per_operation
 from lockstep import INSTRUMENT, ROLES, Cluster
 from ratios import Table
-from workloads import WORKLOADS, elect_first, run
+from workloads import WORKLOADS, create_table, elect_first, run
 
 RECORDED = Path(__file__).with_name("ratios.txt")
 
@@ -24,6 +24,8 @@ def measure(raftd: Path, preload: Path, names: list[str], output: Path) -> Table
         with tempfile.TemporaryDirectory(dir=output) as directory, contextlib.closing(Cluster()) as cluster:
             cluster.start(raftd.resolve(), preload.resolve(), machine, Path(directory))
             elect_first(cluster)
+            if machine == "sqlite":
+                create_table(cluster)
             cluster.broadcast(INSTRUMENT)
             for name, workload in WORKLOADS.items():
                 if name not in names or workload.machine != machine:

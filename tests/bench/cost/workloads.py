@@ -76,6 +76,18 @@ def grpc_range(number: int, size: int) -> Request:
     return Request("/etcdserverpb.KV/Range", {}, field(1, key(number).encode()), value(number, size))
 
 
+def sql_request(target: str, sql: str, expected: bytes, *arguments: str) -> Request:
+    return Request(target, JSON, json.dumps({"sql": sql, "args": arguments}).encode(), expected)
+
+
+def sql_put(number: int, size: int) -> Request:
+    return sql_request("POST /v1/propose", "REPLACE INTO t VALUES (?, ?, NULL)", b'"changes":1,', key(number), value(number, size).decode())
+
+
+def sql_get(number: int, size: int) -> Request:
+    return sql_request("POST /v1/query", "SELECT v FROM t WHERE k = ?", value(number, size), key(number))
+
+
 @dataclass
 class Workload:
     request: Callable[[int, int], Request]
@@ -84,7 +96,15 @@ class Workload:
     reads: str = ""  # The workload whose values this one reads.
     connections: int = 64
     operations: int = 1  # In a request.
+    rows: int = 1  # The rows that one SQL statement updates. Each counts as an operation.
     rounds: int = 16
+    warm_up: int = 0  # The rounds that are not counted. 0: enough to write each key.
+
+
+def sql_update(expression: str) -> Workload:
+    """Returns a workload whose requests compute the expression for each row."""
+    request = sql_request("POST /v1/propose", f"UPDATE t SET result = {expression}", b'"changes":%d,' % KEYS)
+    return Workload(lambda _number, _size: request, "sqlite", connections=1, rows=KEYS, rounds=8, warm_up=2)
 
 
 WORKLOADS = {
@@ -100,6 +120,12 @@ WORKLOADS = {
     "range": Workload(grpc_range, "etcd", reads="put"),
     "put-4k": Workload(grpc_put, "etcd", 4096),
     "range-4k": Workload(grpc_range, "etcd", 4096, reads="put-4k"),
+    "sql-put": Workload(sql_put, "sqlite", rounds=4, warm_up=2),
+    "sql-get": Workload(sql_get, "sqlite", reads="sql-put", rounds=4),
+    "sql-substr": sql_update("upper(substr(k, 1, 1)) || substr(k, 2)"),
+    "sql-length": sql_update("length(v) + (v = k COLLATE NOCASE)"),
+    "sql-search": sql_update("iif(v LIKE '%ab%', replace(k, '0', ''), instr(trim(v), 'c'))"),
+    "sql-printf": sql_update("printf('%s %d', k, rowid)"),
 }
 
 
@@ -139,11 +165,20 @@ def elect_first(cluster: Cluster) -> None:
     raise RuntimeError("node 1 does not become the leader")
 
 
+def create_table(cluster: Cluster) -> None:
+    """Creates the table of the SQL workloads, with a row for each key."""
+    rows = ", ".join(f"('{key(number)}', '{value(number, Workload.size).decode()}')" for number in range(KEYS))
+    connection = Http(cluster.ports[0])
+    with connection.socket:
+        for sql in ("CREATE TABLE t (k TEXT PRIMARY KEY, v TEXT, result)", f"INSERT INTO t (k, v) VALUES {rows}"):
+            exchange(cluster, {connection: sql_request("POST /v1/propose", sql, b'"changes":')})
+
+
 def run(cluster: Cluster, workload: Workload) -> int:
     """Warms up with each key, zeroes the counts, and runs the rounds. Returns the number of counted operations."""
     connections = [(Grpc if workload.machine == "etcd" else Http)(cluster.ports[0]) for _ in range(workload.connections)]
     per_round = workload.connections * workload.operations
-    warm_up = 2 if workload.reads else -(-KEYS // per_round)
+    warm_up = 2 if workload.reads else workload.warm_up or -(-KEYS // per_round)
     for number in range(warm_up + workload.rounds):
         if number == warm_up:
             cluster.reset_counts()
@@ -151,4 +186,4 @@ def run(cluster: Cluster, workload: Workload) -> int:
         exchange(cluster, {connection: workload.request(at, workload.size) for at, connection in numbered}, workload.operations)
     for connection in connections:
         connection.socket.close()
-    return workload.rounds * per_round
+    return workload.rounds * per_round * workload.rows
