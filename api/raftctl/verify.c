@@ -26,6 +26,7 @@ struct backup {
     struct snapshot_head head;
     uint64_t bytes;
     bool state_loaded;
+    bool has_auth;              /* The state has authentication enabled. */
     struct etcd_import *import; /* Owned. NULL unless the file has etcd's format. */
 };
 
@@ -110,7 +111,7 @@ static bool append_reason(void *reason, const void *bytes, size_t size) {
 }
 
 /* Loads the state into memory as a restore does, and discards it. Returns NULL, or the error. */
-static const char *load_state(struct snapshot_file *file, const struct machine *machine) {
+static const char *load_state(struct snapshot_file *file, const struct machine *machine, bool *out_has_auth) {
     static char error[512];
     struct json_writer reason = {0};
     char extra;
@@ -125,6 +126,8 @@ static const char *load_state(struct snapshot_file *file, const struct machine *
     snprintf(error, sizeof error, "has a correct checksum, but this version of the state machine %s cannot load it: %.*s",
              machine->name, (int)reason.size, reason.size == 0 ? "" : reason.data);
     json_writer_discard(&reason);
+    const struct user_source *users = machine_traits_of(machine)->users;
+    *out_has_auth = loaded && users != NULL && users->read_status(state).enabled;
     machine->destroy(state);
     return loaded ? NULL : error;
 }
@@ -139,7 +142,7 @@ static const char *check_contents(const char *path, struct backup *backup) {
         return error;
     }
     const struct machine *machine = machine_by_name(backup->head.machine);
-    const char *failure = machine != NULL ? load_state(file, machine) : NULL;
+    const char *failure = machine != NULL ? load_state(file, machine, &backup->has_auth) : NULL;
     backup->state_loaded = machine != NULL && failure == NULL;
     snapshot_file_close(file);
     return failure;
@@ -164,6 +167,7 @@ static const char *check_etcd_file(const char *path, struct backup *backup) {
     backup->head = backup->import->is_from_raftd ? backup->import->head : (struct snapshot_head){.machine = "etcd"};
     backup->bytes = backup->import->file_bytes;
     backup->state_loaded = true;
+    backup->has_auth = backup->import->store->users.enabled;
     return NULL;
 }
 
@@ -192,9 +196,11 @@ static void print_contents(const struct backup *backup, const char *path) {
                head->machine, head->cluster_id);
     }
     if (import != NULL) {
-        printf(".\nIt has etcd's format, with %" PRIu64 " keys and %" PRIu64 " leases at revision %" PRId64 "%s",
-               cow_tree_count(&import->store->keys), cow_tree_count(&import->store->leases.all), import->store->revision,
-               import->store->users.enabled ? ".\nAuthentication is enabled" : "");
+        printf(".\nIt has etcd's format, with %" PRIu64 " keys and %" PRIu64 " leases at revision %" PRId64,
+               cow_tree_count(&import->store->keys), cow_tree_count(&import->store->leases.all), import->store->revision);
+    }
+    if (backup->has_auth) {
+        printf(".\nAuthentication is enabled");
     }
     if (import != NULL && import->has_unusable_user) {
         printf(".\nWarning: it has " ETCD_IMPORT_UNUSABLE_USER);
@@ -222,6 +228,20 @@ static void print_members(const struct json_writer *members) {
         "\nIf one is gone, start the others with RAFTD_KEEP_INITIAL_CLUSTER=true and an --initial-cluster without it.\n");
 }
 
+/* A node with raftd's own options would reject the backup, or drop its users. */
+static void print_restore_with_users(const struct etcd_import *import, const char *file) {
+    const bool drops_users = import != NULL && import->has_unusable_user;
+    printf("It creates a new cluster with a new id. Start each member with an empty data directory, etcd's options\n"
+           "and %s:\n"
+           "\n"
+           "  %sraftd etcd OPTIONS --restore %s\n",
+           drops_users ? "a token file, which replaces the users" : "no token file",
+           drops_users ? "RAFTD_TOKEN_FILE=TOKENS " : "", file);
+    if (import != NULL && import->members.size > 0) {
+        print_members(&import->members);
+    }
+}
+
 /* A failed write shows in ferror(stdout), which main checks. */
 static void print_report(const struct ctl *ctl, const struct backup *backup, const char *path) {
     static const char common_flags[] = "--listen 0.0.0.0:8001 --token-file TOKENS"
@@ -235,6 +255,10 @@ static void print_report(const struct ctl *ctl, const struct backup *backup, con
         return;
     }
     print_contents(backup, path);
+    if (backup->has_auth) {
+        print_restore_with_users(backup->import, file);
+        return;
+    }
     printf("It creates a new cluster with a new id; the old one, if it still runs, is not affected. "
            "Start nodes with empty\n"
            "data directories and the same list, and one of them (or all) with the file:\n"
