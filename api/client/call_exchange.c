@@ -25,8 +25,33 @@ static uint32_t node_timeout_ms(uint64_t left_ms) {
     return (uint32_t)MAX(MIN(left_ms - grace, ATTEMPT_MAX_MS), 1);
 }
 
+/* Replaces the 401 in `exchange` with the problem `not_ready`, and the reason from the login's response. */
+static void report_login_failure(const struct exchange_answer *login, struct exchange_answer *exchange) {
+    char reason[256] = "";
+    char detail[sizeof "cannot log in: " + sizeof reason];
+    struct json_span object;
+    if (login->end == EXCHANGE_ANSWERED && json_scan(login->body, login->body_size, &object, NULL) &&
+        json_type(object) == JSON_OBJECT) {
+        (void)json_member_text(object, "message", reason, sizeof reason);
+    }
+    (void)snprintf(detail, sizeof detail, "cannot log in: %s",
+                   reason[0] != '\0' ? reason : "the node has no leader, or is overloaded");
+    struct json_writer problem = {0};
+    json_write_object_begin(&problem);
+    json_write_member_text(&problem, "code", "not_ready");
+    json_write_member_text(&problem, "detail", detail);
+    json_write_member_text(&problem, "outcome", "rejected");
+    json_write_object_end(&problem);
+    free(exchange->body);
+    exchange->status = 503;
+    exchange->body = memory_text(problem.data, problem.size);
+    exchange->body_size = problem.size;
+    exchange->body_capacity = problem.size + 1;
+    json_writer_discard(&problem);
+}
+
 /* Fetches a token from the node that has just responded with 401. Returns true if the request should be sent again. If the
- * node cannot check the password now, the request counts as not sent, so that the call tries other nodes. */
+ * node cannot check the password now, the request fails with `not_ready`, so that the call tries other nodes. */
 static bool log_in(struct raftclient *client, const struct nodes_entry *node, uint64_t deadline_ms) {
     struct verdict_problem problem;
     verdict_read_problem(client->exchange.body, client->exchange.body_size, &problem);
@@ -55,8 +80,7 @@ static bool log_in(struct raftclient *client, const struct nodes_entry *node, ui
     if (has_token) {
         exchange_set_token(&client->setting, token);
     } else if (verdict_of(&response, &(struct verdict_problem){0}, VERDICT_READ, false).next != VERDICT_FINAL) {
-        client->exchange.end = EXCHANGE_NOT_SENT;
-        stpcpy(client->exchange.why, "cannot log in: the node has no leader, or is overloaded");
+        report_login_failure(&response, &client->exchange);
     }
     free(response.body);
     return has_token;

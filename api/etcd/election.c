@@ -330,6 +330,9 @@ static void on_lease_granted(struct gateway_call *call, const struct message_out
  * call or a retry with the same lease may have acquired the lock with it. */
 static void cancel_campaign(struct gateway_call *call) {
     struct gateway_candidate *candidate = call->state;
+    if (candidate->waiting && call->pending.principal->must_log_in && !candidate->owns_lease) {
+        return; /* The key keeps the client's place while it logs in. Without a login, the lease expires. */
+    }
     if (candidate->waiting) {
         struct json_writer writer = {0};
         etcd_candidate_write_removal(candidate->key, candidate->created, candidate->created == candidate->put_created,

@@ -125,7 +125,7 @@ static const struct gateway_method methods[] = {
 
     {HANDLED("/auth/authenticate", "etcdserverpb.Auth/Authenticate", TOKENS_NO_ROLE, gateway_authenticate,
              etcd_user_request_schema, etcd_authenticate_response_schema),
-     .needs = GATEWAY_NEEDS_USERS,
+     .needs = GATEWAY_NEEDS_USERS, .rpc.logs_in = true,
      .rejection = {.code = GRPC_FAILED_PRECONDITION, .text = "etcdserver: authentication is not enabled"}},
     {AUTH("status", "AuthStatus", TOKENS_READ, AUTH_STATUS), LIMITED, OPEN_TO(NO_LOGIN),
      .response = &etcd_auth_status_response_schema},

@@ -13,6 +13,7 @@
 struct task {
     struct password_hasher hasher;
     struct password_job job;
+    char hash[PASSWORD_HASH_SIZE]; /* The hash with which the job completes. */
     bool succeeded;
 };
 
@@ -45,6 +46,7 @@ struct password_job *password_job_create(struct gateway_call *call, enum passwor
     memory_put(name, user.data, user.size);
     memcpy(source + source_size, &descriptor, sizeof descriptor);
     memory_put(job->password, password.data, size);
+    job->timeout_ms = call->pending.wait.timeout_ms;
     job->has_nul = strlen(job->password) < size;
     call->release = password_job_destroy;
     return call->state = job;
@@ -98,9 +100,14 @@ void password_job_submit(struct password_job *job, void (*done)(struct gateway_c
 
 static void run_task(void *context) {
     struct task *task = context;
-    task->succeeded = task->job.kind == PASSWORD_JOB_HASH
-                          ? password_hash(&task->hasher, task->job.password, task->job.hash)
-                          : password_verify(&task->hasher, task->job.password, task->job.hash);
+    const struct password_job *job = &task->job;
+    memcpy(task->hash, job->hash, sizeof task->hash);
+    if (job->kind == PASSWORD_JOB_HASH) { /* An equal hash lets the user's streams continue (user_access_keep_login). */
+        task->succeeded = password_is_current(&task->hasher, job->password, job->hash) ||
+                          password_hash(&task->hasher, job->password, task->hash);
+    } else {
+        task->succeeded = password_verify(&task->hasher, job->password, job->hash);
+    }
 }
 
 static void free_task(void *task) {
@@ -121,10 +128,10 @@ static void start_task(struct password_queue *queue, const struct password_job *
 static bool complete_job(const struct password_queue *queue, enum password_job_kind kind) {
     const struct task *task = queue->task;
     for (struct password_job *job = queue->first[kind]; job != NULL; job = job->next) {
-        if ((job->kind == PASSWORD_JOB_HASH || strcmp(job->hash, task->job.hash) == 0) &&
+        if (strcmp(job->hash, task->job.hash) == 0 &&
             gnutls_memcmp(job->password, task->job.password, sizeof job->password) == 0) {
             void (*done)(struct gateway_call *, bool) = job->done;
-            memcpy(job->hash, task->job.hash, sizeof job->hash);
+            memcpy(job->hash, task->hash, sizeof job->hash);
             dequeue(job);
             done(job->call, task->succeeded);
             return true;
@@ -145,8 +152,9 @@ void password_queue_destroy(struct password_queue *queue) {
 }
 
 /* A job does not start in the last quarter of its time. In a full queue, every result would come too late otherwise. */
-static bool is_overdue(const struct gateway_call *call, bool would_start) {
-    const uint64_t limit_ms = would_start ? call->pending.wait.timeout_ms / 4 * 3 : PASSWORD_WAIT_MS;
+static bool is_overdue(const struct password_job *job, bool would_start) {
+    const struct gateway_call *call = job->call;
+    const uint64_t limit_ms = would_start ? job->timeout_ms / 4 * 3 : PASSWORD_WAIT_MS;
     return call->api->stopping || call->api->now_ms >= call->begun_ms + limit_ms;
 }
 
@@ -163,7 +171,7 @@ void password_queue_turn(struct password_queue *queue) {
         queue->thread = NULL;
     }
     for (size_t kind = 0; kind < PASSWORD_JOB_KINDS; kind++) {
-        while (queue->first[kind] != NULL && is_overdue(queue->first[kind]->call, queue->thread == NULL)) {
+        while (queue->first[kind] != NULL && is_overdue(queue->first[kind], queue->thread == NULL)) {
             reject(queue->first[kind]->call);
         }
         if (queue->first[kind] != NULL && queue->thread == NULL) {

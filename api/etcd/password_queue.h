@@ -21,7 +21,10 @@ struct password_job {
     struct json_span connection;           /* `source` and the number of the socket. */
     char password[PASSWORD_BYTES_MAX + 1]; /* Truncated, and padded with zeros. */
     bool has_nul;                          /* libcrypt would end the password there. */
-    char hash[PASSWORD_HASH_SIZE];         /* The input of a verification, or the result of hashing. */
+    char hash[PASSWORD_HASH_SIZE];         /* The stored hash, or empty. Hashing replaces it unless it is current. */
+    uint32_t timeout_ms;                   /* The timeout of the whole call. */
+    bool is_confirmed;                     /* A login has reached a read index. */
+    bool has_proposed_key;                 /* A login has tried to give the state a token key. */
 };
 
 struct password_queue *password_queue_create(void);

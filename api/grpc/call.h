@@ -54,6 +54,7 @@ struct grpc_method {
     bool streams;        /* The client may send many messages. Otherwise it must send exactly one. */
     bool endless;        /* The responses to its one message never end. */
     bool at_most_once;   /* A repetition of the call would write keys again (outcome.h). */
+    bool logs_in;        /* Clients call it before each new stream, and give up that stream if it fails for good. */
     void (*begin)(struct grpc_call *call);
     /* Receives a complete message. `bytes` is valid until the callback returns. */
     void (*message)(struct grpc_call *call, const char *bytes, size_t size);

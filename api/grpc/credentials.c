@@ -171,7 +171,11 @@ bool grpc_stream_reauthenticate(struct grpc_stream *stream, struct problem *out_
     struct grpc_call *call = &stream->call;
     const struct grpc_method *method = call->method;
     bool has_begun = stream->has_message && stream->throttled.state != THROTTLE_WAITING;
-    bool completes = has_begun && !method->streams && !method->endless && !call->long_lived;
+    bool stays_open = method->streams || method->endless || call->long_lived;
+    bool completes = has_begun && !stays_open;
+    if (stays_open) {
+        user_access_keep_login(call->api, &call->principal);
+    }
     const struct route route = route_of(method);
     const struct user_request user = describe_user(stream, &route);
     const bool is_user_allowed = user_access_recheck(&user, out_problem); /* A short read needs the new principal too. */

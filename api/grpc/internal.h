@@ -269,9 +269,10 @@ static inline bool grpc_method_is_stream(const struct grpc_method *method) {
     return method->streams || method->endless;
 }
 
-/* Returns `code` for a unary call. Clients reopen a stream only after UNAVAILABLE, and take most other codes as final. */
+/* Returns `code` for a unary call other than a login. Clients reopen a stream only after UNAVAILABLE, and take most other
+ * codes as final. */
 static inline enum grpc_code grpc_code_for_retry(const struct grpc_method *method, enum grpc_code code) {
-    return method != NULL && method->streams ? GRPC_UNAVAILABLE : code;
+    return method != NULL && (method->streams || method->logs_in) ? GRPC_UNAVAILABLE : code;
 }
 
 /* -- grpc.c: the run queue -- */

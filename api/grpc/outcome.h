@@ -19,7 +19,8 @@ struct grpc_status {
 
 /* Returns `status` if it leaves the outcome open, and otherwise a status that does. */
 struct grpc_status grpc_leave_outcome_open(struct grpc_status status);
-/* Returns the status with which a gRPC call ends: `status`, unless a client could apply a write twice after it. */
+/* Returns the status with which a gRPC call ends: `status`, unless a client could apply a write twice after it, or would
+ * give up by mistake. The text is valid until the next call. */
 struct grpc_status grpc_choose_status(const struct grpc_call *call, struct grpc_status status);
 
 #endif

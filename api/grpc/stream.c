@@ -165,7 +165,8 @@ static bool admit_call(struct grpc_stream *stream, bool allowed, const struct pr
         return true;
     } else if (stream->anonymous) {
         api_record_limit(stream->call.api, LIMIT_ANONYMOUS_CALLS);
-        grpc_stream_fail(stream, GRPC_RESOURCE_EXHAUSTED, GRPC_TOO_MANY_ANONYMOUS);
+        grpc_stream_fail(stream, stream->call.method->logs_in ? GRPC_UNAVAILABLE : GRPC_RESOURCE_EXHAUSTED,
+                         GRPC_TOO_MANY_ANONYMOUS);
     } else {
         api_record_limit(stream->call.api, LIMIT_REQUEST_MEMORY);
         grpc_stream_fail(stream, grpc_code_for_retry(stream->call.method, GRPC_RESOURCE_EXHAUSTED), GRPC_TOO_MANY_REQUESTS);

@@ -33,9 +33,13 @@ struct access_principal {
 
     bool is_user;   /* etcd's Auth applies. `prefixes` is then NULL or empty, and user_access_ranges has the keys. */
     bool has_token; /* The request carries a token, valid or not. */
+    /* The credentials are not valid, but a new login may succeed: Auth was enabled while the request was open, or a member
+     * has issued the token alone. It selects the error, and allows nothing. */
+    bool must_log_in;
     enum access_basis basis;
     struct user_token token;
     uint64_t created_revision; /* See struct user. */
+    uint64_t hash_digest;      /* See struct user. */
 };
 
 static inline const char *access_role_name(const struct access_principal *principal) {

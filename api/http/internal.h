@@ -7,6 +7,7 @@
 #include "api/metrics/clients.h"
 #include "api/metrics/http_metrics.h"
 #include "api/http/guard.h"
+#include "api/http/user_token.h"
 #include "api/metrics/limit_hits.h"
 #include "api/http/route.h"
 #include "api/limits/throttle.h"
@@ -88,9 +89,11 @@ struct api {
      * unlike HTTP/1, it needs no reserve of the same size. */
     size_t grpc_extra_connections;
 
-    uint64_t tokens_generation; /* Version of the token file against which open requests were last checked. */
-    uint64_t users_version;     /* The same for etcd's users; 0: Auth is disabled. */
-    bool has_replayed;          /* The state has all entries that were known to be committed at the start. */
+    uint64_t tokens_generation;          /* Version of the token file against which open requests were last checked. */
+    uint64_t users_version;              /* The same for etcd's users; 0: Auth is disabled. */
+    bool has_local_key;                  /* `local_key` has been drawn. */
+    char local_key[USER_TOKEN_KEY_SIZE]; /* Signs the tokens of users while the state can get no key. */
+    bool has_replayed;                   /* The state has all entries that were known to be committed at the start. */
     uint64_t next_recheck_ms;
     struct log_limit certificate_log;
     struct limit_hits limit_hits[LIMIT_COUNT];

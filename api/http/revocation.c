@@ -11,6 +11,9 @@ void revocation_check(struct request *request) {
     if (request->gone || request->stage < REQUEST_BODY || request->route == NULL || request->access_ticket != 0) {
         return;
     }
+    if (request->revoke != NULL) {
+        user_access_keep_login(request->api, &request->who);
+    }
     struct problem problem;
     const struct user_request user = request_describe_user(request);
     const bool is_user_allowed = user_access_recheck(&user, &problem); /* A short read needs the new principal too. */

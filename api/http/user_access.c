@@ -10,8 +10,16 @@ _Static_assert((int)USER_TOKEN_KEY_SIZE == (int)USERS_TOKEN_KEY_SIZE, "the state
 
 /* -- The local copy -- */
 
+/* Returns the key for this kind of token, or NULL if there is none. */
+static const char *find_key(const struct api *api, const struct user_token *token) {
+    if (token->kind == USER_TOKEN_LOCAL) {
+        return api->has_local_key ? api->local_key : NULL;
+    }
+    return user_access_status(api).token_key;
+}
+
 static bool has_signed_token(const struct api *api, const struct access_principal *principal) {
-    const char *key = user_access_status(api).token_key;
+    const char *key = find_key(api, &principal->token);
     return key != NULL && user_token_verify(key, &principal->token, principal->name);
 }
 
@@ -28,6 +36,7 @@ void user_access_identify(const struct api *api, struct access_principal *princi
         principal->role = !is_valid ? TOKENS_NO_ROLE : user != NULL && user->is_root ? TOKENS_ADMIN : TOKENS_WRITE;
         principal->prefixes = principal->role == TOKENS_ADMIN ? NULL : &no_keys;
         principal->created_revision = user != NULL ? user->created_revision : 0;
+        principal->hash_digest = user != NULL ? user->hash_digest : 0;
     }
 }
 
@@ -37,8 +46,12 @@ const struct prefixes *user_access_ranges(const struct api *api, const struct ac
     return user != NULL ? user->ranges : principal->prefixes;
 }
 
+static bool lacks_login(const struct access_principal *principal) {
+    return principal->is_user && principal->role == TOKENS_NO_ROLE;
+}
+
 bool user_access_check_login(const struct access_principal *principal, struct problem *out_problem) {
-    return !principal->is_user || principal->role != TOKENS_NO_ROLE ||
+    return !lacks_login(principal) ||
            problem_reject(out_problem, PROBLEM_UNAUTHORIZED,
                           "%s; POST a user's name and password to /v3/auth/authenticate, and send the token as: "
                           "Authorization: Bearer TOKEN",
@@ -73,9 +86,33 @@ static bool denies_later(const struct route *route) {
     return route->class == ROUTE_CLASS_WATCH && route->plain_token;
 }
 
+static bool was_ended_by_disabling(const struct api *api, const struct access_principal *principal) {
+    return principal->has_token && principal->token.revision < user_access_status(api).disabled_revision;
+}
+
+void user_access_keep_login(const struct api *api, struct access_principal *principal) {
+    if (!principal->is_user || !principal->has_token || principal->role == TOKENS_NO_ROLE ||
+        was_ended_by_disabling(api, principal)) {
+        return;
+    }
+    const struct user *user = user_access_find(api, json_span_of(principal->name));
+    if (user != NULL && user->password_revision > principal->token.revision &&
+        user->created_revision == principal->created_revision && user->hash_digest == principal->hash_digest &&
+        has_signed_token(api, principal)) {
+        user_token_renew(find_key(api, &principal->token), &principal->token, principal->name, user->password_revision);
+    }
+}
+
 bool user_access_recheck(const struct user_request *request, struct problem *out_problem) {
-    return request->api->options.users == NULL || is_exempt(request) || check_user(request, out_problem) ||
-           denies_later(request->route);
+    if (request->api->options.users == NULL || is_exempt(request)) {
+        return true;
+    }
+    struct access_principal *principal = request->principal;
+    const bool predates_auth =
+        !principal->is_user || (principal->role != TOKENS_NO_ROLE && was_ended_by_disabling(request->api, principal));
+    const bool is_allowed = check_user(request, out_problem);
+    principal->must_log_in = (principal->must_log_in || predates_auth) && lacks_login(principal);
+    return is_allowed || denies_later(request->route);
 }
 
 /* -- The wait for a read index -- */
@@ -85,6 +122,13 @@ static bool is_incomplete(const struct api *api) {
     struct node_brief brief;
     node_brief(api->node, &brief);
     return !api->has_replayed || (!brief.removed && node_is_new(api->node));
+}
+
+/* A removed node never learns of a new password. */
+bool user_access_can_log_in_alone(const struct api *api) {
+    struct node_brief brief;
+    node_brief(api->node, &brief);
+    return user_access_is_on(api) && !brief.removed && !is_incomplete(api);
 }
 
 static void forget_token(struct access_principal *principal) {
@@ -133,6 +177,7 @@ bool user_access_conclude(const struct user_request *request, const struct probl
         !has_signed_token(request->api, principal)) { /* The audit log must not show a forged name. */
         forget_token(principal);
     }
+    principal->must_log_in = lacks_login(principal) && principal->token.kind != USER_TOKEN_CONFIRMED;
     const bool has_failed = outcome->code != PROBLEM_NONE;
     const bool is_forwarded = route->role == TOKENS_ADMIN && (route->parameters & PARAMETER_FORWARD) != 0;
     principal->basis = has_failed ? ACCESS_UNCONFIRMED : ACCESS_CONFIRMED;

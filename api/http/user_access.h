@@ -56,9 +56,14 @@ struct user_request {
 uint32_t user_access_begin(const struct user_request *request, const struct head *head, uint32_t own_timeout_ms);
 /* Returns true if the request may proceed after that wait, which has ended with `outcome`. */
 bool user_access_conclude(const struct user_request *request, const struct problem *outcome, struct problem *out_problem);
+/* Keeps the login of a stream or a waiting call if its user has been given the same password again. That ends the token,
+ * and some clients never log in again for a watch. Call it before user_access_recheck. */
+void user_access_keep_login(const struct api *api, struct access_principal *principal);
 /* Updates the principal of an open request after a change of the users. Returns true if the route is still allowed. */
 bool user_access_recheck(const struct user_request *request, struct problem *out_problem);
 
+/* Returns true if the local copy may accept a password without a read index. */
+bool user_access_can_log_in_alone(const struct api *api);
 /* Sets `is_user`, `role` and `prefixes` from the principal's name and token. */
 void user_access_identify(const struct api *api, struct access_principal *principal);
 /* Returns false and sets `out_problem` to `unauthorized` if Auth is enabled, and the principal has not logged in. */

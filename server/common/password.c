@@ -45,3 +45,8 @@ bool password_verify(const struct password_hasher *hasher, const char *password,
     return password_can_verify(hasher, hash) && run_bcrypt(hasher, password, hash, computed) &&
            gnutls_memcmp(computed, hash, PASSWORD_HASH_SIZE) == 0;
 }
+
+bool password_is_current(const struct password_hasher *hasher, const char *password, const char *hash) {
+    return password_can_verify(hasher, hash) && strtol(hash + 4, NULL, 10) == choose_cost(hasher) &&
+           password_verify(hasher, password, hash);
+}

@@ -24,5 +24,7 @@ bool password_hash(const struct password_hasher *hasher, const char *password, c
 bool password_can_verify(const struct password_hasher *hasher, const char *hash);
 /* Returns true if password_can_verify accepts `hash`, and the password matches it. */
 bool password_verify(const struct password_hasher *hasher, const char *password, const char *hash);
+/* Returns true if password_hash could have produced `hash`: it has the hasher's cost, and the password matches it. */
+bool password_is_current(const struct password_hasher *hasher, const char *password, const char *hash);
 
 #endif

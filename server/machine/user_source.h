@@ -20,6 +20,7 @@ struct auth_status {
 /* The credentials and permissions of a user. */
 struct user {
     struct json_span hash;      /* bcrypt. If it is empty, no password matches. */
+    uint64_t hash_digest;       /* Equal for equal hashes. Not cryptographic. */
     bool no_password;           /* The user was added with that option. */
     bool is_root;               /* The user has the role `root`, which allows everything. */
     uint64_t created_revision;  /* Distinguishes the user from a deleted one of the same name. */

@@ -73,8 +73,10 @@ class Login(PageCase):
         self.browser.click("#token-forget")
         self.wait_for_state("token")
         self.assertEqual({}, json.loads(self.browser.run(KEPT))[0])
-        self.enter("root", "new")
+        self.enter("root", "wrong")
         self.wait_for_words("#token-words", "Cannot log in: ")
+        self.enter("root", "new")
+        self.wait_for_state("majority-lost")
 
     def test_a_limited_user_is_offered_what_its_permissions_allow(self):
         self.open_as("app", ("READWRITE", b"app/", b"app0"), ("READ", b"flag", b""), ("WRITE", b"other/", b"other0"), ("READ", b"u", b"x"))

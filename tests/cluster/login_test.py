@@ -1,7 +1,6 @@
 """Passwords of etcd's users: logins, the queue for bcrypt, and the places that a password must not reach."""
 
 import concurrent.futures
-import contextlib
 import json
 import pathlib
 import re
@@ -73,9 +72,12 @@ class LoginTest(KubeadmTest):
             follower.freeze()
             self.manage("user/changepw", name="app", password=str(number + 1), hashedPassword="ignored")
             follower.thaw()
-            self.assertEqual(log_in(follower, "app", str(number)), FAILED)
+            result = log_in(follower, "app", str(number))
+            if result != FAILED:  # On a busy machine, the follower may not reach the leader in time, and issue a token that has ended.
+                self.assertEqual(post(follower, "auth/user/get", result, name="app").get("code"), 16)
+            wait_for(lambda: log_in(follower, "app", str(number)) == FAILED, "the old password is rejected")
 
-    def test_login_needs_a_majority_only_after_the_first_user(self):
+    def test_login_needs_no_majority(self):
         node, other = self.start(2)
 
         def call_all():
@@ -91,8 +93,7 @@ class LoginTest(KubeadmTest):
         wait_for(lambda: "header" in post(node, "kv/put", key=encode("a")), "the cluster serves")
         self.enable()
         other.kill()
-        with contextlib.suppress(ConnectionError):
-            self.assertEqual(post(node, "auth/authenticate", name="root", password="secret-of-root").get("code"), 14)
+        self.assertIn("header", post(node, "maintenance/status", log_in(node, "root", "secret-of-root")))
 
     def test_edges_of_passwords(self):
         node, = self.start()

@@ -152,6 +152,21 @@ class LagTest(UsersTest):
             self.check_change(lambda: self.call(f"auth/user/{path}", {"name": name, **message}), requests, lambda: token, "denied")
         self.check_change(lambda: self.call("auth/role/revoke", {"role": "app", **RANGE}), requests, lambda: self.app, "denied")
 
+    def test_revoked_password_gets_no_write_and_no_linearizable_read(self):
+        self.enable_auth()
+        self.add_user("admin", "root")
+        self.catch_up()
+        self.relay.is_open.clear()
+        self.call("auth/user/changepw", {"name": "admin", "password": "new"})
+        new_login = self.send([(Http1, "POST", "/v3/auth/authenticate", {"name": "admin", "password": "new"})])
+        token = self.call("auth/authenticate", {"name": "admin", "password": "password"}, self.follower)["token"]
+        self.expect(self.send(WRITES, token), "denied")
+        exchanges = self.send(READS + CHANGES, token)
+        self.catch_up()
+        self.expect(exchanges, "denied")
+        self.expect(self.send([STREAMS[3]], token), "unavailable")  # The password may be the same, so the client must log in again.
+        self.assertIn(read_outcome(*new_login.values()), ("served", "unavailable"))
+
     def check_streams_end(self, requests, token, change):
         self.call("kv/put", KEY)
         self.catch_up()

@@ -120,7 +120,7 @@ class Watch(threading.Thread):
     def __init__(self, node, body):
         super().__init__(daemon=True)
         self.client = Client(node.port, timeout=60.0)
-        self.client.connection.request("POST", "/v3/watch", body if isinstance(body, str) else json.dumps(body))
+        self.client.connection.request("POST", "/v3/watch", body if isinstance(body, str) else json.dumps(body), node.headers)
         self.socket = self.client.connection.sock
         self.response = self.client.connection.getresponse()
         self.messages, self.ended = [], False

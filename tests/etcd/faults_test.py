@@ -10,6 +10,7 @@ import unittest
 
 from comparison import ETCDCTL, Watch
 from harness import ClusterTest, wait_for
+from user_cluster import PASSWORD, USER, UserCluster
 
 ALL = {"key": "AA==", "range_end": "AA=="}
 
@@ -46,6 +47,8 @@ class Renewals(threading.Thread):
 
 
 class FaultsTest(ClusterTest):
+    credentials = []  # Flags of etcdctl.
+
     def gateway(self, count=3, **options):
         return self.cluster(count, extra=["--machine", "etcd", *options.pop("extra", [])], **options).start()
 
@@ -113,8 +116,8 @@ class FaultsTest(ClusterTest):
             first = node.status()["applied_index"]
             wait_for(lambda: node.status()["applied_index"] > first + 150, "the client writes")
 
-        with subprocess.Popen([ETCDCTL, "--endpoints", endpoints, "check", "perf"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                              text=True) as writer:
+        with subprocess.Popen([ETCDCTL, "--endpoints", endpoints, *self.credentials, "check", "perf"], stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True) as writer:
             try:
                 for node in cluster.nodes:
                     wait_for_writes(node)
@@ -152,9 +155,9 @@ class FaultsTest(ClusterTest):
         before = revision(post(old.nodes[0], "/kv/put", {"key": "YQ=="}))
         path = os.path.join(old.directory, "backup")
         with open(path, "wb") as file:
-            file.write(old.nodes[0].ask("GET", "/v1/snapshot").body)
+            file.write(old.nodes[0].ask("GET", "/v1/snapshot", headers=getattr(old, "root", {})).body)
         old.nodes[0].kill()
-        restored = self.cluster(1, extra=["--machine", "etcd", "--restore", path]).start().nodes[0]
+        restored = self.gateway(1, extra=["--restore", path]).nodes[0]
         reported = revision(post(restored, "/maintenance/status", {}))  # Some clients read at this revision, and watch from the next.
         response = post(restored, "/kv/range", {**ALL, "serializable": True, "revision": reported})
         self.assertEqual((revision(response), reported), (before + 10 ** 9, before + 10 ** 9))
@@ -163,6 +166,24 @@ class FaultsTest(ClusterTest):
         wait_for(lambda: watch.ended, "the watch is closed")
         self.assertEqual(watch.messages[1]["result"]["compact_revision"], str(before + 10 ** 9))
         watch.close()
+
+
+class UserFaultsTest(FaultsTest):
+    """The same tests with Auth enabled, as a limited user."""
+
+    credentials = [f"--user={USER}:{PASSWORD}"]
+    test_a_node_with_another_state_machine_names_the_option = None  # That node has no users.
+
+    def gateway(self, count=3, **options):
+        cluster = UserCluster(count, **options)
+        self.addCleanup(self.end, cluster)
+        cluster.start()
+        if "--restore" not in options.get("extra", []):
+            cluster.add_users(b"a", b"b", b"/etcdctl-check-perf/")
+            cluster.as_root("auth/role/grant", name=USER, perm={"permType": "READ", **ALL})
+            cluster.as_root("auth/enable")
+        cluster.log_in()
+        return cluster
 
 
 if __name__ == "__main__":

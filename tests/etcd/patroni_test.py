@@ -12,6 +12,7 @@ import users
 import harness
 from harness import ROOT, ClusterTest, wait_for
 from pair import LOOP, TTL, Server, PrimaryMonitor, Writer, primary, sql, wait_synchronous
+from user_cluster import PASSWORD, USER, UserCluster
 
 
 class Load(harness.Writer):
@@ -91,12 +92,21 @@ class PatroniTest(ClusterTest):
         primary(self.servers)
 
     def test_a_member_that_patroni_talks_to_is_removed(self):
-        cluster = self.cluster(3, heartbeat="100ms", election="1s", extra=["--machine", "etcd"]).start()
-        self.servers = [Server("one", cluster.directory, [f"127.0.0.1:{node.port}" for node in cluster.nodes]).start()]
+        self.check_removal(self.cluster(3, heartbeat="100ms", election="1s", extra=["--machine", "etcd"]).start(), "", {})
+
+    def test_member_of_a_limited_user_is_removed(self):
+        cluster = UserCluster()
+        self.addCleanup(self.end, cluster)
+        cluster.start().add_users(b"/service/pair/")
+        cluster.enable_auth()
+        self.check_removal(cluster, f", username: {USER}, password: {PASSWORD}", cluster.root)
+
+    def check_removal(self, cluster, access, admin_headers):
+        self.servers = [Server("one", cluster.directory, [f"127.0.0.1:{node.port}" for node in cluster.nodes], access).start()]
         primary(self.servers)
         first = self.wait_for_renewal(cluster.nodes)
         others = [node for node in cluster.nodes if node is not first]
-        self.assertEqual(others[0].ask("DELETE", f"/v1/members/{first.number}").status, 200)
+        self.assertEqual(others[0].ask("DELETE", f"/v1/members/{first.status()['id']}", headers=admin_headers).status, 200)
         for _ in range(3):
             self.wait_for_renewal(others)
             self.assertTrue(self.servers[0].is_primary())

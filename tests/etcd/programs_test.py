@@ -10,6 +10,7 @@ import unittest
 
 import comparison  # noqa: F401  (finds the harness)
 from harness import ROOT, ClusterTest, Node, free_ports, wait_for
+from user_cluster import PASSWORD, USER, UserCluster
 
 PACKAGES = ["coredns=1.8", "traefik=3.7", "vault=2.0"]
 FOLDER = ""  # The directory of the fetched programs.
@@ -38,9 +39,14 @@ def resolve(port, name):
 
 
 class ProgramsTest(ClusterTest):
+    login = {}
+
+    def start_cluster(self):
+        return self.cluster(3, heartbeat="100ms", election="1s", extra=["--machine", "etcd"]).start()
+
     def setUp(self):
         self.programs = []
-        self.nodes = self.cluster(3, heartbeat="100ms", election="1s", extra=["--machine", "etcd"]).start()
+        self.nodes = self.start_cluster()
         self.endpoints = [f"127.0.0.1:{node.port}" for node in self.nodes.nodes]
 
     def end(self, cluster):
@@ -74,6 +80,7 @@ class ProgramsTest(ClusterTest):
                 bind 127.0.0.1
                 etcd {{
                     path /skydns
+                    {f'credentials {USER} {PASSWORD}' if self.login else ''}
                     endpoint {' '.join(f'http://{host}' for host in self.endpoints)}
                 }}
             }}""")
@@ -96,7 +103,7 @@ class ProgramsTest(ClusterTest):
         self.put("traefik/http/services/raftd/loadbalancer/servers/0/url", f"http://127.0.0.1:{self.nodes.followers()[0].port}")
         self.start_program("traefik", "--configFile=traefik.json", **{"traefik.json": json.dumps({
             "global": {"checkNewVersion": False, "sendAnonymousUsage": False}, "entryPoints": {"web": {"address": f"127.0.0.1:{port}"}},
-            "providers": {"etcd": {"endpoints": self.endpoints}}})})
+            "providers": {"etcd": {"endpoints": self.endpoints, **self.login}}})})
         wait_for(lambda: status("/healthz") == 200, "Traefik has the route")
         self.nodes.leader().kill()
         self.put("traefik/http/routers/health/rule", "Path(`/readyz`)")
@@ -105,7 +112,7 @@ class ProgramsTest(ClusterTest):
     def test_vault_keeps_secrets_and_its_leadership(self):
         def vault(port, cluster_port):
             program = self.start_program("vault", "server", f"-config={port}.json", **{f"{port}.json": json.dumps({
-                "storage": {"etcd": {"address": ",".join(f"http://{host}" for host in self.endpoints), "ha_enabled": "true"}},
+                "storage": {"etcd": {"address": ",".join(f"http://{host}" for host in self.endpoints), "ha_enabled": "true", **self.login}},
                 "listener": {"tcp": {"address": f"127.0.0.1:{port}", "tls_disable": True}},
                 "disable_mlock": True, "api_addr": f"http://127.0.0.1:{port}", "cluster_addr": f"http://127.0.0.1:{cluster_port}"})})
             program.port = port
@@ -131,6 +138,19 @@ class ProgramsTest(ClusterTest):
         one.kill()
         wait_for(lambda: health(two) == 200, "the other one takes over")
         self.assertEqual(two.ask("GET", "/v1/kv/shop").json()["data"], {"password": "wool"})
+
+
+class UserProgramsTest(ProgramsTest):
+    """The same tests with Auth enabled, as a limited user."""
+
+    login = {"username": USER, "password": PASSWORD}
+
+    def start_cluster(self):
+        cluster = UserCluster()
+        self.addCleanup(self.end, cluster)
+        cluster.start().add_users(b"/skydns/", b"traefik", b"/vault/")
+        cluster.enable_auth()
+        return cluster
 
 
 if __name__ == "__main__":

@@ -19,6 +19,7 @@ ANONYMOUS = Error(3, "etcdserver: user name is empty")
 BAD_TOKEN = Error(16, "etcdserver: invalid auth token")
 DENIED = Error(7, "etcdserver: permission denied")
 BAD_LOGIN = Error(3, "etcdserver: authentication failed, invalid user ID or password")
+NEEDS_LOGIN = Error(14, "etcdserver: this stream needs a new login")
 TRANSPORTS = ("gRPC", "JSON")
 
 

@@ -8,7 +8,7 @@ import select
 import unittest
 from unittest import mock
 
-from users import ANONYMOUS, BAD_LOGIN, BAD_TOKEN, DENIED, TRANSPORTS, Error, Server, cancel_reason, prefix
+from users import ANONYMOUS, BAD_LOGIN, BAD_TOKEN, DENIED, NEEDS_LOGIN, TRANSPORTS, Error, Server, cancel_reason, prefix
 from harness import wait_for
 
 OWN, OTHER, INBOX, SHARED = {"key": b"own/a"}, {"key": b"secret"}, {"key": b"inbox"}, {"key": b"shared"}
@@ -128,7 +128,7 @@ class RevocationTest(UsersTest):
         follower.thaw()
         for watch in watches:
             response = watch.receive()
-            self.assertTrue(response in (DENIED, BAD_TOKEN, ANONYMOUS) or "canceled" in response, (call, response))
+            self.assertTrue(response in ((DENIED, BAD_TOKEN) if user else (ANONYMOUS, NEEDS_LOGIN)) or "canceled" in response, (call, response))
 
     def test_open_watches_end(self):
         server = self.start(3)
@@ -259,6 +259,8 @@ class LoginTest(UsersTest):
             guess = self.open(None, "Authenticate", {"name": "slow", "password": f"guess {len(guesses)}"}, "JSON")
             guesses[guess.connection.sock] = guess
         self.assertEqual(guesses[rejected[0]].receive(), Error(14, "etcdserver: too many requests"))
+        self.assertEqual(server.call(None, "Authenticate", {"name": "slow", "password": "guess"}),
+                         Error(14, "etcdserver: too many requests; try the login again"), "the Go client gives up after a text of etcd")
         self.assert_allowed("Put", OWN)
         self.assert_allowed("Range", OWN)
         server.log_in("app")

@@ -39,7 +39,8 @@ struct gateway_watch {
     char *rejection;  /* Owned; why the watch is rejected, or NULL. */
     uint64_t from;    /* The next revision to send; 0 to start after the current one. */
     bool begun;       /* The `created` response has been sent. */
-    bool cancelled;   /* The client has cancelled the watch, but the response has to wait. */
+    bool cancelled;   /* The watch is cancelled, but the response has to wait. */
+    bool revoked;     /* It is cancelled because its user may no longer read its keys. */
     bool caught_up;   /* All history has been sent; each revision now gets its own message. */
     bool synced;      /* The watch has waited in the index, and its client has not held it back since. */
     uint64_t sent_ms; /* When the last response was sent, or the last notification skipped. */
@@ -299,6 +300,9 @@ static void send_created(struct gateway_watch *watch, uint64_t revision) {
 
 static void cancel_watch(struct gateway_watch *watch) {
     struct etcd_watch_response response = {.canceled = true};
+    if (watch->revoked) {
+        response.cancel_reason = json_span_of("rpc error: code = PermissionDenied desc = etcdserver: permission denied");
+    }
     send_response(watch, gateway_revision(api_of(watch)), &response);
     free_watch(watch);
 }
@@ -503,7 +507,22 @@ static void add_watch(struct gateway_stream *stream, const struct etcd_watch_cre
     }
 }
 
+/* Ends a gRPC stream whose client can resume its watches after a login. A denial would be final. Returns true if it has. */
+static bool end_for_login(struct gateway_stream *stream) {
+    const struct gateway_error error = {.code = GRPC_UNAVAILABLE,
+                                        .text = "etcdserver: this stream needs a new login",
+                                        .name = problem_name(PROBLEM_UNAUTHORIZED)};
+    if (!stream->principal->must_log_in || stream->call->rpc == NULL) {
+        return false;
+    }
+    stream->transport->end(stream, &error);
+    return true;
+}
+
 void gateway_stream_create_watch(struct gateway_stream *stream, const struct etcd_watch_create *create) {
+    if (end_for_login(stream)) {
+        return;
+    }
     struct problem problem;
     const bool allowed = check_access(stream, create, &problem);
     if (!allowed && stream->principal->is_user) { /* This node may lag, so check_new_watch decides after a read index. */
@@ -530,17 +549,22 @@ void gateway_stream_create_watch(struct gateway_stream *stream, const struct etc
     continue_stream(stream);
 }
 
+/* Cancels the watch when it is served next. It begins no further revision. */
+static void defer_cancellation(struct gateway_watch *watch) {
+    watch->cancelled = true;
+    table_remove(&watch->stream->ids, watch, table_by_id);
+    if (watch->watcher.status != ETCD_WATCHER_IDLE) {
+        make_due(watch);
+    }
+}
+
 /* The response must neither precede the `created` response, nor stand between the fragments of a revision. */
 void gateway_stream_cancel_watch(struct gateway_stream *stream, int64_t id) {
     struct gateway_watch *watch = find_watch(stream, id);
     if (watch != NULL && watch->begun && stream->large == NULL) {
         cancel_watch(watch);
     } else if (watch != NULL) {
-        watch->cancelled = true;
-        table_remove(&stream->ids, watch, table_by_id);
-        if (watch->watcher.status != ETCD_WATCHER_IDLE) {
-            make_due(watch);
-        }
+        defer_cancellation(watch);
     }
     continue_stream(stream);
 }
@@ -640,23 +664,54 @@ static void end_old_streams(struct gateway *gateway, const struct gateway_ending
     }
 }
 
-/* Returns true if the client may still read the keys of all watches in the queue. */
-static bool check_queue(const struct gateway_watch *watch, struct problem *out_problem) {
-    while (watch != NULL && (watch->rejection != NULL || (!watch->begun && watch->stream->principal->is_user) ||
-                             check_access(watch->stream, &watch->create, out_problem))) {
-        watch = watch->next;
+/* Returns true if the client may no longer read the keys of the watch. check_new_watch decides on a user's new one. */
+static bool is_forbidden(const struct gateway_watch *watch, struct problem *out_problem) {
+    return watch->rejection == NULL && (watch->begun || !watch->stream->principal->is_user) &&
+           !check_access(watch->stream, &watch->create, out_problem);
+}
+
+static size_t count_forbidden(const struct gateway_watch *queue, struct problem *out_problem) {
+    size_t count = 0;
+    for (const struct gateway_watch *watch = queue; watch != NULL; watch = watch->next) {
+        count += is_forbidden(watch, out_problem) ? 1 : 0;
     }
-    return watch == NULL;
+    return count;
+}
+
+static void cancel_forbidden(struct gateway_watch *queue) {
+    struct gateway_watch *following;
+    for (struct gateway_watch *watch = queue; watch != NULL; watch = following) {
+        following = watch->next;
+        struct problem problem;
+        if (!watch->cancelled && is_forbidden(watch, &problem)) {
+            watch->revoked = true;
+            defer_cancellation(watch);
+        }
+    }
+}
+
+/* A user keeps the watches that are still allowed. Any other client loses its whole stream with one of them. */
+static void recheck_stream(struct gateway_stream *stream) {
+    struct problem problem;
+    const size_t forbidden = count_forbidden(stream->due, &problem) + count_forbidden(stream->waiting, &problem);
+    if (end_for_login(stream) || forbidden == 0) {
+        return;
+    }
+    if (forbidden == stream->count || !stream->principal->is_user || problem.code != PROBLEM_FORBIDDEN) {
+        fail_stream(stream, &problem);
+        return;
+    }
+    gateway_rpc_audit_denial(stream->call->rpc, &problem); /* Only gRPC has several watches on a stream. */
+    cancel_forbidden(stream->due);
+    cancel_forbidden(stream->waiting);
+    continue_stream(stream);
 }
 
 void gateway_watches_recheck(struct gateway *gateway) {
     struct gateway_stream *following;
     for (struct gateway_stream *stream = gateway->streams; stream != NULL; stream = following) {
         following = stream->next;
-        struct problem problem;
-        if (!check_queue(stream->due, &problem) || !check_queue(stream->waiting, &problem)) {
-            fail_stream(stream, &problem);
-        }
+        recheck_stream(stream);
     }
 }
 

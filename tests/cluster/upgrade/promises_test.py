@@ -210,6 +210,26 @@ class UsersTest(KubeadmTest):
         self.assertEqual({expected["removal"], *(status for _, status in expected["behind"] + expected["alone"])}, {200}, expected)
         self.assertEqual(self.observe_outages(RAFTD), expected)
 
+    def test_tokens_work_across_versions(self):
+        if "0.5.0" not in run(PREVIOUS, "--version").stdout:
+            self.skipTest("needs the first release with users")
+        old, new = members = [self.create_member(1), self.create_member(2)]
+        old.program = PREVIOUS
+        self.start_cluster(members, bcrypt_cost=4)
+        root = {"name": "root", "password": "secret"}
+        for path, request in ("user/add", root), ("user/changepw", root), ("user/grant", {"user": "root", "role": "root"}), ("enable", {}):
+            self.assertEqual(new.ask("POST", f"/v3/auth/{path}", request).status, 200)
+
+        def log_in(node):
+            return {"Authorization": node.ask("POST", "/v3/auth/authenticate", root).json()["token"]}
+        logins = [log_in(old), log_in(new)]
+        old.kill()
+        logins.append(log_in(new))
+        old.start()
+        for node in members:
+            for headers in logins:
+                wait_for(lambda: node.ask("POST", "/v3/kv/put", {"key": "aw=="}, headers).status == 200, "the token writes")
+
     def test_only_an_auth_call_with_an_effect_finishes_the_upgrade(self):
         node = self.create_member(1)
         node.program = PREVIOUS
