@@ -9,6 +9,7 @@
 #include "server/base/memory.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -166,7 +167,12 @@ enum storage_error snapshot_check(struct snapshot_blob *blob, const char *name, 
                             strerror(scan.error));
     }
     if (wrong == NULL && expected != NULL && !snapshot_same(expected, &layout.snapshot)) {
-        wrong = "is not the expected one: its index, term or checksum differs";
+        return failure_tell(out_message, STORAGE_DAMAGED,
+                            "the snapshot %.100s was replaced by another one: it has index %" PRIu64 ", term %" PRIu64
+                            " and checksum %08" PRIx32 ", but the node records index %" PRIu64 ", term %" PRIu64
+                            " and checksum %08" PRIx32,
+                            name, layout.snapshot.id.index, layout.snapshot.id.term, layout.snapshot.crc,
+                            expected->id.index, expected->id.term, expected->crc);
     }
     if (wrong != NULL) {
         return failure_tell(out_message, is_newer ? STORAGE_UNUSABLE : STORAGE_DAMAGED, "the snapshot %.200s %s", name,

@@ -34,7 +34,8 @@ static bool start_from_checkpoint(struct node *node) {
     return true;
 }
 
-/* Reads the snapshot that the store names: its members, and its state if `needs_state`. */
+/* Reads the snapshot that the store names: its members, and its state if `needs_state`. Fails if the file's head differs
+ * from that record. */
 static bool read_snapshot(struct node *node, const struct storage_state *state, bool needs_state,
                           struct restored *out_restored, struct storage_message *out_message) {
     struct snapshot_file *file;
@@ -58,7 +59,6 @@ static bool start_from_snapshot(struct node *node, const struct storage_state *s
     if (!read_snapshot(node, state, needs_state, &restored, out_message)) {
         return false;
     }
-    assert(restored.head.id.index == state->snapshot.id.index && restored.head.id.term == state->snapshot.id.term);
     struct raft_configuration configuration;
     members_configuration(&restored.members, &configuration);
     const struct raft_snapshot snapshot = {
