@@ -296,6 +296,24 @@ static bool check_state_is_current(struct api *api, const struct node_status *st
            status->applied_index >= (previous != 0 ? previous : api->sampled_commit_index);
 }
 
+static void sample_troubles(struct api *api, const struct node_status *status) {
+    char why[PROBLEM_DETAIL_SIZE];
+    struct backups_status backups = {.failed = 0};
+    if (api->options.backups != NULL) {
+        backups_status(api->options.backups, &backups);
+    }
+    struct troubles_sample sample = {
+        .now_ms = api->now_ms,
+        .status = status,
+        .why_not_ready = node_ready(api->node, why, sizeof why) ? "" : why,
+        .backups_failed = backups.failed,
+        .backup_error = backups.error.text,
+        .audit_failures = audit_failures(api->options.audit),
+    };
+    api->host.disk_writes(api->host.context, &sample.disk_writes);
+    troubles_add_sample(&api->troubles, &sample);
+}
+
 static void take_sample(struct api *api) {
     if (!samples_are_due(&api->samples, api->now_ms)) {
         return;
@@ -315,6 +333,7 @@ static void take_sample(struct api *api) {
         .keys = is_current && status->quota.has_keys ? status->quota.keys : SAMPLES_UNKNOWN,
     };
     api->state_bytes = status->quota.known ? status->quota.bytes + status->quota.history_bytes : status->snapshot.length;
+    sample_troubles(api, status);
     free(status);
     latency_window_take(&api->http_metrics.recent_writes, sample.latency_ms);
     latency_window_take(&api->http_metrics.recent_reads, sample.read_ms);

@@ -227,6 +227,7 @@ static int wait_ms(const struct reactor *reactor, uint64_t now_ms) {
     wait = shorten_wait(wait, supervisor_next_deadline_ms(reactor->supervisor), now_ms);
     wait = shorten_wait(wait, backups_deadline_ms(reactor->backups), now_ms);
     wait = shorten_wait(wait, downtimes_deadline_ms(&reactor->downtimes), now_ms);
+    wait = reactor->shutting_down ? wait : shorten_wait(wait, start_files_deadline_ms(reactor->start_files), now_ms);
     wait = has_watched(reactor) ? shorten_wait(wait, reactor->refresh_ms, now_ms) : wait;
     if (reactor->shutting_down) {
         wait = shorten_wait(wait, reactor->shutdown_deadline_ms, now_ms);
@@ -437,6 +438,7 @@ static void run_turn(struct reactor *reactor, uint64_t until_ms) {
         backups_turn(reactor->backups, reactor->node, now_ms);
         disk_use_turn(&reactor->disk_use, now_ms);
         prefetch_addresses(reactor, now_ms);
+        start_files_turn(reactor->start_files, now_ms);
         check_users(reactor);
         report_readiness(reactor, now_ms);
     }
@@ -504,7 +506,7 @@ bool reactor_run(struct reactor *reactor, struct supervisor *supervisor) {
         run_turn(reactor, UINT64_MAX);
     }
     reactor->shutdown_deadline_ms = UINT64_MAX; /* The last snapshot takes as long as the state needs. */
-    while (!node_save_state(reactor->node)) {
+    while (!start_files_finish(reactor->start_files) || !node_save_state(reactor->node)) {
         run_turn(reactor, reactor_clock_ms() + STANDBY_TICK_MS);
     }
     node_store_commit_index(reactor->node); /* The disk thread finishes all writes before it ends. */

@@ -392,6 +392,7 @@ struct reactor *reactor_create(const struct options *options, const struct react
         reactor_destroy(reactor);
         return NULL;
     }
+    reactor->start_files = start_files_create(reactor->node, storage, reactor->snapshots, reactor->disk, diagnostics);
     reactor->lookup = options->discover == NULL ? NULL : lookup_create(options->discover, reactor_wake, reactor);
     watch_files(reactor);
     return reactor;
@@ -423,6 +424,7 @@ void reactor_destroy(struct reactor *reactor) {
     }
     lookup_destroy(reactor->lookup);
     disk_threads_destroy(reactor->disk);
+    start_files_destroy(reactor->start_files);
     downtimes_close(&reactor->downtimes);
     if (reactor->node != NULL) {
         node_disk_ended(reactor->node);

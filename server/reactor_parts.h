@@ -10,6 +10,7 @@
 #include "server/disk/disk_use.h"
 #include "server/disk/downtimes.h"
 #include "server/bootstrap/lookup.h"
+#include "server/bootstrap/start_files.h"
 #include "server/node/node.h"
 #include "server/peers/peers.h"
 #include "server/standby.h"
@@ -43,6 +44,7 @@ struct reactor {
     struct disk_use disk_use;
     struct downtimes downtimes;
     struct node *node;
+    struct start_files *start_files;
     struct backups *backups; /* NULL: no --backup-dir. */
     struct lookup *lookup;   /* NULL: no --discover. */
     struct api *api;

@@ -63,6 +63,21 @@ bool file_exists(const char *directory, const char *name) {
     return snprintf(path, sizeof path, "%s/%s", directory, name) < (int)sizeof path && stat(path, &status) == 0;
 }
 
+bool file_is_lost(int directory, const char *name, uint64_t size) {
+    struct stat status;
+    return fstatat(directory, name, &status, 0) == 0 ? (uint64_t)status.st_size < size
+                                                     : errno == ENOENT || errno == ENOTDIR;
+}
+
+bool file_is_detached(int directory, const char *name, int descriptor) {
+    struct stat named;
+    struct stat opened;
+    if (fstatat(directory, name, &named, 0) != 0) {
+        return errno == ENOENT || errno == ENOTDIR;
+    }
+    return fstat(descriptor, &opened) == 0 && (named.st_dev != opened.st_dev || named.st_ino != opened.st_ino);
+}
+
 bool file_sync(int directory, const char *name, int flags) {
     int descriptor = openat(directory, name, flags | O_CLOEXEC, 0600);
     bool synced = descriptor >= 0 && fsync(descriptor) == 0;

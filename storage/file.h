@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <time.h>
 
 /* Writes all of `bytes` at `offset`. */
@@ -26,6 +27,10 @@ bool file_sync(int directory, const char *name, int flags);
 bool file_sync_parent(const char *path);
 /* Returns true if `directory` has the entry `name`. A failed lookup sets errno. */
 bool file_exists(const char *directory, const char *name);
+/* Returns true if `name` is certainly missing, or has fewer than `size` bytes. */
+bool file_is_lost(int directory, const char *name, uint64_t size);
+/* Returns true if `name` is certainly missing, or is another file than the open one. */
+bool file_is_detached(int directory, const char *name, int descriptor);
 
 /* Calls `each` with every name in `folder`, which is relative to `directory`. */
 bool file_each_name(int directory, const char *folder, void (*each)(void *context, int directory, const char *name),

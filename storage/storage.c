@@ -54,6 +54,11 @@ void storage_room(struct storage *storage, struct storage_room *out_room) {
     storage->operations->room(storage, out_room);
 }
 
+struct storage_check storage_check(struct storage *storage, bool may_copy) {
+    const struct store_operations *operations = storage->operations;
+    return operations->check != NULL ? operations->check(storage, may_copy) : (struct storage_check){.is_detached = false};
+}
+
 bool storage_compact(struct storage *storage) {
     return storage->operations->compact(storage);
 }

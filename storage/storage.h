@@ -157,7 +157,7 @@ struct storage_room {
     uint64_t free_bytes;   /* Of the file system; what raftd holds in reserve is not free. */
     uint64_t for_commands; /* Bytes that new commands may take; 0: the disk counts as full. */
     uint64_t for_entries;  /* Bytes that entries from a leader's log may take: more, because they are in a log already. */
-    bool files_deleted;    /* By others: what is written goes into files without a name, and is lost with the process. */
+    bool files_deleted;    /* storage_check has found a file of the log missing or truncated, and has not repaired it. */
 };
 
 #define STORAGE_ROOM_UNKNOWN ((struct storage_room){UINT64_MAX, UINT64_MAX, UINT64_MAX, false})

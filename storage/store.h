@@ -2,6 +2,7 @@
 #ifndef RAFTD_STORE_H
 #define RAFTD_STORE_H
 
+#include "storage/check.h"
 #include "storage/storage.h"
 
 /* The entries collected so far. Their data and keys are in one growing block. */
@@ -49,6 +50,7 @@ struct store_operations {
     /* The term of an entry of the log that is neither its base nor its last. */
     enum storage_error (*term_of)(struct storage *storage, raft_index index, raft_term *out_term,
                                   struct storage_message *out_message);
+    struct storage_check (*check)(struct storage *storage, bool may_copy); /* May be NULL. */
     bool (*compact)(struct storage *storage);
     uint64_t (*size_bytes)(const struct storage *storage);
 };

@@ -12,6 +12,7 @@
 #include "api/http/route.h"
 #include "api/limits/throttle.h"
 #include "api/metrics/samples.h"
+#include "api/metrics/troubles.h"
 #include "server/access/log_limit.h"
 #include "server/access/ports.h"
 #include "server/base/memory.h"
@@ -59,6 +60,7 @@ struct api {
     struct http_metrics http_metrics;
     struct clients clients;
     struct samples samples;
+    struct troubles troubles;
     raft_index sampled_commit_index;                        /* The cluster's commit index at the last sample; 0: unknown. */
     struct members_live *members_live;                      /* Owned; NULL while no client watches the cluster. */
     struct members_status *statuses[API_STATUS_ROUNDS_MAX]; /* Owned; the rounds in progress; NULL: free. */

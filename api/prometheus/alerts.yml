@@ -1,5 +1,6 @@
 # Alerts: critical is worth waking somebody, warning can wait until tomorrow. The job of the nodes is "raftd", one job for each cluster;
 # alerts_test.yml tries each rule: `promtool test rules alerts_test.yml`.
+# The annotation `findings` has the codes under which `raftd doctor` reports the same cause.
 groups:
   - name: raftd
     rules:
@@ -9,6 +10,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
+          findings: no_leader
           summary: "{{ $labels.job }}: there is no leader, so nothing can be written"
           description: "No majority of the voters can reach each other. Start the nodes that are down; /readyz of each node says what it waits for."
 
@@ -18,6 +20,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
+          findings: member_silent
           summary: "No raftd node responds to Prometheus"
           description: "All nodes are down, or Prometheus cannot reach them, or they reject its token or certificate."
 
@@ -27,6 +30,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
+          findings: member_silent
           summary: "{{ $labels.instance }} does not respond to Prometheus"
           description: "Start it, and look at its log: `journalctl -u raftd`. Writes continue while a majority of the voters is up."
 
@@ -39,6 +43,7 @@ groups:
         for: 15m
         labels: {severity: critical}
         annotations:
+          findings: member_silent
           summary: "{{ $labels.job }}: {{ $value }} voters are up; if one more fails, nothing can be written"
           description: "Bring the others back, or replace them (docs/troubleshooting.md, \"When a node dies\")."
 
@@ -48,6 +53,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
+          findings: not_ready
           summary: "{{ $labels.instance }} has no leader, has not caught up, or is halted"
           description: "`curl {{ $labels.instance }}/readyz` says why."
 
@@ -56,6 +62,7 @@ groups:
         expr: max by (job) (increase(raftd_leader_changes_total{job="raftd"}[15m])) > 3
         labels: {severity: warning}
         annotations:
+          findings: leader_changes
           summary: "{{ $labels.job }}: the leader changed {{ $value | humanize }} times within 15 minutes"
           description: "Nodes are overloaded, their disks slow, or the network between them loses packets. raftd_elections_total shows which nodes start elections; a longer --election-timeout helps on slow networks."
 
@@ -65,6 +72,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
+          findings: member_silent member_without_contact
           summary: "Node {{ $labels.peer }} has not answered the leader for {{ $value | humanizeDuration }}"
           description: "It is down or cut off. Start it; if it will not come back, remove it: DELETE /v1/members/{{ $labels.peer }}."
 
@@ -74,6 +82,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          findings: member_behind
           summary: "Node {{ $labels.peer }} lacks {{ $value | humanize }} entries of the leader's log"
           description: "Its disk or network is too slow, or it is down. Meanwhile it does not count for the majority of new writes."
 
@@ -83,6 +92,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
+          findings: disk_slow
           summary: "{{ $labels.instance }}: one in 100 synced writes takes more than {{ $value | humanizeDuration }}"
           description: "See which other program uses that disk. Every command waits for the disks of a majority."
 
@@ -94,6 +104,7 @@ groups:
               - ignoring (le) increase(raftd_disk_write_duration_seconds_bucket{job="raftd", le="1.048576"}[2m]) > 0
         labels: {severity: critical}
         annotations:
+          findings: disk_stalled disk_paused
           summary: "{{ $labels.instance }}: the disk completed no write for an election timeout, or one took longer than a second"
           description: "Look at the disk and the kernel's log. Until the disk has recovered, the node leads only if no other can."
 
@@ -102,8 +113,18 @@ groups:
         expr: raftd_storage_full{job="raftd"} == 1
         labels: {severity: critical}
         annotations:
+          findings: disk_full
           summary: "{{ $labels.instance }}: no disk space for commands"
           description: "Free or add space; the node continues by itself. Commands are rejected (507) while the leader or a majority is out of disk space."
+
+      # Fires if a node has lost a file that it needs to start.
+      - alert: RaftdFilesLost
+        expr: raftd_storage_files_lost{job="raftd"} == 1
+        labels: {severity: critical}
+        annotations:
+          findings: files_deleted
+          summary: "{{ $labels.instance }}: files were deleted or truncated, so it could not start again"
+          description: "Do not restart it. Take a backup now: `raftctl snapshot save FILE`."
 
       # Fires if for 15 minutes, a disk has been filling at a rate that leaves it 6 hours.
       - alert: RaftdDiskFilling
@@ -111,6 +132,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
+          findings: disk_filling
           summary: "{{ $labels.instance }}: at this rate, the disk is full within six hours"
           description: "Add space, or see what fills it; raftd_storage_bytes is raftd's own part."
 
@@ -120,6 +142,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
+          findings: state_nearly_full
           summary: "{{ $labels.instance }}: the state has {{ $value | humanizePercentage }} of its quota"
           description: "Delete data, or give each node more memory and a higher --max-state-bytes."
 
@@ -128,6 +151,7 @@ groups:
         expr: raftd_state_full{job="raftd"} == 1
         labels: {severity: critical}
         annotations:
+          findings: state_full
           summary: "{{ $labels.instance }}: the state has reached its quota"
           description: "Commands that would grow the state are rejected (507). Delete data, or raise --max-state-bytes."
 
@@ -137,6 +161,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
+          findings: clients_failing
           summary: "{{ $labels.job }}: requests of clients keep failing"
           description: "raftd doctor names the cause and gives advice. raftd_client_requests_failed_total has the failures by code."
 
@@ -148,6 +173,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
+          findings: clients_failing
           summary: "{{ $labels.job }}: {{ $value | humanizePercentage }} of the commands are rejected or have an unknown outcome"
           description: "There is no leader, too much load (429), a full disk (507) or a timeout. The other alerts and the leader's log say which."
 
@@ -156,6 +182,7 @@ groups:
         expr: increase(raftd_limit_hits_total{job="raftd", kind="node", limit!="queue"}[5m]) > 0
         labels: {severity: warning}
         annotations:
+          findings: limit_hit
           summary: "{{ $labels.instance }}: the limit {{ $labels.limit }} turns clients away"
           description: "{{ if $labels.option }}Raise {{ $labels.option }}. {{ end }}raftd doctor and the node's log give advice."
 
@@ -165,6 +192,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
+          findings: limit_hit
           summary: "{{ $labels.instance }}: {{ $value | humanize }} requests a second are rejected, because too many are queued (429)"
           description: "Clients send more than the disks of a majority or the state machine can take."
 
@@ -173,6 +201,7 @@ groups:
         expr: raftd_state_diverged{job="raftd"} == 1
         labels: {severity: warning}
         annotations:
+          findings: diverged
           summary: "{{ $labels.instance }}: its state differs from the majority's"
           description: "A snapshot repairs it, and until then it serves no queries. The state machine is not deterministic, or memory is faulty; raftd doctor gives advice."
 
@@ -181,6 +210,7 @@ groups:
         expr: raftd_divergence_alarm{job="raftd"} == 1
         labels: {severity: critical}
         annotations:
+          findings: divergence_alarm
           summary: "{{ $labels.job }}: states differ, and no majority agrees on one"
           description: "Stop writing, and compare the nodes (docs/troubleshooting.md, \"When a node's state differs\"). The state machine is not deterministic, or memory is faulty."
 
@@ -189,6 +219,7 @@ groups:
         expr: increase(raftd_snapshots_failed_total{job="raftd"}[1h]) > 0
         labels: {severity: warning}
         annotations:
+          findings: snapshot_failed
           summary: "{{ $labels.instance }}: a snapshot could not be written"
           description: "Its log says why. Until a snapshot succeeds, the data directory grows."
 
@@ -198,6 +229,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
+          findings: even_voters
           summary: "{{ $labels.job }}: {{ $value }} voters, an even number"
           description: "Add a voter, or remove one: one voter fewer tolerates as many failures."
 
@@ -207,6 +239,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
+          findings: mixed_versions
           summary: "{{ $labels.job }}: nodes run {{ $value }} versions"
           description: "Finish the upgrade. raftd_build_info says which node runs which version."
 
@@ -216,6 +249,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
+          findings: other_cluster
           summary: "{{ $labels.job }}: the nodes belong to {{ $value }} clusters"
           description: "Some were bootstrapped or restored separately. raftd_node_info says which node belongs to which cluster."
 
@@ -224,6 +258,7 @@ groups:
         expr: raftd_tls_certificate_expires_seconds{job="raftd"} - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
+          findings: certificate_expires
           summary: "{{ $labels.instance }}: its certificate expires within {{ $value | humanizeDuration }}"
           description: "Replace the file of --tls-cert; raftd reloads it automatically."
 
@@ -232,6 +267,7 @@ groups:
         expr: increase(raftd_audit_failures_total{job="raftd"}[10m]) > 0
         labels: {severity: critical}
         annotations:
+          findings: audit_failed
           summary: "{{ $labels.instance }}: lines of the audit log are lost"
           description: "The file of --audit-log cannot be written."
 
@@ -240,6 +276,7 @@ groups:
         expr: increase(raftd_backups_failed_total{job="raftd"}[15m]) > 0
         labels: {severity: warning}
         annotations:
+          findings: backup_failed
           summary: "{{ $labels.instance }}: backups cannot be written"
           description: "Its log says why; look at the folder of --backup-dir."
 
@@ -249,5 +286,6 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          findings: few_descriptors
           summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the file descriptors are in use"
           description: "Raise the limit (LimitNOFILE=), or lower --max-connections."

@@ -143,6 +143,16 @@ tests:
         eval_time: 5m30s
         exp_samples: [{labels: 'ALERTS{alertname="RaftdDiskFull", alertstate="firing", instance="a", job="raftd", severity="critical"}', value: 1}]
 
+  - name: "RaftdFilesLost: a file is lost after 5 minutes"
+    interval: 15s
+    input_series:
+      - {series: 'raftd_storage_files_lost{job="raftd", instance="a"}', values: '0x20 1x20'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="RaftdFilesLost", alertstate="firing"}', eval_time: 5m, exp_samples: []}
+      - expr: 'ALERTS{alertname="RaftdFilesLost", alertstate="firing"}'
+        eval_time: 5m30s
+        exp_samples: [{labels: 'ALERTS{alertname="RaftdFilesLost", alertstate="firing", instance="a", job="raftd", severity="critical"}', value: 1}]
+
   - name: "RaftdDiskFilling: a disk fills from an hour on, 10 MiB each 15 seconds of 10 GiB"
     interval: 15s
     input_series:
@@ -262,6 +272,7 @@ tests:
         exp_alerts:
           - exp_labels: {job: raftd, severity: warning}
             exp_annotations:
+              findings: even_voters
               summary: "raftd: 4 voters, an even number"
               description: "Add a voter, or remove one: one voter fewer tolerates as many failures."
 

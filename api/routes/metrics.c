@@ -112,6 +112,9 @@ static void write_disk(struct exposition *text, const struct api *api, const str
                      disk->stalled ? 1 : 0);
     exposition_gauge(text, "raftd_storage_full", "1 while the disk has no space for commands, which are rejected (507).",
                      disk->full ? 1 : 0);
+    exposition_gauge(text, "raftd_storage_files_lost",
+                     "1 while a file that this node needs to start is missing or truncated.",
+                     disk->files.lost[0] != '\0' ? 1 : 0);
     uint64_t snapshots = api->host.snapshots_bytes(api->host.context);
     uint64_t all = api->host.storage_bytes(api->host.context);
     /* Labels: part. The value is about a second old. */

@@ -155,8 +155,21 @@ static void write_disk(const struct node_disk_status *disk, struct json_writer *
     json_write_member_bool(writer, "stalled", disk->stalled);
     write_number_or_null(writer, "free_bytes", disk->free_bytes);
     json_write_member_bool(writer, "full", disk->full);
-    json_write_member_bool(writer, "files_deleted", disk->files_deleted);
+    json_write_member_bool(writer, "files_deleted", disk->files.lost[0] != '\0');
+    json_write_optional_text(writer, "lost_file", disk->files.lost);
     json_write_object_end(writer);
+}
+
+/* Writes nothing without --backup-dir. */
+static void write_backup(const struct backups *backups, struct json_writer *writer) {
+    if (backups != NULL) {
+        struct backups_status status;
+        backups_status(backups, &status);
+        json_write_member_object_begin(writer, "backup");
+        json_write_member_uint64(writer, "index", status.index);
+        json_write_member_uint64(writer, "time", (uint64_t)status.time);
+        json_write_object_end(writer);
+    }
 }
 
 static void write_quota(const struct node_quota_status *quota, struct json_writer *writer) {
@@ -337,6 +350,8 @@ static void write_members(const struct api *api, const struct node_status *statu
     write_token_warnings(api->options.tokens, writer);
     clients_write_status(&api->clients, api->now_ms, writer);
     limit_hits_write_status(api->limit_hits, api->now_ms, writer);
+    write_backup(api->options.backups, writer);
+    troubles_write_status(&api->troubles, api->now_ms, writer);
     write_waiting(status, writer);
 }
 

@@ -132,6 +132,7 @@ static void wait_for(struct backups *backups, uint64_t wait_ms) {
 
 static void tell_failure(struct backups *backups, const char *why) {
     backups->status.failed++;
+    fail(&backups->status.error, "%s", why);
     diagnostics_write(backups->options.diagnostics, DIAGNOSTICS_ERROR, "backup", "no backup: %s", why);
 }
 
@@ -155,6 +156,7 @@ static void looked(struct backups *backups, const struct backups_job *job) {
 
 static void copied(struct backups *backups, const struct backups_job *job) {
     know_newest(backups, job->snapshot.id.index, 0);
+    backups->status.error.text[0] = '\0';
     if (job->written) {
         backups->status.taken++;
         diagnostics_write(backups->options.diagnostics, DIAGNOSTICS_INFO, "backup",

@@ -35,8 +35,9 @@ struct backups_options {
 struct backups_status {
     uint64_t taken;
     uint64_t failed;
-    raft_index index; /* Of the newest that this node knows of; 0: none. */
-    int64_t time;     /* When it knew: seconds since 1970; 0: never. */
+    raft_index index;             /* Of the newest that this node knows of; 0: none. */
+    int64_t time;                 /* When it knew: seconds since 1970; 0: never. */
+    struct storage_message error; /* Empty unless the last attempt has failed. */
 };
 
 /* Before a node begins: the directory is made and tried (backup_files_prepare). False with a sentence: it cannot be used.

@@ -2,6 +2,7 @@
 
 #include "server/base/fail.h"
 #include "server/base/fatal_message.h"
+#include "server/base/memory.h"
 #include "server/base/text.h"
 #include "server/machine/registry.h"
 #include "storage/directory.h"
@@ -10,6 +11,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,6 +26,47 @@ static const char *const names[] = {[MARK_RENUMBER] = DIRECTORY_RENUMBER,   [MAR
                                     [MARK_LINEAGE] = "raftd-lineage",       [MARK_MACHINE] = DIRECTORY_MACHINE,
                                     [MARK_CHECKPOINT] = "raftd-checkpoint", [MARK_APPLIED] = "raftd-applied"};
 
+enum { MARK_COUNT = sizeof names / sizeof *names };
+
+struct marks_copy {
+    struct marks_copy *next;
+    const char *directory;
+    struct copied_mark {
+        pthread_mutex_t mutex; /* Guards the file and its copy. */
+        char *text;            /* NULL if the marker is not set. */
+        size_t size;
+    } marks[MARK_COUNT];
+};
+
+/* One copy for each node of this process. */
+static struct marks_copy *copies;
+static pthread_mutex_t copies_mutex = PTHREAD_MUTEX_INITIALIZER;
+
+/* Locks and returns the copy of a marker. Returns NULL if no node runs in the directory. */
+static struct copied_mark *begin_change(const char *directory, enum mark mark) {
+    pthread_mutex_lock(&copies_mutex);
+    struct marks_copy *copy = directory != NULL ? copies : NULL;
+    while (copy != NULL && strcmp(copy->directory, directory) != 0) {
+        copy = copy->next;
+    }
+    pthread_mutex_unlock(&copies_mutex);
+    if (copy == NULL) {
+        return NULL;
+    }
+    pthread_mutex_lock(&copy->marks[mark].mutex);
+    return &copy->marks[mark];
+}
+
+/* Records the new contents, which are NULL after a removal, and unlocks the copy. */
+static void end_change(struct copied_mark *copied, const struct json_span *text) {
+    if (copied != NULL) {
+        free(copied->text);
+        copied->size = text != NULL ? text->size : 0;
+        copied->text = text != NULL ? memory_text(text->size > 0 ? text->data : "", text->size) : NULL;
+        pthread_mutex_unlock(&copied->mutex);
+    }
+}
+
 static int open_directory(const char *path) {
     return path == NULL ? -1 : open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
@@ -35,15 +79,23 @@ bool marks_has(const char *directory, enum mark mark) {
     return directory != NULL && file_exists(directory, names[mark]);
 }
 
-bool marks_set_text(const char *directory, enum mark mark, struct json_span text, struct storage_message *out_message) {
+static bool write_mark(const char *directory, enum mark mark, const char *temporary, struct json_span text,
+                       struct storage_message *out_message) {
     int descriptor = open_directory(directory);
+    bool set = descriptor >= 0 && file_replace(descriptor, names[mark], temporary, text.data, text.size);
+    file_close(descriptor);
+    return set || fail(out_message, "%.300s/%s cannot be written: %s", directory, names[mark], strerror(errno));
+}
+
+bool marks_set_text(const char *directory, enum mark mark, struct json_span text, struct storage_message *out_message) {
     const char *temporary = mark == MARK_LINEAGE      ? "raftd-lineage.new"
                             : mark == MARK_CHECKPOINT ? "raftd-checkpoint.new"
                             : mark == MARK_MACHINE    ? DIRECTORY_MACHINE_NEW
                                                       : "raftd-mark.new";
-    bool set = descriptor >= 0 && file_replace(descriptor, names[mark], temporary, text.data, text.size);
-    file_close(descriptor);
-    return set || fail(out_message, "%.300s/%s cannot be written: %s", directory, names[mark], strerror(errno));
+    struct copied_mark *copied = begin_change(directory, mark);
+    const bool set = write_mark(directory, mark, temporary, text, out_message);
+    end_change(copied, &text);
+    return set;
 }
 
 bool marks_set(const char *directory, enum mark mark, struct storage_message *out_message) {
@@ -114,6 +166,7 @@ bool marks_read_members(const char *directory, enum mark mark, struct members *o
 }
 
 void marks_remove(const char *directory, enum mark mark, const struct diagnostics *diagnostics) {
+    end_change(begin_change(directory, mark), NULL);
     int descriptor = open_directory(directory);
     bool removed =
         descriptor >= 0 && (unlinkat(descriptor, names[mark], 0) == 0 || errno == ENOENT) && fsync(descriptor) == 0;
@@ -169,6 +222,56 @@ void marks_load(const char *directory, struct storage *storage, bool has_list, s
         !marks_read_members(directory, MARK_RESTORING, &options->cluster)) {
         (void)marks_read_members(directory, MARK_AWAITED, &options->cluster);
     }
+}
+
+/* -- The copy in memory -- */
+
+struct marks_copy *marks_copy_create(const char *directory) {
+    struct marks_copy *copy = memory_zalloc(sizeof *copy);
+    copy->directory = directory != NULL ? directory : "";
+    for (unsigned mark = 0; mark < MARK_COUNT; mark++) {
+        struct copied_mark *copied = &copy->marks[mark];
+        pthread_mutex_init(&copied->mutex, NULL);
+        copied->text = mark != MARK_APPLIED ? read_mark(directory, mark, &copied->size) : NULL;
+    }
+    pthread_mutex_lock(&copies_mutex);
+    copy->next = copies;
+    copies = copy;
+    pthread_mutex_unlock(&copies_mutex);
+    return copy;
+}
+
+void marks_copy_destroy(struct marks_copy *copy) {
+    pthread_mutex_lock(&copies_mutex);
+    struct marks_copy **link = &copies;
+    while (*link != copy) {
+        link = &(*link)->next;
+    }
+    *link = copy->next;
+    pthread_mutex_unlock(&copies_mutex);
+    for (unsigned mark = 0; mark < MARK_COUNT; mark++) {
+        pthread_mutex_destroy(&copy->marks[mark].mutex);
+        free(copy->marks[mark].text);
+    }
+    free(copy);
+}
+
+struct storage_check marks_check(struct marks_copy *copy) {
+    struct storage_check check = {.is_detached = false};
+    for (unsigned mark = 0; mark < MARK_COUNT; mark++) {
+        struct copied_mark *copied = &copy->marks[mark];
+        char path[PATH_MAX];
+        snprintf(path, sizeof path, "%s/%s", copy->directory, names[mark]);
+        pthread_mutex_lock(&copied->mutex);
+        if (copied->text != NULL && file_is_lost(AT_FDCWD, path, copied->size)) {
+            struct storage_message ignored;
+            const struct json_span text = {copied->text, copied->size};
+            const bool is_repaired = write_mark(copy->directory, mark, "raftd-repair.new", text, &ignored);
+            snprintf(is_repaired ? check.repaired : check.lost, STORAGE_FILE_NAME_SIZE, "%s", names[mark]);
+        }
+        pthread_mutex_unlock(&copied->mutex);
+    }
+    return check;
 }
 
 /* -- The records of a library or a program -- */

@@ -69,4 +69,11 @@ void marks_read_machine(const char *directory, char *out_name, size_t capacity);
 bool marks_check_machine(const char *directory, bool has_log, const char *machine, const struct diagnostics *diagnostics,
                          struct storage_message *out_message);
 
+/* Keeps the markers of a running node in memory, except MARK_APPLIED, which a start does not need. The functions above keep
+ * the copy up to date. It borrows `directory`. */
+struct marks_copy *marks_copy_create(const char *directory);
+void marks_copy_destroy(struct marks_copy *copy);
+/* Writes every marker again that is missing or truncated. It may run beside the other functions. */
+struct storage_check marks_check(struct marks_copy *copy);
+
 #endif

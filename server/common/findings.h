@@ -59,19 +59,33 @@ static const struct finding_kind finding_not_added = {"not_added", CHECKUP_HINT}
 static const struct finding_kind finding_voter_stuck = {"voter_stuck", CHECKUP_WARNING};
 /* A learner lags, and has made no progress within one second. */
 static const struct finding_kind finding_learner_stuck = {"learner_stuck", CHECKUP_WARNING};
+/* A member has lagged by more than 10,000 entries for 5 minutes. */
+static const struct finding_kind finding_member_behind = {"member_behind", CHECKUP_WARNING};
+/* `/readyz` of a node has failed for 2 minutes, and no other problem explains it. */
+static const struct finding_kind finding_not_ready = {"not_ready", CHECKUP_WARNING};
 
 /* -- Disk and state -- */
 
 /* A disk has completed no write for an election timeout. */
 static const struct finding_kind finding_disk_stalled = {"disk_stalled", CHECKUP_PROBLEM};
+/* Within 2 minutes, a disk has stalled, or a write took more than a second. */
+static const struct finding_kind finding_disk_paused = {"disk_paused", CHECKUP_HINT};
 /* Of the last 1,024 writes to a disk (at least 100), one in 100 took more than 100 ms. */
 static const struct finding_kind finding_disk_slow = {"disk_slow", CHECKUP_WARNING};
 /* A disk has no space for commands. */
 static const struct finding_kind finding_disk_full = {"disk_full", CHECKUP_PROBLEM};
 /* Less than 256 MiB of a disk is free, or less than raftd already uses there. */
 static const struct finding_kind finding_disk_nearly_full = {"disk_nearly_full", CHECKUP_WARNING};
-/* Files in the data directory of a running node were deleted. Save a snapshot before you restart it. */
+/* For 15 minutes, a disk has been filling at a rate that leaves it 6 hours. */
+static const struct finding_kind finding_disk_filling = {"disk_filling", CHECKUP_WARNING};
+/* A running node has [lost a file](troubleshooting.md#files-were-deleted) that it needs to start. Take a backup now. */
 static const struct finding_kind finding_files_deleted = {"files_deleted", CHECKUP_PROBLEM};
+/* Within 24 hours, a node has repaired such a loss. */
+static const struct finding_kind finding_files_repaired = {"files_repaired", CHECKUP_WARNING};
+/* A [backup](backup.md) has failed within 15 minutes. It is a hint once a later one has succeeded. */
+static const struct finding_kind finding_backup_failed = {"backup_failed", CHECKUP_WARNING};
+/* A snapshot has failed within an hour. It is a hint once a later one has succeeded. */
+static const struct finding_kind finding_snapshot_failed = {"snapshot_failed", CHECKUP_WARNING};
 /* The state has reached the [quota](limits.md#quota) of the leader, or else that of the node with the lowest quota. */
 static const struct finding_kind finding_state_full = {"state_full", CHECKUP_PROBLEM};
 /* The state has reached 80 % of that quota. */
@@ -112,6 +126,8 @@ static const struct finding_kind finding_token_prefix_literal = {"token_prefix_l
 static const struct finding_kind finding_tokens_optional = {"tokens_optional", CHECKUP_WARNING};
 /* A node accepts connections without TLS: turning on [TLS](tls.md) is not finished. */
 static const struct finding_kind finding_tls_optional = {"tls_optional", CHECKUP_WARNING};
+/* Lines of the audit log were lost within 10 minutes. */
+static const struct finding_kind finding_audit_failed = {"audit_failed", CHECKUP_PROBLEM};
 
 /* -- Options and versions -- */
 
@@ -138,6 +154,8 @@ static const struct finding_kind finding_clients_failing = {"clients_failing", C
 /* A [limit](limits.md) has turned a client away within 15 minutes. It is a warning during the first minute if the node was
  * at its capacity. */
 static const struct finding_kind finding_limit_hit = {"limit_hit", CHECKUP_HINT};
+/* A node has used 80 % of its file descriptors for 5 minutes. */
+static const struct finding_kind finding_few_descriptors = {"few_descriptors", CHECKUP_WARNING};
 /* A clock runs at least 1 % too fast or too slow. From 5 % on, half of what `lease` reads allow, it is a problem. */
 static const struct finding_kind finding_clock_drift = {"clock_drift", CHECKUP_WARNING};
 /* The time of day on two nodes differs by more than 5 s. */

@@ -59,6 +59,8 @@ struct disk_threads {
     struct storage_room room;            /* As last looked at, */
     bool room_is_new;                    /* and not collected yet. */
     bool stepped;                        /* A part of a write is on disk since the last collection. */
+    struct disk_job writer_job;          /* Waits for the writer, unless `work` is NULL. */
+    struct disk_job ended_job;           /* The writer has run it, unless `done` is NULL. */
 };
 
 /* Nothing is known about what the disk holds after a failed write, so nothing more may be promised: the process ends at
@@ -102,7 +104,7 @@ static void note_room(struct disk_threads *threads, const struct storage_room *r
 /* Waits for a write, and looks at the disk now and then meanwhile. */
 static void await_write(struct disk_threads *threads) {
     struct timespec next = now_and(DISK_LOOK_SECONDS * 1000);
-    while (threads->writes == NULL && !threads->stopping) {
+    while (threads->writes == NULL && threads->writer_job.work == NULL && !threads->stopping) {
         if (pthread_cond_timedwait(&threads->write_wanted, &threads->mutex, &next) == ETIMEDOUT) {
             struct storage_room room;
             pthread_mutex_unlock(&threads->mutex);
@@ -123,12 +125,30 @@ static void note_step(void *context) {
     threads->wake(threads->wake_context);
 }
 
+/* The caller holds the mutex. */
+static void run_writer_job(struct disk_threads *threads) {
+    const struct disk_job job = threads->writer_job;
+    struct storage_room space;
+    threads->writer_job.work = NULL;
+    pthread_mutex_unlock(&threads->mutex);
+    job.work(job.context);
+    storage_room(threads->storage, &space);
+    pthread_mutex_lock(&threads->mutex);
+    note_room(threads, &space);
+    threads->ended_job = job;
+    threads->wake(threads->wake_context);
+}
+
 static void *run_writer(void *context) {
     struct disk_threads *threads = context;
     plain_locale();
     pthread_mutex_lock(&threads->mutex);
     for (;;) {
         await_write(threads);
+        if (threads->writer_job.work != NULL) {
+            run_writer_job(threads);
+            continue;
+        }
         if (threads->writes == NULL) {
             break;
         }
@@ -250,6 +270,14 @@ static void start_job(void *context, enum disk_lane lane, const struct disk_job 
     }
 }
 
+void disk_threads_run_between_writes(struct disk_threads *threads, const struct disk_job *job) {
+    pthread_mutex_lock(&threads->mutex);
+    assert(threads->writer_job.work == NULL && threads->ended_job.done == NULL);
+    threads->writer_job = *job;
+    pthread_mutex_unlock(&threads->mutex);
+    pthread_cond_signal(&threads->write_wanted);
+}
+
 static void stop_thread(struct disk_threads *threads, pthread_t thread) {
     pthread_mutex_lock(&threads->mutex);
     threads->stopping = true;
@@ -357,6 +385,11 @@ void disk_threads_collect(struct disk_threads *threads, const struct disk_ends *
     threads->room_is_new = false;
     bool stepped = threads->stepped;
     threads->stepped = false;
+    struct disk_job job = {.done = NULL};
+    if (!ends->holds_jobs) {
+        job = threads->ended_job;
+        threads->ended_job.done = NULL;
+    }
     pthread_mutex_unlock(&threads->mutex);
 
     if (stepped && ends->stepped != NULL) {
@@ -379,6 +412,9 @@ void disk_threads_collect(struct disk_threads *threads, const struct disk_ends *
         ends->entries_read(ends->context, answers->token, answers->entries, answers->count, answers->buffer);
         free(answers);
         answers = next;
+    }
+    if (job.done != NULL) {
+        job.done(job.context, true);
     }
     if (!ends->holds_jobs) {
         disk_jobs_collect(&threads->jobs);

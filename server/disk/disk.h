@@ -57,6 +57,9 @@ struct disk_threads *disk_threads_create(struct storage *storage, uint32_t step_
  * jobs not begun are dropped. The storage stays open. */
 void disk_threads_destroy(struct disk_threads *threads);
 struct disk disk_threads_interface(struct disk_threads *threads);
+/* Starts a job on the thread that writes, between two writes. Start the next one, or destroy the threads, only after its
+ * `done`. */
+void disk_threads_run_between_writes(struct disk_threads *threads, const struct disk_job *job);
 /* Reports what has ended since the last call. */
 void disk_threads_collect(struct disk_threads *threads, const struct disk_ends *ends);
 /* Durations of the last 1,024 writes in milliseconds: median and 99th percentile; 0 before the first. Answers how many

@@ -39,11 +39,6 @@ bool disk_space_is_full(const struct node *node) {
 
 void node_room(struct node *node, const struct storage_room *room) {
     struct disk_space *space = node->disk_space;
-    if (room->files_deleted && !space->room.files_deleted) {
-        diagnostics_write(node->io.diagnostics, DIAGNOSTICS_ERROR, "disk",
-                          "files were deleted in the data directory: what this node writes is lost when it stops; "
-                          "do NOT restart it before \"raftctl snapshot save FILE\" has saved the state");
-    }
     space->room = *room;
     node->work = true;
     bool full = disk_space_is_full(node);

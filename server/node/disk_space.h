@@ -3,6 +3,7 @@
 #ifndef RAFTD_DISK_SPACE_H
 #define RAFTD_DISK_SPACE_H
 
+#include "server/node/node_status.h"
 #include "server/peers/message.h"
 #include "storage/storage.h"
 
@@ -29,6 +30,7 @@ struct disk_space {
     size_t peer_capacity;
     raft_node_id full_members[RAFT_MEMBERS_MAX]; /* The members with full disks, as the leader last reported them. */
     size_t full_count;
+    struct node_files_status files;
 };
 
 void disk_space_init(struct disk_space *space);

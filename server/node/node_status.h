@@ -5,6 +5,7 @@
 #include "server/common/problem.h"
 #include "server/members/members.h"
 #include "server/peers/state_hash.h"
+#include "storage/check.h"
 #include "storage/storage.h"
 
 enum node_role { NODE_LEADER, NODE_FOLLOWER, NODE_CANDIDATE, NODE_PRE_CANDIDATE, NODE_LEARNER, NODE_WAITING, NODE_REMOVED };
@@ -32,6 +33,13 @@ struct node_term_run {
 };
 enum { NODE_TERM_RUNS_MAX = 32 };
 
+/* Files of the data directory that another program has deleted or truncated. */
+struct node_files_status {
+    char lost[STORAGE_FILE_NAME_SIZE];     /* A file without which the node could not start; empty if there is none. */
+    char repaired[STORAGE_FILE_NAME_SIZE]; /* The file of the last repair. */
+    uint64_t repairs;
+};
+
 struct node_disk_status {
     uint64_t oldest_write_ms; /* How long the oldest unfinished write has taken so far; 0: there is none. */
     size_t writes_waiting;    /* Unfinished ones, */
@@ -39,7 +47,7 @@ struct node_disk_status {
     bool stalled;             /* It took an election time-out: this node leads only while the others are no majority. */
     uint64_t free_bytes;      /* On the file system; UINT64_MAX: unknown. */
     bool full;                /* There is no space for commands. */
-    bool files_deleted;       /* Of the data directory, under the running node. */
+    struct node_files_status files;
 };
 
 /* The size of the state machine's state, and its quota (server/node/clients/state_quota.h). */
@@ -100,6 +108,7 @@ struct node_status {
     struct storage_snapshot snapshot; /* The one that counts; length 0: none yet. */
     uint64_t snapshots_taken;         /* In this life, here. */
     uint64_t snapshots_failed;
+    bool are_snapshots_failing;     /* The last attempt has failed. */
     uint64_t snapshots_installed;   /* From a leader. */
     uint64_t snapshot_duration_ms;  /* Of the last one. */
     struct members members;         /* Empty while waiting. */

@@ -8,10 +8,13 @@
 #include "storage/failure.h"
 #include "storage/floor.h"
 #include "storage/file.h"
+#include "storage/identity.h"
+#include "storage/leveldb/internals/live_check.h"
 #include "storage/leveldb/internals/manifest_choice.h"
 #include "storage/leveldb/internals/recovery.h"
 #include "storage/leveldb/removal.h"
 #include "storage/leveldb/internals/reclaim.h"
+#include "storage/leveldb/salvage.h"
 #include "storage/log_window.h"
 #include "storage/space.h"
 #include "storage/store.h"
@@ -21,6 +24,7 @@
 #include "server/base/now.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdarg.h>
@@ -28,7 +32,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -53,15 +56,14 @@ struct leveldb_store {
     char *real_path; /* Owned; of LevelDB's directory, as /proc tells it. NULL when it could not be found out. */
     struct new_names names;
     struct space space;
-    time_t looked_s;                 /* When the store's files were last looked for; the writing thread's, like */
-    bool files_deleted;              /* this: some were not there. */
-    size_t read_bytes;               /* Read by storage_read since memory was last given back; its thread's. */
-    int floor;                       /* Descriptor of the file, -1 before it is open. */
-    uint64_t writes;                 /* Since the store was opened. */
-    bool needs_reopen;               /* LevelDB's LOG and MANIFEST are to be replaced as soon as the lock is free. */
-    uint64_t number;                 /* Of the newest write. */
-    struct log_window recent;        /* Covers more entries than LevelDB's write buffer holds. */
-    _Atomic raft_index base_on_disk; /* storage.state.base's, for storage_compact beside a write. */
+    char lost[STORAGE_FILE_NAME_SIZE]; /* A file of LevelDB that is missing or truncated; the writing thread's. */
+    size_t read_bytes;                 /* Read by storage_read since memory was last given back; its thread's. */
+    int floor;                         /* Descriptor of the file, -1 before it is open. */
+    uint64_t writes;                   /* Since the store was opened. */
+    bool needs_reopen;                 /* LevelDB's LOG and MANIFEST are to be replaced as soon as the lock is free. */
+    uint64_t number;                   /* Of the newest write. */
+    struct log_window recent;          /* Covers more entries than LevelDB's write buffer holds. */
+    _Atomic raft_index base_on_disk;   /* storage.state.base's, for storage_compact beside a write. */
 };
 
 static struct leveldb_store *self(struct storage *storage) {
@@ -189,15 +191,19 @@ static enum storage_error open_database(struct leveldb_store *store, struct stor
     return error;
 }
 
+static struct floor get_floor(const struct leveldb_store *store) {
+    const struct storage_state *state = &store->storage.state;
+    return (struct floor){.newest = {.number = store->number, .last = state->last},
+                          .hard_state = state->hard_state,
+                          .commit_index = state->commit_index};
+}
+
 /* Checks that every acknowledged write is there; the failed one may be there whole, or not at all. `reads_entries` adds the
  * entries that LevelDB has just recovered. Older ones are in tables that it has not changed, and their readers check them.
  */
 static enum storage_error check_promised(const struct leveldb_store *store, bool reads_entries,
                                          struct storage_message *out_message) {
-    const struct storage_state *state = &store->storage.state;
-    struct floor promised = {.newest = {.number = store->number, .last = state->last},
-                             .hard_state = state->hard_state,
-                             .commit_index = state->commit_index};
+    const struct floor promised = get_floor(store);
     struct floor found = {.newest = {.number = 0}};
     struct storage_state found_state;
     enum storage_error error = verify_facts(store->database, &found_state, &found.newest, out_message);
@@ -259,7 +265,9 @@ static bool may_close_database(const struct leveldb_store *store) {
     struct storage_message ignored;
     const struct database_files files = {
         .directory = store->directory, .descriptor = store->names.descriptor, .message = &ignored};
-    return !store->files_deleted && manifest_is_complete(&files) &&
+    char name[DATABASE_FILES_NAME_MAX];
+    return store->lost[0] == '\0' && manifest_is_complete(&files) &&
+           live_check_run(store->database, &files, name) != STORAGE_DAMAGED &&
            space_has_slack(store->directory->descriptor, space_measure_directory);
 }
 
@@ -393,16 +401,79 @@ static enum storage_error leveldb_store_write(struct storage *storage, const str
     return write_all(store, write, out_message);
 }
 
-/* Once a second. What was written meanwhile stays lost, whatever LevelDB makes afterwards. */
-static void look_for_files(struct leveldb_store *store) {
-    struct timespec now;
-    struct stat floor;
-    clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
-    if (!store->files_deleted && now.tv_sec != store->looked_s) {
-        store->looked_s = now.tv_sec;
-        store->files_deleted = (fstat(store->floor, &floor) == 0 && floor.st_nlink == 0) ||
-                               database_files_have_lost_log(store->names.descriptor);
+/* Replaces LevelDB's files with a copy of its records. Returns true on success. */
+static bool salvage_database(struct leveldb_store *store, const struct database_files *files) {
+    struct storage *storage = &store->storage;
+    const enum storage_error error = salvage_copy(store->database, files, &storage->state);
+    if (error != STORAGE_OK) {
+        log_line(store, "the log cannot be repaired: %s",
+                 error == STORAGE_DAMAGED ? "a table is lost" : files->message->text);
+        return false;
     }
+    pthread_rwlock_wrlock(&store->lock);
+    close_database(store);
+    storage->failed = salvage_install(store->directory, &storage->failure) != STORAGE_OK ||
+                      reopen_database(store, false, &storage->failure) != STORAGE_OK;
+    pthread_rwlock_unlock(&store->lock);
+    return !storage->failed;
+}
+
+static void check_database(struct leveldb_store *store, bool may_copy, struct storage_check *check) {
+    struct storage_message message;
+    const struct database_files files = {
+        .directory = store->directory, .descriptor = store->names.descriptor, .message = &message};
+    char name[DATABASE_FILES_NAME_MAX];
+    const enum storage_error error = live_check_run(store->database, &files, name);
+    if (error == STORAGE_OK) {
+        store->lost[0] = '\0';
+    } else if (error == STORAGE_DAMAGED) {
+        snprintf(store->lost, sizeof store->lost, DIRECTORY_DATABASE "/%s", name);
+        /* Closing LevelDB would hide a failed write from the next one. */
+        if (may_copy && !database_has_failed(store->database, NULL) && salvage_database(store, &files)) {
+            memcpy(check->repaired, store->lost, sizeof check->repaired);
+            store->lost[0] = '\0';
+        }
+    }
+}
+
+static void check_identity(const struct leveldb_store *store, struct storage_check *check) {
+    const struct storage_identity *identity = &store->storage.state.identity;
+    char text[IDENTITY_TEXT_MAX];
+    if (file_is_lost(store->directory->descriptor, IDENTITY_NAME, identity_format(identity, text))) {
+        const bool is_repaired = identity_write(store->directory->descriptor, identity, NULL) == STORAGE_OK;
+        snprintf(is_repaired ? check->repaired : check->lost, STORAGE_FILE_NAME_SIZE, IDENTITY_NAME);
+    }
+}
+
+/* A start does not need `floor`, but would accept a truncated log without it. */
+static void check_floor(struct leveldb_store *store, struct storage_check *check) {
+    if (!file_is_lost(store->directory->descriptor, FLOOR_NAME, FLOOR_SIZE)) {
+        return;
+    }
+    const struct floor floor = get_floor(store);
+    const int descriptor = floor_create(store->directory->descriptor, &floor);
+    if (descriptor >= 0) {
+        file_close(store->floor);
+        store->floor = descriptor;
+        snprintf(check->repaired, sizeof check->repaired, FLOOR_NAME);
+    }
+}
+
+static struct storage_check leveldb_store_check(struct storage *storage, bool may_copy) {
+    struct leveldb_store *store = self(storage);
+    struct storage_check check = {.is_detached =
+                                      file_is_detached(AT_FDCWD, store->directory->database_path, store->names.descriptor)};
+    if (check.is_detached) {
+        snprintf(store->lost, sizeof store->lost, DIRECTORY_DATABASE);
+    } else if (!storage->failed) {
+        check_floor(store, &check);
+        check_identity(store, &check);
+        check_database(store, may_copy, &check);
+    }
+    if (store->lost[0] != '\0') {
+        memcpy(check.lost, store->lost, sizeof check.lost);
+    }
+    return check;
 }
 
 /* Reopens LevelDB if storage_compact has found the disk full. A full node may have no write that would do so. */
@@ -419,8 +490,7 @@ static void leveldb_store_room(struct storage *storage, struct storage_room *out
     struct leveldb_store *store = self(storage);
     resume_compaction(store);
     space_look(&store->space, out_room);
-    look_for_files(store);
-    out_room->files_deleted = store->files_deleted;
+    out_room->files_deleted = store->lost[0] != '\0';
 }
 
 static bool leveldb_store_compact(struct storage *storage) {
@@ -447,6 +517,7 @@ static const struct store_operations operations = {.close = leveldb_store_close,
                                                    .read = leveldb_store_read,
                                                    .room = leveldb_store_room,
                                                    .term_of = leveldb_store_term_of,
+                                                   .check = leveldb_store_check,
                                                    .compact = leveldb_store_compact,
                                                    .size_bytes = leveldb_store_size_bytes};
 

@@ -149,6 +149,13 @@ void snapshot_directory_clean(struct snapshot_directory *directory, const struct
     snapshot_directory_remove(directory, is_superseded, &kept);
 }
 
+bool snapshot_directory_has_lost(struct snapshot_directory *directory, const struct storage_snapshot *snapshot) {
+    struct snapshot_medium *medium = directory->medium;
+    char name[SNAPSHOT_NAME_SIZE];
+    snapshot_name_whole(snapshot, name);
+    return medium->operations->has_lost != NULL && medium->operations->has_lost(medium, name, snapshot->length);
+}
+
 static void add_size(void *context, const char *name, uint64_t size) {
     (void)name;
     *(uint64_t *)context += size;

@@ -40,4 +40,7 @@ enum storage_error snapshot_check(struct snapshot_blob *blob, const char *name, 
                                   enum snapshot_versions versions, struct snapshot_layout *out_layout,
                                   struct storage_message *out_message);
 
+/* Returns true if the file is certainly missing or truncated. Reads none of its bytes. */
+bool snapshot_directory_has_lost(struct snapshot_directory *directory, const struct storage_snapshot *snapshot);
+
 #endif

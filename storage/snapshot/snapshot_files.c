@@ -73,15 +73,20 @@ static int open_elsewhere(void) {
     return mkdtemp(name) != NULL ? open(name, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
 }
 
+/* Takes the descriptor, which may be -1. */
+static bool adopt_directory(const struct files *files, int descriptor) {
+    bool ok = descriptor >= 0 && dup3(descriptor, files->descriptor, O_CLOEXEC) >= 0;
+    file_close(descriptor);
+    return ok;
+}
+
 /* Somebody has deleted the directory: another one takes its place, under the same descriptor, which other threads use. */
 static bool make_anew(const struct files *files) {
     int descriptor = open_directory(files->data_directory, files->name);
     if (descriptor < 0 && errno == ENOENT) {
         descriptor = open_elsewhere();
     }
-    bool ok = descriptor >= 0 && dup3(descriptor, files->descriptor, O_CLOEXEC) >= 0;
-    file_close(descriptor);
-    return ok;
+    return adopt_directory(files, descriptor);
 }
 
 static struct snapshot_blob *files_create(struct snapshot_medium *medium, const char *name) {
@@ -152,6 +157,16 @@ static bool files_has_room(struct snapshot_medium *medium, uint64_t bytes) {
     return space_take_for_file(((const struct files *)medium)->data_directory, space_measure_directory, bytes);
 }
 
+/* If the directory was moved away, this also replaces it, so that a start finds the next snapshot. */
+static bool files_has_lost(struct snapshot_medium *medium, const char *name, uint64_t size) {
+    const struct files *files = (const struct files *)medium;
+    if (file_is_detached(files->data_directory, files->name, files->descriptor) &&
+        !adopt_directory(files, open_directory(files->data_directory, files->name))) {
+        return true;
+    }
+    return file_is_lost(files->descriptor, name, size);
+}
+
 static bool files_append(struct snapshot_blob *blob, const void *bytes, size_t size) {
     struct file_blob *file = (struct file_blob *)blob;
     const char *at = bytes;
@@ -199,6 +214,7 @@ static const struct snapshot_medium_operations operations = {.close = files_clos
                                                              .remove = files_remove,
                                                              .for_each = files_for_each,
                                                              .has_room = files_has_room,
+                                                             .has_lost = files_has_lost,
                                                              .append = files_append,
                                                              .read = files_read,
                                                              .sync = files_sync,

@@ -1,5 +1,6 @@
 """/metrics against the table of docs/metrics.md, the dashboard and the alert rules, on a cluster that works; `promtool` where it is there."""
 
+import glob
 import json
 import os
 import re
@@ -8,6 +9,7 @@ import subprocess
 import unittest
 
 from harness import ROOT, ClusterTest, wait_for
+from shop import read_findings
 
 FOLDER = os.path.join(ROOT, "api", "prometheus")
 ONLY_WITH_TLS = {"raftd_tls_certificate_expires_seconds"}  # tls_test looks for it.
@@ -130,6 +132,33 @@ class Metrics(ClusterTest):
                 for text in texts.values():
                     told = subprocess.run([PROMTOOL, "check", "metrics"], input=text.encode(), capture_output=True, timeout=20)
                     self.assertEqual((told.returncode, told.stdout + told.stderr), (0, b""))
+
+    def test_each_alert_has_a_finding_of_the_doctor(self):
+        names = {code: name for name, code in re.findall(r'(finding_\w+) =\s+\{"(\w+)"', read(ROOT, "server", "common", "findings.h"))}
+        checks = "".join(map(read, glob.glob(os.path.join(ROOT, "api", "**", "*.c"), recursive=True)))
+        reported = {code for code, name in names.items() if re.search(rf"&{name}\b", checks)}
+        for rule in read(FOLDER, "alerts.yml").split("- alert: ")[1:]:
+            with self.subTest(rule.split()[0]):
+                codes = re.search(r"(?m)^ +findings: (\w.*)", rule)
+                self.assertIsNotNone(codes, "the alert needs the annotation `findings`")
+                self.assertLessEqual(set(codes[1].split()), reported)
+
+    def test_failing_backups_and_a_failing_audit_log_are_findings(self):
+        cluster = self.cluster(1)
+        node, directory = cluster.nodes[0], os.path.join(cluster.directory, "backups")
+        node.arguments += ["--backup-dir", directory, "--backup-every", "1s", "--audit-log", "/dev/full"]
+        cluster.start()
+        first = wait_for(lambda: node.status()["backup"]["time"], "the first backup")
+        os.rename(directory, directory + ".away")
+        os.mknod(directory)
+        wait_for(lambda: {"backup_failed", "audit_failed"} <= set(node.status()["troubles"]), "both have failed")
+        findings = read_findings(node)
+        self.assertEqual([findings[code]["severity"] for code in ("backup_failed", "audit_failed")], ["warning", "problem"])
+        self.assertIn(directory, findings["backup_failed"]["evidence"])
+        os.unlink(directory)
+        os.makedirs(directory, exist_ok=True)
+        wait_for(lambda: node.status()["troubles"]["backup_failed"]["over"], "a backup succeeds")
+        self.assertGreater(node.status()["backup"]["time"], first)
 
     @unittest.skipUnless(PROMTOOL, "no promtool here (Debian: prometheus)")
     def test_the_rules_hold_in_calm_and_in_trouble(self):

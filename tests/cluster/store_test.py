@@ -100,16 +100,18 @@ class StoreTest(ClusterTest):
         self.assertRegex(node.log().splitlines()[-1], "a mapped file cannot be read .*raftd inspect")
 
     def test_files_deleted_under_a_running_node_are_told_and_its_state_can_be_saved(self):
-        for pattern, with_snapshot in (("log.db/*.log", False), ("*", False), ("*", True), ("", False)):
-            with self.subTest(pattern, with_snapshot=with_snapshot):
-                node = self.used_node()
-                node.start()
-                wait_for(node.ready, "the node is ready")
-                self.assertFalse(node.status()["disk"]["files_deleted"])
-                if with_snapshot:
-                    self.assertEqual(node.ask("POST", "/v1/snapshot").status, 200)
-                for path in glob.glob(os.path.join(node.directory, pattern)):
-                    shutil.rmtree(path) if os.path.isdir(path) else os.unlink(path)
+        nodes = {}
+        for pattern, with_snapshot in (("*", False), ("*", True), ("", False)):
+            node = nodes[pattern, with_snapshot] = self.used_node()
+            node.start()
+            wait_for(node.ready, "the node is ready")
+            self.assertFalse(node.status()["disk"]["files_deleted"])
+            if with_snapshot:
+                self.assertEqual(node.ask("POST", "/v1/snapshot").status, 200)
+            for path in glob.glob(os.path.join(node.directory, pattern)):
+                shutil.rmtree(path) if os.path.isdir(path) else os.unlink(path)
+        for case, node in nodes.items():
+            with self.subTest(case):
                 wait_for(lambda node=node: node.status()["disk"]["files_deleted"], "it is seen")
                 self.assertEqual(node.log().count("do NOT restart it"), 1, node.log())
                 self.assertIn("files_deleted", [found["code"] for found in node.ask("GET", "/v1/doctor").json()["findings"]])

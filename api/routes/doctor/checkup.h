@@ -9,6 +9,7 @@
 
 #include "api/metrics/clients.h"
 #include "api/metrics/limit_hits.h"
+#include "api/metrics/troubles.h"
 #include "api/routes/doctor/service.h"
 #include "server/peers/peers.h"
 #include "server/access/ports.h"
@@ -81,6 +82,13 @@ struct checkup_clients {
     struct checkup_failure failures[CLIENTS_LISTED_MAX];
 };
 
+/* A member of `troubles` in a status. */
+struct checkup_trouble {
+    char detail[TROUBLE_DETAIL_SIZE]; /* Empty if the node does not report this kind. */
+    raft_node_id peer;
+    bool is_over;
+};
+
 struct checkup_node {
     raft_node_id id;
     struct members_label label;
@@ -129,7 +137,8 @@ struct checkup_node {
     bool stalled;
     bool full;
     bool files_deleted;
-    uint64_t free_bytes; /* UINT64_MAX: not known. */
+    char lost_file[STORAGE_FILE_NAME_SIZE]; /* Empty before version 0.6.0. */
+    uint64_t free_bytes;                    /* UINT64_MAX: not known. */
     uint64_t storage_bytes;
     uint64_t state_bytes;
     uint64_t state_max_bytes; /* 0: the node has no quota, or does not report it. */
@@ -150,6 +159,7 @@ struct checkup_node {
     struct checkup_clock clocks[2];
     struct checkup_clients clients;
     struct checkup_limit limits[LIMIT_COUNT];
+    struct checkup_trouble troubles[TROUBLE_KINDS];
     /* The lines of its token file with each kind of warning; empty: none. */
     char token_warnings[TOKEN_WARNING_KINDS][TOKEN_WARNING_TEXT_SIZE];
     char option_warnings[CHECKUP_OPTION_WARNINGS_MAX][CHECKUP_TEXT_SIZE]; /* Unused ones are empty. */
@@ -301,5 +311,7 @@ void checkup_machine(const struct checkup *checkup, struct checkup_findings *fin
 void checkup_clocks(const struct checkup *checkup, struct checkup_findings *findings);
 void checkup_clients(const struct checkup *checkup, struct checkup_findings *findings);
 void checkup_limits(const struct checkup *checkup, struct checkup_findings *findings);
+/* Call it last, since it leaves out the symptoms of other findings. */
+void checkup_troubles(const struct checkup *checkup, struct checkup_findings *findings);
 
 #endif

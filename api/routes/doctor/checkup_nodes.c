@@ -112,11 +112,11 @@ static void look_at_files(const struct checkup *checkup, const struct checkup_no
                           struct checkup_findings *findings) {
     if (node->files_deleted) {
         struct checkup_finding *found = checkup_add(findings, &finding_files_deleted, node->id);
-        checkup_say(found->problem, "files were deleted in the data directory of node %s: do NOT restart it",
-                    node->label.text);
-        checkup_say(found->evidence, "files that it writes to were deleted: their content is lost when it stops");
+        checkup_say(found->problem, "node %s has lost files that it needs to start: do NOT restart it", node->label.text);
+        checkup_say(found->evidence, "%s in its data directory was deleted or truncated",
+                    node->lost_file[0] != '\0' ? node->lost_file : "a file");
         checkup_say(found->command,
-                    "raftctl snapshot save FILE   # first; then start it with an empty data directory and "
+                    "take a backup now: raftctl snapshot save FILE   # then start it with an empty data directory and "
                     "%s, or --restore FILE if no other node has the data",
                     checkup_name_flag(checkup, "replace").text);
     }
@@ -125,7 +125,9 @@ static void look_at_files(const struct checkup *checkup, const struct checkup_no
 static void look_at_room(const struct checkup_node *node, struct checkup_findings *findings) {
     uint64_t wanted = node->storage_bytes > CHECKUP_FREE_BYTES ? node->storage_bytes : (uint64_t)CHECKUP_FREE_BYTES;
     const uint64_t mib = 1024 * 1024;
-    if (node->full && !node->files_deleted) {
+    /* A deleted directory counts as full, because it cannot take the reserve file. */
+    const bool may_be_gone = node->files_deleted && strchr(node->lost_file, '/') == NULL;
+    if (node->full && !may_be_gone) {
         struct checkup_finding *found = checkup_add(findings, &finding_disk_full, node->id);
         checkup_say(found->problem, "the disk of node %s has no space for commands", node->label.text);
         /* With so much it has room whatever the size of the disk, and whether the ballast is there or not. */

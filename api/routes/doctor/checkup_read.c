@@ -40,6 +40,7 @@ static void read_disk(const cJSON *status, struct checkup_node *node) {
     node->stalled = response_json_is_true(part, "stalled");
     node->full = response_json_is_true(part, "full");
     node->files_deleted = response_json_is_true(part, "files_deleted");
+    read_text(part, "lost_file", node->lost_file, sizeof node->lost_file);
     part = response_json_object(status, "state");
     response_json_number(part, "bytes", &node->state_bytes);
     response_json_number(part, "max_bytes", &node->state_max_bytes);
@@ -127,6 +128,16 @@ static void read_limits(const cJSON *status, struct checkup_node *node) {
     }
 }
 
+static void read_troubles(const cJSON *reported, struct checkup_node *node) {
+    for (enum trouble_kind kind = 0; kind < TROUBLE_KINDS; kind++) {
+        const cJSON *member = response_json_object(reported, troubles_get_finding(kind)->code);
+        struct checkup_trouble *trouble = &node->troubles[kind];
+        read_text(member, "detail", trouble->detail, sizeof trouble->detail);
+        trouble->peer = response_json_uint64(member, "peer");
+        trouble->is_over = response_json_is_true(member, "over");
+    }
+}
+
 static void read_clients(const cJSON *reported, struct checkup_clients *clients) {
     *clients = (struct checkup_clients){.served_per_second = read_real(reported, "served_per_second"),
                                         .failed_per_second = read_real(reported, "failed_per_second")};
@@ -190,6 +201,7 @@ bool checkup_take_status(struct checkup *checkup, size_t place, size_t time, con
     read_warnings(status, node);
     read_open_urls(status, node);
     read_limits(status, node);
+    read_troubles(response_json_object(status, "troubles"), node);
     read_clients(response_json_object(status, "clients"), &node->clients);
     node->diverged_since = response_json_uint64(response_json_object(status, "diverged"), "since_index");
     node->divergence_alarm = response_json_is_true(status, "divergence_alarm");

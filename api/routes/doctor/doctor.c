@@ -53,6 +53,7 @@ void checkup_judge(const struct checkup *checkup, struct checkup_findings *out_f
         checkup_clocks(checkup, out_findings);
         checkup_clients(checkup, out_findings);
         checkup_limits(checkup, out_findings);
+        checkup_troubles(checkup, out_findings);
     }
     worst_first(out_findings);
     for (size_t i = 0; i < out_findings->count; i++) {

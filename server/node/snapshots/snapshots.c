@@ -169,8 +169,8 @@ static bool is_due(const struct node *node) {
     if (snapshots->asked > covered(snapshots) || snapshots->is_last_due) {
         return true;
     }
-    return node->now_ms >= snapshots->retry_ms &&
-           (snapshots->wanted > covered(snapshots) || (log_is_long(node) && !is_delayed(node)) || disk_wants_one(node));
+    return node->now_ms >= snapshots->retry_ms && (MAX(snapshots->wanted, snapshots->needed) > covered(snapshots) ||
+                                                   (log_is_long(node) && !is_delayed(node)) || disk_wants_one(node));
 }
 
 static void fail(struct node *node, const struct snapshot_taken *taken) {
@@ -485,7 +485,17 @@ bool snapshots_can_take(const struct node *node) {
 
 /* Returns true if the node is shutting down, and needs no further snapshot. */
 static bool has_ended(const struct node *node) {
-    return node->shutting_down && !node->snapshots->is_last_due && !node->handover->is_active;
+    return node->shutting_down && !node->snapshots->is_last_due && !node->handover->is_active &&
+           node->snapshots->needed <= covered(node->snapshots);
+}
+
+bool snapshots_is_taking_needed(const struct node *node) {
+    const struct snapshots *snapshots = node->snapshots;
+    if (node->core == NULL || snapshots->needed <= (snapshots->lost ? 0 : snapshots->current.id.index)) {
+        return false;
+    }
+    return snapshots->taking != NULL || snapshots->fresh.length != 0 || snapshots->naming_write != 0 ||
+           (snapshots_can_take(node) && is_due(node));
 }
 
 void snapshots_take_if_due(struct node *node) {
@@ -500,7 +510,11 @@ void snapshots_turn(struct node *node, raft_index kept) {
         return;
     }
     look_at_disk(node);
-    cut(node, kept);
+    if (node->disk_space->room.files_deleted) {
+        snapshots->compact_due = false; /* Cutting and compacting read the log, and a lost table would end the process. */
+    } else {
+        cut(node, kept);
+    }
     bool idle = snapshots_are_settled(node) && !has_ended(node);
     if (idle && !snapshots->cleaning && (snapshots->clean_due || snapshots->compact_due)) {
         begin_cleaning(node);

@@ -57,6 +57,7 @@ struct snapshots {
     uint64_t fitting;                   /* Entries like those before it, in as much of the log as there may be. */
     raft_index wanted;                  /* One that covers this is wanted; 0: none. */
     raft_index asked;                   /* Like `wanted`, but a caller waits, so an earlier failure is ignored. */
+    raft_index needed;                  /* Like `wanted`, but files were lost, so a shutdown waits for it. */
     bool is_last_due;                   /* node_save_state waits for a snapshot. */
 
     uint64_t state_bytes;     /* The size of the state when the last snapshot was begun or loaded. */
@@ -106,6 +107,8 @@ void snapshots_take_if_due(struct node *node);
 bool snapshots_are_settled(const struct node *node);
 /* Returns true if `taking` may begin now. */
 bool snapshots_can_take(const struct node *node);
+/* Returns true while the snapshot for `needed` is in progress, or can begin at once. */
+bool snapshots_is_taking_needed(const struct node *node);
 /* Ends `taking`, and records a failure. Returns true if the file was written. */
 bool snapshots_end_taking(struct node *node, const struct snapshot_taken *taken);
 /* Returns true if the applier must wait for the snapshot that is being written. That snapshot keeps alive what commands

@@ -142,7 +142,7 @@ void node_status(const struct node *node, struct node_status *out_status) {
         .stalled = node->disk_watch->stalled,
         .free_bytes = node->disk_space->room.free_bytes,
         .full = disk_space_is_full(node),
-        .files_deleted = node->disk_space->room.files_deleted,
+        .files = node->disk_space->files,
     };
     out_status->profile = node->options.profile;
     out_status->quota = state_quota_status(node);
@@ -172,6 +172,7 @@ void node_status(const struct node *node, struct node_status *out_status) {
     out_status->snapshot = node->snapshots->current;
     out_status->snapshots_taken = node->snapshots->taken;
     out_status->snapshots_failed = node->snapshots->failed;
+    out_status->are_snapshots_failing = node->snapshots->failures > 0;
     out_status->snapshots_installed = node->snapshot_receipt->installed;
     out_status->snapshot_duration_ms = node->snapshots->duration_ms;
     out_status->members = *node_members(node);

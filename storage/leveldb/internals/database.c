@@ -157,6 +157,7 @@ void database_flush(struct database *database) {
     leveldb_compact_range(database->handle, "", 0, "", 0);
     pthread_mutex_lock(&database->writing);
     database->flushing = false;
+    database->unscanned_writes = 0;
     pthread_mutex_unlock(&database->writing);
 }
 
@@ -165,6 +166,7 @@ void database_compact(struct database *database, struct record_key first, struct
     cut_reserve(database);
     if (database->failure == NULL) {
         leveldb_compact_range(database->handle, first.bytes, first.size, last.bytes, last.size);
+        database->unscanned_writes = 0;
     }
     pthread_mutex_unlock(&database->writing);
 }
@@ -219,6 +221,7 @@ char *database_write(struct database *database, leveldb_writebatch_t *batch) {
     }
     if (database->failure == NULL) {
         leveldb_write(database->handle, database->synced, batch, &text);
+        database->unscanned_writes++;
         database->failure = text == NULL ? NULL : memory_text(text, strlen(text));
     } else {
         text = memory_text(database->failure, strlen(database->failure));

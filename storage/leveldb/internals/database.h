@@ -10,6 +10,14 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+/* The part of a .log that live_check_run has found intact. */
+struct log_scan {
+    uint64_t number; /* The number in the file's name. */
+    size_t end;
+    uint64_t records;
+    bool is_in_record; /* The last fragment does not end a record. */
+};
+
 struct database {
     leveldb_t *handle;
     leveldb_options_t *options;
@@ -23,6 +31,8 @@ struct database {
     pthread_mutex_t writing;
     bool flushing;              /* database_flush is running; under `writing`. */
     struct zeros_ahead reserve; /* In the log, under `writing`. */
+    struct log_scan scan;       /* Under `writing`. */
+    uint64_t unscanned_writes;  /* Writes since `scan` or since the last flush; under `writing`. */
     char *failure;              /* What the first write that failed said, under `writing`; owned, NULL: none has. */
 };
 

@@ -96,17 +96,6 @@ uint64_t database_files_newest_log(int database) {
     return file_each_name(database, ".", note_log, &newest) ? newest : 0;
 }
 
-bool database_files_have_lost_log(int database) {
-    uint64_t newest = 0;
-    /* Twice: LevelDB may have gone on to another one during the first listing. */
-    for (int time = 0; time < 2 && newest == 0; time++) {
-        if (!file_each_name(database, ".", note_log, &newest)) {
-            return false;
-        }
-    }
-    return newest == 0;
-}
-
 bool database_files_need_reopen(int database) {
     struct stat status;
     return fstatat(database, "LOG", &status, 0) == 0 ? status.st_size >= DATABASE_FILES_INFO_LOG_BYTES : errno == ENOENT;

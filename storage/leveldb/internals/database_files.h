@@ -38,9 +38,6 @@ enum storage_error database_files_sync(const struct database_files *files, const
 /* Returns the number of the .log that LevelDB began last, or 0 if there is none or the directory cannot be read. */
 uint64_t database_files_newest_log(int database);
 
-/* Returns true if another program has deleted all .log files. LevelDB creates the next before it deletes the last. */
-bool database_files_have_lost_log(int database);
-
 /* Returns true if the file LOG has DATABASE_FILES_INFO_LOG_BYTES or is gone. LOG and the MANIFEST grow until LevelDB is
  * reopened, and LOG grows faster. */
 bool database_files_need_reopen(int database);

@@ -105,7 +105,7 @@ static bool record_begins_from(const uint8_t *file, size_t size, size_t offset) 
     return false;
 }
 
-static bool are_zeros(const uint8_t *bytes, size_t size) {
+bool log_file_are_zeros(const uint8_t *bytes, size_t size) {
     return size == 0 || (bytes[0] == 0 && memcmp(bytes, bytes + 1, size - 1) == 0);
 }
 
@@ -129,7 +129,8 @@ struct log_file_verdict log_file_check(const uint8_t *file, size_t size) {
         verdict.state = inside ? LOG_FILE_TORN : LOG_FILE_WHOLE;
         return verdict;
     }
-    verdict.zeros = !inside && step == LOG_FILE_BAD && are_zeros(file + verdict.whole_bytes, size - verdict.whole_bytes);
+    verdict.zeros =
+        !inside && step == LOG_FILE_BAD && log_file_are_zeros(file + verdict.whole_bytes, size - verdict.whole_bytes);
     if (verdict.zeros) {
         verdict.state = LOG_FILE_TORN;
         return verdict;
@@ -159,7 +160,7 @@ bool log_file_find_end(const uint8_t *file, size_t size, size_t *inout_end) {
     struct log_file_fragment fragment;
     bool is_whole = last == size || (read_fragment(file, size, last, &fragment) &&
                                      (fragment.type == LOG_FILE_FULL || fragment.type == LOG_FILE_LAST));
-    if (!is_whole || !are_zeros(file + end, size - end)) {
+    if (!is_whole || !log_file_are_zeros(file + end, size - end)) {
         return false;
     }
     *inout_end = end;

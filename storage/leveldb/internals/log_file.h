@@ -59,4 +59,6 @@ bool log_file_find_end(const uint8_t *file, size_t size, size_t *inout_end);
 /* Appends a record to a whole log in memory, as LevelDB would. Reallocates `file`, and returns its new address. */
 uint8_t *log_file_append(uint8_t *file, size_t *inout_size, const uint8_t *record, size_t record_size);
 
+bool log_file_are_zeros(const uint8_t *bytes, size_t size);
+
 #endif

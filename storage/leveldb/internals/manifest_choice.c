@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum { CURRENT_MAX_BYTES = 64, COMPLETE_CHECKS = 3 };
@@ -49,13 +50,13 @@ static enum storage_error is_table_there(const struct database_files *files, uin
     return error;
 }
 
-/* Are the files there that LevelDB needs? */
+/* Are the files there that LevelDB needs? If not, `out_name` names one that is missing. */
 static enum storage_error look_for_files(const struct database_files *files, const struct manifest *manifest,
-                                         bool *out_complete) {
-    char name[DATABASE_FILES_NAME_MAX];
-    snprintf(name, sizeof name, "%06" PRIu64 ".log", manifest->log);
-    enum storage_error error = database_files_is_there(files, name, out_complete);
+                                         bool *out_complete, char out_name[DATABASE_FILES_NAME_MAX]) {
+    snprintf(out_name, DATABASE_FILES_NAME_MAX, "%06" PRIu64 ".log", manifest->log);
+    enum storage_error error = database_files_is_there(files, out_name, out_complete);
     for (size_t i = 0; error == STORAGE_OK && *out_complete && i < manifest->table_count; i++) {
+        snprintf(out_name, DATABASE_FILES_NAME_MAX, "%06" PRIu64 ".ldb", manifest->tables[i].number);
         error = is_table_there(files, manifest->tables[i].number, out_complete);
     }
     return error;
@@ -64,6 +65,7 @@ static enum storage_error look_for_files(const struct database_files *files, con
 /* One MANIFEST, as far as it counts. */
 struct candidate {
     char name[DATABASE_FILES_NAME_MAX];
+    char missing[DATABASE_FILES_NAME_MAX]; /* One of its files, unless it is complete. */
     struct manifest manifest;
     bool complete; /* All its files are there. */
     size_t end;    /* Where it is to end. */
@@ -74,11 +76,12 @@ struct candidate {
 static enum storage_error leave_last_out(const struct database_files *files, const uint8_t *bytes, size_t end,
                                          struct candidate *candidate) {
     struct manifest shorter;
+    char missing[DATABASE_FILES_NAME_MAX];
     bool complete = false;
     if (!manifest_parse(bytes, end, &shorter)) {
         return STORAGE_OK;
     }
-    enum storage_error error = look_for_files(files, &shorter, &complete);
+    enum storage_error error = look_for_files(files, &shorter, &complete, missing);
     if (error == STORAGE_OK && complete && shorter.log != 0) {
         manifest_free(&candidate->manifest);
         candidate->manifest = shorter;
@@ -97,7 +100,7 @@ static enum storage_error judge(const struct database_files *files, const uint8_
         candidate->manifest.log == 0) {
         return database_files_damaged(files, candidate->name, "is damaged");
     }
-    enum storage_error error = look_for_files(files, &candidate->manifest, &candidate->complete);
+    enum storage_error error = look_for_files(files, &candidate->manifest, &candidate->complete, candidate->missing);
     if (error == STORAGE_OK && !candidate->complete && verdict.state == LOG_FILE_WHOLE) {
         error = leave_last_out(files, bytes, verdict.without_last, candidate);
     }
@@ -258,4 +261,28 @@ bool manifest_is_complete(const struct database_files *files) {
         }
     }
     return false;
+}
+
+enum storage_error manifest_find_missing(const struct database_files *files, char out_name[DATABASE_FILES_NAME_MAX]) {
+    uint64_t number = 0;
+    snprintf(out_name, DATABASE_FILES_NAME_MAX, "CURRENT");
+    enum storage_error error = read_current(files, &number);
+    if (error != STORAGE_OK) {
+        return error;
+    }
+    for (size_t i = 0; i < COMPLETE_CHECKS; i++) {
+        struct candidate candidate;
+        struct stat status;
+        error = read_candidate(files, number, &candidate);
+        manifest_free(&candidate.manifest);
+        memcpy(out_name, error == STORAGE_OK ? candidate.missing : candidate.name, DATABASE_FILES_NAME_MAX);
+        if (error != STORAGE_OK || candidate.complete) {
+            return error;
+        }
+        /* LevelDB deletes a file only after it has appended the record that makes the file obsolete. */
+        if (fstatat(files->descriptor, candidate.name, &status, 0) == 0 && (size_t)status.st_size == candidate.size) {
+            return STORAGE_DAMAGED;
+        }
+    }
+    return STORAGE_FAILED;
 }

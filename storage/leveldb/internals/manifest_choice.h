@@ -22,4 +22,8 @@ enum storage_error manifest_choose(const struct database_files *files, struct ma
 /* Returns true if CURRENT, its MANIFEST and all files that this names exist. Changes nothing, so LevelDB may be open. */
 bool manifest_is_complete(const struct database_files *files);
 
+/* Returns STORAGE_DAMAGED and a name if a start would certainly miss one of these files, or STORAGE_FAILED if that cannot
+ * be decided now. LevelDB may be open. */
+enum storage_error manifest_find_missing(const struct database_files *files, char out_name[DATABASE_FILES_NAME_MAX]);
+
 #endif

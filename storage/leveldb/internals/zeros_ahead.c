@@ -129,8 +129,12 @@ bool zeros_ahead_cut(struct zeros_ahead *zeros) {
     if (zeros->log < 0) {
         return true;
     }
-    bool ok = find_end(zeros, &size) &&
-              (zeros->end == size || (ftruncate(zeros->log, (off_t)zeros->end) == 0 && fdatasync(zeros->log) == 0));
+    bool ok = true;
+    if (!find_end(zeros, &size)) {
+        ok = errno == EBADMSG;
+    } else if (zeros->end != size) {
+        ok = ftruncate(zeros->log, (off_t)zeros->end) == 0 && fdatasync(zeros->log) == 0;
+    }
     int error = errno;
     close_log(zeros);
     errno = error;

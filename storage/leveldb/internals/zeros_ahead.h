@@ -34,8 +34,9 @@ void zeros_ahead_close(struct zeros_ahead *zeros);
  * grow at least as fast as the log. */
 void zeros_ahead_extend(struct zeros_ahead *zeros, uint64_t used_bytes);
 
-/* Truncates the log after its last record and syncs it, so that no zeros remain. Returns false with errno set: EBADMSG if
- * anything but zeros follows that record. */
+/* Truncates the log after its last record and syncs it, so that no zeros remain. Returns false with errno set.
+ * Leaves a log unchanged that another program has damaged: LevelDB has its records in memory, and writes them to a table.
+ */
 bool zeros_ahead_cut(struct zeros_ahead *zeros);
 
 #endif

@@ -30,7 +30,7 @@ struct node *fake_node_create(void) {
     status->keys = 18;
     status->members_index = 1;
     status->disk = (struct node_disk_status){
-        .oldest_write_ms = 12, .stalled = true, .free_bytes = 5000000, .full = true, .files_deleted = true};
+        .oldest_write_ms = 12, .stalled = true, .free_bytes = 5000000, .full = true, .files = {.lost = "identity"}};
     for (raft_node_id id = 1; id <= 3; id++) {
         struct members_member *member = &status->members.list[status->members.count++];
         member->id = id;

@@ -39,13 +39,15 @@ START_TEST(a_follower_tells_all_there_is_to_tell) {
         "\"learners\":[],\"outgoing\":[]},\"peers\":[],\"uptime_seconds\":63,\"storage_bytes\":102400,"
         "\"disk_write_ms\":{\"p50\":0.250,\"p99\":2.125,\"count\":4321},"
         "\"disk\":{\"oldest_write_ms\":12,\"stalled\":true,\"free_bytes\":5000000,\"full\":true,"
-        "\"files_deleted\":true},"
+        "\"files_deleted\":true,\"lost_file\":\"identity\"},"
         "\"state\":null,\"state_hash\":null,\"diverged\":null,\"divergence_alarm\":false,"
         "\"log_terms\":[],\"proposals\":{\"waiting\":0,\"latency_ms\":null},\"events\":0,\"level\":{\"reached\":0,\"known\":0},"
         "\"certificate_expires\":null,\"without_token\":null,\"without_tls\":null,\"token_warnings\":{},"
         "\"clients\":{\"served\":0,\"failed\":0,\"served_per_second\":0.00,\"failed_per_second\":0.00,"
         "\"failing_ms\":null,\"failures\":[]},"
-        "\"limits\":[],\"waiting_for\":[],\"accepts\":{\"command_bytes\":1000,\"txn_operations\":128}}");
+        "\"limits\":[],"
+        "\"troubles\":{\"disk_paused\":{\"detail\":\"a write took longer than a second or an election timeout\"}},"
+        "\"waiting_for\":[],\"accepts\":{\"command_bytes\":1000,\"txn_operations\":128}}");
     harness_end(harness);
 }
 END_TEST

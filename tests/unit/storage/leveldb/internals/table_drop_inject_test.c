@@ -79,12 +79,15 @@ START_TEST(no_table_is_dropped_if_files_were_deleted) {
 }
 END_TEST
 
-START_TEST(no_table_is_dropped_once_the_floor_is_known_to_be_deleted) {
-    struct storage_room room;
+START_TEST(no_table_is_dropped_if_the_log_was_emptied) {
+    char path[FIXTURE_PATH];
+    glob_t found;
     open_store_with_tables();
-    ck_assert_uint_eq(delete_files("floor"), 1);
-    storage_room(storage, &room);
-    ck_assert(room.files_deleted);
+    fixture_append(storage, 1, 1, 10);
+    fixture_path(path, &fixture, "log.db/*.log");
+    ck_assert_int_eq(glob(path, 0, NULL, &found), 0);
+    ck_assert_int_eq(truncate(found.gl_pathv[0], 0), 0);
+    globfree(&found);
     ck_assert_uint_eq(move_base(), 0);
     close_store();
 }
@@ -146,7 +149,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_intact_store_drops_tables);
     tcase_add_loop_test(tcase, no_table_is_dropped_if_files_were_deleted, 0, 5);
-    tcase_add_test(tcase, no_table_is_dropped_once_the_floor_is_known_to_be_deleted);
+    tcase_add_test(tcase, no_table_is_dropped_if_the_log_was_emptied);
     tcase_add_test(tcase, no_table_is_dropped_while_the_manifest_ends_within_a_record);
     tcase_add_test(tcase, no_table_is_dropped_without_disk_space);
     tcase_add_loop_test(tcase, no_table_is_dropped_if_files_cannot_be_opened, 0, 2);

@@ -1,4 +1,5 @@
 /* Runs the store with a tested version of LevelDB, and with the same library under an unknown version number. */
+#include "storage/check.h"
 #include "storage/leveldb/internals/database_files.h"
 #include "storage/leveldb/internals/reclaim.h"
 
@@ -170,6 +171,7 @@ START_TEST(an_info_log_that_was_deleted_with_the_log_causes_no_reopen) {
     }
     globfree(&found);
     move_base();
+    (void)storage_check(storage, false);
     storage_room(storage, &room);
     ck_assert(room.files_deleted);
     ck_assert_int_eq(storage_visit(storage, 0, NULL, NULL, NULL), STORAGE_OK);

@@ -1,0 +1,72 @@
+/* The findings for the conditions that each node tracks over time (api/metrics/troubles.h). */
+#include "api/routes/doctor/checkup.h"
+
+static const struct wording {
+    const char *problem; /* Follows the node's name. */
+    const char *cure;
+    bool needs_log;  /* The cure is a comment on the command that shows the node's log. */
+    bool is_symptom; /* Left out if another finding names a problem of the node or of the whole cluster. */
+} wordings[TROUBLE_KINDS] = {
+    [TROUBLE_BACKUP_FAILED] =
+        {"has failed to write backups",
+         "make its backup directory writable, and give it space; until then: raftctl snapshot save FILE"},
+    [TROUBLE_SNAPSHOT_FAILED] = {"has failed to write snapshots",
+                                 "correct the error that it shows, or the data directory keeps growing", .needs_log = true},
+    [TROUBLE_AUDIT_FAILED] = {"has lost lines of its audit log", "make its audit log writable, and give it space"},
+    [TROUBLE_FILES_REPAIRED] = {"has repaired files that another program deleted or truncated",
+                                "exclude its data directory from cleanup jobs and from log rotation"},
+    [TROUBLE_DISK_FILLING] = {"will run out of disk space within six hours",
+                              "df -h DIR   # on its machine: add space, or stop the program that fills it"},
+    [TROUBLE_FEW_DESCRIPTORS] = {"is running out of file descriptors",
+                                 "raise its limit (LimitNOFILE= or ulimit -n), or allow fewer connections"},
+    [TROUBLE_DISK_PAUSED] = {"has waited for its disk within the last two minutes",
+                             "iostat -x 1; dmesg | tail   # on its machine", .is_symptom = true},
+    [TROUBLE_MEMBER_BEHIND] = {"has been far behind the leader for five minutes",
+                               "give it a faster disk or network, or send fewer writes", .is_symptom = true},
+    [TROUBLE_NOT_READY] = {"has not been ready for two minutes", "shows its progress; until then, use the other nodes",
+                           .needs_log = true, .is_symptom = true},
+};
+
+static bool has_problem(const struct checkup_findings *findings, raft_node_id id) {
+    for (size_t i = 0; i < findings->count; i++) {
+        const struct checkup_finding *found = &findings->list[i];
+        if (found->severity == CHECKUP_PROBLEM && (found->node == id || found->node == 0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void report_trouble(const struct checkup *checkup, const struct checkup_node *node, enum trouble_kind kind,
+                           struct checkup_findings *findings) {
+    const struct checkup_trouble *trouble = &node->troubles[kind];
+    const struct wording *wording = &wordings[kind];
+    const raft_node_id id = trouble->peer != 0 ? trouble->peer : node->id;
+    if (trouble->detail[0] == '\0' || (wording->is_symptom && has_problem(findings, id))) {
+        return;
+    }
+    struct checkup_finding *found = checkup_add(findings, troubles_get_finding(kind), id);
+    checkup_say(found->problem, "node %s %s%s", checkup_label(checkup, id).text, wording->problem,
+                trouble->is_over ? ", but the last one succeeded" : "");
+    checkup_say(found->evidence, "%s", trouble->detail);
+    if (trouble->is_over) {
+        found->severity = CHECKUP_HINT;
+    }
+    if (trouble->is_over || wording->needs_log) {
+        checkup_say(found->command, "%s   # on its machine: %s", checkup_command(checkup, found, SERVICE_LOG).text,
+                    trouble->is_over ? "shows the errors" : wording->cure);
+    } else {
+        checkup_say(found->command, "%s", wording->cure);
+    }
+}
+
+void checkup_troubles(const struct checkup *checkup, struct checkup_findings *findings) {
+    for (const struct checkup_node *node = checkup->nodes; node < checkup->nodes + checkup->count; node++) {
+        if (node->awaited || !checkup_is_ours(checkup, node)) {
+            continue;
+        }
+        for (enum trouble_kind kind = 0; kind < TROUBLE_KINDS; kind++) {
+            report_trouble(checkup, node, kind, findings);
+        }
+    }
+}

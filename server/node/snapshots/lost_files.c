@@ -1,0 +1,36 @@
+#include "server/node/snapshots/lost_files.h"
+
+#include "server/node/disk_space.h"
+#include "server/node/node_state.h"
+#include "server/node/snapshots/checkpoint.h"
+#include "server/node/snapshots/snapshots.h"
+
+void lost_files_list_snapshots(const struct node *node, struct storage_snapshot out_files[LOST_FILES_SNAPSHOTS]) {
+    out_files[0] = *snapshots_current(node);
+    out_files[1] = checkpoint_index(node) != 0 ? node->checkpoint->stored.file : (struct storage_snapshot){.length = 0};
+}
+
+void lost_files_save_state(struct node *node) {
+    node->snapshots->needed = node->applier.applied.index;
+    if (node->shutting_down) {
+        node->snapshots->retry_ms = 0; /* This is the last chance. */
+    }
+    node->work = true;
+}
+
+bool lost_files_replace_snapshot(struct node *node, const struct storage_snapshot *file) {
+    if (snapshot_same(file, snapshots_current(node))) {
+        node->snapshots->lost = true;
+    } else if (checkpoint_index(node) == 0 || !snapshot_same(file, &node->checkpoint->stored.file)) {
+        return false;
+    } else if (!checkpoint_replaces_replay(node)) {
+        checkpoint_reject(node, "its file was deleted or truncated"); /* The next stop takes another one. */
+        return false;
+    }
+    lost_files_save_state(node);
+    return true;
+}
+
+void lost_files_set_status(struct node *node, const struct node_files_status *status) {
+    node->disk_space->files = *status;
+}

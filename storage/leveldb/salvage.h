@@ -1,0 +1,17 @@
+/* Replaces the files of a LevelDB that is open, but would not open again. It can still read what it has in memory, and
+ * deleted tables that it has mapped. */
+#ifndef RAFTD_SALVAGE_H
+#define RAFTD_SALVAGE_H
+
+#include "storage/leveldb/internals/database.h"
+#include "storage/leveldb/internals/database_files.h"
+
+/* Copies all records to a new LevelDB in a subdirectory, and verifies it against `state`. After an error, which has its
+ * message in `files`, nothing has changed. Runs on the thread that writes. */
+enum storage_error salvage_copy(const struct database *database, const struct database_files *files,
+                                const struct storage_state *state);
+
+/* Replaces the files of the closed LevelDB with that copy. CURRENT comes last, so a start never opens a mixture. */
+enum storage_error salvage_install(const struct directory *directory, struct storage_message *out_message);
+
+#endif
