@@ -1,5 +1,6 @@
 // Draws the stream of the node that served the page. If that node stops responding, its last status stays in grey.
 
+import { describeBackup } from "./backup.js";
 import { ChartPanel } from "./charts/panel.js";
 import { Console } from "./console/console.js";
 import { DataPanel } from "./data/panel.js";
@@ -219,6 +220,9 @@ class Page {
         say("cluster-id", own?.cluster_id ? own.cluster_id.slice(0, 8) : "none yet");
         setAttribute(element("cluster-id"), "title", own?.cluster_id ?? "");
         say("version", own?.version ?? "–");
+        const backup = describeBackup(cluster.nodes);
+        say("backup", backup.text);
+        setAttribute(element("backup"), "title", backup.title);
         say("seen-from", selfId > 0 ? `node ${hasName(selfId) ? shortName(selfId, 14) : selfId}` : "–");
         this.operate.see(cluster, selfId);
         this.menus.see(cluster, selfId);

@@ -19,8 +19,8 @@ const linksShown = 5;
 // The members of a status that change the findings about the state machine.
 const machineMembers = ["halted_at", "rebuilding", "suspended", "machine_failures", "replay_differs_at", "repairs"];
 const tones = { problem: "bad", warning: "warn", hint: "idle" };
-// The evidence of these findings quotes a program, so its numbers are not formatted.
-const quoting = ["halted", "machine_failed"];
+// The evidence of these findings quotes a program or a path, so its numbers are not formatted.
+const quoting = ["halted", "machine_failed", "backup_failed", "files_deleted", "files_repaired"];
 
 // Where a command begins in a sentence of the doctor's.
 const command = /^(?:(.*?): )?((?:cat|curl|df|dmesg|docker|du|etcdctl|iostat|journalctl|kubectl|mv|ping|pidstat|ps|raftctl|systemctl|timedatectl|raftd(?= (?:--|doctor|recover)))(?: .*?)?)(?: {3}# (.*))?$/;
@@ -48,7 +48,8 @@ export class DoctorPanel {
         const limits = cluster.nodes.flatMap((node) => node.status?.limits ?? []).filter((limit) => limit.last_hit_ms < fineMs);
         const isRejecting = state === "full" || Boolean(clients?.amount);
         const machines = cluster.nodes.map(({ status }) => machineMembers.map((name) => status?.[name]));
-        this.load = [state, clients?.amount, clients?.cause?.id, own?.state?.nearly_full, machines, ...limits.map((limit) => limit.name)].join();
+        const troubles = cluster.nodes.map(({ status }) => [status?.disk?.files_deleted, Object.entries(status?.troubles ?? {}).map(([code, { over }]) => [code, over])]);
+        this.load = [state, clients?.amount, clients?.cause?.id, own?.state?.nearly_full, machines, troubles, ...limits.map((limit) => limit.name)].join();
         this.isBarred = principal() !== null && !may("all"); // The doctor rejects a token that is limited to prefixes.
         if (seen !== this.seen || this.isBarred || (this.isRejecting && !isRejecting)) this.forget();
         Object.assign(this, { seen, leader, causes: this.findings && groupFindings(this.findings, clients) });

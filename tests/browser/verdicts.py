@@ -293,6 +293,21 @@ class Advice(PageCase):
             self.assertEqual(3, self.browser.text(".cause").count("has hit the limit queue"))
             self.assertEqual(1, self.browser.text(".cause").count("df -h /"), "equal steps are shown once")
 
+    def test_the_header_has_the_last_backup_and_a_failure_is_a_warning(self):
+        status = {"clock": {"wall_ms": 1_800_000_000_000}}
+        with mock.patch.dict(PICTURES, backups=lambda _: make_picture(make_clients(100), **status)):
+            self.stand_in.state = "backups"
+            self.open_page(place="#/")
+            self.wait_for_words("#backup", "not set up")
+            self.wait_for_words('#banner[data-tone="fine"]', "nodes up")
+            status["backup"] = {"index": 0, "time": 0}
+            self.wait_for_words("#backup", "none known")
+            status["backup"] = {"index": 7, "time": 1_800_000_000 - 13 * 3600 - 70}
+            self.wait_for_words("#backup", "13 h ago")
+            self.findings.append(make_finding("backup_failed", 1, "node 1 has failed to write backups"))
+            status["troubles"] = {"backup_failed": {"detail": "13 since the node started"}}
+            self.wait_for_words('#banner[data-tone="warn"]', "1 warning")
+
     def test_a_problem_stays_red_when_some_requests_begin_to_fail(self):
         self.findings.append(make_finding("files_deleted", 2, "the files of node 2 were deleted", "problem"))
         with mock.patch.dict(PICTURES, some=lambda _: make_picture(make_clients(90, 10, 9000))):
