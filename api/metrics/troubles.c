@@ -39,7 +39,7 @@ const struct finding_kind *troubles_get_finding(enum trouble_kind kind) {
 /* Records whether a condition holds now, and its detail if it does. */
 __attribute__((format(printf, 5, 6))) static void record_condition(struct troubles *troubles, enum trouble_kind kind,
                                                                    uint64_t now_ms, bool holds, const char *format, ...) {
-    struct trouble *trouble = &troubles->list[kind];
+    struct trouble_state *trouble = &troubles->list[kind];
     if (!trouble->holds) {
         trouble->since_ms = now_ms;
     }
@@ -153,7 +153,7 @@ void troubles_add_sample(struct troubles *troubles, const struct troubles_sample
 void troubles_write_status(const struct troubles *troubles, uint64_t now_ms, struct json_writer *writer) {
     size_t count = 0;
     for (enum trouble_kind kind = 0; kind < TROUBLE_KINDS; kind++) {
-        const struct trouble *trouble = &troubles->list[kind];
+        const struct trouble_state *trouble = &troubles->list[kind];
         if (now_ms >= trouble->until_ms) {
             continue;
         }

@@ -22,7 +22,7 @@ enum trouble_kind {
 
 enum { TROUBLE_DETAIL_SIZE = 512, TROUBLES_MINUTES = 60 };
 
-struct trouble {
+struct trouble_state {
     bool holds;        /* The condition held at the last sample. */
     bool is_over;      /* An attempt has succeeded since the last failure. */
     uint64_t since_ms; /* When the condition began to hold. */
@@ -34,7 +34,7 @@ struct trouble {
 
 /* Must be zero-initialized. */
 struct troubles {
-    struct trouble list[TROUBLE_KINDS];
+    struct trouble_state list[TROUBLE_KINDS];
     uint64_t free_bytes[TROUBLES_MINUTES]; /* A ring with one sample a minute. */
     uint64_t minutes;                      /* The number of these samples so far. */
     uint64_t next_minute_ms;
