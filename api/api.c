@@ -193,12 +193,12 @@ static void warn_of_loopback(const struct api *api) {
                           "no other machine can reach this node: it listens on %s, and that name resolves to a loopback "
                           "address here (such as 127.0.1.1 in /etc/hosts). Use 0.0.0.0 in %s",
                           local_url,
-                          options->listener_count > 0 ? "--listen-peer-urls" : "--listen, and the name in --advertise");
+                          options->has_etcd_options ? "--listen-peer-urls" : "--listen, and the name in --advertise");
     } else if (options->has_remote_members) {
         diagnostics_write(options->diagnostics, DIAGNOSTICS_WARNING, "raftd",
                           "no other machine can reach this node: it listens only on %s, but its member list names other "
                           "hosts. Use 0.0.0.0 in %s, unless a local proxy forwards their requests",
-                          local_url, options->listener_count > 0 ? "--listen-peer-urls" : "--listen");
+                          local_url, options->has_etcd_options ? "--listen-peer-urls" : "--listen");
     }
 }
 

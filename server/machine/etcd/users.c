@@ -1,5 +1,6 @@
 #include "server/machine/etcd/users.h"
 
+#include "server/base/fnv.h"
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
 #include "server/machine/btree/cow_cursor.h"
@@ -196,21 +197,12 @@ static bool has_changed_role(const struct users *users, const struct etcd_list *
     return false;
 }
 
-/* Returns FNV-1a of the bytes. */
-static uint64_t digest_hash(struct json_span hash) {
-    uint64_t digest = UINT64_C(0xcbf29ce484222325);
-    for (size_t i = 0; i < hash.size; i++) {
-        digest = (digest ^ (unsigned char)hash.data[i]) * UINT64_C(0x100000001b3);
-    }
-    return digest;
-}
-
 static struct cached_user *cache_user(const struct users *users, const struct users_record *record,
                                       struct etcd_arena *arena) {
     evict_user(users->cache, record->name);
     trim_cache(users->cache, CACHE_BYTES_MAX);
     struct cached_user cached = {.user = {.hash = record->hash,
-                                          .hash_digest = digest_hash(record->hash),
+                                          .hash_digest = fnv_add(FNV_BASIS, record->hash.data, record->hash.size),
                                           .no_password = record->options != NULL && record->options->no_password,
                                           .is_root = users_has_role(record, json_span_of("root")),
                                           .created_revision = record->revisions.created},
