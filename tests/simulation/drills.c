@@ -86,7 +86,9 @@ static void freeze_leader(struct simulation *simulation) {
     if (is_replaced && (plain->answers == 0 || keyed->answers == 0)) {
         CLUSTER_STUCK("a write through node %zu still waits for the replaced leader", followers[0] + 1);
     }
-    if (is_replaced && next_term == term + 1 && keyed->lines[0].problem.code == PROBLEM_LEADERSHIP_LOST) {
+    /* With another version of the state machine than the leader's, a follower's own results prove nothing. */
+    const bool can_decide = !cluster_node(cluster, followers[0])->state_differs->forwards_queries;
+    if (is_replaced && can_decide && next_term == term + 1 && keyed->lines[0].problem.code == PROBLEM_LEADERSHIP_LOST) {
         CLUSTER_STUCK("node %zu has not resent a write with an idempotency key", followers[0] + 1);
     }
     leader->paused = false;
