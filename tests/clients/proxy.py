@@ -19,6 +19,7 @@ class Fault:
     forward: bool = True  # If false, the node never gets the request. Without `status`, the connection is then closed.
     cut_after: int | None = None  # Closes the connection after so many bytes of the response, including its head.
     stall_after: int | None = None  # Passes on so many bytes of the response, and then stays silent.
+    rate: int | None = None  # Passes on the response at so many bytes a second.
     status: int | None = None  # Replaces the response. `body` is text, or any other JSON.
     headers: dict = dataclasses.field(default_factory=dict)
     body: object = ""
@@ -128,6 +129,13 @@ class Connection:
                 return
             self.node.sendall(request)
 
+    def send_at_rate(self, data: bytes, rate: int | None) -> None:
+        while rate and len(data) > rate // 10:
+            self.client.sendall(data[:rate // 10])
+            data = data[rate // 10:]
+            time.sleep(0.1)
+        self.client.sendall(data)
+
     def pass_responses(self):
         with contextlib.suppress(OSError):
             while data := self.node.recv(65536):
@@ -137,7 +145,7 @@ class Connection:
                     break
                 self.passed += len(data)
                 limit = fault.stall_after if fault.cut_after is None else fault.cut_after
-                self.client.sendall(data if limit is None else data[:max(0, limit - passed)])
+                self.send_at_rate(data if limit is None else data[:max(0, limit - passed)], fault.rate)
                 if fault.cut_after is not None and passed + len(data) >= limit:
                     break
         if self.fault.stall_after is None:

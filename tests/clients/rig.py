@@ -145,6 +145,12 @@ class Rig:
                  if match in request["path"] + request["body"]]
         return sorted(found, key=lambda request: request["time"])
 
+    def replay(self, match: str) -> dict:
+        """Sends the first such write to its node again, as if the network had delayed it. Returns the body of the response."""
+        request = self.requests(match)[0]
+        headers = {"Idempotency-Key": request["headers"]["idempotency-key"]}
+        return self.nodes[request["node"]].ask("POST", "/v1/propose", request["body"], headers).json()
+
     def forget_requests(self):
         for proxy in self.proxies:
             proxy.requests.clear()

@@ -1,16 +1,19 @@
-"""A client for raftd: keys, watches and locks that survive the failure of nodes. Start with `Client`."""
+"""A client for raftd: keys, watches and locks that survive the failure of nodes. Start with `Client` or `AsyncClient`."""
 
+from ._async_client import AsyncClient
 from ._client import Client
 from ._errors import Conflict, LockLost, RaftdError, Rejected, ResultOmitted, Unavailable, UnknownOutcome
-from ._lock import Lock
-from ._mirror import Mirror
+from ._lock import AsyncLock, Lock
+from ._mirror import AsyncMirror, Mirror
+from ._registration import AsyncRegistration, Registration
 from ._types import Consistency, Delete, Entry, Event, Put, Reset, Response, Synced
-from ._watch import Watch
+from ._watch import AsyncWatch, Watch
 
 __version__ = "0.6.0"
 
 __all__ = [
-    "Client", "Lock", "Mirror", "Watch",
+    "Client", "Lock", "Mirror", "Registration", "Watch",
+    "AsyncClient", "AsyncLock", "AsyncMirror", "AsyncRegistration", "AsyncWatch",
     "Consistency", "Entry", "Response",
     "Event", "Delete", "Put", "Reset", "Synced",
     "RaftdError", "Conflict", "LockLost", "Rejected", "ResultOmitted", "Unavailable", "UnknownOutcome",

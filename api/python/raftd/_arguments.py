@@ -3,6 +3,7 @@
 import json
 import math
 import re
+from collections.abc import Sequence
 from typing import Any
 
 MAX_WRITE_TIMEOUT = 600  # Seconds. A longer call could outlive its idempotency key.
@@ -20,6 +21,17 @@ def check_key(key: str) -> str:
     if not check_prefix(key):
         raise ValueError("a key must not be empty")
     return key
+
+
+def check_keys(keys: str | Sequence[str]) -> list[str]:
+    """Returns one key or several as a list."""
+    if isinstance(keys, str):
+        return [check_key(keys)]
+    if not isinstance(keys, (list, tuple)):
+        raise TypeError(f"the keys must be a str, list or tuple, not {type(keys).__name__}")
+    if not keys or len(set(map(check_key, keys))) < len(keys):
+        raise ValueError("the list must have at least one key, and none twice")
+    return list(keys)
 
 
 def check_integer(name: str, number: int) -> int:

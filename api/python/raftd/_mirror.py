@@ -1,56 +1,178 @@
 """A live copy of the keys with a prefix."""
 
+import asyncio
 import math
 import threading
-from collections.abc import ItemsView, Iterator, KeysView, Mapping, ValuesView
+import time
+import weakref
+from collections.abc import AsyncIterator, Callable, Coroutine, ItemsView, Iterator, KeysView, Mapping, ValuesView
 from contextlib import contextmanager
+from dataclasses import dataclass
 from typing import Any
 
 from ._arguments import check_seconds
 from ._errors import Rejected, Unavailable
+from ._runtime import run_blocking
+from ._scope import Scope
 from ._stream import Stream
 from ._types import Delete, Put, Reset, Synced
 
-JOIN_TIMEOUT = 1.0  # Seconds. The thread can be stuck in a DNS lookup, or behind a read that a signal handler has interrupted.
+
+@dataclass
+class Cursor:
+    version: int = 0  # The last version of a replica that one reader was notified of.
 
 
-class Mirror(Mapping[str, Any]):
-    """The result of `Client.mirror`: a read-only map that a background thread keeps up to date.
-
-    Each read sees the state at one log index. Readers share the values, and must not modify them.
-    """
+class Replica:
+    """Follows a stream in the background, and publishes its changes at each `Synced`."""
 
     def __init__(self, stream: Stream, timeout: float) -> None:
         self._stream = stream
+        self._transport = stream.transport
         self._timeout = timeout
-        self._condition = threading.Condition()  # Guards the following members.
-        self._entries: dict[str, Put] = {}
-        self._version = 0  # Counts the changes after the first load.
+        self._mutex = threading.RLock()  # Guards `entries`.
+        self.entries: dict[str, Put] = {}
+        self.version = 0  # Counts the changes after the first load.
         self._synced_connection = 0  # The number of the connection that delivered the last `Synced`.
-        self._error: Exception | None = None  # The reason why the thread has ended.
-        self._seen = threading.local()  # Each thread's `version` at its last call of `changed`.
-        self._thread = threading.Thread(target=self._run, name="raftd-mirror", daemon=True)
-        self._thread.start()
+        self._ended = False
+        self._error: Exception | None = None  # The reason for the end, unless the replica was closed.
+        self._waiters = Scope()  # Cancelled and replaced at each `Synced`, and at the end.
+        stream.awaited_until = time.monotonic() + timeout
+        self._join = self._transport.runtime.start(self._run, "raftd-mirror")
+
+    @property
+    def connected(self) -> bool:
+        return self._stream.connected and not self._ended and not self._transport.inherited
+
+    @contextmanager
+    def read_entries(self) -> Iterator[dict[str, Put]]:
+        self._transport.raise_if_inherited()
+        self._raise_if_failed()
+        with self._mutex:
+            yield self.entries
+
+    async def load(self) -> None:
         try:
-            stream.transport.scope.add(self.close)
-            self._wait_synced(0, timeout)
+            self._transport.cleanups.add(self.close)
+            await self._wait_synced(0, self._timeout)
         except BaseException:
-            self.close()
+            await self.close()
             raise
 
+    async def sync(self, timeout: float | None) -> None:
+        await self._wait_synced(self._stream.connection_number, self._timeout if timeout is None else check_seconds("timeout", timeout))
+
+    async def wait_changed(self, cursor: Cursor, timeout: float | None = None) -> bool:
+        if not await self._wait_until(lambda: self.version > cursor.version, math.inf if timeout is None else timeout):
+            return False
+        cursor.version = self.version
+        return True
+
+    async def close(self) -> None:
+        if not self._transport.inherited:
+            self._transport.cleanups.discard(self.close)
+            self._stream.close()
+            self._end(None)
+            await self._join()
+
+    def _raise_if_failed(self) -> None:
+        if error := self._error:
+            raise error.with_traceback(None)
+
+    async def _wait_until(self, condition: Callable[[], bool], timeout: float) -> bool:
+        """Checks a condition now and after each `Synced`. Returns False after the timeout, or if the replica is closed."""
+        self._transport.raise_if_inherited()
+        deadline = time.monotonic() + timeout
+        while True:
+            waiters = self._waiters
+            if self._ended:
+                self._raise_if_failed()
+                return False
+            if condition():
+                return True
+            if time.monotonic() >= deadline:
+                return False
+            await self._transport.runtime.wait(deadline - time.monotonic(), waiters)
+
+    async def _wait_synced(self, after_connection: int, timeout: float) -> None:
+        """Waits for a `Synced` of a later connection, since only the first one of a connection is linearizable."""
+        def poll() -> bool:
+            if (synced := self._synced_connection) > after_connection:
+                return True
+            # A connection may first reach its `Synced`. Otherwise, frequent calls would starve each other.
+            self._stream.reconnect(synced)
+            return False
+
+        self._stream.awaited_until = time.monotonic() + timeout
+        if await self._wait_until(poll, timeout):
+            return
+        if self._ended:
+            raise Rejected("closed", "the mirror is closed")
+        if failure := self._stream.failure:
+            raise Unavailable(failure.code, failure.detail, failure.status)
+        raise Unavailable("timeout", f"the mirror was not up to date within {timeout} s")
+
+    async def _run(self) -> None:
+        reason = None
+        try:
+            await self._follow_stream()
+        except Exception as error:
+            reason = error
+        finally:
+            self._end(reason)
+
+    def _end(self, error: Exception | None) -> None:
+        self._error, self._ended = error, True
+        self._waiters.cancel()
+
+    async def _follow_stream(self) -> None:
+        pending: dict[str, Put | None] = {}  # The changes since the last `Synced`. None deletes a key.
+        while event := await self._stream.read_event():
+            match event:
+                case Reset():
+                    pending = dict.fromkeys(self.entries)
+                case Put():
+                    pending[event.key] = event
+                case Delete():
+                    pending[event.key] = None
+                case Synced():
+                    self._publish(pending)
+                    pending = {}
+
+    def _publish(self, pending: dict[str, Put | None]) -> None:
+        changes = {key: entry for key, entry in pending.items() if entry != self.entries.get(key)}
+        with self._mutex:
+            for key, entry in changes.items():
+                if entry is None:
+                    del self.entries[key]
+                else:
+                    self.entries[key] = entry
+            if changes and self._synced_connection:
+                self.version += 1
+        self._synced_connection = self._stream.connection_number
+        waiters, self._waiters = self._waiters, Scope()
+        waiters.cancel()
+
+
+class _View(Mapping[str, Any]):
+    """The members of a mirror that never wait."""
+
+    def __init__(self, replica: Replica) -> None:
+        self._replica = replica
+
     def __getitem__(self, key: str) -> Any:
-        with self._reading():
-            return self._entries[key].value
+        with self._replica.read_entries() as entries:
+            return entries[key].value
 
     def __len__(self) -> int:
-        with self._reading():
-            return len(self._entries)
+        with self._replica.read_entries() as entries:
+            return len(entries)
 
     def __iter__(self) -> Iterator[str]:
         return iter(self.copy())
 
     def __repr__(self) -> str:
-        return f"<raftd.Mirror of {len(self._entries)} keys, connected={self.connected}>"
+        return f"<raftd.{type(self).__name__} of {len(self._replica.entries)} keys, connected={self.connected}>"
 
     def keys(self) -> KeysView[str]:
         return self.copy().keys()
@@ -63,38 +185,43 @@ class Mirror(Mapping[str, Any]):
 
     def copy(self) -> dict[str, Any]:
         """Returns all keys and values at one log index. `dict(mirror)` would read them one by one."""
-        with self._reading():
-            return {key: entry.value for key, entry in self._entries.items()}
+        with self._replica.read_entries() as entries:
+            return {key: entry.value for key, entry in entries.items()}
 
     @property
     def connected(self) -> bool:
         """False while the mirror reconnects. It then keeps its last state."""
-        return self._stream.connected and self._error is None and not self._stream.transport.inherited
+        return self._replica.connected
+
+
+class Mirror(_View):
+    """The result of `Client.mirror`: a read-only map that a background thread keeps up to date.
+
+    Each read sees the state at one log index. Readers share the values, and must not modify them.
+    """
+
+    def __init__(self, replica: Replica) -> None:
+        super().__init__(replica)
+        self._per_thread = threading.local()
 
     def sync(self, *, timeout: float | None = None) -> None:
         """Waits until the mirror has every write that any client completed before this call."""
-        timeout = self._timeout if timeout is None else check_seconds("timeout", timeout)
-        self._stream.transport.raise_if_inherited()
-        self._wait_synced(self._stream.connection_number, timeout)
+        run_blocking(self._replica.sync(timeout))
 
     def changed(self, timeout: float | None = None) -> bool:
         """Waits for a change since this thread's last call. Returns False after the timeout, or if the mirror is closed."""
-        self._stream.transport.raise_if_inherited()
-        seen: int = getattr(self._seen, "version", 0)
-        with self._condition:
-            self._condition.wait_for(lambda: self._version > seen or self._error is not None, timeout)
-            if self._stream.cancelled:
-                return False
-            self._raise_if_ended()
-            self._seen.version = self._version
-            return self._version > seen
+        return run_blocking(self._replica.wait_changed(vars(self._per_thread).setdefault("cursor", Cursor()), timeout))
+
+    def changes(self) -> Iterator["Mirror"]:
+        """Returns an iterator that yields the mirror whenever it has changed, from now until it is closed."""
+        def iterate(cursor: Cursor) -> Iterator[Mirror]:
+            while run_blocking(self._replica.wait_changed(cursor)):
+                yield self
+        return iterate(Cursor(self._replica.version))
 
     def close(self) -> None:
         """Stops the updates. The last state stays readable."""
-        if not self._stream.transport.inherited:
-            self._stream.transport.scope.remove(self.close)
-            self._stream.cancel()
-            self._thread.join(JOIN_TIMEOUT)
+        run_blocking(self._replica.close())
 
     def __enter__(self) -> "Mirror":
         return self
@@ -102,67 +229,47 @@ class Mirror(Mapping[str, Any]):
     def __exit__(self, *exception: object) -> None:
         self.close()
 
-    @contextmanager
-    def _reading(self) -> Iterator[None]:
-        self._stream.transport.raise_if_inherited()
-        with self._condition:
-            if not self._stream.cancelled:
-                self._raise_if_ended()
-            yield
 
-    def _raise_if_ended(self) -> None:
-        if self._error is not None:
-            raise self._error.with_traceback(None)
+class AsyncMirror(_View):
+    """The result of `AsyncClient.mirror`: a `Mirror` that a background task keeps up to date. Reading it needs no `await`."""
 
-    def _wait_synced(self, after_connection: int, timeout: float) -> None:
-        """Waits for a `Synced` of a later connection, since only the first one of a connection is linearizable."""
-        def poll() -> bool:
-            if self._synced_connection > after_connection or self._error is not None:
-                return True
-            # A connection may first reach its `Synced`. Otherwise, frequent calls would starve each other.
-            self._stream.reconnect(self._synced_connection)
-            return False
+    def __init__(self, replica: Replica) -> None:
+        super().__init__(replica)
+        self._cursors: weakref.WeakKeyDictionary[object, Cursor] = weakref.WeakKeyDictionary()
 
-        with self._condition:
-            if not self._condition.wait_for(poll, timeout):
-                if failure := self._stream.failure:
-                    raise Unavailable(failure.code, failure.detail, failure.status)
-                raise Unavailable("timeout", f"the mirror was not up to date within {timeout} s")
-            self._raise_if_ended()
+    async def sync(self, *, timeout: float | None = None) -> None:
+        """Waits until the mirror has every write that any client completed before this call."""
+        await self._replica.sync(timeout)
 
-    def _run(self) -> None:
-        reason: Exception = Rejected("closed", "the mirror is closed")
-        try:
-            self._follow_stream()
-        except Exception as error:
-            reason = error
-        with self._condition:
-            self._error = reason
-            self._condition.notify_all()
+    def changed(self, timeout: float | None = None) -> Coroutine[Any, Any, bool]:
+        """Waits for a change since this task's last call. Returns False after the timeout, or if the mirror is closed."""
+        # This is no `async def`, because `wait_for` may run the coroutine in another task than the caller's.
+        return self._replica.wait_changed(self._cursors.setdefault(asyncio.current_task(), Cursor()), timeout)
 
-    def _follow_stream(self) -> None:
-        pending: dict[str, Put | None] = {}  # The changes since the last `Synced`. None deletes a key.
-        for event in self._stream.read_events(math.inf):
-            match event:
-                case Reset():
-                    pending = dict.fromkeys(self._entries)
-                case Put():
-                    pending[event.key] = event
-                case Delete():
-                    pending[event.key] = None
-                case Synced():
-                    self._publish(pending)
-                    pending = {}
+    def changes(self) -> AsyncIterator["AsyncMirror"]:
+        """Returns an iterator that yields the mirror whenever it has changed, from now until it is closed."""
+        return _AsyncChanges(self, self._replica)
 
-    def _publish(self, pending: dict[str, Put | None]) -> None:
-        changes = {key: entry for key, entry in pending.items() if entry != self._entries.get(key)}
-        with self._condition:
-            for key, entry in changes.items():
-                if entry is None:
-                    del self._entries[key]
-                else:
-                    self._entries[key] = entry
-            if changes and self._synced_connection:
-                self._version += 1
-            self._synced_connection = self._stream.connection_number
-            self._condition.notify_all()
+    async def close(self) -> None:
+        """Stops the updates. The last state stays readable."""
+        await self._replica.close()
+
+    async def __aenter__(self) -> "AsyncMirror":
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        await self.close()
+
+
+class _AsyncChanges(AsyncIterator[AsyncMirror]):
+    """An iterator that, unlike a generator, survives a cancelled wait."""
+
+    def __init__(self, mirror: AsyncMirror, replica: Replica) -> None:
+        self._mirror = mirror
+        self._replica = replica
+        self._cursor = Cursor(replica.version)
+
+    async def __anext__(self) -> AsyncMirror:
+        if await self._replica.wait_changed(self._cursor):
+            return self._mirror
+        raise StopAsyncIteration

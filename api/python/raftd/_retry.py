@@ -2,17 +2,16 @@
 
 import math
 import random
-import ssl
 import sys
 import time
 from dataclasses import dataclass
 
 from ._errors import Rejected, Unavailable
-from ._scope import Scope
 from ._settings import Node
 
 MIN_PAUSE, MAX_PAUSE = 0.02, 1.0
 FIRST_TIMEOUT, MAX_TIMEOUT = 2.0, 60.0
+MIN_SHARE = 0.25  # A timeout is not divided into attempts that would be too short for a healthy node.
 MIN_GRACE = 0.1  # Time for the response to a very short attempt, whose outcome would otherwise be unknown.
 
 _random = random.SystemRandom()  # Leaves the application's seeded generator alone.
@@ -44,11 +43,6 @@ class Failure(Exception):
         self.unknown = unknown
         self.retry_after = retry_after
 
-    @classmethod
-    def from_exception(cls, node: Node, error: Exception, *, connected: bool) -> "Failure":
-        code = "bad_certificate" if isinstance(error, ssl.SSLCertVerificationError) else "unreachable"
-        return cls(code, f"{node.url}: {error}", unknown=connected)
-
     @property
     def transient(self) -> bool:
         return self.status is None or self.status == 429 or (self.status >= 500 and self.status != 507)
@@ -66,11 +60,12 @@ class Rotation:
 class Attempt:
     node: Node
     timeout_ms: int  # How long the node may work on the request.
-    deadline: float  # When the client hangs up.
+    silence: float  # How long the client waits for the response, and then for each further part of it.
+    deadline: float  # When the client hangs up even on a response that is arriving.
 
 
 class Retry:
-    """The attempts of one call. Their timeout doubles with each round of the nodes.
+    """The attempts of one call. Their timeout doubles with each round of the nodes, and in the first leaves time for each node.
 
     `attempt_timeout` fixes it instead, and also limits the pauses.
     """
@@ -80,20 +75,33 @@ class Retry:
         self._position = rotation.position
         self._deadline = read_clock() + timeout  # After a long suspension, a retry could find its idempotency key expired.
         self._attempt_timeout = attempt_timeout
+        self._started = False
         self._failures = 0
         self._retry_after = 0.0
         self._untrusted: set[int] = set()
         self._cause = Failure("timeout", "the call has timed out")
 
-    def begin_attempt(self) -> Attempt:
-        """Returns the next attempt, or raises Unavailable if no time is left."""
-        left = self._deadline - read_clock()
+    @property
+    def left(self) -> float:
+        return self._deadline - read_clock()
+
+    def begin_attempt(self, awaited_for: float = math.inf) -> Attempt:
+        """Returns the next attempt, or raises Unavailable if no time is left. A caller may wait for less than that time."""
+        left = self.left
         if left <= 0:
             raise Unavailable(self._cause.code, self._cause.detail, self._cause.status)
-        rounds = min(self._failures // len(self._rotation.nodes), 10)
-        timeout = min(self._attempt_timeout or FIRST_TIMEOUT * 2**rounds, MAX_TIMEOUT, left)
-        deadline = time.monotonic() + timeout + max(timeout / 4, MIN_GRACE)
-        return Attempt(self._rotation.nodes[self._position], math.ceil(timeout * 1000), deadline)
+        if not self._started:  # Other calls may have left a failed node while this one was queued.
+            self._started, self._position = True, self._rotation.position
+        timeout = min(self._attempt_timeout or self._choose_timeout(min(left, awaited_for)), MAX_TIMEOUT, left)
+        grace = max(timeout / 4, MIN_GRACE)
+        return Attempt(self._rotation.nodes[self._position], math.ceil(timeout * 1000), timeout + grace, time.monotonic() + left + grace)
+
+    def _choose_timeout(self, left: float) -> float:
+        count = len(self._rotation.nodes)
+        untried = max(count, 2) - self._failures  # A single URL may lead to several nodes.
+        if untried > 1:
+            return min(FIRST_TIMEOUT, max(left / untried, MIN_SHARE))
+        return FIRST_TIMEOUT * 2.0 ** min(self._failures // count, 10)
 
     def raise_if_final(self, failure: Failure) -> None:
         """Raises Rejected if no other attempt can succeed."""
@@ -102,8 +110,8 @@ class Retry:
         if not failure.transient or len(self._untrusted) == len(self._rotation.nodes):
             raise Rejected(failure.code, failure.detail, failure.status) from None
 
-    def back_off(self, failure: Failure, scope: Scope) -> None:
-        """Moves on to the next node, and pauses."""
+    def advance(self, failure: Failure) -> float:
+        """Moves on to the next node, and returns the pause before its attempt."""
         if failure.status is not None or self._cause.status is None:  # A node's error explains more than a dead node.
             self._cause = failure
         count = len(self._rotation.nodes)
@@ -115,7 +123,7 @@ class Retry:
         pause = choose_pause(self._failures)
         if self._failures % count == 0:
             pause, self._retry_after = max(pause, self._retry_after), 0
-        scope.sleep(min(pause, self._attempt_timeout or math.inf, self._deadline - read_clock()))
+        return min(pause, self._attempt_timeout or math.inf, self.left)
 
     def renew(self, timeout: float) -> None:
         """Starts over at the present node, after a stream has worked there."""

@@ -1,40 +1,32 @@
-"""Cancellation of work that blocks in other threads."""
+"""Cancellation of work that waits in other threads or tasks."""
 
-import threading
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import ExitStack, contextmanager
 
 from ._errors import Rejected
 
-Callback = Callable[[], None]
+Callback = Callable[[], object]
 
 
 class Scope:
-    """The lifetime of a client, stream or lock. Cancelling it ends its pauses, and runs its callbacks.
+    """The lifetime of a client, stream, lock or wait. Cancelling it runs its callbacks.
 
     Finalizers and forked children remove callbacks, so there is no mutex; each operation on the set is atomic.
     In return, a callback must tolerate a late or second call.
     """
 
     def __init__(self) -> None:
-        self._cancelled = threading.Event()
+        self.cancelled = False
         self._callbacks: set[Callback] = set()
 
-    @property
-    def cancelled(self) -> bool:
-        return self._cancelled.is_set()
-
     def cancel(self) -> None:
-        self._cancelled.set()
+        self.cancelled = True
         for callback in self._callbacks.copy():
             callback()
 
     def raise_if_cancelled(self) -> None:
         if self.cancelled:
             raise Rejected("closed", "the client is closed")
-
-    def sleep(self, seconds: float) -> None:
-        self._cancelled.wait(seconds)
 
     def add(self, callback: Callback) -> None:
         """Registers a callback. If the scope is already cancelled, runs it at once."""
@@ -53,3 +45,11 @@ class Scope:
             yield
         finally:
             self.remove(callback)
+
+
+@contextmanager
+def on_any_cancel(scopes: Iterable[Scope], callback: Callback) -> Iterator[None]:
+    with ExitStack() as stack:
+        for scope in scopes:
+            stack.enter_context(scope.on_cancel(callback))
+        yield

@@ -20,6 +20,12 @@ class Node:
     port: int
     path: str  # The prefix of all paths, for a node behind a proxy.
 
+    @property
+    def authority(self) -> str:
+        """The value of the header Host."""
+        host = f"[{self.host.partition('%')[0]}]" if ":" in self.host else self.host
+        return host if self.port == (443 if self.tls else 80) else f"{host}:{self.port}"
+
 
 def parse_nodes(urls: str | Iterable[str] | None) -> list[Node]:
     if urls is None:
@@ -44,6 +50,8 @@ def _parse_node(url: str) -> Node:
 
 def build_headers(token: str | None, extra: Mapping[str, str]) -> dict[str, str]:
     headers = {name.title(): check_header(f"the header {name}", value) for name, value in extra.items()}
+    if not all(re.fullmatch("[!-9;-~]+", name) for name in headers):
+        raise ValueError("the name of a header must be printable ASCII, without a space or colon")
     if reserved := RESERVED_HEADERS.intersection(headers):
         raise ValueError(f"the client sets the header {min(reserved)} itself")
     if token is None and "Authorization" not in headers:

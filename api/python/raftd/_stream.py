@@ -1,44 +1,63 @@
 """A stream of the changes of keys, which resumes on the next node after any failure."""
 
 import math
+import threading
 import time
-from collections.abc import Generator, Iterator
-from contextlib import ExitStack, closing
+from collections.abc import Iterator
+from contextlib import ExitStack
 from dataclasses import replace
 
+from ._http import Exchange
 from ._retry import Attempt, Failure, Retry
 from ._scope import Scope
 from ._sse import Parser
-from ._transport import Request, Transport, parse_object
+from ._transport import Request, Transport, encode_consistency, parse_object
 from ._types import Consistency, Delete, Event, Put, Reset, Synced
 
 MAX_SILENCE = 20.0  # Seconds. A node sends at least a comment every 15 s.
 
 
 class Stream:
-    """One thread reads the events. Any thread may call `reconnect` and `cancel`."""
+    """One thread or task reads the events at a time. Any other may call `reconnect` and `close`.
 
-    def __init__(self, transport: Transport, key: str, *, prefix: bool, consistency: Consistency = "linearizable") -> None:
+    It is no asynchronous generator, because only an event loop could close that.
+    """
+
+    def __init__(self, transport: Transport, key: str, *, prefix: bool, consistency: Consistency = "linearizable",
+                 timeout: float = math.inf, deadline: float = math.inf) -> None:
         transport.scope.raise_if_cancelled()
         self.transport = transport
         self.connected = False  # True if the present connection has delivered a `Synced`.
         self.failure: Failure | None = None  # The reason for the last reconnect, until the next `Synced`.
+        self.awaited_until = -math.inf  # When a caller stops waiting for a new connection. The attempts fit into that time.
         self._parameters = {"key": key, "watch": "", **({"prefix": ""} if prefix else {})}
         self._consistency = consistency
+        self._timeout = timeout
+        self._deadline = deadline
+        self._retry: Retry | None = None
+        self._established = False
         self._last_id: str | None = None
         self._scope = Scope()
         self._connection = (0, Scope())  # The number and the scope of the present connection.
+        self._reader: _Reader | None = None
+        self._reading = threading.Lock()  # Guards `_reader`.
+        transport.scope.add(self.close)
 
     @property
     def connection_number(self) -> int:
         return self._connection[0]
 
-    @property
-    def cancelled(self) -> bool:
-        return self._scope.cancelled
-
-    def cancel(self) -> None:
+    def close(self) -> None:
+        """Never waits, so that finalizers and signal handlers may call it. A read in progress closes the connection itself."""
+        if self.transport.inherited:
+            return
+        self.transport.scope.remove(self.close)
         self._scope.cancel()
+        if self._reading.acquire(blocking=False):
+            try:
+                self._disconnect()
+            finally:
+                self._reading.release()
 
     def reconnect(self, number: int) -> None:
         """Replaces the connection with this number, unless it has ended already."""
@@ -46,55 +65,111 @@ class Stream:
         if number == present:
             scope.cancel()
 
-    def read_events(self, timeout: float, deadline: float = math.inf) -> Generator[Event, None, None]:
-        """Yields events until cancelled. Raises Unavailable if the first takes more than `timeout`, and at the deadline."""
-        retry = Retry(self.transport.rotation, min(timeout, deadline - time.monotonic()))
-        established = False
-        while not self.cancelled:
-            scope = Scope()
-            self._connection = (self.connection_number + 1, scope)
-            try:
-                with self._scope.on_cancel(scope.cancel), closing(self._read_connection(retry.begin_attempt(), scope, deadline)) as events:
-                    for event in events:
-                        established = True
-                        retry.renew(deadline - time.monotonic())
-                        yield event
-            except Failure as failure:
-                self.connected = False
-                if scope.cancelled or time.monotonic() >= deadline:
-                    continue  # The node has not failed.
-                self.failure = failure
-                if failure.code == "wrong_cluster":
-                    self._last_id = None
-                elif not established or failure.status in (401, 403):
-                    retry.raise_if_final(failure)
-                retry.back_off(failure, self._scope)
+    async def read_event(self) -> Event | None:
+        """Returns the next event, or None once closed. Raises Unavailable if the first exceeds the timeout, and at the deadline."""
+        self.transport.raise_if_inherited()
+        try:
+            with self._reading:
+                return await self._read_with_retries()
+        except Exception:
+            self._scope.cancel()
+            raise
+        finally:
+            if self._scope.cancelled:
+                self.close()
 
-    def _read_connection(self, attempt: Attempt, scope: Scope, deadline: float) -> Generator[Event, None, None]:
-        """Yields the events of one connection, and then raises Failure."""
-        cluster = self.transport.cluster
-        parameters = {**self._parameters, **self.transport.encode_consistency(self._consistency)}
+    async def _read_with_retries(self) -> Event | None:
+        retry = self._retry = self._retry or Retry(self.transport.rotation, min(self._timeout, self._deadline - time.monotonic()))
+        while not self._scope.cancelled:
+            reader = self._reader = self._reader or self._create_reader(retry)
+            try:
+                event = await reader.read_event()
+            except BaseException as error:
+                self._disconnect()
+                if not isinstance(error, Failure):
+                    raise
+                await self._recover(retry, reader.attempt, error)
+                continue
+            self._established = True
+            retry.renew(self._deadline - time.monotonic())
+            if isinstance(event, Synced):
+                self.connected, self.failure = True, None
+            return event
+        return None
+
+    def _create_reader(self, retry: Retry) -> "_Reader":
+        awaited_for = self.awaited_until - time.monotonic()
+        attempt = retry.begin_attempt(awaited_for if awaited_for > 0 else math.inf)
+        parameters = {**self._parameters, **encode_consistency(self._consistency)}
         request = Request("/v1/kv/", None, parameters, {"Last-Event-ID": self._last_id} if self._last_id else {})
-        attempt = replace(attempt, deadline=min(attempt.deadline, deadline, time.monotonic() + MAX_SILENCE))
-        limit = attempt.deadline  # It lasts until the first event, because even a node without a leader responds with 200.
-        parser = Parser()
-        with self.transport.send(request, cluster, attempt, scope) as connection, ExitStack() as cleanup:
-            cleanup.callback(lambda: self.transport.streams.pop(connection, None))
-            while chunk := connection.read_chunk(min(limit, time.monotonic() + MAX_SILENCE)):
-                for event in self._decode(parser.feed(chunk)):
-                    limit = deadline
-                    self.transport.streams[connection] = attempt.node
-                    if isinstance(event, Synced):
-                        self.connected, self.failure = True, None
-                        self.transport.record_index(cluster, event.index)
-                    yield event
-        raise Failure("unreachable", f"{attempt.node.url}: the stream has ended")
+        scope = Scope()
+        self._connection = (self.connection_number + 1, scope)
+        self._scope.add(scope.cancel)
+        return _Reader(self.transport, request, attempt, scope, self._deadline)
+
+    def _disconnect(self) -> None:
+        self.connected = False
+        if self._reader is not None:
+            self._scope.remove(self._connection[1].cancel)
+            self._last_id = self._reader.last_id
+            self._reader.close()
+            self._reader = None
+
+    async def _recover(self, retry: Retry, attempt: Attempt, failure: Failure) -> None:
+        """Prepares the next connection, or raises Rejected if the stream must end."""
+        if self._connection[1].cancelled or time.monotonic() >= self._deadline:
+            return  # The node has not failed.
+        self.failure = failure
+        if failure.code == "wrong_cluster":
+            self._last_id = None
+        elif not self._established or failure.status in (401, 403):
+            retry.raise_if_final(failure)
+        await self.transport.back_off(retry, attempt.node, failure, self._scope)
+
+
+class _Reader:
+    """The events of one connection."""
+
+    def __init__(self, transport: Transport, request: Request, attempt: Attempt, scope: Scope, deadline: float) -> None:
+        self.attempt = replace(attempt, silence=min(attempt.silence, MAX_SILENCE), deadline=min(attempt.deadline, deadline))
+        self.last_id = request.headers.get("Last-Event-ID")
+        self._transport = transport
+        self._cluster = transport.cluster
+        self._request = request
+        self._deadline = deadline
+        self._response: Exchange | None = None
+        self._parser = Parser()
+        self._events: Iterator[Event] = iter(())
+        self._cleanup = ExitStack()
+        self._connection = self._cleanup.enter_context(transport.pool.borrow(attempt.node, scope))
+
+    def close(self) -> None:
+        self._transport.streams.pop(self._connection, None)
+        self._cleanup.close()
+
+    async def read_event(self) -> Event:
+        """Returns the next event, or raises Failure."""
+        try:
+            if self._response is None:
+                self._response = await self._transport.send(self._request, self._cluster, self.attempt, self._connection)
+            else:  # The attempt's limits last until the first event, because even a node without a leader responds with 200.
+                self._response.silence, self._response.deadline = MAX_SILENCE, self._deadline
+            while (event := next(self._events, None)) is None:
+                if not (chunk := await self._response.read_chunk()):
+                    raise ConnectionError("the stream has ended")
+                self._events = self._decode(self._parser.feed(chunk))
+        except OSError as error:
+            raise Failure("unreachable", f"{self.attempt.node.url}: {error}") from error
+        self._transport.streams[self._connection] = self.attempt.node
+        if isinstance(event, Synced):
+            self._transport.record_index(self._cluster, event.index)
+        return event
 
     def _decode(self, blocks: Iterator[dict[bytes, bytes]]) -> Iterator[Event]:
         for block in blocks:
             event = _parse_event(block)
             if b"id" in block:
-                self._last_id = block[b"id"].decode("latin-1")
+                self.last_id = block[b"id"].decode("latin-1").replace("\r", "")  # It goes into a header.
             if event is not None:
                 yield event
 

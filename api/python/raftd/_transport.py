@@ -6,20 +6,26 @@ import re
 import secrets
 import ssl
 import threading
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
-from dataclasses import dataclass, field, replace
-from http.client import HTTPException, HTTPResponse
-from typing import Any, get_args
+import time
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any, Literal, TypeAlias, get_args
 from urllib.parse import urlencode
 
 from ._arguments import check_header, check_write_timeout, encode_json
-from ._connection import Connection, Pool
-from ._errors import Rejected, ResultOmitted, UnknownOutcome
+from ._connection import Connection, Pool, Trust
+from ._errors import Rejected, ResultOmitted, Unavailable, UnknownOutcome
+from ._http import Exchange
+from ._queue import Queues, Ticket
 from ._retry import Attempt, Failure, Retry, Rotation
+from ._runtime import Job, Runtime
 from ._scope import Scope
 from ._settings import Node
 from ._types import Consistency, Response
+
+# Stale reads have their own queue, because they work while other calls wait for a leader. Renewals have none.
+Queue: TypeAlias = Literal["calls", "stale reads", "releases", None]
+MAX_CALLS = 32  # Calls of each queue that are in progress at once.
 
 
 @dataclass
@@ -28,6 +34,11 @@ class Cluster:
 
     id: str | None = None
     index: int = 0  # The highest log index seen.
+    parent_id: str | None = None  # The ID in the process that forked this one. It may be long out of date.
+
+
+class OutdatedParent(Failure):
+    """The cluster was replaced before this process first reached it."""
 
 
 @dataclass(frozen=True)
@@ -36,27 +47,35 @@ class Request:
     body: bytes | None = None
     parameters: Mapping[str, str] = field(default_factory=dict)
     headers: Mapping[str, str] = field(default_factory=dict)
+    queue: Queue = "calls"
 
 
 class Transport:
-    """The state of one client in one process. All threads share it."""
+    """The state of one client in one process. All threads or tasks share it."""
 
-    def __init__(self, nodes: list[Node], headers: Mapping[str, str], context: ssl.SSLContext | None) -> None:
+    def __init__(self, runtime: Runtime, nodes: list[Node], headers: Mapping[str, str], trust: Trust) -> None:
+        self.runtime = runtime
         self.rotation = Rotation(nodes)
         self.cluster = Cluster()
         self.scope = Scope()
-        self.locks = Scope()  # Cancelled after `scope`, because a release takes a request.
+        self.cleanups: set[Job] = set()  # The parts of closing that wait, such as the release of a lock.
         self.streams: dict[Connection, Node] = {}  # The connections that have delivered an event.
+        self.pool = Pool(runtime, nodes)
+        self.contenders = Queues(runtime, 1)  # Locks and updates that have met a conflict, by their keys.
+        self._calls = Queues(runtime, MAX_CALLS)
         self._headers = headers
-        self._context = context
-        self._pool = Pool(nodes, context)
+        self._trust = trust
         self._mutex = threading.RLock()  # Guards changes of `cluster`.
         self._pid = os.getpid()
 
-    def close(self) -> None:
-        self._pool.close()
+    async def close(self) -> None:
+        self.pool.close()
         self.scope.cancel()
-        self.locks.cancel()
+        await self.runtime.protect(self._run_cleanups)()
+
+    async def _run_cleanups(self) -> None:
+        for cleanup in self.cleanups.copy():
+            await cleanup()
 
     @property
     def inherited(self) -> bool:
@@ -69,50 +88,57 @@ class Transport:
 
     def replace_in_child(self) -> "Transport":
         """Closes the inherited descriptors, and returns a transport for this process."""
-        self._pool.disown()
-        successor = Transport(self.rotation.nodes, self._headers, self._context)
-        successor.rotation, successor.cluster = self.rotation, replace(self.cluster)
+        self.pool.disown()
+        successor = Transport(self.runtime, self.rotation.nodes, self._headers, self._trust)
+        successor.rotation = self.rotation
+        successor.cluster = Cluster(index=self.cluster.index, parent_id=self.cluster.id or self.cluster.parent_id)
         if self.scope.cancelled:
-            successor.close()
+            successor.scope.cancel()
         return successor
 
-    def query(self, query: object, timeout: float, consistency: Consistency = "linearizable", cluster: Cluster | None = None) -> Response:
-        request = Request("/v1/query", encode_json(query), self.encode_consistency(consistency))
-        return self.call(request, Retry(self.rotation, timeout), self.scope, cluster)
+    async def query(self, query: object, timeout: float, consistency: Consistency = "linearizable", cluster: Cluster | None = None) -> Response:
+        queue: Queue = "stale reads" if consistency == "stale" else "calls"
+        request = Request("/v1/query", encode_json(query), encode_consistency(consistency), queue=queue)
+        return await self.call(request, Retry(self.rotation, timeout), self.scope, cluster)
 
-    def propose(self, command: object, timeout: float, idempotency_key: str | None = None, cluster: Cluster | None = None) -> Response:
-        return self.call(build_write(command, idempotency_key), Retry(self.rotation, check_write_timeout(timeout)), self.scope, cluster)
-
-    def encode_consistency(self, consistency: Consistency) -> dict[str, str]:
-        """Returns the parameters of a read. Even a stale one includes all that this client has seen."""
-        if consistency not in get_args(Consistency):
-            raise ValueError(f"consistency must be one of {get_args(Consistency)}, not {consistency!r}")
-        if consistency == "stale" and self.cluster.index:
-            return {"consistency": consistency, "min_index": str(self.cluster.index)}
-        return {"consistency": consistency}
+    async def propose(self, command: object, timeout: float, idempotency_key: str | None = None, cluster: Cluster | None = None) -> Response:
+        return await self.call(build_write(command, idempotency_key), Retry(self.rotation, check_write_timeout(timeout)), self.scope, cluster)
 
     def record_index(self, cluster: Cluster, index: int) -> None:
         with self._mutex:
             cluster.index = max(cluster.index, index)
 
-    def call(self, request: Request, retry: Retry, scope: Scope, cluster: Cluster | None = None) -> Response:
+    async def call(self, request: Request, retry: Retry, scope: Scope, cluster: Cluster | None = None) -> Response:
         """Retries a request until it succeeds. One that depends on an earlier response passes the `cluster` of that."""
         cluster = cluster or self.cluster  # All attempts go to the same cluster, since another would not have the idempotency key.
+        with Ticket(self._calls, request.queue) as ticket:
+            if request.queue and not await ticket.wait(retry.left, scope):
+                raise Unavailable("timeout", "the call has timed out behind other calls of this client")
+            return await self._repeat(request, retry, scope, cluster)
+
+    async def back_off(self, retry: Retry, node: Node, failure: Failure, scope: Scope) -> None:
+        """Leaves a node that has failed, and pauses."""
+        self.pool.retire(node)
+        await self.runtime.back_off(retry.advance(failure), scope)
+
+    async def _repeat(self, request: Request, retry: Retry, scope: Scope, cluster: Cluster) -> Response:
         unknown = False
         try:
             while True:
                 scope.raise_if_cancelled()
                 attempt = retry.begin_attempt()
                 try:
-                    return self._exchange(request, cluster, attempt, scope)
+                    return await self._exchange(request, cluster, attempt, scope)
                 except Failure as error:
                     failure = error
                 unknown |= failure.unknown  # The rejection of a later attempt does not undo this one.
                 scope.raise_if_cancelled()
+                if isinstance(failure, OutdatedParent) and not (unknown and "Idempotency-Key" in request.headers):
+                    continue
                 if failure.code == "unreachable":
                     self._abort_streams(attempt.node)
                 retry.raise_if_final(failure)
-                retry.back_off(failure, scope)
+                await self.back_off(retry, attempt.node, failure, scope)
         except Rejected as error:
             if unknown and "Idempotency-Key" in request.headers:
                 raise UnknownOutcome(request.headers["Idempotency-Key"], str(error)) from None
@@ -124,9 +150,13 @@ class Transport:
             if node == failed:
                 connection.abort()
 
-    def _exchange(self, request: Request, cluster: Cluster, attempt: Attempt, scope: Scope) -> Response:
-        with self.send(request, cluster, attempt, scope) as connection:
-            body = parse_object(connection.read_body(attempt.deadline))
+    async def _exchange(self, request: Request, cluster: Cluster, attempt: Attempt, scope: Scope) -> Response:
+        try:
+            with self.pool.borrow(attempt.node, scope) as connection:
+                response = await self.send(request, cluster, attempt, connection)
+                body = parse_object(await response.read_body())
+        except OSError as error:
+            raise Failure("unreachable", f"{attempt.node.url}: {error}", unknown=True) from error
         match body:
             case {"index": int(index), "result_omitted": True}:
                 self.record_index(cluster, index)
@@ -136,38 +166,60 @@ class Transport:
                 return Response(index, term, result)
         raise Failure("bad_response", f"{attempt.node.url}: the response is not from raftd", unknown=True)
 
-    @contextmanager
-    def send(self, request: Request, cluster: Cluster, attempt: Attempt, scope: Scope) -> Iterator[Connection]:
-        """Makes one attempt, and provides the connection to read the body of a 200. Raises Failure otherwise, or if a read fails."""
-        target = request.path + "?" + urlencode({**request.parameters, "timeout": f"{attempt.timeout_ms}ms"})
+    async def send(self, request: Request, cluster: Cluster, attempt: Attempt, connection: Connection) -> Exchange:
+        """Makes one attempt, and returns a 200 with its body unread. Raises OSError if the connection breaks, and else Failure."""
+        deadline = min(time.monotonic() + attempt.silence, attempt.deadline)
+        if not connection.idle:
+            await self._connect(connection, deadline)
+        with self._mutex:
+            own_id, parent_id, index = cluster.id, cluster.parent_id, cluster.index
+        parameters = dict(request.parameters)
+        if parameters.get("consistency") == "stale" and index:  # Even a stale read includes all that this client has seen.
+            parameters["min_index"] = str(index)
+        parameters["timeout"] = f"{attempt.timeout_ms}ms"
         headers = {**self._headers, **request.headers}
         if request.body is not None:
             headers["Content-Type"] = "application/json"
-        if cluster.id is not None:
-            headers["Raft-Cluster"] = cluster.id
-        connected = False
+        if expected_id := own_id or parent_id:
+            headers["Raft-Cluster"] = expected_id
+
+        response = Exchange(connection, attempt.silence, attempt.deadline)
+        await response.request(f"{request.path}?{urlencode(parameters)}", headers, request.body, deadline)
+        if response.status == 200:
+            if cluster.id is None and re.fullmatch("[0-9a-f]{32}", response.headers.get("raft-cluster", "")):
+                cluster.id = response.headers["raft-cluster"]
+            return response
+        failure = _parse_failure(attempt.node, response, await response.read_body())
+        if failure.code == "wrong_cluster":
+            with self._mutex:
+                if parent_id and not own_id:
+                    if cluster.id is None:
+                        cluster.parent_id, cluster.index = None, 0
+                    raise OutdatedParent(failure.code, failure.detail, failure.status)
+                if self.cluster is cluster:
+                    self.cluster = Cluster()
+        raise failure
+
+    async def _connect(self, connection: Connection, deadline: float) -> None:
+        node = connection.node
         try:
-            with self._pool.borrow(attempt.node, scope, attempt.deadline) as connection:
-                connected = True
-                response = connection.request(target, headers, request.body, attempt.deadline)
-                if response.status != 200:
-                    failure = _parse_failure(attempt.node, response, connection.read_body(attempt.deadline))
-                    with self._mutex:
-                        if failure.code == "wrong_cluster" and self.cluster is cluster:
-                            self.cluster = Cluster()
-                    raise failure
-                # A head that breaks off looks complete to `http.client`, and may end within this header.
-                if cluster.id is None and re.fullmatch("[0-9a-f]{32}", response.headers.get("Raft-Cluster", "")):
-                    cluster.id = response.headers["Raft-Cluster"]
-                yield connection
-        except (OSError, HTTPException) as error:
-            raise Failure.from_exception(attempt.node, error, connected=connected) from error
+            await connection.connect(self._trust.load_context() if node.tls else None, deadline)
+        except ssl.SSLCertVerificationError as error:
+            raise Failure("bad_certificate", f"{node.url}: {error}{self._trust.hint}") from error
+        except OSError as error:
+            raise Failure("unreachable", f"{node.url}: {error}") from error
 
 
-def build_write(command: object, idempotency_key: str | None = None) -> Request:
+def encode_consistency(consistency: Consistency) -> dict[str, str]:
+    if consistency not in get_args(Consistency):
+        raise ValueError(f"consistency must be one of {get_args(Consistency)}, not {consistency!r}")
+    return {"consistency": consistency}
+
+
+def build_write(command: object, idempotency_key: str | None = None, queue: Queue = "calls") -> Request:
     """Returns a request that is applied once, however often it is sent."""
     key = secrets.token_hex(16) if idempotency_key is None else check_header("idempotency_key", idempotency_key)
-    return Request("/v1/propose", encode_json(command), headers={"Idempotency-Key": key})
+    return Request("/v1/propose", encode_json(command), headers={"Idempotency-Key": key}, queue=queue)
 
 
 def parse_object(text: bytes) -> dict[str, Any]:
@@ -179,9 +231,9 @@ def parse_object(text: bytes) -> dict[str, Any]:
     return value if isinstance(value, dict) else {}
 
 
-def _parse_failure(node: Node, response: HTTPResponse, body: bytes) -> Failure:
+def _parse_failure(node: Node, response: Exchange, body: bytes) -> Failure:
     problem = parse_object(body)
-    retry_after = response.headers.get("Retry-After", "")
+    retry_after = response.headers.get("retry-after", "")
     # An error without an outcome may come from a proxy, which may have passed the request on.
     outcome = problem.get("outcome", "rejected" if 300 <= response.status < 500 else "unknown")
     return Failure(

@@ -4,6 +4,7 @@ from dataclasses import dataclass, field
 from typing import Any, Literal, TypeAlias
 
 Consistency: TypeAlias = Literal["linearizable", "lease", "stale"]
+Keys = list[str] | tuple[str, ...]
 
 
 @dataclass(frozen=True)

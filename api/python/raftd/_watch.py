@@ -1,10 +1,10 @@
-"""An iterator over the events of a stream."""
+"""Iterators over the events of a stream."""
 
-import threading
+import asyncio
 import weakref
-from collections.abc import Iterator
-from contextlib import suppress
+from collections.abc import AsyncIterator, Iterator
 
+from ._runtime import run_blocking
 from ._stream import Stream
 from ._types import Event
 
@@ -15,16 +15,18 @@ class Watch(Iterator[Event]):
     It ends when it or its client is closed, or when the last reference to it is dropped.
     """
 
-    def __init__(self, stream: Stream, timeout: float) -> None:
-        self._reader = _Reader(stream, timeout)
-        weakref.finalize(self, self._reader.close).atexit = False
+    def __init__(self, stream: Stream) -> None:
+        self._stream = stream
+        weakref.finalize(self, stream.close).atexit = False
 
     def __next__(self) -> Event:
-        return self._reader.read_event()
+        if event := run_blocking(self._stream.read_event()):
+            return event
+        raise StopIteration
 
     def close(self) -> None:
         """Ends the iteration, also if another thread is waiting in it."""
-        self._reader.close()
+        self._stream.close()
 
     def __enter__(self) -> "Watch":
         return self
@@ -33,27 +35,26 @@ class Watch(Iterator[Event]):
         self.close()
 
 
-class _Reader:
-    """The part of a watch that the client refers to, so that the `Watch` itself can be collected."""
+class AsyncWatch(AsyncIterator[Event]):
+    """The result of `AsyncClient.watch`: a `Watch` for `async for`. After a cancelled wait, it resumes on a new connection."""
 
-    def __init__(self, stream: Stream, timeout: float) -> None:
+    def __init__(self, stream: Stream) -> None:
         self._stream = stream
-        self._events = stream.read_events(timeout)
-        self._mutex = threading.RLock()  # Held while the generator runs.
-        stream.transport.scope.add(self.close)
+        self._reading = asyncio.Lock()
+        weakref.finalize(self, stream.close).atexit = False
 
-    def read_event(self) -> Event:
-        self._stream.transport.raise_if_inherited()
-        with self._mutex:
-            if self._stream.cancelled:
-                self._events.close()
-            return next(self._events)
+    async def __anext__(self) -> Event:
+        async with self._reading:
+            if event := await self._stream.read_event():
+                return event
+        raise StopAsyncIteration
 
-    def close(self) -> None:
-        if self._stream.transport.inherited:
-            return
-        self._stream.transport.scope.remove(self.close)
-        self._stream.cancel()
-        # A signal handler cannot close the generator that it has interrupted. That one ends by itself.
-        with self._mutex, suppress(ValueError):
-            self._events.close()
+    async def close(self) -> None:
+        """Ends the iteration, also if another task is waiting in it."""
+        self._stream.close()
+
+    async def __aenter__(self) -> "AsyncWatch":
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        await self.close()

@@ -1,7 +1,9 @@
 """Tokens and TLS."""
 
+import os
 import ssl
 import traceback
+from unittest import mock
 
 import raftd
 from support import ClientTest, start, until_synced
@@ -57,6 +59,20 @@ class TlsTest(ClientTest):
         loop = start(list, watch)
         db.close()
         self.assertEqual(loop(), [])
+
+    def test_authority_from_the_environment(self):
+        with mock.patch.dict(os.environ, RAFTD_TLS_CA=self.rig.ca):
+            self.assertEqual(self.client(self.rig.urls).add("n"), 1)
+            self.fails(raftd.Rejected, "bad_certificate", self.client(self.rig.urls, ssl=ssl.create_default_context()).get, "k")
+        with mock.patch.dict(os.environ, RAFTD_TLS_CA=self.rig.ca + ".missing"):
+            self.assertIn("cannot load RAFTD_TLS_CA", self.fails(raftd.Rejected, "bad_certificate", self.client(self.rig.urls).get, "k").detail)
+            with mock.patch.dict(os.environ, SSL_CERT_FILE=self.rig.ca):
+                self.assertEqual(self.client(self.rig.urls).add("n"), 2)
+
+    def test_http_at_a_tls_port_gets_a_hint(self):
+        db = self.client(self.rig.urls[0].replace("https", "http"), timeout=1)
+        with mock.patch("raftd._retry.choose_pause", return_value=1):
+            self.assertIn("must begin with https://", self.fails(raftd.Unavailable, "unreachable", db.get, "k").detail)
 
     def test_fails_at_once_if_no_certificate_is_valid(self):
         db = self.client(self.rig.urls * 2, timeout=600)

@@ -8,7 +8,7 @@ from unittest import mock
 
 import raftd
 from harness import wait_for
-from support import ClientTest, dead_url, until_synced
+from support import ClientTest, create_client, dead_url, only_for_threads, start, until_synced
 
 
 class KeysTest(ClientTest):
@@ -31,6 +31,10 @@ class KeysTest(ClientTest):
         keys = [f"p/{number:04}" for number in range(2100)]
         self.db.propose({"op": "txn", "then": [{"op": "set", "key": key, "value": 1} for key in [*keys, "q"]]})
         self.assertEqual([entry.key for entry in self.db.list("p/")], keys)
+        for limit, pages in ((0, []), (1002, [1000, 2])):
+            self.rig.forget_requests()
+            self.assertEqual([entry.key for entry in self.db.list("p/", limit=limit)], keys[:limit])
+            self.assertEqual([json.loads(request["body"])["limit"] for request in self.rig.requests()], pages)
         self.assertEqual(self.db.delete_prefix("p/"), len(keys))
         self.assertEqual([entry.key for entry in self.db.list()], ["q"])
 
@@ -45,11 +49,23 @@ class KeysTest(ClientTest):
         self.assertIs(self.db.delete("k", if_modified=second), True)
         self.assertIs(self.db.delete("k"), False)
 
+    def test_if_unchanged_covers_an_absent_key(self):
+        absent = self.db.entry("k")
+        self.assertIs(self.db.delete("k", if_unchanged=absent), False)
+        self.db.put("k", 1, if_unchanged=absent)
+        first = self.db.entry("k")
+        self.db.put("k", 2, if_unchanged=first)
+        for entry in (absent, first):
+            self.fails(raftd.Conflict, "condition_failed", self.db.put, "k", 3, if_unchanged=entry)
+            self.fails(raftd.Conflict, "condition_failed", self.db.delete, "k", if_unchanged=entry)
+        self.assertIs(self.db.delete("k", if_unchanged=self.db.entry("k")), True)
+
     def test_expiry_and_counters(self):
         self.db.put("short", 1, ttl=0.1 + 0.2)
         self.assertEqual(repr(json.loads(self.rig.requests()[0]["body"])["ttl_ms"]), "300")
         self.assertEqual((self.db.add("n", 2**60), self.db.add("n", -1)), (2**60, 2**60 - 1))
         self.assertEqual((self.db.touch("n", 0.01), self.db.touch("none", 1)), (True, False))
+        self.assertEqual(self.db.add("window", ttl=0.01), 1)
         wait_for(lambda: not list(self.db.list()), "the keys expire")
 
     def test_update_runs_again_after_a_conflict_with_a_fresh_default(self):
@@ -61,6 +77,34 @@ class KeysTest(ClientTest):
             return items
         self.assertEqual(self.db.update("k", append, default=[]), ["mine"])
         self.assertEqual((self.db.get("k"), interference), (["mine"], []))
+
+    def test_update_of_several_keys_depends_on_each(self):
+        unwritten = ["a", "b"]
+
+        def transfer(balances):
+            if unwritten:
+                self.direct.put(unwritten.pop(), 10)
+            return [balances[0] - 3, balances[1] + 3]
+        self.assertEqual(self.db.update(["a", "b"], transfer, default=0), [7, 13])
+        for result in (None, [1], [1, None], "ab"):
+            self.assertRaises(TypeError, self.db.update, ("a", "b"), lambda _: result)
+        self.assertEqual([entry.value for entry in self.db.list()], [7, 13])
+
+    def test_update_never_sees_half_of_a_transaction(self):
+        for command, expected in (({"op": "set", "value": 1}, [1, 1]), ({"op": "delete"}, [0, 0])):
+            self.rig.forget_requests()
+            self.rig.fault(match="second", hold=True, times=None)
+            function = mock.Mock(return_value=[2, 2])
+            update = start(self.db.update, ["first", "second"], function, default=0)
+            self.wait_requests("second")
+            self.direct.propose({"op": "txn", "then": [{**command, "key": key} for key in ("first", "second")]})
+            self.rig.clear()
+            update()
+            function.assert_called_once_with(expected)
+
+    @only_for_threads
+    def test_update_passes_on_even_a_stop_iteration(self):
+        self.assertRaises(StopIteration, self.db.update, "k", lambda items: next(iter(items)), default=[])
 
     def test_update_distinguishes_null_from_absent(self):
         self.db.put("k", None)
@@ -90,8 +134,12 @@ class KeysTest(ClientTest):
             {"ttl": 0}, {"ttl": "1s"}, {"timeout": 601}, {"timeout": math.nan}, {"if_modified": "1"}, {"idempotency_key": ""})]
         calls += [(db.add, ("k", 1.5), {}), (db.touch, ("k", None), {}), (db.get, ("k",), {"consistency": "weak"}),
                   (db.lock, ("k", 0.5), {}), (db.update, ("k", str), {"timeout": 601})]
-        calls += [(raftd.Client, (urls,), {}) for urls in ([], "127.0.0.1:1", "http://127.0.0.1:x")]
-        calls += [(raftd.Client, (self.rig.proxied,), options) for options in ({"ssl": True}, {"headers": {"idempotency-key": "k"}})]
+        calls += [(db.update, (keys, list), {}) for keys in ([], ["a", "a"], ["a", 1], {"a"})]
+        calls += [(db.put, ("k", 1), {"if_unchanged": entry}) for entry in (7, raftd.Entry("other", 1, 7))]
+        calls += [(db.delete, ("k",), {"if_unchanged": None, "if_modified": 7}), (list, (db.list(limit=-1),), {}),
+                  (db.register, ("k", 1, 0.5), {}), (db.register, ("k", b"x"), {})]
+        calls += [(create_client, (urls,), {}) for urls in ([], "127.0.0.1:1", "http://127.0.0.1:x")]
+        calls += [(create_client, (self.rig.proxied,), options) for options in ({"ssl": True}, {"headers": {"idempotency-key": "k"}})]
         for call, arguments, options in calls:
             with self.subTest(call=call.__name__, arguments=arguments, **options), self.assertRaises((TypeError, ValueError)):
                 call(*arguments, **options)
@@ -100,7 +148,7 @@ class KeysTest(ClientTest):
     def test_defaults_come_from_the_environment(self):
         with mock.patch.dict(os.environ, RAFTD_URLS=f"{dead_url()},{dead_url()} {self.rig.proxied[0]}/", RAFTD_TOKEN="secret\n"):
             with mock.patch("socket.getaddrinfo", self.fail):
-                db = raftd.Client(headers={"X-Team": "a"})
+                db = create_client(headers={"X-Team": "a"})
         with db:
             db.put("k", 1)
         headers = self.rig.requests()[0]["headers"]

@@ -9,7 +9,7 @@ from unittest import mock
 
 import raftd
 from harness import DEADLINE, RAFTD, wait_for
-from support import ClientTest, problem, start
+from support import ClientTest, only_for_threads, problem, start
 
 
 class LockTest(ClientTest):
@@ -49,7 +49,7 @@ class LockTest(ClientTest):
             self.assertIn("timeout=1500ms", request["path"])
 
     def test_retry_after_does_not_cost_the_lock(self):
-        with mock.patch("raftd._lock.read_clock", return_value=0) as clock, self.db.lock("l", ttl=9):
+        with mock.patch("raftd._lease.read_clock", return_value=0) as clock, self.db.lock("l", ttl=9):
             self.rig.fault(**problem(429, "overloaded", match="touch", headers={"Retry-After": "60"}))
             clock.return_value = 3
             self.wait_requests("touch", 3)
@@ -70,7 +70,7 @@ class LockTest(ClientTest):
         self.assertIsNone(self.db.get("l"))
 
     def test_suspension_signals_the_loss_at_four_fifths(self):
-        with mock.patch("raftd._lock.read_clock", return_value=0) as clock:
+        with mock.patch("raftd._lease.read_clock", return_value=0) as clock:
             lock = self.db.lock("l", ttl=100)
             self.rig.fault(match="touch", hold=True)
             clock.return_value = 40
@@ -86,7 +86,7 @@ class LockTest(ClientTest):
             self.assertTrue(lock.lost.is_set())
 
     def test_rejected_renewal_signals_the_loss_and_the_error_of_the_block_wins(self):
-        with mock.patch("raftd._lock.read_clock", return_value=0) as clock, self.assertRaises(KeyError), self.db.lock("l", ttl=100) as lock:
+        with mock.patch("raftd._lease.read_clock", return_value=0) as clock, self.assertRaises(KeyError), self.db.lock("l", ttl=100) as lock:
             self.direct.put("l", "other")
             clock.return_value = 34
             self.assertTrue(lock.lost.wait(DEADLINE))
@@ -104,6 +104,15 @@ class LockTest(ClientTest):
             start(lock.release)()
             self.assertIsNone(self.db.get("l"))
 
+    def test_acquire_that_arrives_after_its_release_has_no_effect(self):
+        self.rig.fault(match="absent", hold=True, forward=False, times=None)
+        waiter = start(self.db.lock, "l", ttl=600)
+        self.wait_requests("absent")
+        self.db.close()
+        self.fails(raftd.UnknownOutcome, None, waiter)
+        self.assertEqual((self.rig.replay("absent").get("code"), self.direct.get("l")), ("key_reused", None))
+
+    @only_for_threads
     def test_interrupted_acquire_releases(self):
         def interrupt():
             wait_for(lambda: self.direct.get("l"), "the key exists")

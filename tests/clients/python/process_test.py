@@ -10,13 +10,16 @@ from unittest import mock
 
 import raftd
 from harness import DEADLINE
-from support import ClientTest, problem, start, until_synced
+from support import USES_ASYNCIO, ClientTest, only_for_threads, problem, start, until_synced
 
 
 class ProcessTest(ClientTest):
     @mock.patch("raftd._stream.MAX_SILENCE", 600)
     def test_close_ends_everything(self):
+        earlier = set(threading.enumerate())
         lock, mirror = self.db.lock("l", ttl=600), self.db.mirror("p/")
+        threads = [thread for thread in set(threading.enumerate()) - earlier if thread.name.startswith("raftd")]
+        self.assertEqual(len(threads), 0 if USES_ASYNCIO else 2)
         blocked, idle = self.db.watch("w"), self.db.watch("w")
         until_synced(blocked)
         next(idle)
@@ -27,7 +30,6 @@ class ProcessTest(ClientTest):
         write, read = start(self.db.put, "silent", 1, timeout=600), start(self.db.get, "paused", timeout=600)
         for match in ("silent", "paused", "key=taken"):
             self.wait_requests(match)
-        threads = [lock._thread, mirror._thread]
         self.rig.silence()
         start(self.db.close)()
         self.db.close()
@@ -48,6 +50,7 @@ class ProcessTest(ClientTest):
                 db.close()
                 self.fails(raftd.Rejected, "closed", write)
 
+    @only_for_threads
     def test_signal_handler_can_close(self):
         self.addCleanup(signal.signal, signal.SIGALRM, signal.signal(signal.SIGALRM, lambda *_: self.db.close()))
         for event in self.db.watch("k"):
@@ -63,6 +66,7 @@ class ProcessTest(ClientTest):
         start(count)()
         self.assertEqual(self.direct.get("n"), 3)
 
+    @only_for_threads
     def test_program_exits_without_close(self):
         program = "import raftd, sys; db = raftd.Client(sys.argv[1]); db.mirror(''); db.lock('l'); w = db.watch('k'); next(w)"
         result = subprocess.run([sys.executable, "-c", program, self.rig.urls[0]], capture_output=True, timeout=DEADLINE, check=False)
@@ -77,6 +81,7 @@ class ProcessTest(ClientTest):
         for result in [start(self.write_and_read, key) for key in "abcdefgh"]:
             result()
 
+    @only_for_threads
     def test_fork(self):
         mirror, watch, lock = self.db.mirror("p/"), self.db.watch("p/k"), self.db.lock("l", ttl=600)
         until_synced(watch)
@@ -85,7 +90,8 @@ class ProcessTest(ClientTest):
         barrier = threading.Barrier(2)
 
         def hold_mutexes():
-            with self.db._transport._mutex, mirror._condition, lock._mutex:
+            transport = self.db._core.transport
+            with transport._mutex, transport._calls._mutex, mirror._replica._mutex, watch._stream._reading:
                 barrier.wait()
                 barrier.wait()
 
@@ -111,3 +117,19 @@ class ProcessTest(ClientTest):
         lock.release()
         for request in self.rig.requests():
             self.assertEqual(request["port"] in inherited, "child" not in request["path"] + request["body"], request)
+
+    @only_for_threads
+    def test_fork_after_a_restore(self):
+        def run_in_child(function, *arguments, **options):
+            child = multiprocessing.get_context("fork").Process(target=function, args=arguments, kwargs=options, daemon=True)
+            child.start()
+            child.join(DEADLINE)
+            self.assertEqual(child.exitcode, 0)
+        index = max(self.db.put("k", number) for number in range(20))
+        run_in_child(self.db.get, "k", consistency="stale")
+        self.assertIn(f"min_index={index}&", self.rig.requests()[-1]["path"])
+        self.rig.replace_cluster()
+        run_in_child(self.db.get, "k", consistency="stale")
+        run_in_child(self.db.update, "k", lambda number: number + 1, default=0)
+        run_in_child(lambda: self.db.lock("l").release())
+        run_in_child(lambda: self.assertEqual(self.db.mirror(""), {"k": 1}))

@@ -11,7 +11,7 @@ from support import ClientTest, dead_url, problem, start
 
 
 def without_pauses():
-    return mock.patch("raftd._scope.Scope.sleep")
+    return mock.patch("raftd._runtime.Runtime.back_off")
 
 
 class OutcomeTest(ClientTest):
@@ -22,7 +22,7 @@ class OutcomeTest(ClientTest):
             for size in itertools.count():
                 self.rig.forget_requests()
                 self.rig.fault(cut_after=size)
-                with raftd.Client(self.rig.proxied) as db:
+                with self.client() as db:
                     self.assertEqual(db.add("n", 1), size + 1)
                 sent = [(request["headers"]["idempotency-key"], request["body"]) for request in self.rig.requests()]
                 self.assertEqual(len(set(sent)), 1)
@@ -47,7 +47,7 @@ class OutcomeTest(ClientTest):
         def interfere(_):
             clock.monotonic.return_value += 600
             return self.direct.put("k", 1)
-        with mock.patch("raftd._client.time") as clock:
+        with mock.patch("raftd._update.time") as clock:
             clock.monotonic.return_value = 0
             self.fails(raftd.Conflict, "condition_failed", self.db.update, "k", interfere)
 
@@ -81,6 +81,12 @@ class OutcomeTest(ClientTest):
     def test_silent_node(self):
         self.rig.fault(stall_after=0, times=None)
         self.fails(raftd.UnknownOutcome, None, self.db.put, "k", 1, timeout=0.5)
+        self.fails(raftd.Unavailable, "unreachable", self.db.get, "k", timeout=0.5)
+
+    def test_response_that_arrives_steadily_is_cut_off_only_by_the_timeout(self):
+        self.direct.put("k", "x" * 35_000)
+        self.rig.fault(rate=10_000, times=None)
+        self.assertEqual((len(self.db.get("k")), len(self.rig.requests())), (35_000, 1))
         self.fails(raftd.Unavailable, "unreachable", self.db.get, "k", timeout=0.5)
 
     def test_507_and_redirects_are_final(self):
@@ -126,7 +132,7 @@ class OutcomeTest(ClientTest):
             self.assertIsNone(db.get("k", consistency="stale"))
         self.assertTrue(lock.lost.is_set())
 
-    @mock.patch("raftd._client.PAGE_SIZE", 1)
+    @mock.patch("raftd._core.PAGE_SIZE", 1)
     def test_update_and_list_do_not_continue_in_another_cluster(self):
         def replace_cluster(_):
             self.rig.replace_cluster()
@@ -151,6 +157,17 @@ class RotationTest(ClientTest):
         requests = self.rig.requests()
         self.assertEqual([request["node"] for request in requests], [0, 0, 1, 1, 1])
         self.assertEqual(len({request["port"] for request in requests[2:]}), 1)
+
+    def test_short_timeout_leaves_time_for_the_next_node(self):
+        mirror = self.db.mirror("")
+        self.rig.forget_requests()
+        self.rig.fault(0, hold=True, forward=False, times=None)
+        calls = [start(self.client().add, "n", timeout=5.7), start(self.client().mirror, "", timeout=5.7),
+                 start(next, self.client().watch("k", timeout=5.7)), start(mirror.sync, timeout=5.7)]
+        for result in calls:
+            result()
+        timeouts = [int(re.search(r"timeout=(\d+)ms", request["path"])[1]) for request in self.rig.requests() if request["node"] == 0]
+        self.assertLessEqual(max(timeouts[:len(calls)]), 5700 / 3)
 
     def test_timeouts_and_pauses_grow_with_each_round(self):
         self.rig.fault(0, **problem(429, "overloaded", headers={"Retry-After": "7"}))

@@ -27,11 +27,11 @@ class WatchTest(ClientTest):
     def test_stream_that_is_cut_at_each_byte(self):
         value = "Å\u2028\u0085😀"
         expected = [Reset(), *(Put(key, value, self.direct.put(key, value)) for key in "ab")]
-        with mock.patch("raftd._scope.Scope.sleep"):
+        with mock.patch("raftd._runtime.Runtime.back_off"):
             for size in itertools.count():
                 self.rig.forget_requests()
                 self.rig.fault(cut_after=size)
-                with raftd.Client(self.rig.proxied) as db:
+                with self.client() as db:
                     self.assertEqual(until_synced(db.watch_prefix("")), expected, size)
                 if len(self.rig.requests()) == 1:
                     break
@@ -71,7 +71,7 @@ class WatchTest(ClientTest):
         self.rig.fault(**problem(503, "no_leader", times=5))  # The pauses add up to more than the timeout.
         self.rig.disconnect()
         modified = self.direct.put("k", 1)
-        with mock.patch("raftd._scope.Scope.sleep", autospec=True, side_effect=raftd._scope.Scope.sleep) as sleep:
+        with mock.patch("raftd._runtime.Runtime.back_off", autospec=True, side_effect=raftd._runtime.Runtime.back_off) as sleep:
             self.assertEqual(until_synced(watch), [Put("k", 1, modified)])
         self.assertGreater(sum(call.args[1] for call in sleep.call_args_list), 1)
 
@@ -116,7 +116,7 @@ class MirrorTest(ClientTest):
             self.rig.fault(cut_after=0)
             self.db.put("k", 1)
             self.assertTrue(mirror.changed(DEADLINE))
-        wait_for(lambda: not self.db._transport.streams, "the connection is forgotten")
+        wait_for(lambda: not self.db._core.transport.streams, "the connection is forgotten")
 
     def test_changed_misses_no_change_and_invents_none(self):
         self.direct.put("k", 0)
@@ -129,6 +129,16 @@ class MirrorTest(ClientTest):
         start(self.direct.delete, "k")
         self.assertTrue(mirror.changed(DEADLINE))
         self.assertEqual(mirror, {})
+
+    def test_each_iterator_gets_each_change(self):
+        mirror = self.db.mirror("")
+        iterators = [mirror.changes(), mirror.changes()]
+        for number in range(2):
+            self.direct.put("k", number)
+            self.assertEqual(start(list, (next(iterator)["k"] for iterator in iterators))(), [number, number])
+        loop = start(list, mirror.changes())
+        mirror.close()
+        self.assertEqual(loop(), [])
 
     def test_changes_appear_only_at_synced(self):
         self.direct.put("a", 1)

@@ -10,6 +10,14 @@ import raftd
 from harness import DEADLINE, free_ports, wait_for
 from rig import Rig
 
+USES_ASYNCIO = os.environ.get("CLIENT") == "asyncio"
+only_for_threads = unittest.skipIf(USES_ASYNCIO, "only for threads")
+
+if USES_ASYNCIO:
+    from bridge import create_client
+else:
+    create_client = raftd.Client
+
 
 def problem(status, code, outcome="rejected", **fault):
     """Returns the arguments of a fault that responds with an error of raftd. Only one with an unknown outcome reaches the node."""
@@ -61,7 +69,7 @@ class ClientTest(unittest.TestCase):
         self.rig.clear()
 
     def client(self, urls=None, **options):
-        client = raftd.Client(urls or self.rig.proxied, **options)
+        client = create_client(urls or self.rig.proxied, **options)
         self.addCleanup(client.close)
         return client
 

@@ -1,0 +1,24 @@
+"""Builds commands and queries of the state machine `hashmap`."""
+
+from collections.abc import Mapping
+
+from ._arguments import check_key, encode_ttl
+
+Versions = Mapping[str, int | None]  # The `modified` of some keys. None stands for an absent key.
+
+
+def build_get(key: str) -> object:
+    return {"op": "get", "key": check_key(key), "meta": True}
+
+
+def build_set(key: str, value: object, ttl: float | None) -> object:
+    return {"op": "set", "key": check_key(key), "value": value, **encode_ttl(ttl)}
+
+
+def build_txn(versions: Versions, commands: list[object]) -> object:
+    """Makes commands depend on the versions of keys.
+
+    A failed condition of `set` itself would return the old value, and the cluster does not keep large results for a retry.
+    """
+    conditions = [{"key": key, "absent": True} if modified is None else {"key": key, "modified": modified} for key, modified in versions.items()]
+    return {"op": "txn", "if": conditions, "then": commands}

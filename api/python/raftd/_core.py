@@ -1,0 +1,185 @@
+"""The calls of both clients, as coroutines. `Client` documents them."""
+
+import json
+import math
+import os
+import weakref
+from collections.abc import Iterable, Mapping, Sequence
+from ssl import SSLContext
+from types import EllipsisType
+from typing import Any
+
+from ._arguments import check_integer, check_key, check_prefix, check_seconds, check_write_timeout, encode_json, encode_ttl
+from ._commands import Versions, build_get, build_set, build_txn
+from ._connection import Trust
+from ._errors import Conflict, ResultOmitted
+from ._lock import LockLease
+from ._mirror import Replica
+from ._registration import RegistrationLease
+from ._runtime import Runtime
+from ._settings import build_headers, parse_nodes
+from ._stream import Stream
+from ._transport import Transport
+from ._types import Consistency, Entry, Response
+from ._update import Function, Update
+
+PAGE_SIZE = 1000
+
+
+class Pages:
+    """The reads of one call of `list`."""
+
+    def __init__(self, core: "Core", prefix: str, limit: int | None, consistency: Consistency, timeout: float | None) -> None:
+        if limit is not None and check_integer("limit", limit) < 0:
+            raise ValueError(f"limit must not be negative, but is {limit}")
+        self._core = core
+        self._query = {"op": "list", "prefix": check_prefix(prefix), "meta": True}
+        self._left = math.inf if limit is None else limit
+        self._consistency = consistency
+        self._timeout = core.resolve_timeout(timeout)
+        self._cluster = core.transport.cluster
+
+    async def read_page(self) -> list[Entry]:
+        """Returns the next entries, or none at the end."""
+        if not self._left:
+            return []
+        query: dict[str, object] = {**self._query, "limit": min(PAGE_SIZE, self._left)}
+        page = (await self._core.transport.query(query, self._timeout, self._consistency, self._cluster)).result
+        entries = [Entry(entry["key"], entry["value"], entry["modified"]) for entry in page["entries"]]
+        if page["more"]:
+            self._left -= len(entries)
+            self._query["after"] = entries[-1].key
+        else:
+            self._left = 0
+        return entries
+
+
+class Core:
+    def __init__(self, runtime: Runtime, urls: str | Iterable[str] | None, token: str | None, ssl: SSLContext | None,
+                 headers: Mapping[str, str] | None, timeout: float) -> None:
+        if ssl is not None and not isinstance(ssl, SSLContext):
+            raise TypeError("ssl must be an SSLContext, such as ssl.create_default_context(cafile=...)")
+        self._timeout = check_seconds("timeout", timeout)
+        self._transport = Transport(runtime, parse_nodes(urls), build_headers(token, headers or {}), Trust(ssl))
+        self.urls = [node.url for node in self._transport.rotation.nodes]
+        _cores.add(self)
+
+    @property
+    def transport(self) -> Transport:
+        """The transport of this process. Each use checks for a fork, because a server that forks in C runs no hooks."""
+        self.detect_fork()
+        return self._transport
+
+    def detect_fork(self) -> None:
+        if (transport := self._transport).inherited:
+            self._transport = transport.replace_in_child()
+
+    def resolve_timeout(self, timeout: float | None) -> float:
+        return self._timeout if timeout is None else check_seconds("timeout", timeout)
+
+    async def propose(self, command: object, idempotency_key: str | None, timeout: float | None) -> Response:
+        return await self.transport.propose(command, self.resolve_timeout(timeout), idempotency_key)
+
+    async def query(self, query: object, consistency: Consistency, timeout: float | None) -> Response:
+        return await self.transport.query(query, self.resolve_timeout(timeout), consistency)
+
+    async def get(self, key: str, default: Any, consistency: Consistency, timeout: float | None) -> Any:
+        entry = await self.entry(key, consistency, timeout)
+        return default if entry is None else entry.value
+
+    async def entry(self, key: str, consistency: Consistency, timeout: float | None) -> Entry | None:
+        result = (await self.query(build_get(key), consistency, timeout)).result
+        return Entry(key, result["value"], result["modified"]) if result["found"] else None
+
+    async def put(self, key: str, value: object, ttl: float | None, if_unchanged: Entry | None | EllipsisType, if_modified: int | None,
+                  idempotency_key: str | None, timeout: float | None) -> int:
+        command = build_set(key, value, ttl)
+        if versions := _parse_condition(key, if_unchanged, if_modified):
+            return await self._propose_if(key, versions, command, idempotency_key, timeout)
+        try:
+            return (await self.propose(command, idempotency_key, timeout)).index
+        except ResultOmitted as applied:
+            return applied.index
+
+    async def create(self, key: str, value: object, ttl: float | None, idempotency_key: str | None, timeout: float | None) -> int:
+        command = build_set(key, value, ttl)
+        return await self._propose_if(key, {key: None}, command, idempotency_key, timeout)
+
+    async def delete(self, key: str, if_unchanged: Entry | None | EllipsisType, if_modified: int | None,
+                     idempotency_key: str | None, timeout: float | None) -> bool:
+        command = {"op": "delete", "key": check_key(key), "quiet": True}
+        if versions := _parse_condition(key, if_unchanged, if_modified):
+            await self._propose_if(key, versions, command, idempotency_key, timeout)
+            return versions[key] is not None
+        return bool((await self.propose(command, idempotency_key, timeout)).result["deleted"])
+
+    async def delete_prefix(self, prefix: str, idempotency_key: str | None, timeout: float | None) -> int:
+        if not check_prefix(prefix):
+            raise ValueError("the empty prefix would delete all keys")
+        return int((await self.propose({"op": "delete", "prefix": prefix}, idempotency_key, timeout)).result["deleted"])
+
+    async def touch(self, key: str, ttl: float, idempotency_key: str | None, timeout: float | None) -> bool:
+        command = {"op": "touch", "key": check_key(key), **encode_ttl(check_seconds("ttl", ttl))}
+        return bool((await self.propose(command, idempotency_key, timeout)).result["found"])
+
+    async def add(self, key: str, by: int, ttl: float | None, idempotency_key: str | None, timeout: float | None) -> int:
+        command = {"op": "add", "key": check_key(key), "by": check_integer("by", by), **encode_ttl(ttl)}
+        return int((await self.propose(command, idempotency_key, timeout)).result["value"])
+
+    async def update(self, key: str | Sequence[str], function: Function, default: Any, ttl: float | None, timeout: float | None) -> Any:
+        return await Update(self.transport, key, default, ttl, self.resolve_timeout(timeout)).run(function)
+
+    def watch(self, key: str, consistency: Consistency, timeout: float | None) -> Stream:
+        return Stream(self.transport, check_key(key), prefix=False, consistency=consistency, timeout=self.resolve_timeout(timeout))
+
+    def watch_prefix(self, prefix: str, consistency: Consistency, timeout: float | None) -> Stream:
+        return Stream(self.transport, check_prefix(prefix), prefix=True, consistency=consistency, timeout=self.resolve_timeout(timeout))
+
+    async def mirror(self, prefix: str, timeout: float | None) -> Replica:
+        timeout = self.resolve_timeout(timeout)
+        replica = Replica(Stream(self.transport, check_prefix(prefix), prefix=True), timeout)
+        await replica.load()
+        return replica
+
+    async def lock(self, name: str, ttl: float, wait: float | None, timeout: float | None) -> LockLease:
+        timeout = check_write_timeout(self.resolve_timeout(timeout))
+        lease = LockLease(self.transport, check_key(name), check_seconds("ttl", ttl, minimum=1), timeout)
+        await lease.acquire(math.inf if wait is None else check_seconds("wait", wait, minimum=0))
+        return lease
+
+    async def register(self, key: str, value: object, ttl: float, timeout: float | None) -> RegistrationLease:
+        timeout = check_write_timeout(self.resolve_timeout(timeout))
+        value = json.loads(encode_json(value))  # The caller may modify its own object later.
+        lease = RegistrationLease(self.transport, check_key(key), value, check_seconds("ttl", ttl, minimum=1), timeout)
+        await lease.register()
+        return lease
+
+    async def _propose_if(self, key: str, versions: Versions, command: object, idempotency_key: str | None, timeout: float | None) -> int:
+        response = await self.propose(build_txn(versions, [command]), idempotency_key, timeout)
+        if not response.result["succeeded"]:
+            reason = "exists" if versions[key] is None else f"does not have the version {versions[key]}"
+            raise Conflict("condition_failed", f"the key {key!r} {reason}")
+        return response.index
+
+
+def _parse_condition(key: str, if_unchanged: Entry | None | EllipsisType, if_modified: int | None) -> Versions:
+    if if_unchanged is ...:
+        return {} if if_modified is None else {key: check_integer("if_modified", if_modified)}
+    if if_modified is not None:
+        raise TypeError("if_unchanged and if_modified exclude each other")
+    if if_unchanged is None:
+        return {key: None}
+    if not isinstance(if_unchanged, Entry) or if_unchanged.key != key:
+        raise TypeError(f"if_unchanged must be the result of entry({key!r})")
+    return {key: check_integer("modified", if_unchanged.modified)}
+
+
+def _on_fork() -> None:
+    """Closes the inherited descriptors at once, so that an idle child keeps none of its parent's connections open."""
+    for core in _cores:
+        core.detect_fork()
+
+
+_cores: "weakref.WeakSet[Core]" = weakref.WeakSet()
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_on_fork)

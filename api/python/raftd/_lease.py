@@ -1,0 +1,113 @@
+"""A key that expires unless its owner renews it: the common part of locks and registrations."""
+
+import math
+from abc import ABC, abstractmethod
+from collections.abc import Awaitable
+from contextlib import suppress
+
+from ._arguments import encode_json, encode_ttl
+from ._errors import RaftdError, Rejected
+from ._retry import FIRST_TIMEOUT, Retry, read_clock
+from ._runtime import Job
+from ._scope import Scope
+from ._transport import Queue, Request, Transport, build_write
+
+# Fractions of the time to live. Attempts are short, so that a frozen node leaves time to try the others.
+RENEW_AFTER = 1 / 3
+ATTEMPT_TIMEOUT = 1 / 6
+
+
+class Lease(ABC):
+    """Renews and deletes its key only while that has its value."""
+
+    def __init__(self, transport: Transport, key: str, value: object, ttl: float, timeout: float) -> None:
+        self.key = key
+        self.renewals = Scope()
+        self._transport = transport
+        self._value = value
+        self._ttl = ttl
+        self._timeout = timeout
+        self._renewed = -math.inf  # When the last successful renewal was sent.
+        self._may_own_key = False
+        self._unsettled: str | None = None  # The idempotency key of a creation that may still arrive.
+        self._taken_away = False  # True if the deletion found that another client had changed the key.
+        self._join_renewals: Job | None = None
+        self._clean_up_once = transport.runtime.protect(self._clean_up)
+
+    @abstractmethod
+    async def _keep_renewing(self) -> None:
+        """Runs in the background until `renewals` is cancelled."""
+
+    async def close(self) -> None:
+        """Stops the renewals, and deletes the key. Only the first call has an effect."""
+        if not self._transport.inherited:
+            self.renewals.cancel()
+            await self._clean_up_once()
+
+    async def _start(self, acquisition: Awaitable[object]) -> None:
+        try:
+            self._transport.cleanups.add(self.close)
+            await acquisition
+            self._join_renewals = self._transport.runtime.start(self._keep_renewing, "raftd-lease")
+        except BaseException:
+            await self.close()
+            raise
+
+    def _measure_age(self) -> float:
+        """Returns the time since the last successful renewal was sent, as a fraction of the time to live."""
+        return (read_clock() - self._renewed) / self._ttl
+
+    async def _create_key(self, scope: Scope, *, overwrite: bool = False, queue: Queue = "calls") -> int | None:
+        """Returns the key's `modified`, or None if it exists already."""
+        create = {"op": "set", "key": self.key, "value": self._value, **encode_ttl(self._ttl)}
+        command = create if overwrite else {"op": "txn", "if": [{"key": self.key, "absent": True}], "then": [create]}
+        request = build_write(command, queue=queue)
+        scope.raise_if_cancelled()
+        earlier = self._unsettled
+        self._unsettled = request.headers["Idempotency-Key"]  # It stays if the call is interrupted, or its outcome is unknown.
+        try:
+            response = await self._transport.call(request, Retry(self._transport.rotation, self._timeout), scope)
+        except Rejected:
+            self._unsettled = earlier
+            raise
+        created = overwrite or response.result["succeeded"]
+        self._may_own_key |= created
+        self._unsettled = None
+        return response.index if created else None
+
+    async def _renew(self, timeout: float, scope: Scope) -> bool:
+        """Returns whether the key still had the value. Sends no idempotency key, so that a retry renews it again."""
+        command = self._build_if_owned({"op": "touch", "key": self.key, **encode_ttl(self._ttl)})
+        retry = Retry(self._transport.rotation, timeout, self._ttl * ATTEMPT_TIMEOUT)
+        sent = read_clock()
+        response = await self._transport.call(Request("/v1/propose", encode_json(command), queue=None), retry, scope)
+        if response.result["succeeded"]:
+            self._renewed = sent
+        return bool(response.result["succeeded"])
+
+    async def _clean_up(self) -> None:
+        if self._unsettled or self._may_own_key:
+            with suppress(RaftdError):
+                self._taken_away = not await self._delete_key() and self._measure_age() < 1
+        if self._join_renewals is not None:
+            await self._join_renewals()
+        self._transport.cleanups.discard(self.close)
+
+    async def _delete_key(self) -> bool:
+        """Returns whether the key still had the value. Has its own scope, because it also runs while the client closes."""
+        command = self._build_if_owned({"op": "delete", "key": self.key, "quiet": True})
+        timeout = min(self._ttl, self._timeout)  # A key that is not deleted expires.
+        retry = Retry(self._transport.rotation, timeout, min(self._ttl * ATTEMPT_TIMEOUT, FIRST_TIMEOUT))
+
+        async def send(idempotency_key: str | None) -> bool:
+            response = await self._transport.call(build_write(command, idempotency_key, "releases"), retry, Scope())
+            return bool(response.result["succeeded"])
+
+        if self._unsettled:
+            # The deletion may overtake the creation. With the same idempotency key, the cluster rejects the later of the two.
+            with suppress(RaftdError):
+                return await send(self._unsettled)
+        return await send(None)
+
+    def _build_if_owned(self, command: object) -> object:
+        return {"op": "txn", "if": [{"key": self.key, "equals": self._value}], "then": [command]}

@@ -1,0 +1,68 @@
+"""Many calls of one client at once."""
+
+import threading
+from unittest import mock
+
+import raftd
+from support import ClientTest, problem, start
+
+
+@mock.patch("raftd._retry.FIRST_TIMEOUT", 60)
+class CrowdTest(ClientTest):
+    def test_turns_at_a_lock_cost_four_entries_each(self) -> None:
+        with self.direct.lock("l", ttl=600):
+            waiters = [start(lambda: self.db.lock("l", ttl=600).release()) for _ in range(20)]
+            self.wait_requests("absent", 20)
+            self.wait_requests("watch")
+            self.fails(raftd.Conflict, "locked", self.db.lock, "l", wait=0.2)
+        for result in waiters:
+            result()
+        self.assertLessEqual(len(self.rig.requests("/v1/propose")), 4 * 20 + 1)
+
+    def test_updates_take_turns_after_a_conflict(self) -> None:
+        barrier, running = threading.Barrier(4), threading.Lock()
+
+        def increment(number: int) -> int:
+            if number == 0:
+                barrier.wait()
+            else:
+                self.assertTrue(running.acquire(blocking=False))
+                for _ in range(30):
+                    self.direct.get("n")
+                running.release()
+            return number + 1
+        updates = [start(self.db.update, "n", increment, default=0) for _ in range(4)]
+        self.assertEqual(sorted(result() for result in updates), [1, 2, 3, 4])
+
+    def test_calls_are_queued_but_not_renewals_releases_or_stale_reads(self) -> None:
+        with mock.patch("raftd._lease.read_clock", return_value=0) as clock, self.db.lock("l", ttl=600):
+            self.rig.fault(match="crowd", hold=True, times=None)
+            calls = [start(self.db.add, "crowd", timeout=600) for _ in range(50)]
+            self.wait_requests("crowd", 32)
+            self.fails(raftd.Unavailable, "timeout", self.db.put, "late", 1, timeout=0.1)
+            clock.return_value = 201
+            self.wait_requests("touch", 2)
+        self.assertIsNone(self.db.get("l", consistency="stale"))
+        self.assertEqual((len(self.rig.requests("crowd")), self.rig.requests("late")), (32, []))
+        self.rig.clear()
+        self.assertEqual(sorted(result() for result in calls), list(range(1, 51)))
+
+    def test_no_connection_from_before_a_failure_is_used_again(self) -> None:
+        def start_held(key: str, count: int) -> list:
+            self.rig.fault(match=key, hold=True, times=None)
+            calls = [start(self.db.get, key) for _ in range(count)]
+            self.wait_requests(key, count)
+            return calls
+
+        def finish(calls: list) -> None:
+            self.rig.clear()
+            for result in calls:
+                result()
+        finish(start_held("before", 6))
+        busy = start_held("busy", 2)
+        self.rig.fault(**problem(503, "no_leader", match="after"))
+        self.db.get("after")
+        finish(busy)
+        finish(start_held("afterwards", 6))
+        old = {request["port"] for request in self.rig.requests("before")}
+        self.assertEqual([request["port"] in old for request in self.rig.requests("after")], [True] + [False] * 7)
