@@ -13,7 +13,7 @@ export class Client {
   /** Returns the value with its version, or `undefined` if the key is absent. */
   entry<T = any>(key: string, options?: ReadOptions): Promise<Entry<T> | undefined>;
   /** Yields the entries in byte order of their keys. Each page of up to 1,000 is a separate read. */
-  list<T = any>(prefix?: string, options?: ReadOptions): AsyncGenerator<Entry<T>, void, void>;
+  list<T = any>(prefix?: string, options?: ListOptions): AsyncGenerator<Entry<T>, void, void>;
 
   /** Stores a value, and returns its `modified`. */
   put(key: string, value: unknown, options?: WriteOptions & Expiry & Condition): Promise<number>;
@@ -25,9 +25,15 @@ export class Client {
   deletePrefix(prefix: string, options?: WriteOptions): Promise<number>;
   /** Lets a key expire `ttlMs` from now. Returns whether it exists. */
   touch(key: string, ttlMs: number, options?: WriteOptions): Promise<boolean>;
-  /** Adds an integer, by default 1, and returns the sum. An absent key counts as 0. */
-  add(key: string, by?: number | bigint, options?: WriteOptions): Promise<number | bigint>;
+  /**
+   * Adds an integer, by default 1, and returns the sum: a number, or beyond 2^53 a `bigint`. An absent key counts as 0.
+   * A counter keeps its expiry, so `ttlMs` applies only if it has none.
+   */
+  add<T extends number | bigint = any>(key: string, by?: number | bigint, options?: WriteOptions & { ttlMs?: number }): Promise<T>;
 
+  /** Updates several keys atomically. `change` takes and returns their values in the same order. The options apply to each key. */
+  update<T = any>(keys: readonly string[], change: (values: T[]) => T[] | Promise<T[]>, options: UpdateOptions<T> & { default: T }): Promise<T[]>;
+  update<T = any>(keys: readonly string[], change: (values: (T | undefined)[]) => T[] | Promise<T[]>, options?: UpdateOptions<T>): Promise<T[]>;
   /**
    * Atomically replaces a value with the result of `change`, and returns that. If another write comes in between, `change` runs
    * again; after the timeout, the call throws `Conflict`. `default` stands for an absent key. A key that expires needs `ttlMs`.
@@ -51,12 +57,18 @@ export class Client {
    */
   lock<T>(name: string, block: (lock: Lock) => T | Promise<T>, options?: LockOptions): Promise<T>;
 
+  /**
+   * Stores a key, and renews it until the result or the client is closed. If it has expired in an outage, creates it again.
+   * The timeout and the signal cover only the first write. A registration does not keep the process alive.
+   */
+  register(key: string, value: unknown, options?: RegisterOptions): Promise<Registration>;
+
   /** Sends a command to any state machine. */
   propose<T = any>(command: unknown, options?: WriteOptions): Promise<Result<T>>;
   /** Sends a query to any state machine. */
   query<T = any>(query: unknown, options?: ReadOptions): Promise<Result<T>>;
 
-  /** Ends all calls, watches and mirrors. Signals and releases all locks, without waiting for their blocks. Can be repeated. */
+  /** Ends all calls, watches, mirrors and registrations. Signals and releases all locks, without waiting for their blocks. Can be repeated. */
   close(): Promise<void>;
 }
 
@@ -85,6 +97,11 @@ export interface ReadOptions extends CallOptions {
   consistency?: "linearizable" | "lease" | "stale";
 }
 
+export interface ListOptions extends ReadOptions {
+  /** The highest number of entries. Default: all. */
+  limit?: number;
+}
+
 export interface WriteOptions extends CallOptions {
   /** Default: a random one. See `UnknownOutcome`. */
   idempotencyKey?: string;
@@ -96,7 +113,9 @@ export interface Expiry {
 }
 
 export interface Condition {
-  /** The write throws `Conflict` unless the key has this `modified`. */
+  /** The result of `entry`. The write throws `Conflict` unless the key still has that version, or with `undefined` is still absent. */
+  ifUnchanged?: Entry<unknown> | undefined;
+  /** The `modified` that the key must have. Prefer `ifUnchanged`: here, `undefined` means no condition at all. */
   ifModified?: number;
 }
 
@@ -109,6 +128,16 @@ export interface LockOptions extends CallOptions {
   ttlMs?: number;
   /** How long to wait for other holders before throwing `Conflict`; 0 tries once. Default: no limit. */
   waitMs?: number;
+}
+
+export interface RegisterOptions extends CallOptions {
+  /** How long the key outlives a process that has died. Default: 10,000; at least 1,000. */
+  ttlMs?: number;
+}
+
+export interface Registration {
+  /** Stops the renewals, and deletes the key unless it has another value by now. */
+  close(): Promise<void>;
 }
 
 export interface Entry<T = any> {
@@ -137,7 +166,9 @@ export interface Mirror<T = any> extends ReadonlyMap<string, T> {
   readonly connected: boolean;
   /** Waits until the copy has all writes that were acknowledged before the call. */
   sync(options?: CallOptions): Promise<void>;
-  /** Waits for a change since `changed` last returned. Returns false once closed, or after `timeoutMs`, which has no default. */
+  /** Yields the mirror whenever it has changed, from this call until it is closed. Each iterator has its own position. */
+  changes(options?: Pick<CallOptions, "signal">): AsyncGenerator<Mirror<T>, void, void>;
+  /** Waits for a change since `changed` last returned to any caller. Returns false once closed, or after `timeoutMs`, which has no default. */
   changed(options?: CallOptions): Promise<boolean>;
   /** Stops the updates. The last state stays readable. */
   close(): void;

@@ -15,4 +15,5 @@ dist-python: | $(SETUP)-wheel ## write the wheel of the Python client to build/d
 dist-javascript: | $(SETUP)-npm ## write the npm package of the JavaScript client to build/dist
 	@$(call check_version,api/javascript/package.json)
 	@$(call copy_client,javascript,api/javascript/*)
+	server/make/commonjs $(BUILD)/clients/javascript
 	npm pack --offline --no-update-notifier --loglevel warn --pack-destination $(DIST) '$(abspath $(BUILD)/clients/javascript)'

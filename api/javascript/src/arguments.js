@@ -16,10 +16,11 @@ export function checkOptions(options, known) {
   for (const name of Object.keys(options)) {
     if (!known.includes(name)) throw new TypeError(`unknown option "${name}"; expected an object with ${known.join(", ")}`);
   }
-  const { timeoutMs, ifModified, idempotencyKey, consistency = "linearizable" } = options;
+  const { timeoutMs, ifModified, idempotencyKey, limit, consistency = "linearizable" } = options;
   if (!CONSISTENCIES.includes(consistency)) throw new TypeError(`consistency must be one of ${CONSISTENCIES.join(", ")}`);
   if (timeoutMs !== undefined) checkDuration("timeoutMs", timeoutMs, 1);
   if (ifModified !== undefined && !Number.isSafeInteger(ifModified)) throw new TypeError("ifModified must be an integer");
+  if (limit !== undefined && !(Number.isSafeInteger(limit) && limit >= 0)) throw new TypeError("limit must be an integer, and not negative");
   if (idempotencyKey !== undefined && !(typeof idempotencyKey === "string" && /^(?! )[ -~]{1,128}$/.test(idempotencyKey))) {
     throw new TypeError("idempotencyKey must have 1 to 128 printable ASCII characters");
   }
@@ -50,6 +51,12 @@ export function checkPrefix(prefix, name = "the prefix") {
 export function checkKey(key, name = "the key") {
   if (key === "") throw new TypeError(`${name} must not be empty`);
   return checkPrefix(key, name);
+}
+
+/** @param {unknown[]} keys */
+export function checkKeys(keys) {
+  if (keys.length === 0 || new Set(keys).size < keys.length) throw new TypeError("the array must have at least one key, and none twice");
+  return Array.from(keys, (key) => checkKey(key));
 }
 
 /** @param {unknown} callback */

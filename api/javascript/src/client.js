@@ -1,15 +1,14 @@
 // Turns calls into commands and queries of `hashmap`. raftd.d.ts documents the interface.
 import { CALL_OPTIONS, READ_OPTIONS, WRITE_OPTIONS } from "./arguments.js";
 import { checkCallback, checkDuration, checkKey, checkOptions, checkPrefix } from "./arguments.js";
+import { makeExpiry, makeSet, parseCondition } from "./commands.js";
 import { Conflict, Rejected } from "./errors.js";
-import { checkDefined, decode, encode } from "./json.js";
-import { Lease } from "./lock.js";
+import { Lock } from "./lock.js";
 import { Mirror } from "./mirror.js";
-import { startStopwatch } from "./platform.js";
-import { choosePauseMs, FIRST_ATTEMPT_MS } from "./retry.js";
-import { sleep } from "./scope.js";
+import { Registration } from "./registration.js";
 import { KeyStream } from "./stream.js";
 import { requireResult, Transport } from "./transport.js";
+import { Update } from "./update.js";
 
 /** @typedef {import("../raftd.js").Condition} Condition */
 /** @typedef {import("../raftd.js").Expiry} Expiry */
@@ -21,7 +20,7 @@ const PAGE_SIZE = 1000;
 export class Client {
   #closing = new AbortController();
   #transport;
-  /** @type {Set<Lease>} */
+  /** @type {Set<Lock | Registration>} */
   #leases = new Set();
 
   /** @param {import("../raftd.js").ClientOptions} options */
@@ -41,24 +40,27 @@ export class Client {
     return result.found ? { key, value: result.value, modified: result.modified } : undefined;
   }
 
-  /** @param {string} prefix @param {ReadOptions} options */
+  /** @param {string} prefix @param {import("../raftd.js").ListOptions} options */
   async *list(prefix = "", options = {}) {
-    checkOptions(options, READ_OPTIONS);
+    checkOptions(options, [...READ_OPTIONS, "limit"]);
     const { sameCluster } = this.#transport;
-    const query = { op: "list", prefix: checkPrefix(prefix), limit: PAGE_SIZE, meta: true, after: undefined };
-    for (;;) {
-      const { result } = await this.#transport.read(query, { ...options, sameCluster });
+    const query = { op: "list", prefix: checkPrefix(prefix), meta: true, after: undefined };
+    let left = options.limit ?? Infinity;
+    while (left > 0) {
+      const { result } = await this.#transport.read({ ...query, limit: Math.min(left, PAGE_SIZE) }, { ...options, sameCluster });
       for (const { key, value, modified } of result.entries) yield { key, value, modified };
       if (!result.more) return;
+      left -= result.entries.length;
       query.after = result.entries.at(-1).key;
     }
   }
 
   /** @param {string} key @param {unknown} value @param {WriteOptions & Expiry & Condition} options */
   async put(key, value, options = {}) {
-    checkOptions(options, [...WRITE_OPTIONS, "ttlMs", "ifModified"]);
+    checkOptions(options, [...WRITE_OPTIONS, "ttlMs", "ifUnchanged", "ifModified"]);
     const command = makeSet(key, value, options.ttlMs);
-    if (options.ifModified !== undefined) return this.#writeIf({ key, modified: options.ifModified }, command, options);
+    const condition = parseCondition(key, options);
+    if (condition) return this.#writeIf(condition, command, options);
     return (await this.#transport.write(command, options)).index;
   }
 
@@ -70,11 +72,12 @@ export class Client {
 
   /** @param {string} key @param {WriteOptions & Condition} options @returns {Promise<boolean>} */
   async delete(key, options = {}) {
-    checkOptions(options, [...WRITE_OPTIONS, "ifModified"]);
+    checkOptions(options, [...WRITE_OPTIONS, "ifUnchanged", "ifModified"]);
     const command = { op: "delete", key: checkKey(key), quiet: true };
-    if (options.ifModified === undefined) return requireResult(await this.#transport.write(command, options)).deleted;
-    await this.#writeIf({ key, modified: options.ifModified }, command, options);
-    return true;
+    const condition = parseCondition(key, options);
+    if (!condition) return requireResult(await this.#transport.write(command, options)).deleted;
+    await this.#writeIf(condition, command, options);
+    return !condition.absent;
   }
 
   /** @param {string} prefix @param {WriteOptions} [options] @returns {Promise<number>} */
@@ -89,39 +92,19 @@ export class Client {
     return result.found;
   }
 
-  /** @param {string} key @param {number | bigint} by @param {WriteOptions} [options] @returns {Promise<number | bigint>} */
-  async add(key, by = 1, options) {
+  /** @param {string} key @param {number | bigint} by @param {WriteOptions & Expiry} options */
+  async add(key, by = 1, options = {}) {
+    checkOptions(options, [...WRITE_OPTIONS, "ttlMs"]);
     if (typeof by !== "bigint" && !Number.isSafeInteger(by)) throw new TypeError("the amount must be a safe integer or a bigint");
-    const { result } = await this.propose({ op: "add", key: checkKey(key), by }, options);
-    return result.value;
+    const command = { op: "add", key: checkKey(key), by, ...makeExpiry(options.ttlMs) };
+    return requireResult(await this.#transport.write(command, options)).value;
   }
 
-  /** @param {string} key @param {(value: any) => any} change @param {import("../raftd.js").UpdateOptions<unknown>} options */
+  /** @param {string | readonly string[]} key @param {(value: any) => any} change @param {import("../raftd.js").UpdateOptions<unknown>} options */
   async update(key, change, options = {}) {
     checkCallback(change);
     checkOptions(options, [...CALL_OPTIONS, "default", "ttlMs"]);
-    const { ttlMs, signal, timeoutMs = this.#transport.timeoutMs } = options;
-    const { sameCluster, closed } = this.#transport;
-    const elapsedMs = startStopwatch();
-    // Even the last write gets a whole attempt, so that mere contention does not end in an unknown outcome.
-    const minMs = Math.min(timeoutMs, FIRST_ATTEMPT_MS);
-    const makeOptions = () => ({ signal, sameCluster, timeoutMs: Math.max(timeoutMs - elapsedMs(), minMs) });
-
-    for (let round = 0; ; round++) {
-      const { result: old } = await this.#transport.read({ op: "get", key: checkKey(key), meta: true }, makeOptions());
-      if (old.expires_ms !== undefined && ttlMs === undefined) {
-        throw new Rejected("ttl_required", `the key "${key}" expires, and an update without ttlMs would make it permanent`);
-      }
-      const value = await change(old.found ? old.value : copyValue(options.default));
-      const condition = old.found ? { key, modified: old.modified } : { key, absent: true };
-      try {
-        await this.#writeIf(condition, makeSet(key, value, ttlMs), makeOptions());
-        return value;
-      } catch (error) {
-        if (!(error instanceof Conflict) || elapsedMs() >= timeoutMs) throw error;
-      }
-      await sleep(Math.min(choosePauseMs(round), timeoutMs - elapsedMs()), signal, closed);
-    }
+    return new Update(this.#transport, key, options).run(change);
   }
 
   /** @param {string} key @param {ReadOptions} options */
@@ -151,13 +134,31 @@ export class Client {
   async lock(name, block, options = {}) {
     checkCallback(block);
     checkOptions(options, [...CALL_OPTIONS, "ttlMs", "waitMs"]);
-    const lease = new Lease(this.#transport, checkKey(name, "the name"), options);
-    this.#leases.add(lease);
+    const lock = new Lock(this.#transport, checkKey(name, "the name"), options);
+    this.#leases.add(lock);
     try {
-      return await lease.run(block);
+      return await lock.run(block);
     } finally {
-      this.#leases.delete(lease);
+      this.#leases.delete(lock);
     }
+  }
+
+  /** @param {string} key @param {unknown} value @param {import("../raftd.js").RegisterOptions} options */
+  async register(key, value, options = {}) {
+    checkOptions(options, [...CALL_OPTIONS, "ttlMs"]);
+    const registration = new Registration(this.#transport, checkKey(key), value, options);
+    const close = async () => {
+      await registration.release();
+      this.#leases.delete(registration);
+    };
+    this.#leases.add(registration);
+    try {
+      await registration.start(options.signal);
+    } catch (error) {
+      await close();
+      throw error;
+    }
+    return { close };
   }
 
   /** @param {unknown} command @param {WriteOptions} options */
@@ -182,7 +183,7 @@ export class Client {
   /**
    * Applies a command if a condition holds, and returns the index. Uses a `txn`, because a failed `set` returns the old value,
    * which may be too large to keep for a retry.
-   * @param {{key: string, modified?: number, absent?: boolean}} condition
+   * @param {import("./commands.js").KeyCondition} condition
    * @param {object} command
    * @param {import("./transport.js").Options} options
    */
@@ -191,18 +192,4 @@ export class Client {
     if (requireResult(success).succeeded) return success.index;
     throw new Conflict("condition_failed", `the key "${condition.key}" ${condition.absent ? "exists" : "has changed"}`);
   }
-}
-
-/** @param {string} key @param {unknown} value @param {number | undefined} ttlMs */
-function makeSet(key, value, ttlMs) {
-  const command = { op: "set", key: checkKey(key), value: checkDefined(value) };
-  return ttlMs === undefined ? command : { ...command, ttl_ms: checkDuration("ttlMs", ttlMs, 1) };
-}
-
-/**
- * Returns a deep copy, which the caller's function may change in place.
- * @param {unknown} value
- */
-function copyValue(value) {
-  return value === undefined ? undefined : decode(encode(value));
 }

@@ -33,15 +33,23 @@ export function classifyProblem(url, status, problem, retryAfter) {
 
 /**
  * Classifies whatever an attempt has thrown. Only Node reveals why `fetch` failed.
+ * Rethrows the exception with which the `fetch` of Next.js stops rendering a page at build time.
  * @param {string} url @param {any} thrown
  */
 export function classifyException(url, thrown) {
   if (thrown instanceof Failure) return thrown;
+  if (thrown?.digest === "DYNAMIC_SERVER_USAGE") throw thrown;
   if (thrown instanceof SyntaxError) return new Failure(new Unavailable("bad_response", `${url} sent an invalid response`), true);
   const cause = thrown?.cause?.errors?.[0] ?? thrown?.cause ?? thrown; // A name with several addresses has several errors.
-  const hint = IS_BROWSER && thrown instanceof TypeError ? "; is the node running, and this site in its --allow-origin?" : "";
-  const detail = `${url}: ${cause?.name === "AbortError" ? "no response in time" : cause?.message}${hint}`;
+  const detail = `${url}: ${cause?.name === "AbortError" ? "no response in time" : cause?.message}${suggestCause(url, thrown, cause)}`;
   if (/CERT|UNABLE_TO_VERIFY/.test(cause?.code)) return new Failure(new Unavailable("bad_certificate", detail), false);
   const neverConnected = ["connect", "getaddrinfo"].includes(cause?.syscall) || cause?.code === "UND_ERR_CONNECT_TIMEOUT";
   return new Failure(new Unavailable("unreachable", detail), !neverConnected);
+}
+
+/** @param {string} url @param {unknown} thrown @param {any} cause */
+function suggestCause(url, thrown, cause) {
+  if (IS_BROWSER && thrown instanceof TypeError) return "; is the node running, and this site in its --allow-origin?";
+  const wasClosed = ["UND_ERR_SOCKET", "ECONNRESET", "EPIPE"].includes(cause?.code) && !cause.socket?.bytesRead;
+  return wasClosed && url.startsWith("http:") ? "; if the node uses TLS, its URL must begin with https://" : "";
 }

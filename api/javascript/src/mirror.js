@@ -7,6 +7,7 @@ import { KeyStream } from "./stream.js";
 
 /** @typedef {import("../raftd.js").CallOptions} CallOptions */
 /** @typedef {import("./transport.js").Transport} Transport */
+/** @typedef {{version: number}} Cursor The last version of the copy that one reader was notified of. */
 
 export class Mirror {
   /** @type {Map<string, any>} */
@@ -20,11 +21,11 @@ export class Mirror {
   #generation = 0;
   /** Counts the changes of the copy. The loading is the first, and `changed` does not report it. */
   #version = 0;
-  #reportedVersion = 1;
+  #changedCursor = { version: 1 };
 
   /** @param {Transport} transport @param {string} prefix @param {CallOptions} options */
   static async load(transport, prefix, { timeoutMs = transport.timeoutMs, signal }) {
-    const mirror = new Mirror(transport, prefix);
+    const mirror = new Mirror(transport, prefix, timeoutMs);
     try {
       await mirror.#syncAfter(0, timeoutMs, signal);
       return mirror;
@@ -34,11 +35,12 @@ export class Mirror {
     }
   }
 
-  /** @param {Transport} transport @param {string} prefix */
-  constructor(transport, prefix) {
+  /** @param {Transport} transport @param {string} prefix @param {number} loadTimeoutMs */
+  constructor(transport, prefix, loadTimeoutMs) {
     this.#timeoutMs = transport.timeoutMs;
     this.#scope = new Scope(transport.closed);
     this.#stream = new KeyStream(transport, { key: prefix, prefix: "true" }, { timeoutMs: Infinity, signal: this.#scope.signal });
+    this.#stream.fitAttempts(loadTimeoutMs);
     this.#followStream().catch((error) => this.#scope.abort(error));
   }
 
@@ -55,10 +57,26 @@ export class Mirror {
   /** @param {CallOptions} options */
   async changed(options = {}) {
     checkOptions(options, CALL_OPTIONS);
-    const reported = this.#reportedVersion;
+    return this.#waitForChange(this.#changedCursor, options);
+  }
+
+  /** @param {Pick<CallOptions, "signal">} options */
+  changes(options = {}) {
+    checkOptions(options, ["signal"]);
+    return this.#yieldChanges({ version: this.#version }, options);
+  }
+
+  /** @param {Cursor} cursor @param {CallOptions} options */
+  async *#yieldChanges(cursor, options) {
+    while (await this.#waitForChange(cursor, options)) yield this;
+  }
+
+  /** @param {Cursor} cursor @param {CallOptions} options */
+  async #waitForChange(cursor, options) {
+    const reported = cursor.version;
     try {
       const hasChanged = await this.#waitUntil(() => this.#version > reported, options.timeoutMs ?? Infinity, options.signal);
-      if (hasChanged) this.#reportedVersion = this.#version;
+      if (hasChanged) cursor.version = this.#version;
       return hasChanged;
     } catch (error) {
       if (this.#isClosed) return false;
@@ -112,6 +130,7 @@ export class Mirror {
       if (this.#generation === this.#stream.generation) this.#stream.reconnect();
       return false;
     };
+    this.#stream.fitAttempts(timeoutMs);
     if (await this.#waitUntil(poll, timeoutMs, signal)) return;
     throw this.#stream.error ?? new Unavailable("timeout", "the mirror did not catch up in time");
   }

@@ -7,6 +7,14 @@ export function readEnvironment(name) {
   return Reflect.get(globalThis, "process")?.env?.[name] || undefined;
 }
 
+/**
+ * Returns a module of Node 20.16 or later, and otherwise undefined. An import would break bundles for browsers.
+ * @param {string} name @returns {any}
+ */
+export function loadNodeModule(name) {
+  return Reflect.get(globalThis, "process")?.getBuiltinModule?.(name);
+}
+
 /** Returns 128 random bits as hex digits. Pages without TLS have no `randomUUID`. */
 export function makeRandomId() {
   return Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, "0")).join("");

@@ -1,4 +1,5 @@
 // The retry policy: which node is next, after what pause, and with what timeout.
+import { retireConnections } from "./connections.js";
 import { Rejected, Unavailable } from "./errors.js";
 import { startStopwatch } from "./platform.js";
 import { sleep } from "./scope.js";
@@ -9,6 +10,7 @@ import { sleep } from "./scope.js";
 export const FIRST_ATTEMPT_MS = 2000;
 const ATTEMPT_MAX_MS = 60_000;
 const GRACE_MIN_MS = 100;
+const SHARE_MIN_MS = 250; // A timeout is not divided into attempts that would be too short for a healthy node.
 
 /**
  * Returns a random pause that grows from 20 ms to 1 s.
@@ -18,10 +20,11 @@ export function choosePauseMs(round) {
   return Math.min(20 * 2 ** round, 500) * (1 + Math.random());
 }
 
-/** The attempts of one call. A round tries each node once. */
+/** The attempts of one call. A round tries each node once, and the first leaves time for all of them. */
 export class Retry {
   #nodes;
   #node;
+  #hasStarted = false;
   #timeoutMs;
   #fixedAttemptMs;
   #elapsedMs = startStopwatch();
@@ -31,6 +34,8 @@ export class Retry {
   #retryAfterMs = 0;
   /** @type {Rejected | undefined} The last error with a status, which explains more than a dead node does. */
   #responseError;
+  /** The time that the node gets for the present attempt. */
+  attemptMs = 0;
 
   /** @param {Nodes} nodes @param {number} timeoutMs @param {number} [fixedAttemptMs] Also limits the pauses. */
   constructor(nodes, timeoutMs, fixedAttemptMs) {
@@ -44,22 +49,26 @@ export class Retry {
     return this.#nodes.urls[this.#node];
   }
 
-  /** The time that the node gets for this attempt. */
-  get attemptMs() {
-    const ms = this.#fixedAttemptMs ?? FIRST_ATTEMPT_MS * 2 ** this.#round;
-    return Math.max(1, Math.ceil(Math.min(ms, this.#leftMs, ATTEMPT_MAX_MS)));
+  /** @param {number} awaitedMs How long the caller still waits, if that is less than the timeout. */
+  beginAttempt(awaitedMs = Infinity) {
+    if (!this.#hasStarted) this.#node = this.#nodes.preferred; // Other calls may have left a failed node while this one was queued.
+    this.#hasStarted = true;
+    const untried = Math.max(this.#nodes.urls.length, 2) - this.#failures; // A single URL may lead to several nodes.
+    const shareMs = untried > 1 ? Math.max(Math.min(this.leftMs, awaitedMs) / untried, SHARE_MIN_MS) : Infinity;
+    const ms = this.#fixedAttemptMs ?? Math.min(FIRST_ATTEMPT_MS * 2 ** this.#round, shareMs);
+    this.attemptMs = Math.max(1, Math.ceil(Math.min(ms, this.leftMs, ATTEMPT_MAX_MS)));
   }
 
-  /** The time after which the client disconnects. The node's own error should arrive first, since it has the outcome. */
+  /** How long to wait from now for the response, or its next part. The node's own error should arrive first, since it has the outcome. */
   get hangUpMs() {
-    return this.attemptMs + Math.max(this.attemptMs / 4, GRACE_MIN_MS);
+    return Math.min(this.attemptMs, this.leftMs) + Math.max(this.attemptMs / 4, GRACE_MIN_MS);
   }
 
   get #round() {
     return Math.floor(this.#failures / this.#nodes.urls.length);
   }
 
-  get #leftMs() {
+  get leftMs() {
     return this.#timeoutMs - this.#elapsedMs();
   }
 
@@ -85,6 +94,7 @@ export class Retry {
    */
   async advance(failure, signal) {
     signal.throwIfAborted();
+    retireConnections(this.url);
     const count = this.#nodes.urls.length;
     const next = (this.#node + 1) % count;
     if (this.#nodes.preferred === this.#node) this.#nodes.preferred = next;
@@ -97,9 +107,9 @@ export class Retry {
     this.#failures++;
     const retryAfterMs = this.#failures % count === 0 ? this.#retryAfterMs : 0;
     const pauseMs = Math.min(Math.max(backoffMs, retryAfterMs), this.#fixedAttemptMs ?? Infinity);
-    const leftMs = this.#leftMs;
+    const leftMs = this.leftMs;
     await sleep(Math.min(pauseMs, leftMs), signal);
     signal.throwIfAborted();
-    if (pauseMs >= leftMs || this.#leftMs <= 0) throw this.#responseError ?? failure.error;
+    if (pauseMs >= leftMs || this.leftMs <= 0) throw this.#responseError ?? failure.error;
   }
 }

@@ -43,6 +43,15 @@ export class Scope {
     this.#timer = setTimeout(onTimer, Math.max(0, Math.min(ms, TIMER_MAX_MS)));
   }
 
+  /** Lets Node exit before the present timeout. */
+  unref() {
+    Object(this.#timer).unref?.();
+  }
+
+  async waitForAbort() {
+    if (!this.signal.aborted) await new Promise((resolve) => this.signal.addEventListener("abort", resolve));
+  }
+
   /** @param {unknown} [reason] */
   abort(reason) {
     clearTimeout(this.#timer);
@@ -59,8 +68,19 @@ export class Scope {
  * Returns after a time, or as soon as one of the signals has aborted.
  * @param {number} ms @param {(AbortSignal | undefined)[]} signals
  */
-export async function sleep(ms, ...signals) {
+export function sleep(ms, ...signals) {
   const scope = new Scope(...signals);
   scope.abortAfter(ms);
-  if (!scope.signal.aborted) await new Promise((resolve) => scope.signal.addEventListener("abort", resolve));
+  return scope.waitForAbort();
+}
+
+/**
+ * Sleeps without keeping the process alive.
+ * @param {number} ms @param {AbortSignal} signal
+ */
+export function sleepInBackground(ms, signal) {
+  const scope = new Scope(signal);
+  scope.abortAfter(ms);
+  scope.unref();
+  return scope.waitForAbort();
 }

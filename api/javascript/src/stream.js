@@ -1,8 +1,8 @@
 // The changes of a key or a prefix, resumed across connections and nodes.
-import { Rejected } from "./errors.js";
+import { reserveStream } from "./capacity.js";
 import { classifyException, classifyProblem } from "./failure.js";
 import { decode } from "./json.js";
-import { IS_BROWSER } from "./platform.js";
+import { startStopwatch } from "./platform.js";
 import { Retry } from "./retry.js";
 import { Scope } from "./scope.js";
 import { EventParser } from "./sse.js";
@@ -11,23 +11,7 @@ import { EventParser } from "./sse.js";
 
 const EVENT_TYPES = ["reset", "put", "delete", "synced"];
 const SILENCE_MAX_MS = 20_000; // A node sends at least a comment every 15 s.
-const BROWSER_STREAMS_MAX = 4; // A browser opens six connections to a node, and other requests need some.
 const RECONNECT = new Error("the owner of the stream needs a new connection");
-
-let openStreams = 0;
-
-/**
- * Counts a stream until its signal aborts.
- * @param {AbortSignal} signal
- */
-function reserveStream(signal) {
-  signal.throwIfAborted();
-  if (IS_BROWSER && openStreams === BROWSER_STREAMS_MAX) {
-    throw new Rejected("too_many_streams", `a page can have ${BROWSER_STREAMS_MAX} streams; use one mirror of a wider prefix`);
-  }
-  openStreams++;
-  signal.addEventListener("abort", () => openStreams--);
-}
 
 export class KeyStream {
   #transport;
@@ -37,9 +21,11 @@ export class KeyStream {
   #connection = new Scope();
   #lastId = "";
   #isEstablished = false;
+  /** Returns how long a caller still waits for a new connection. */
+  #awaitedMs = () => Infinity;
   /** The number of the current connection, from 1. */
   generation = 0;
-  /** @type {Rejected | undefined} The last failure, until the next `synced`. */
+  /** @type {import("./errors.js").Rejected | undefined} The last failure, until the next `synced`. */
   error;
 
   /**
@@ -52,6 +38,15 @@ export class KeyStream {
     this.#keys = keys;
     this.#options = options;
     this.#retry = new Retry(transport.nodes, options.timeoutMs ?? transport.timeoutMs);
+  }
+
+  /**
+   * Fits the next attempts into the time that a caller waits for a new connection.
+   * @param {number} timeoutMs
+   */
+  fitAttempts(timeoutMs) {
+    const elapsedMs = startStopwatch();
+    this.#awaitedMs = () => (elapsedMs() < timeoutMs ? timeoutMs - elapsedMs() : Infinity);
   }
 
   /** Resumes on a new connection to the same node. */
@@ -105,6 +100,7 @@ export class KeyStream {
     const connection = new Scope(signal, this.#transport.sameCluster);
     this.#connection = connection;
     this.generation++;
+    this.#retry.beginAttempt(this.#awaitedMs());
     connection.signal.addEventListener("abort", () => this.#transport.streams.delete(connection));
     try {
       connection.abortAfter(Math.min(this.#retry.hangUpMs, SILENCE_MAX_MS));
@@ -113,7 +109,7 @@ export class KeyStream {
       let hasEvent = false; // A node that cannot serve also opens the stream.
       for (;;) {
         connection.signal.throwIfAborted();
-        if (hasEvent) connection.abortAfter(SILENCE_MAX_MS);
+        connection.abortAfter(Math.min(hasEvent ? Infinity : this.#retry.hangUpMs, SILENCE_MAX_MS));
         const { value: chunk } = await reader.read();
         if (!chunk) throw new Error("the stream has ended");
         for (const block of parser.parse(chunk)) {

@@ -1,16 +1,19 @@
 // Sends commands and queries to a cluster, and remembers its ID and the highest index seen.
 import { checkDuration, makeHeaders, parseUrls } from "./arguments.js";
-import { ResultOmitted, UnknownOutcome } from "./errors.js";
+import { getCallLimit } from "./capacity.js";
+import { trackConnections } from "./connections.js";
+import { ResultOmitted, Unavailable, UnknownOutcome } from "./errors.js";
 import { classifyException, classifyProblem } from "./failure.js";
 import { decode, encode } from "./json.js";
-import { makeRandomId, readEnvironment, startStopwatch } from "./platform.js";
+import { IS_BROWSER, makeRandomId, readEnvironment, startStopwatch } from "./platform.js";
+import { Queues } from "./queue.js";
 import { Retry } from "./retry.js";
 import { Scope } from "./scope.js";
 
 /**
  * @typedef {object} InternalOptions
  * @property {number} [attemptMs] A fixed timeout for each attempt.
- * @property {boolean} [survivesClose] The call works while the client closes.
+ * @property {"renewal" | "release"} [role] A renewal is never queued. A release works while the client closes.
  * @property {AbortSignal} [sameCluster] The transport's `sameCluster` at an earlier call that this one depends on.
  */
 /** @typedef {import("../raftd.js").ReadOptions & import("../raftd.js").WriteOptions & InternalOptions} Options */
@@ -27,6 +30,9 @@ export class Transport {
   #cluster = new ClusterState();
   /** @type {Map<Scope, string>} The URL of each connection that has delivered an event. */
   streams = new Map();
+  #calls = new Queues(getCallLimit);
+  /** Locks and updates that have met a conflict, by their keys. */
+  contenders = new Queues(() => 1);
 
   /** @param {import("../raftd.js").ClientOptions} options @param {AbortSignal} closed Aborts when the client closes. */
   constructor(options, closed) {
@@ -35,6 +41,7 @@ export class Transport {
     this.nodes = { urls: parseUrls(options.urls ?? readEnvironment("RAFTD_URLS") ?? DEFAULT_URLS), preferred: 0 };
     this.timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
     this.closed = closed;
+    trackConnections(this.nodes.urls);
   }
 
   /** A signal that aborts when the URLs turn out to lead to another cluster. */
@@ -70,9 +77,13 @@ export class Transport {
     request.parameters = this.makeReadParameters(consistency);
 
     const retry = new Retry(this.nodes, timeoutMs, options.attemptMs);
-    const call = new Scope(options.signal, sameCluster, options.survivesClose ? undefined : this.closed);
+    const call = new Scope(options.signal, sameCluster, options.role === "release" ? undefined : this.closed);
+    const ticket = { name: chooseQueue(options) };
     let isUnknown = false;
     try {
+      if (options.role !== "renewal" && !((await this.#calls.wait(ticket, timeoutMs, call.signal)) && retry.leftMs > 0)) {
+        throw new Unavailable("timeout", "the call has timed out behind other calls of this client");
+      }
       for (;;) {
         call.signal.throwIfAborted();
         try {
@@ -88,6 +99,7 @@ export class Transport {
     } catch (error) {
       throw isUnknown && idempotencyKey ? new UnknownOutcome(idempotencyKey, error) : error;
     } finally {
+      this.#calls.leave(ticket);
       call.abort();
     }
   }
@@ -106,10 +118,12 @@ export class Transport {
   async #postOnce(request, retry, signal) {
     const ageMs = startStopwatch();
     const attempt = new Scope(signal);
-    attempt.abortAfter(retry.hangUpMs);
+    const restartTimer = () => attempt.abortAfter(retry.hangUpMs);
+    retry.beginAttempt();
+    restartTimer();
     try {
       const response = await this.open(request, retry, attempt.signal);
-      const { index, term, result, result_omitted: isOmitted } = decode(await response.text());
+      const { index, term, result, result_omitted: isOmitted } = decode(await readText(response, restartTimer));
       if (typeof index !== "number") throw new SyntaxError("the response has no index");
       if (!signal.aborted) this.recordIndex(index); // Otherwise it may be an index of the former cluster.
       return { index, term, result: isOmitted ? undefined : result, ageMs };
@@ -140,6 +154,8 @@ export class Transport {
       headers: Object.fromEntries(headers),
       body: request.body,
       redirect: "manual",
+      // Next.js caches even a POST. Browsers do not, and with this option they may repeat the preflight for each request.
+      ...(IS_BROWSER ? {} : { cache: "no-store" }),
       signal,
     });
     if (response.ok) {
@@ -168,6 +184,33 @@ export class Transport {
       if (response.status !== 421) throw error;
       return response;
     }
+  }
+}
+
+/**
+ * Returns the name of a call's queue. Stale reads have their own, because they work while other calls wait for a leader.
+ * A browser has too few connections for that.
+ * @param {Options} options
+ */
+function chooseQueue({ role, consistency }) {
+  if (role === "release") return "releases";
+  return consistency === "stale" && !IS_BROWSER ? "stale reads" : "calls";
+}
+
+/**
+ * Returns the body of a response.
+ * @param {Response} response @param {() => void} onProgress
+ */
+async function readText(response, onProgress) {
+  const reader = response.body?.getReader?.();
+  if (!reader) return response.text(); // The caller's `fetch` may have another kind of stream.
+  const decoder = new TextDecoder();
+  let text = "";
+  for (;;) {
+    onProgress();
+    const { value, done } = await reader.read();
+    if (done) return text + decoder.decode();
+    text += decoder.decode(value, { stream: true });
   }
 }
 

@@ -6,7 +6,10 @@ import { runTest } from "./support.mjs";
 
 const BOTH = ["node", "chromium"];
 // The longest come first.
-const SUITES = { leaders: BOTH, silence: BOTH, locks: BOTH, streams: BOTH, retries: BOTH, values: BOTH, node: ["node"], browser: ["chromium"] };
+const SUITES = {
+  leaders: BOTH, silence: BOTH, locks: BOTH, streams: BOTH, retries: BOTH, crowds: BOTH, registrations: BOTH, values: BOTH,
+  node: ["node"], browser: ["chromium"],
+};
 const filter = new RegExp(process.argv[2] ?? "");
 
 const plan = [];

@@ -11,6 +11,11 @@ await db.update("config", (config) => ({ ...config, debug: true }));
 export const count: number = await db.update("count", (n) => n + 1, { default: 0 });
 export const fence: number = await db.lock("lock", async ({ fence, signal }) => db.put("key", fence, { signal }));
 export const copy: Map<string, number> = new Map(await db.mirror<number>("counts/"));
+export const left: number = 100 - (await db.add("used"));
+export const isLarge: boolean = (await db.add("used")) === 2n ** 60n;
+export const balances: number[] = await db.update(["a", "b"], ([a, b]) => [a - 1, b + 1], { default: 0 });
+await db.put("key", 1, { ifUnchanged: await db.entry("key") });
+for await (const names of (await db.mirror<string>("names/")).changes()) names.get("key")?.toUpperCase();
 
 for await (const event of db.watch<string>("key")) {
   if (event.type === "put") event.value.toUpperCase();
@@ -25,3 +30,7 @@ await db.update<number>("count", (n) => n + 1);
 await db.put("key", 1, { ttl: 5 });
 // @ts-expect-error: A mirror is read-only.
 (await db.mirror("app/")).set("key", 1);
+// @ts-expect-error: The keys may be absent, and there is no default.
+await db.update<number>(["a", "b"], ([a, b]) => [a - 1, b + 1]);
+// @ts-expect-error: The condition is the whole entry.
+await db.put("key", 1, { ifUnchanged: 7 });

@@ -5,7 +5,7 @@ import { createRequire } from "node:module";
 import { dirname, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 
-const require = createRequire(import.meta.url);
+const requireHere = createRequire(import.meta.url);
 /** The file that Node was started with, or "" for `node --eval`. */
 const MAIN_FILE = findMainFile();
 /** The paths of this library, for a copy outside node_modules. */
@@ -50,7 +50,7 @@ export function parseStack(error) {
 export function hashSources() {
   const sources = readCompiledSources();
   // V8 does not know JSON files, and may already have freed the script of a CommonJS file.
-  for (const file of Object.keys(require.cache).filter(isOwnFile)) sources.set(file, readFileSync(file, "utf8"));
+  for (const file of Object.keys(requireHere.cache).filter(isOwnFile)) sources.set(file, readFileSync(file, "utf8"));
   const hashes = Array.from(sources, ([file, source]) => {
     const text = source.replace(/^\uFEFF/, "").replaceAll("\r\n", "\n");
     return hashText(file === MAIN_FILE ? text : `${relative(dirname(MAIN_FILE), file)}\0${text}`);
@@ -67,7 +67,7 @@ function readCompiledSources() {
   const sources = new Map();
   /** @type {{ url: string, scriptId: string }[]} */
   const scripts = [];
-  const session = new (require("node:inspector").Session)();
+  const session = new (requireHere("node:inspector").Session)();
   session.connect();
   session.on("Debugger.scriptParsed", (/** @type {any} */ event) => scripts.push(event.params));
   session.post("Debugger.enable");
@@ -84,7 +84,7 @@ function readCompiledSources() {
 
 function findMainFile() {
   try {
-    return require.resolve(process.argv[1]);
+    return requireHere.resolve(process.argv[1]);
   } catch {
     return "";
   }

@@ -16,12 +16,14 @@ export const tests = {
     const lock = await hold(direct, "l", LONG);
     const controller = new AbortController();
     const aborted = rejects(db.lock("l", mustNotRun, { signal: controller.signal, waitMs: 2 ** 32 }), EvalError);
+    await waitFor(async () => (await requests("watch")).length > 0);
     const closed = rejects(db.lock("l", mustNotRun), Rejected, "closed");
-    await waitFor(async () => (await requests("watch")).length >= 2);
+    await waitFor(async () => (await requests("absent")).length >= 2);
     for (const waitMs of [0, 200]) await rejects(direct.lock("l", mustNotRun, { waitMs }), Conflict, "locked");
     equal((await requests("absent")).length, 2); // A wait does not poll.
     controller.abort(new EvalError());
     await aborted;
+    await waitFor(async () => (await requests("watch")).length >= 2); // The next waiter takes over.
     await db.close();
     await closed;
     await lock.release();
@@ -111,5 +113,13 @@ export const tests = {
     let call;
     await db.lock("l", ({ signal }) => signal.addEventListener("abort", () => (call = db.add("n"))));
     equal(await call, 1);
+  },
+
+  async "an acquisition that arrives after its release has no effect"({ db, direct, rig, requests }) {
+    await rig("fault", { match: "absent", hold: true, forward: false, times: null });
+    const ended = rejects(db.lock("l", mustNotRun, LONG), UnknownOutcome);
+    await waitFor(async () => (await requests("absent")).length > 0);
+    await Promise.all([db.close(), ended]);
+    equal([(await rig("replay", { match: "absent" })).code, await direct.get("l")], ["key_reused", undefined]);
   },
 };

@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { inspect, promisify } from "node:util";
 import { startRig } from "../rig.mjs";
-import { check, collect, Conflict, equal, hold, mustNotRun, Rejected, rejects, repeat, TOKEN } from "../support.mjs";
+import { check, collect, Conflict, equal, hold, mustNotRun, problem, Rejected, rejects, repeat, TOKEN, Unavailable, waitFor } from "../support.mjs";
 
 export const rigOptions = { count: 1, tokens: [`write ${TOKEN}`] };
 
@@ -138,8 +138,46 @@ export const tests = {
       await repeat(calls.length, (i) => rejects(calls[i], Rejected, "bad_certificate"));
       equal(await connect({ urls: [...urls, ...plain] }).add("n"), 1);
       equal(await runProgram(urls, 'console.log(await db.add("n"))', { NODE_EXTRA_CA_CERTS: ca }), "1");
+      const withoutTls = connect({ urls: urls[0].replace("https", "http"), timeoutMs: 500 });
+      await waitFor(async () => (await rejects(withoutTls.get("n"), Unavailable)).detail.includes("must begin with https://"));
     } finally {
       await rig.close();
     }
   },
+
+  async "a registration does not keep the process alive"({ urls }) {
+    equal(await runProgram(urls, 'await db.register("k", 7, { ttlMs: 600_000 }); console.log(await db.get("k"))'), "7");
+  },
+
+  async "the fetch of Next.js caches nothing, and can stop a static rendering"({ connect }) {
+    const modes = [];
+    const stop = async (_, { cache }) => {
+      modes.push(cache);
+      throw Object.assign(new EvalError(), { digest: "DYNAMIC_SERVER_USAGE" });
+    };
+    const db = connect({ fetch: stop });
+    await Promise.all([db.get("k"), db.add("k"), db.mirror("")].map((call) => rejects(call, EvalError)));
+    equal(modes, ["no-store", "no-store", "no-store"]);
+  },
 };
+
+// Before Node 20.16, the client has no access to the connections.
+if (process.getBuiltinModule) {
+  tests["no connection from before a failure is used again"] = async ({ db, rig, requests }) => {
+    const startHeld = async (key, count) => {
+      await rig("fault", { match: key, hold: true, times: null });
+      const calls = repeat(count, () => db.get(key));
+      await waitFor(async () => (await requests(key)).length >= count);
+      return () => Promise.all([rig("clear"), calls]);
+    };
+    await (await startHeld("before", 6))();
+    const finishBusy = await startHeld("busy", 2);
+    const old = await rig("client_ports");
+    await rig("fault", problem(503, "no_leader", { match: "after" }));
+    await db.get("after");
+    await finishBusy();
+    await (await startHeld("afterwards", 6))();
+    equal((await requests("after")).slice(1).filter(({ port }) => old.includes(port)), []);
+    equal((await requests("busy")).length, 2);
+  };
+}

@@ -189,4 +189,19 @@ export const tests = {
     await rejects((async () => mirror.get("app/a"))(), Rejected, "unauthorized");
     equal(await requests(REVOKED), []);
   },
+
+  async "each iterator of a mirror gets each change"({ db, direct }) {
+    const mirror = await db.mirror("");
+    const controller = new AbortController();
+    const iterators = [mirror.changes(), mirror.changes({ signal: controller.signal })];
+    for (const n of [1, 2]) {
+      await direct.put("k", n);
+      for (const iterator of iterators) equal((await iterator.next()).value.get("k"), n);
+    }
+    const [closed, aborted] = iterators.map(collect);
+    controller.abort(new EvalError());
+    await rejects(aborted, EvalError);
+    mirror.close();
+    equal(await closed, []);
+  },
 };

@@ -115,4 +115,58 @@ export const tests = {
     await rejects(db.update("k", () => {}), TypeError);
     await rejects(db.update("k", () => db.put("k", 0), { timeoutMs: 2000 }), Conflict);
   },
+
+  async "an update of several keys depends on each"({ db, direct }) {
+    const unwritten = ["a", "b"];
+    const transfer = async ([a, b]) => {
+      if (unwritten.length > 0) await direct.put(unwritten.pop(), 10);
+      return [a - 3, b + 3];
+    };
+    equal(await db.update(["a", "b"], transfer, { default: 0 }), [7, 13]);
+    for (const result of [undefined, [1], [1, undefined], "ab"]) await rejects(db.update(["a", "b"], () => result), TypeError);
+    for (const keys of [[], ["a", "a"], ["a", 1]]) await rejects(db.update(keys, mustNotRun), TypeError);
+    equal([await db.get("a"), await db.get("b")], [7, 13]);
+  },
+
+  async "an update never sees half of a transaction"({ connect, direct }) {
+    for (const [command, expected] of [[{ op: "set", value: 1 }, [1, 1]], [{ op: "delete" }, [0, 0]]]) {
+      let first, transaction;
+      const interfere = async (url, init) => {
+        if (!first) return (first = fetch(url, init));
+        transaction ??= first.then(() => direct.propose({ op: "txn", then: ["a", "b"].map((key) => ({ ...command, key })) }));
+        await transaction;
+        return fetch(url, init);
+      };
+      await connect({ fetch: interfere }).update(["a", "b"], (values) => (equal(values, expected), [2, 2]), { default: 0 });
+    }
+  },
+
+  async "ifUnchanged covers an absent key"({ db }) {
+    const absent = await db.entry("k");
+    equal(await db.delete("k", { ifUnchanged: absent }), false);
+    await db.put("k", 1, { ifUnchanged: absent });
+    const first = await db.entry("k");
+    await db.put("k", 2, { ifUnchanged: first });
+    for (const ifUnchanged of [absent, first]) {
+      await rejects(db.put("k", 3, { ifUnchanged }), Conflict);
+      await rejects(db.delete("k", { ifUnchanged }), Conflict);
+    }
+    for (const options of [{ ifUnchanged: first }, { ifUnchanged: 7 }, { ifUnchanged: absent, ifModified: 7 }]) {
+      await rejects(db.put("other", 1, options), TypeError);
+    }
+    await db.put("k", 3, { ifModified: undefined });
+    equal(await db.delete("k", { ifUnchanged: await db.entry("k") }), true);
+  },
+
+  async "add takes a TTL"({ db }) {
+    equal(await db.add("n", 1, { ttlMs: 30 }), 1);
+    await waitFor(async () => !(await db.get("n")));
+  },
+
+  async "list reads no more than its limit"({ db, direct, requests }) {
+    await direct.propose({ op: "txn", then: await repeat(1010, (i) => ({ op: "set", key: `k${i}`, value: i })) });
+    for (const limit of [0, 1002]) equal((await collect(db.list("", { limit }))).length, limit);
+    await rejects(collect(db.list("", { limit: -1 })), TypeError);
+    equal((await requests()).map(({ body }) => JSON.parse(body).limit), [1000, 2]);
+  },
 };

@@ -1,0 +1,27 @@
+// The limits on streams and calls that are in progress at once.
+import { Rejected } from "./errors.js";
+import { IS_BROWSER } from "./platform.js";
+
+const CALLS_MAX = 32;
+const BROWSER_CONNECTIONS = 6; // A browser opens no more to one node.
+const BROWSER_STREAMS_MAX = 4;
+
+let openStreams = 0;
+
+/** Returns how many calls of one queue may be in progress. In a browser, that leaves a connection for renewals. */
+export function getCallLimit() {
+  return IS_BROWSER ? BROWSER_CONNECTIONS - openStreams - 1 : CALLS_MAX;
+}
+
+/**
+ * Counts a stream until its signal aborts.
+ * @param {AbortSignal} signal
+ */
+export function reserveStream(signal) {
+  signal.throwIfAborted();
+  if (IS_BROWSER && openStreams === BROWSER_STREAMS_MAX) {
+    throw new Rejected("too_many_streams", `a page can have ${BROWSER_STREAMS_MAX} streams; use one mirror of a wider prefix`);
+  }
+  openStreams++;
+  signal.addEventListener("abort", () => openStreams--);
+}

@@ -1,0 +1,75 @@
+// Keeps a retry off the connections from before a failure. Behind a load balancer, they may all lead to the failed node.
+//
+// `fetch` has no option for that. In Node, undici's diagnostics channels report its sockets, whichever dispatcher the application
+// has set. On other platforms, this module does nothing.
+import { loadNodeModule } from "./platform.js";
+
+/** @typedef {{socket: {destroy(): void}, requests: number, isRetired: boolean}} Connection `requests` counts those in progress. */
+
+/** @type {Map<string, Map<object, Connection>>} The connections to each origin that a client uses, by socket. */
+const origins = new Map();
+/** @type {WeakMap<object, Connection>} */
+const connectionsByRequest = new WeakMap();
+/** @type {Map<string, unknown>} The subscribed channels. Node may collect one that has no other reference. */
+const channels = new Map();
+
+/** @param {string[]} urls */
+export function trackConnections(urls) {
+  const diagnostics = loadNodeModule("node:diagnostics_channel");
+  if (!diagnostics) return;
+  const listeners = { "undici:client:connected": onConnected, "undici:client:sendHeaders": onRequest, "undici:request:trailers": onResponseEnd };
+  for (const [name, listener] of Object.entries(listeners)) {
+    if (channels.has(name)) continue;
+    channels.set(name, diagnostics.channel(name));
+    diagnostics.subscribe(name, listener);
+  }
+  for (const { origin } of urls.map((url) => new URL(url))) {
+    if (!origins.has(origin)) origins.set(origin, new Map());
+  }
+}
+
+/**
+ * Closes the idle connections to a URL now, and the others after their responses.
+ * @param {string} url
+ */
+export function retireConnections(url) {
+  for (const connection of origins.get(new URL(url).origin)?.values() ?? []) {
+    connection.isRetired = true;
+    if (connection.requests === 0) connection.socket.destroy();
+  }
+}
+
+/**
+ * Returns the record of a socket, or undefined if no client uses its origin. The channels do not cover HTTP/2 in all versions.
+ * @param {string} origin @param {any} socket
+ */
+function trackSocket(origin, socket) {
+  const connections = origins.get(origin);
+  if (!connections || !socket || socket.destroyed || socket.alpnProtocol === "h2") return undefined;
+  if (!connections.has(socket)) {
+    connections.set(socket, { socket, requests: 0, isRetired: false });
+    socket.once("close", () => connections.delete(socket));
+  }
+  return connections.get(socket);
+}
+
+/** @param {any} message */
+function onConnected({ connectParams, socket }) {
+  trackSocket(`${connectParams.protocol}//${connectParams.host}`, socket);
+}
+
+/** @param {any} message */
+function onRequest({ request, socket }) {
+  const connection = trackSocket(String(request.origin).replace(/\/$/, ""), socket); // The origin is a string or a URL.
+  if (!connection) return;
+  connection.requests++;
+  connectionsByRequest.set(request, connection);
+}
+
+/** @param {any} message */
+function onResponseEnd({ request }) {
+  const connection = connectionsByRequest.get(request);
+  if (!connection) return;
+  connection.requests--;
+  if (connection.isRetired && connection.requests === 0) connection.socket.destroy();
+}

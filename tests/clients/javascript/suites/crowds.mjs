@@ -1,0 +1,44 @@
+// Many calls of one client at once.
+import { check, Conflict, equal, hold, IN_BROWSER, mustNotRun, rejects, repeat, Unavailable, waitFor } from "../support.mjs";
+
+export const rigOptions = { count: 1 };
+const LONG = { ttlMs: 600_000 };
+const countWrites = (requests) => new Set(requests.map(({ headers }) => headers["idempotency-key"])).size;
+
+export const tests = {
+  async "a turn at a lock takes two tries"({ db, direct, requests }) {
+    const first = await hold(direct, "l", LONG);
+    const turns = repeat(20, () => db.lock("l", () => {}, LONG));
+    await waitFor(async () => countWrites(await requests("absent")) === 20);
+    await rejects(db.lock("l", mustNotRun, { waitMs: 200 }), Conflict, "locked");
+    await first.release();
+    await turns;
+    check(countWrites(await requests("absent")) <= 2 * 20 + 1);
+  },
+
+  async "updates take turns after a conflict"({ db }) {
+    let runs = 0;
+    const increment = async (n) => {
+      runs++;
+      await waitFor(() => runs >= 12);
+      return n + 1;
+    };
+    await repeat(12, () => db.update("n", increment, { default: 0 }));
+    equal([await db.get("n"), runs], [12, 23]);
+  },
+
+  async "calls are queued, but not renewals or releases"({ db, direct, rig, requests }) {
+    const width = IN_BROWSER ? 5 : 32;
+    const lock = await hold(db, "l", { ttlMs: 15_000 });
+    await rig("fault", { match: "crowd", hold: true, times: null });
+    const calls = repeat(50, () => db.add("crowd", 1, { timeoutMs: 600_000 }));
+    await rejects(db.put("late", 1, { timeoutMs: 100 }), Unavailable, "timeout");
+    await rejects(db.put("late", 1, { signal: AbortSignal.timeout(10) }), DOMException);
+    await waitFor(async () => (await requests("touch")).length >= 2 && countWrites(await requests("crowd")) >= width);
+    await lock.release();
+    equal(await (IN_BROWSER ? direct : db).get("l", { consistency: "stale" }), undefined);
+    equal([countWrites(await requests("crowd")), await requests("late")], [width, []]);
+    await rig("clear");
+    equal(Math.max(...(await calls)), 50);
+  },
+};
