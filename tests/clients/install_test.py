@@ -13,12 +13,18 @@ from pathlib import Path
 from rig import Rig  # Also puts tests/cluster on the path.
 
 import manual
+from applications import Banks
 from harness import ClusterTest
 
 ROOT = Path(__file__).resolve().parents[2]
 VERSION = (ROOT / "VERSION").read_text().strip()
 TUTORIAL = "docs/own-state-machine.md"
 LICENSE = (ROOT / "LICENSE").read_text()
+COMMONJS = """
+import { Client } from "raftd-client";
+import { Machine } from "raftd-client/machine";
+new Client().add("used").then((used) => console.log(100 - used, typeof new Machine("empty").run));
+"""
 
 
 def examples(language, page="docs/clients.md"):
@@ -92,10 +98,13 @@ class InstallTest(ClusterTest):
             self.call("git", "-C", "clone", "-c", "user.name=test", "-c", "user.email=test@example.invalid", *command)
         self.install_python(f"git+file://{self.folder}/clone@v{VERSION}#subdirectory=api/python")
 
-    def test_javascript(self):
+    def install_javascript(self):
         self.make("dist-javascript")
         self.write("package.json", "{}")
         self.call("npm", "install", "--offline", "--no-audit", "--no-update-notifier", "--cache", "cache", f"./dist/raftd-client-{VERSION}.tgz")
+
+    def test_javascript(self):
+        self.install_javascript()
         package = self.folder / "node_modules/raftd-client"
         self.assertEqual((package / "LICENSE").read_text(), LICENSE)
         self.assertNotIn("dependencies", json.loads((package / "package.json").read_text()))
@@ -108,6 +117,23 @@ class InstallTest(ClusterTest):
                            self.write("first.mts", first), self.write("others.mts", start + "".join(others)), "wrong.mts", status=2)
         self.assertEqual(re.findall(r"^(\S+)\((\d+),", errors, re.MULTILINE), [("wrong.mts", "3")], errors)
         self.check_bank("node", "js", ".mjs")
+        self.check_commonjs()
+
+    def check_commonjs(self):
+        """Requires the package without Node's support for ES modules, which Jest lacks. With that support, there is only one copy."""
+        self.call("tsc", "--strict", "--skipDefaultLibCheck", "--module", "node16", "--target", "es2022", self.write("common.cts", COMMONJS))
+        requires_modules = self.call("node", "-p", "process.features.require_module") == "true\n"
+        self.assertEqual(self.call("node", *["--no-experimental-require-module"] * requires_modules, "common.cjs"), "99 function\n")
+        same = 'import("raftd-client").then(({ Conflict }) => console.log(Conflict === require("raftd-client").Conflict))'
+        self.assertEqual(json.loads(self.call("node", "--no-warnings", "-e", same)), requires_modules)
+
+    def test_transfers_in_fastapi_and_express_keep_their_total(self):
+        self.make("dist-python")
+        python = self.install_python(f"dist/raftd_client-{VERSION}-py3-none-any.whl")
+        self.install_javascript()
+        banks = Banks(self, self.folder, python, self.environment)
+        banks.check_transfers()
+        banks.check_registrations()
 
     def test_no_package_is_built_with_another_version(self):
         errors = self.make("-k", "dist-clients", "VERSION=9.9.9", f"BUILD={self.folder}/build", status=2)
