@@ -31,10 +31,18 @@ static void record_own_commit(struct node *node) {
     }
 }
 
+static raft_index get_known_commit(const struct node *node) {
+    return MAX(node->leader_commit, raft_commit_index(node->core));
+}
+
 /* Returns true if every other node has to wait as long as this one. */
 static bool is_shared_delay(const struct node *node) {
-    const bool has_advanced = node->applier.applied.index != node->lag->applied;
-    return has_advanced ? node_is_leader(node) : node_is_busy(node) && node->applier.running != 0;
+    if (node->applier.applied.index != node->lag->applied) {
+        return node_is_leader(node);
+    }
+    /* A leader in a long command appends nothing. If it commits more, only this node is slow. */
+    const bool is_leader_waiting = node_is_leader(node) || get_known_commit(node) == node->lag->committed[0];
+    return node_is_busy(node) && node->applier.running != 0 && is_leader_waiting;
 }
 
 static void run_tick(struct node *node) {
@@ -50,7 +58,7 @@ static void run_tick(struct node *node) {
             lag->recovery_ticks = LAG_TICKS;
         }
         memmove(lag->committed + 1, lag->committed, (LAG_TICKS - 1) * sizeof *lag->committed);
-        lag->committed[0] = MAX(node->leader_commit, raft_commit_index(node->core));
+        lag->committed[0] = get_known_commit(node);
     }
     lag->applied = applied;
 }

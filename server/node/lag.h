@@ -3,7 +3,7 @@
  * A node is behind unless it has applied what the leader had committed LAG_TICKS ago. If it falls behind while it serves
  * clients, it also has to stay within half of that time for LAG_TICKS, so that its readiness does not flap.
  *
- * Time does not count while no other node would do better: during one long command, which every node has to apply, and
+ * Time does not count while no other node would do better: during one long command, unless the leader commits more, and
  * while the leader works off its own backlog. */
 #ifndef RAFTD_LAG_H
 #define RAFTD_LAG_H

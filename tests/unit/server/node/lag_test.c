@@ -94,7 +94,11 @@ END_TEST
 
 static void run_long_command(void) {
     during_call = NULL;
-    ck_assert_int_eq(write_for(LONG_MS), 0);
+    if (slow_member == leader) {
+        ck_assert_int_eq(write_for(LONG_MS), 0);
+    } else {
+        cluster_run(cluster, LONG_MS); /* A leader that is in the same command appends nothing. */
+    }
     ck_assert(is_ready(slow_member));
 }
 
@@ -104,6 +108,23 @@ START_TEST(one_long_command_changes_nothing) {
     during_call = run_long_command;
     ck_assert_int_eq(write_for(LAG_MS), 0);
     ck_assert(during_call == NULL && is_ready(slow_member));
+    cluster_destroy(cluster);
+}
+END_TEST
+
+static void run_hung_command(void) {
+    during_call = NULL;
+    ck_assert_int_eq(write_for(LAG_MS + ELECTION_MS), 1);
+    ck_assert_int_eq(write_for(LAG_MS), 0);
+    ck_assert_ptr_nonnull(node_outage(cluster_node(cluster, follower)));
+}
+
+START_TEST(follower_that_hangs_alone_in_a_command_has_an_outage) {
+    form_cluster();
+    slow_member = follower;
+    during_call = run_hung_command;
+    write_for(2 * (uint64_t)LAG_MS);
+    ck_assert(during_call == NULL && is_ready(follower));
     cluster_destroy(cluster);
 }
 END_TEST
@@ -136,6 +157,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, repeated_stalls_change_readiness_at_most_once, 0, 2);
     tcase_add_test(tcase, follower_catches_up_after_a_partition_before_it_is_ready);
     tcase_add_loop_test(tcase, one_long_command_changes_nothing, 0, 2);
+    tcase_add_test(tcase, follower_that_hangs_alone_in_a_command_has_an_outage);
     tcase_add_loop_test(tcase, backlog_makes_only_a_follower_unready, 0, 2);
 }
 
