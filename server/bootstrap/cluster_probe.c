@@ -114,6 +114,15 @@ static void format_silent_nodes(const struct cluster_probe *probes, char out_tex
     }
 }
 
+static bool is_resolving(const struct cluster_probe *probes, const struct peers *peers) {
+    for (size_t i = 0; i < probes->count; i++) {
+        if (peers_is_resolving(peers, probes->list[i].member->url)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Returns true after the deadline. A node that goes first, but has responded, does not extend it. */
 static bool is_over(const struct cluster_probe *probes, const struct cluster_probe_request *request) {
     uint64_t saved_ms = 0;
@@ -141,12 +150,18 @@ bool cluster_probe_fetch(const struct cluster_probe_request *request, cluster_pr
     struct peers *peers = peers_create(&options);
     peers_set_token(peers, request->token);
     peers_attach(peers, on_response, &probes);
+    const uint64_t lookups_until_ms = probes.now_ms + CLUSTER_PROBE_FETCH_MS;
     bool interrupted = false;
     while (!interrupted && !is_over(&probes, request) && send_due_probes(&probes, request, peers_transport(peers))) {
         peers_run(peers);
         peers_wait(peers, NULL, 0, CLUSTER_PROBE_WAIT_MS);
         peers_run(peers);
         probes.now_ms = now_us(CLOCK_MONOTONIC) / 1000;
+        /* A node is not silent before a probe could be sent to it. */
+        if (request->may_found && probes.fetch_until_ms != 0 && probes.now_ms < lookups_until_ms &&
+            is_resolving(&probes, peers)) {
+            probes.fetch_until_ms = probes.now_ms + cluster_probe_longest_ms(request);
+        }
         interrupted = told_to_end();
     }
     peers_destroy(peers);

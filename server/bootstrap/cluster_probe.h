@@ -22,7 +22,8 @@ struct cluster_probe_request {
     bool may_found;              /* Probes a node only until it responds, and ends when all have. */
 };
 
-/* Returns how long cluster_probe_fetch takes at most. */
+/* Returns how long cluster_probe_fetch takes at most. If `may_found`, that time begins after the first lookup of each
+ * host name, for which it waits up to CLUSTER_PROBE_FETCH_MS. */
 uint64_t cluster_probe_longest_ms(const struct cluster_probe_request *request);
 
 /* Handles the response of a node that is in a formed cluster. Returns true to end the probes. */

@@ -396,7 +396,7 @@ static enum restore_end probe_others(const struct restore_request *request, cons
     if (probe.may_found) {
         diagnostics_write(diagnostics, DIAGNOSTICS_INFO, "restore",
                           "asks the other nodes of the list whether they are in a cluster already; waits at most %" PRIu64
-                          " s",
+                          " s after resolving their names",
                           cluster_probe_longest_ms(&probe) / 1000);
     } else {
         diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "restore", "%s", request->why_wait);

@@ -434,6 +434,11 @@ void peers_prefetch(struct peers *peers, const char *url) {
     resolver_prefetch(&peers->resolver, url, clock_ms());
 }
 
+bool peers_is_resolving(const struct peers *peers, const char *url) {
+    const struct resolver_name *name = resolver_find(&peers->resolver, url);
+    return name != NULL && name->addresses.list[0] == '\0' && name->error == 0;
+}
+
 bool peers_format_lookup_problem(const struct peers *peers, const char *url, char out_text[RESOLVER_PROBLEM_SIZE]) {
     const struct resolver_name *name = resolver_find(&peers->resolver, url);
     return name != NULL && resolver_format_problem(name, clock_ms(), out_text);

@@ -71,6 +71,8 @@ struct peer_traffic *peers_traffic(struct peers *peers);
 
 /* Keeps the address of a member ready, even if no request goes there. Call it every RESOLVER_REFRESH_MS. */
 void peers_prefetch(struct peers *peers, const char *url);
+/* Returns true if the host in `url` has no address yet, and its lookup has not failed either. */
+bool peers_is_resolving(const struct peers *peers, const char *url);
 /* Returns true if lookups of the host in `url` are slow or fail, and writes a phrase such as "took 5 s". */
 bool peers_format_lookup_problem(const struct peers *peers, const char *url, char out_text[RESOLVER_PROBLEM_SIZE]);
 

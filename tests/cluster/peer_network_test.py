@@ -1,6 +1,8 @@
 """Name lookups and connections between members: neither may stop the cluster, nor change when an election begins."""
 
 import json
+import re
+import shutil
 import unittest
 from pathlib import Path
 
@@ -82,6 +84,24 @@ class PeerNetworkTest(ClusterTest):
         for node in nodes:
             self.set_record(node, node.host)
         wait_for_write(nodes[0])
+
+    def test_restore_does_not_take_a_slow_lookup_for_silence(self) -> None:
+        first, *others = self.create_nodes()
+        self.group.start()
+        backup = Path(self.group.directory, "backup")
+        backup.write_bytes(first.ask("GET", "/v1/snapshot").body)
+        first.kill()
+        shutil.rmtree(first.directory)
+        for node in others:
+            self.set_record(node, "hang")
+        first.arguments += ["--restore", str(backup)]
+        first.start()
+        # The doctor of another node serves as the clock: the node waits 5 s for silent members.
+        wait_for(lambda: re.search(r"no result after ([7-9]|\d\d) s", str(get_findings(others[0], "name_lookup"))), "7 s have passed")
+        for node in others:
+            self.set_record(node, node.host)
+        wait_for(first.status, "the node has probed the others")
+        self.assertIn("is ignored", first.log())
 
     def test_follower_resolves_a_member_that_it_never_calls(self) -> None:
         self.create_nodes(election="5s")
