@@ -415,6 +415,9 @@ static bool salvage_database(struct leveldb_store *store, const struct database_
     storage->failed = salvage_install(store->directory, &storage->failure) != STORAGE_OK ||
                       reopen_database(store, false, &storage->failure) != STORAGE_OK;
     pthread_rwlock_unlock(&store->lock);
+    if (!storage->failed) {
+        salvage_remove_copy(store->directory);
+    }
     return !storage->failed;
 }
 
@@ -540,7 +543,10 @@ static enum storage_error check_against_files(const struct leveldb_store *store,
 /* Opens LevelDB and the files beside it and believes none before it is checked. */
 static enum storage_error open_parts(struct leveldb_store *store, const struct storage_identity *identity,
                                      struct recovery_repairs *repairs, struct storage_message *out_message) {
-    enum storage_error error = recovery_prepare(store->directory, recovery_note_repair, repairs, out_message);
+    enum storage_error error = salvage_install(store->directory, out_message);
+    if (error == STORAGE_OK) {
+        error = recovery_prepare(store->directory, recovery_note_repair, repairs, out_message);
+    }
     if (error == STORAGE_OK) {
         error = open_database(store, out_message);
     }
@@ -619,6 +625,7 @@ enum storage_error storage_open(const char *path, raft_node_id node_id, void (*l
         for (size_t i = 0; i < repairs.count; i++) {
             log_line(store, "%s", repairs.lines[i].text);
         }
+        salvage_remove_copy(directory);
         error = drop_covered_log(store, out_message);
     }
     if (error != STORAGE_OK) {

@@ -10,10 +10,18 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#define COPY_NAME "salvage" /* Inside LevelDB's directory, which may be a volume of its own. */
+#define COPY_NAME    "salvage" /* Inside LevelDB's directory, which may be a volume of its own. */
+#define COPY_PATH    DIRECTORY_DATABASE "/" COPY_NAME
+#define NEXT_CURRENT "CURRENT.next"
+
+/* During an installation, CURRENT holds the step in progress. LevelDB then cannot open a mixture of files, and a start
+ * knows where to resume. */
+#define STEP_DELETE "salvage: deleting the old files\n"
+#define STEP_MOVE   "salvage: moving the new files\n"
 
 enum { BATCH_BYTES = 1 << 20 };
 
@@ -47,6 +55,27 @@ static bool has_space_for_copy(const struct database *database, const struct dir
     return space_take_for_file(directory->descriptor, space_measure_directory, table_bytes + (2 * database->buffer_bytes));
 }
 
+static void delete_copied_file(void *context, int directory, const char *name) {
+    (void)context;
+    (void)unlinkat(directory, name, 0);
+}
+
+void salvage_remove_copy(const struct directory *directory) {
+    if (file_each_name(directory->descriptor, COPY_PATH, delete_copied_file, NULL)) {
+        (void)unlinkat(directory->descriptor, COPY_PATH, AT_REMOVEDIR);
+    }
+}
+
+/* Syncs the names of the copy, and then makes it the store's contents by one rename. */
+static enum storage_error commit_copy(const struct database_files *files) {
+    const int copy = openat(files->descriptor, COPY_NAME, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const bool ok = copy >= 0 &&
+                    file_replace(copy, NEXT_CURRENT, DATABASE_FILES_TEMPORARY, STEP_DELETE, strlen(STEP_DELETE)) &&
+                    fsync(files->descriptor) == 0 && renameat(copy, NEXT_CURRENT, files->descriptor, "CURRENT") == 0;
+    file_close(copy);
+    return ok ? STORAGE_OK : database_files_failed(files, "write", "CURRENT");
+}
+
 enum storage_error salvage_copy(const struct database *database, const struct database_files *files,
                                 const struct storage_state *state) {
     char name[DATABASE_FILES_NAME_MAX];
@@ -59,7 +88,7 @@ enum storage_error salvage_copy(const struct database *database, const struct da
     char path[PATH_MAX];
     struct database *copy = NULL;
     snprintf(path, sizeof path, "%s/" COPY_NAME, files->directory->database_path);
-    (void)database_remove(path, NULL); /* If an earlier copy stays, database_open fails. */
+    salvage_remove_copy(files->directory); /* If an earlier copy stays, database_open fails. */
     enum storage_error error = database_open(path, true, state->identity.node_id, &copy, files->message);
     if (error == STORAGE_OK) {
         error = copy_records(database, copy, files->message);
@@ -68,8 +97,11 @@ enum storage_error salvage_copy(const struct database *database, const struct da
         error = verify_entries(copy, state, 0, files->message);
     }
     database_close(copy);
+    if (error == STORAGE_OK) {
+        error = commit_copy(files);
+    }
     if (error != STORAGE_OK) {
-        (void)database_remove(path, NULL);
+        salvage_remove_copy(files->directory);
     }
     return error;
 }
@@ -83,7 +115,7 @@ struct installation {
 
 static void delete_old_file(void *context, int directory, const char *name) {
     struct installation *installation = context;
-    if (unlinkat(directory, name, 0) != 0 && errno != ENOENT && errno != EISDIR) {
+    if (strcmp(name, "CURRENT") != 0 && unlinkat(directory, name, 0) != 0 && errno != ENOENT && errno != EISDIR) {
         installation->error = errno;
     }
 }
@@ -105,14 +137,34 @@ static bool run_step(int target, const char *folder, void (*step)(void *context,
     return installation.error == 0 && fsync(target) == 0;
 }
 
-enum storage_error salvage_install(const struct directory *directory, struct storage_message *out_message) {
-    const int target = directory_open_database(directory);
-    bool ok = target >= 0 && (unlinkat(target, "CURRENT", 0) == 0 || errno == ENOENT) && fsync(target) == 0;
-    ok = ok && run_step(target, ".", delete_old_file) && run_step(target, COPY_NAME, move_new_file);
-    ok = ok && renameat(target, COPY_NAME "/CURRENT", target, "CURRENT") == 0 && fsync(target) == 0;
-    if (ok) {
-        (void)unlinkat(target, COPY_NAME, AT_REMOVEDIR);
+/* Runs the step that CURRENT holds, if any, and all later ones. Returns false with errno. */
+static bool run_remaining_steps(int target) {
+    char *step = NULL;
+    size_t size = 0;
+    if (!file_read(target, "CURRENT", DATABASE_FILES_NAME_MAX, &step, &size)) {
+        return errno == ENOENT || errno == EFBIG; /* recovery_prepare reports the damage. */
     }
+    const bool is_deleting = size == strlen(STEP_DELETE) && memcmp(step, STEP_DELETE, size) == 0;
+    const bool is_moving = size == strlen(STEP_MOVE) && memcmp(step, STEP_MOVE, size) == 0;
+    free(step);
+    if (!is_deleting && !is_moving) {
+        return true;
+    }
+    bool ok = fsync(target) == 0; /* A step must be on disk before its effects are. */
+    if (is_deleting) {
+        ok = ok && run_step(target, ".", delete_old_file) &&
+             file_replace(target, "CURRENT", DATABASE_FILES_TEMPORARY, STEP_MOVE, strlen(STEP_MOVE));
+    }
+    return ok && run_step(target, COPY_NAME, move_new_file) &&
+           renameat(target, COPY_NAME "/CURRENT", target, "CURRENT") == 0 && fsync(target) == 0;
+}
+
+enum storage_error salvage_install(const struct directory *directory, struct storage_message *out_message) {
+    if (file_is_lost(directory->descriptor, COPY_PATH "/CURRENT", 0)) {
+        return STORAGE_OK;
+    }
+    const int target = directory_open_database(directory);
+    const bool ok = target >= 0 && run_remaining_steps(target);
     file_close(target);
     return ok ? STORAGE_OK
               : failure_tell(out_message, STORAGE_FAILED, "cannot replace the files of %.200s with their copy: %s",

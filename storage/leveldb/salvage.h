@@ -7,11 +7,16 @@
 #include "storage/leveldb/internals/database_files.h"
 
 /* Copies all records to a new LevelDB in a subdirectory, and verifies it against `state`. After an error, which has its
- * message in `files`, nothing has changed. Runs on the thread that writes. */
+ * message in `files`, nothing has changed. After a success, a start would use the copy, so the caller must close
+ * `database` before the next write. Runs on the thread that writes. */
 enum storage_error salvage_copy(const struct database *database, const struct database_files *files,
                                 const struct storage_state *state);
 
-/* Replaces the files of the closed LevelDB with that copy. CURRENT comes last, so a start never opens a mixture. */
+/* Replaces the files of the closed LevelDB with that copy. Resumes after a crash or an error. Does nothing
+ * unless salvage_copy has succeeded. */
 enum storage_error salvage_install(const struct directory *directory, struct storage_message *out_message);
+
+/* Removes what is left of a copy. Call it only once LevelDB has opened without it. */
+void salvage_remove_copy(const struct directory *directory);
 
 #endif
