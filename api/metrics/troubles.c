@@ -12,6 +12,7 @@ enum {
     MINUTE_MS = 60000,
     LAG_ENTRIES = 10000,
     FILLING_MINUTES = 6 * 60,
+    RECENT_MINUTES = 15,
     DESCRIPTORS_PERCENT = 80,
     FIRST_PAUSE_BUCKET = 21 /* Writes of more than 2^20 microseconds. */
 };
@@ -103,9 +104,9 @@ static void check_lag(struct troubles *troubles, const struct troubles_sample *s
                      "it lacks %" PRIu64 " entries of the leader's log", lag);
 }
 
-/* Returns the bytes by which the free space shrinks in a minute, by linear regression over the last hour. */
-static double estimate_filling_rate(const struct troubles *troubles) {
-    const uint64_t count = MIN(troubles->minutes, TROUBLES_MINUTES);
+/* Returns the bytes by which the free space shrinks in a minute, by linear regression over the last `minutes`. */
+static double estimate_filling_rate(const struct troubles *troubles, uint64_t minutes) {
+    const uint64_t count = MIN(troubles->minutes, minutes);
     double covariance = 0;
     double variance = 0;
     for (uint64_t age = 0; age < count; age++) {
@@ -122,9 +123,12 @@ static void check_free_space(struct troubles *troubles, const struct troubles_sa
     if (free_bytes != UINT64_MAX) {
         troubles->free_bytes[troubles->minutes++ % TROUBLES_MINUTES] = free_bytes;
     }
-    const double rate = estimate_filling_rate(troubles);
+    const double rate = estimate_filling_rate(troubles, TROUBLES_MINUTES);
     record_condition(troubles, TROUBLE_DISK_FILLING, sample->now_ms, rate * FILLING_MINUTES > (double)free_bytes,
                      "%.0f MiB are free, and %.0f MiB fewer each hour", (double)free_bytes / mib, 60 * rate / mib);
+    /* One large file raises the rate for most of an hour. */
+    troubles->list[TROUBLE_DISK_FILLING].is_over =
+        estimate_filling_rate(troubles, RECENT_MINUTES) * FILLING_MINUTES <= (double)free_bytes;
 }
 
 static void check_descriptors(struct troubles *troubles, uint64_t now_ms) {

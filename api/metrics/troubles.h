@@ -24,7 +24,7 @@ enum { TROUBLE_DETAIL_SIZE = 512, TROUBLES_MINUTES = 60 };
 
 struct trouble_state {
     bool holds;        /* The condition held at the last sample. */
-    bool is_over;      /* An attempt has succeeded since the last failure. */
+    bool is_over;      /* An attempt has succeeded since the last failure, or the disk fills more slowly now. */
     uint64_t since_ms; /* When the condition began to hold. */
     uint64_t until_ms; /* The status lists the trouble before this time. */
     uint64_t count;    /* The last value of the counter that the condition watches. */

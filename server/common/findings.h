@@ -76,7 +76,7 @@ static const struct finding_kind finding_disk_slow = {"disk_slow", CHECKUP_WARNI
 static const struct finding_kind finding_disk_full = {"disk_full", CHECKUP_PROBLEM};
 /* Less than 256 MiB of a disk is free, or less than raftd already uses there. */
 static const struct finding_kind finding_disk_nearly_full = {"disk_nearly_full", CHECKUP_WARNING};
-/* For 15 minutes, a disk has been filling at a rate that leaves it 6 hours. */
+/* For 15 minutes, a disk has been filling at a rate that leaves it 6 hours. It is a hint once the rate has dropped. */
 static const struct finding_kind finding_disk_filling = {"disk_filling", CHECKUP_WARNING};
 /* A running node has [lost a file](troubleshooting.md#files-were-deleted) that it needs to start. Take a backup now. */
 static const struct finding_kind finding_files_deleted = {"files_deleted", CHECKUP_PROBLEM};

@@ -46,15 +46,18 @@ static void report_trouble(const struct checkup *checkup, const struct checkup_n
         return;
     }
     struct checkup_finding *found = checkup_add(findings, troubles_get_finding(kind), id);
+    const bool has_succeeded = trouble->is_over && kind != TROUBLE_DISK_FILLING;
+    const char *relief =
+        has_succeeded ? ", but the last one succeeded" : " at the last hour's rate, which has since dropped";
     checkup_say(found->problem, "node %s %s%s", checkup_label(checkup, id).text, wording->problem,
-                trouble->is_over ? ", but the last one succeeded" : "");
+                trouble->is_over ? relief : "");
     checkup_say(found->evidence, "%s", trouble->detail);
     if (trouble->is_over) {
         found->severity = CHECKUP_HINT;
     }
-    if (trouble->is_over || wording->needs_log) {
+    if (has_succeeded || wording->needs_log) {
         checkup_say(found->command, "%s   # on its machine: %s", checkup_command(checkup, found, SERVICE_LOG).text,
-                    trouble->is_over ? "shows the errors" : wording->cure);
+                    has_succeeded ? "shows the errors" : wording->cure);
     } else {
         checkup_say(found->command, "%s", wording->cure);
     }

@@ -101,6 +101,13 @@ START_TEST(disk_is_filling_if_six_hours_are_left) {
 }
 END_TEST
 
+START_TEST(one_large_file_is_only_a_hint) {
+    ck_assert_uint_eq(run_minutes(60), 0);
+    status.disk.free_bytes -= status.disk.free_bytes / 7;
+    expect_finding(35, "disk_filling", CHECKUP_HINT);
+}
+END_TEST
+
 START_TEST(descriptors_run_out) {
     struct process_figures process;
     ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &(struct rlimit){100, 100}), 0);
@@ -119,6 +126,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, unready_node_is_reported_unless_a_problem_explains_it);
     tcase_add_test(tcase, leader_reports_a_member_that_stays_behind);
     tcase_add_test(tcase, disk_is_filling_if_six_hours_are_left);
+    tcase_add_test(tcase, one_large_file_is_only_a_hint);
     tcase_add_test(tcase, descriptors_run_out);
 }
 
