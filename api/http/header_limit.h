@@ -4,12 +4,13 @@
 
 #include "api/http/http.h"
 
-enum { FIELDS_AT_LIMIT = 48 /* The fields and cookies that even the longest header may have. */ };
+enum { FIELDS_AT_LIMIT = 16 /* The fields and cookies that fit even if cookies fill the longest header. */ };
 
-/* Returns the size of libmicrohttpd's pool for each connection. The header counts twice, because cookies are copied. */
+/* Returns the size of libmicrohttpd's pool for each connection. The library reads into one half, which a body or
+ * further requests can fill. The other holds the copy of the cookies, the list of fields, and the response's header. */
 static inline size_t header_limit_pool_bytes(const struct api *api) {
     const size_t limit = api->options.limits.header_bytes_max;
-    return limit == 0 ? HTTP_POOL_BYTES : (2 * limit) + ((size_t)FIELDS_AT_LIMIT * HTTP_FIELD_BYTES) + HTTP_HEAD_BYTES;
+    return limit == 0 ? HTTP_POOL_BYTES : 2 * (limit + ((size_t)FIELDS_AT_LIMIT * HTTP_FIELD_BYTES) + HTTP_HEAD_BYTES);
 }
 
 /* Returns the memory of a connection without TLS, including its pool. */

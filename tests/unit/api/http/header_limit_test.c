@@ -115,6 +115,33 @@ START_TEST(pipelined_requests_get_their_responses_in_order) {
 }
 END_TEST
 
+/* The requests arrive together, so they fill the library's buffer for reading. */
+START_TEST(promised_fields_fit_beside_further_requests) {
+    enum { REQUESTS = 3, FIELDS_WITHOUT_COOKIES = 80 };
+    const bool has_cookie = _i == 1;
+    /* START has two fields. The last field counts twice if it has a cookie. */
+    const int added_fields = has_cookie ? FIELDS_AT_LIMIT - 4 : FIELDS_WITHOUT_COOKIES - 3;
+    char before[LEAST] = START;
+    for (int i = 0; i < added_fields; i++) {
+        text_append(before, sizeof before, "a: b\r\n");
+    }
+    text_append(before, sizeof before, "%s", has_cookie ? "Cookie: a=" : "X-Long: ");
+    char text[(REQUESTS + 1) * LEAST] = "";
+    for (int i = 0; i < REQUESTS; i++) {
+        text_append(text, sizeof text, "%s", format_proposal((struct frame){before, "\r\n\r\n"}, LEAST));
+    }
+
+    struct harness *harness = start_server(LEAST);
+    int client = client_open(harness);
+    client_send_text(harness, client, text);
+    for (int i = 0; i < REQUESTS; i++) {
+        check_status(client_read(harness, client), 200);
+    }
+    close(client);
+    harness_end(harness);
+}
+END_TEST
+
 START_TEST(connection_is_charged_for_its_smaller_pool) {
     struct harness *harness = start_server(LEAST);
     int client = client_open(harness);
@@ -131,6 +158,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, any_longer_header_is_rejected_and_counted_once, 0, FRAME_COUNT);
     tcase_add_test(tcase, fields_that_leave_no_space_for_a_response_are_rejected);
     tcase_add_loop_test(tcase, pipelined_requests_get_their_responses_in_order, 0, FRAME_COUNT);
+    tcase_add_loop_test(tcase, promised_fields_fit_beside_further_requests, 0, 2);
     tcase_add_test(tcase, connection_is_charged_for_its_smaller_pool);
 }
 
