@@ -298,8 +298,7 @@ static void call_on_single(sqlite3_context *context, int count, sqlite3_value **
 
 static bool refuse_functions(struct connection *connection) {
     sqlite3_stmt *list = NULL;
-    int code = sqlite3_prepare_v2(connection->plain, "SELECT DISTINCT name, narg, flags FROM pragma_function_list", -1,
-                                  &list, NULL);
+    int code = sqlite3_prepare_v2(connection->plain, "SELECT name, narg, flags FROM pragma_function_list", -1, &list, NULL);
     size_t found = 0;
     while (code == SQLITE_OK && sqlite3_step(list) == SQLITE_ROW) {
         const char *name = (const char *)sqlite3_column_text(list, 0);

@@ -4,6 +4,7 @@
 #include "server/json/span.h"
 #include "server/json/utf8.h"
 
+#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -49,12 +50,14 @@ char *value_text(struct json_span string, size_t *out_size) {
 }
 
 bool has_word(const char *list, const char *word, size_t size) {
-    while (*list != '\0') {
-        size_t length = strcspn(list, " ");
-        if (length == size && strncasecmp(list, word, size) == 0) {
+    if (size == 0) {
+        return false;
+    }
+    const int first = tolower((unsigned char)word[0]);
+    for (const char *at = strchr(list, first); at != NULL && *at != '\0'; at = strchr(at + 1, first)) {
+        if ((at == list || at[-1] == ' ') && strcspn(at, " ") == size && strncasecmp(at, word, size) == 0) {
             return true;
         }
-        list += length + (list[length] == ' ');
     }
     return false;
 }

@@ -27,7 +27,8 @@ void text_format(struct text *text, const char *format, ...) __attribute__((form
 /* As a JSON string; the bytes are UTF-8. */
 void text_add_string(struct text *text, const char *bytes, size_t size);
 
-/* Returns true if the first `size` bytes of `word` are in the list, in any case. Spaces separate the list's words. */
+/* Returns true if the first `size` bytes of `word` are in the list, in any case. The list has lowercase words,
+ * separated by spaces. */
 bool has_word(const char *list, const char *word, size_t size);
 /* Returns the SQL after any white space and comments. */
 const char *skip_comments(const char *sql);
