@@ -55,9 +55,13 @@ static void take_answer(struct raftclient *client, const struct nodes_entry *nod
     if (exchange->end == EXCHANGE_ANSWERED && (exchange->status < 200 || exchange->status > 299)) {
         verdict_read_problem(exchange->body, exchange->body_size, &client->problem);
         if (client->problem.code[0] == '\0') {
+            /* A node's HTTP library rejects a very long header by itself, without a problem document. */
+            const bool is_too_long = exchange->status == 414 || exchange->status == 431;
             snprintf(client->problem.code, sizeof client->problem.code, "bad_answer");
-            snprintf(client->problem.detail, sizeof client->problem.detail,
-                     "%.400s answered %u, which is not a raftd response", node->url, exchange->status);
+            snprintf(client->problem.detail, sizeof client->problem.detail, "%.400s answered %u, %s", node->url,
+                     exchange->status,
+                     is_too_long ? "because the URL or header is too long: shorten the key, or raise --max-header-bytes"
+                                 : "which is not a raftd response");
         }
     } else {
         client->problem = (struct verdict_problem){.code = ""};

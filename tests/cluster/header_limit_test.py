@@ -7,6 +7,7 @@ import unittest
 from harness import DEADLINE, RAFTD, ClusterTest, wait_for
 
 LIMIT = ["--max-header-bytes", "4096"]
+RAFTCTL = os.path.join(os.path.dirname(RAFTD), "raftctl")
 
 
 class HeaderLimit(ClusterTest):
@@ -24,7 +25,7 @@ class HeaderLimit(ClusterTest):
         absent.start()
         cluster.wait_ready()
 
-        raftctl = [os.path.join(os.path.dirname(RAFTD), "raftctl"), "--endpoints", f"http://{absent.host}:{absent.port}"]
+        raftctl = [RAFTCTL, "--endpoints", f"http://{absent.host}:{absent.port}"]
         self.assertEqual(subprocess.check_output([*raftctl, "get", "large"], timeout=DEADLINE).strip(), value)
         self.assertNotIn("header_bytes", [limit["name"] for node in cluster.nodes for limit in node.status()["limits"]])
 
@@ -38,6 +39,14 @@ class HeaderLimit(ClusterTest):
         self.assertIn("--max-header-bytes allows 4096", response.json()["detail"])
         self.assertEqual(node.ask("GET", "/v1/kv/key").status, 404)
         wait_for(lambda: "raise --max-header-bytes" in node.log(), "the log names the option")
+
+    def test_raftctl_names_the_option_for_a_key_that_is_far_too_long(self) -> None:
+        node = self.cluster(1, extra=LIMIT).start().leader()
+        key = " " * 4096  # The URL has three bytes for each space.
+        result = subprocess.run([RAFTCTL, "--endpoints", f"http://{node.host}:{node.port}", "get", key],
+                                capture_output=True, text=True, timeout=DEADLINE, check=False)
+        self.assertEqual(result.returncode, 1)
+        self.assertIn("raise --max-header-bytes", result.stderr)
 
 
 if __name__ == "__main__":
