@@ -6,6 +6,7 @@ import pathlib
 import re
 import resource
 import signal
+import sqlite3
 import subprocess
 import unittest
 
@@ -16,6 +17,8 @@ from shop import ShopTest, edit
 from terminal import Terminal
 
 BUILD = os.path.dirname(os.path.abspath(RAFTD))
+RECIPE = manual.page("docs/backup.md", "Undo a mistake")
+RECIPE_BLOCKS = re.findall(r"^```sh\n(.*?)^```$", RECIPE, re.MULTILINE | re.DOTALL)
 
 
 def put(node: Node, key: str, value: object = 1) -> int:
@@ -44,6 +47,15 @@ class ReplayTest(ShopTest):
     def start_node(self, *options: str) -> Node:
         return self.cluster(1, extra=options).start().nodes[0]
 
+    def start_as_etcd(self) -> Node:
+        cluster = self.cluster(1)
+        node = cluster.nodes[0]
+        client_url, peer_url = (f"http://127.0.0.1:{port}" for port in (node.port, *free_ports(1)))
+        node.arguments = ["etcd", "--data-dir", node.directory, "--listen-client-urls", client_url, "--advertise-client-urls", client_url,
+                          "--listen-peer-urls", peer_url, "--initial-advertise-peer-urls", peer_url, "--initial-cluster", f"default={peer_url}"]
+        cluster.start()
+        return node
+
     def assert_fails(self, node: Node, cause: str, *options: object, **popen: object) -> None:
         """Asserts the message, and that neither a backup nor a temporary file stays."""
         folder = pathlib.Path(node.directory + ".output")
@@ -57,14 +69,15 @@ class ReplayTest(ShopTest):
 class RecipeTest(ReplayTest):
     def run_script(self, node: Node, script: str) -> str:
         environment = {**os.environ, "PATH": f"{BUILD}:{os.environ['PATH']}", "RAFTCTL_ENDPOINTS": f"http://127.0.0.1:{node.port}"}
-        script = script.replace("/var/lib/raftd", node.directory).replace(":8009", f":{free_ports(1)[0]}")
+        port, peer_port = free_ports(2)
+        script = script.replace("/var/lib/raftd", node.directory).replace(":8009", f":{port}").replace(":8010", f":{peer_port}")
         result = subprocess.run(["timeout", str(DEADLINE), "bash", "-ec", "trap 'jobs -p | xargs -r kill' EXIT\n" + script], env=environment,
                                 cwd=os.path.dirname(node.directory), capture_output=True, text=True, check=False)
         self.assertEqual(result.returncode, 0, result)
         return result.stdout
 
     def test_undo_a_mistake(self) -> None:
-        find, save, bring_back = re.findall(r"^```sh\n(.*?)^```$", manual.page("docs/backup.md", "Undo a mistake"), re.MULTILINE | re.DOTALL)
+        find, save, bring_back = RECIPE_BLOCKS[:3]
         cluster = self.cluster().start()
         node = cluster.followers()[0]
         self.run_script(node, "raftctl put app/a 1; raftctl put app/b 2; raftctl del --prefix app/; raftctl put app/later 3")
@@ -77,6 +90,34 @@ class RecipeTest(ReplayTest):
 
         restored = self.start_node("--restore", os.path.join(cluster.directory, "undo.snapshot"))
         self.assertEqual(self.run_script(restored, "raftctl get --prefix app/").split(), ["app/a", "1", "app/b", "2"])
+
+    def test_undo_with_etcd_users(self) -> None:
+        find, save, bring_back, start_side = RECIPE_BLOCKS
+        node = self.start_as_etcd()
+        for path, body in (("user/add", {"name": "root", "password": "secret"}), ("user/grant", {"user": "root", "role": "root"}), ("enable", {})):
+            self.assertEqual(node.ask("POST", f"/v3/auth/{path}", json.dumps(body)).status, 200)
+        login = "export RAFTCTL_TOKEN=root:secret\n"
+        self.run_script(node, login + "raftctl put app/a 1; raftctl del --prefix app/; raftctl put app/later 3")
+
+        index = json.loads(self.run_script(node, find))["index"]
+        self.run_script(node, login + save.replace("811", str(index - 1)) + start_side + bring_back.partition("\n")[2])
+        self.assertEqual(self.run_script(node, login + "raftctl get --prefix app/").split(), ["app/a", "1", "app/later", "3"])
+
+    def test_undo_with_sqlite(self) -> None:
+        node = self.start_node("--machine", "sqlite")
+        commit(node, {"sql": "CREATE TABLE lost AS SELECT 7"})
+        index = commit(node, {"sql": "DROP TABLE lost"})
+        save = RECIPE_BLOCKS[1].replace("811", str(index - 1))
+        start_side, wait, _, stop_side, _ = RECIPE_BLOCKS[2].splitlines()
+        export = re.findall(r"`(raftctl [^`]*snapshot export [^`]*)`", RECIPE)[0]
+        self.run_script(node, "\n".join([save, start_side.replace(" &", " --machine sqlite &"), wait, export, stop_side]))
+        database = sqlite3.connect(pathlib.Path(node.directory).with_name(export.split()[-1]))
+        self.addCleanup(database.close)
+        self.assertEqual(database.execute("SELECT * FROM lost").fetchall(), [(7,)])
+
+    def test_wait_ends_if_the_side_node_fails(self) -> None:
+        start_side, wait = RECIPE_BLOCKS[2].splitlines()[:2]
+        self.assertIn("undo.snapshot", self.run_script(self.start_node(), f"exec 2>&1\n{start_side}\n{wait}"))
 
     def test_import_recognises_a_backup(self) -> None:
         node = self.start_node()
@@ -217,12 +258,7 @@ class StoreTest(ReplayTest):
         self.assertEqual((result.returncode, result.stderr), (-signal.SIGPIPE, ""))
 
     def test_secrets_are_hidden_as_in_the_log(self) -> None:
-        cluster = self.cluster(1)
-        node = cluster.nodes[0]
-        client_url, peer_url = (f"http://127.0.0.1:{port}" for port in (node.port, *free_ports(1)))
-        node.arguments = ["etcd", "--data-dir", node.directory, "--listen-client-urls", client_url, "--advertise-client-urls", client_url,
-                          "--listen-peer-urls", peer_url, "--initial-advertise-peer-urls", peer_url, "--initial-cluster", f"default={peer_url}"]
-        cluster.start()
+        node = self.start_as_etcd()
         response = node.ask("POST", "/v3/auth/user/add", json.dumps({"name": "ann", "password": "secret"}))
         self.assertEqual(response.status, 200, response)
         shown = {entry["index"]: entry["command"] for entry in node.committed() if entry["type"] == "command"}
