@@ -34,7 +34,7 @@ export class Update {
   }
 
   /**
-   * Returns the function's last result. After a conflict, a client's updates of the same keys run one at a time.
+   * Returns the function's last result. After a conflict, a client's updates of the same keys take turns.
    * @param {(value: any) => any} change
    */
   async run(change) {
@@ -43,7 +43,8 @@ export class Update {
     const ticket = { name: ["update", ...[...this.#keys].sort()].join("\0") };
     for (let round = 0; ; round++) {
       try {
-        if (round > 0 && !(await contenders.wait(ticket, this.#leftMs, signal, closed))) break;
+        // The function ahead may be stuck, or wait for this caller, so half of the time remains to go out of turn.
+        if (round > 0) await contenders.wait(ticket, this.#leftMs / 2, signal, closed);
         const reads = await this.#readSnapshot();
         if (reads) {
           const values = this.#keys.map((key, i) => this.#extractValue(key, reads[i]));

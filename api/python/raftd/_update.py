@@ -28,12 +28,12 @@ class Update:
         self._deadline = time.monotonic() + timeout
 
     async def run(self, function: Function) -> Any:
-        """Returns the function's last result. After a conflict, a client's updates of the same keys run one at a time."""
+        """Returns the function's last result. After a conflict, a client's updates of the same keys take turns."""
         conflicts = 0
         while True:
             with Ticket(self._transport.contenders, frozenset(self._keys)) as ticket:
-                if conflicts and not await ticket.wait(self._deadline - time.monotonic(), self._transport.scope):
-                    break
+                if conflicts:  # The function ahead may be stuck, or wait for this caller, so half of the time remains to go out of turn.
+                    await ticket.wait((self._deadline - time.monotonic()) / 2, self._transport.scope)
                 if reads := await self._read_snapshot():
                     values = [self._extract_value(key, read.result) for key, read in reads.items()]
                     result = await function(values[0] if self._single else values)
