@@ -29,11 +29,16 @@ export class Client {
    * Adds an integer, by default 1, and returns the sum: a number, or beyond 2^53 a `bigint`. An absent key counts as 0.
    * A counter keeps its expiry, so `ttlMs` applies only if it has none.
    */
-  add<T extends number | bigint = any>(key: string, by?: number | bigint, options?: WriteOptions & { ttlMs?: number }): Promise<T>;
+  add(key: string, by?: number | bigint, options?: WriteOptions & { ttlMs?: number }): Promise<any>;
 
+  // `Keys` is a type parameter so that a subclass or a mock may still declare `update` for one key only.
   /** Updates several keys atomically. `change` takes and returns their values in the same order. The options apply to each key. */
-  update<T = any>(keys: readonly string[], change: (values: T[]) => T[] | Promise<T[]>, options: UpdateOptions<T> & { default: T }): Promise<T[]>;
-  update<T = any>(keys: readonly string[], change: (values: (T | undefined)[]) => T[] | Promise<T[]>, options?: UpdateOptions<T>): Promise<T[]>;
+  update<T = any, Keys extends readonly string[] = readonly string[]>(
+    keys: Keys, change: (values: T[]) => T[] | Promise<T[]>, options: UpdateOptions<T> & { default: T },
+  ): Promise<T[]>;
+  update<T = any, Keys extends readonly string[] = readonly string[]>(
+    keys: Keys, change: (values: (T | undefined)[]) => T[] | Promise<T[]>, options?: UpdateOptions<T>,
+  ): Promise<T[]>;
   /**
    * Atomically replaces a value with the result of `change`, and returns that. If another write comes in between, `change` runs
    * again; after the timeout, the call throws `Conflict`. `default` stands for an absent key. A key that expires needs `ttlMs`.

@@ -96,8 +96,9 @@ export class Client {
   async add(key, by = 1, options = {}) {
     checkOptions(options, [...WRITE_OPTIONS, "ttlMs"]);
     if (typeof by !== "bigint" && !Number.isSafeInteger(by)) throw new TypeError("the amount must be a safe integer or a bigint");
-    const command = { op: "add", key: checkKey(key), by, ...makeExpiry(options.ttlMs) };
-    return requireResult(await this.#transport.write(command, options)).value;
+    const { ttlMs, ...writeOptions } = options;
+    const { result } = await this.propose({ op: "add", key: checkKey(key), by, ...makeExpiry(ttlMs) }, writeOptions);
+    return result.value;
   }
 
   /** @param {string | readonly string[]} key @param {(value: any) => any} change @param {import("../raftd.js").UpdateOptions<unknown>} options */

@@ -8,12 +8,14 @@ from types import EllipsisType
 from typing import Any, TypeVar, overload
 
 from ._async_runtime import AsyncRuntime
+from ._commands import build_get, parse_entry
 from ._core import Core, Pages
 from ._lock import AsyncLock
 from ._mirror import AsyncMirror
 from ._registration import AsyncRegistration
 from ._types import Consistency, Entry, Keys, Response
 from ._watch import AsyncWatch
+from ._writer import Writer
 
 T = TypeVar("T")
 Resource = TypeVar("Resource", bound=AbstractAsyncContextManager[Any])
@@ -87,11 +89,12 @@ class AsyncClient:
 
     async def get(self, key: str, default: Any = None, *, consistency: Consistency = "linearizable", timeout: float | None = None) -> Any:
         """Returns the key's value, or `default` if the key is absent."""
-        return await self._core.get(key, default, consistency, timeout)
+        entry = await self.entry(key, consistency=consistency, timeout=timeout)
+        return default if entry is None else entry.value
 
     async def entry(self, key: str, *, consistency: Consistency = "linearizable", timeout: float | None = None) -> Entry | None:
         """Returns the key's value and version, or None if the key is absent."""
-        return await self._core.entry(key, consistency, timeout)
+        return parse_entry(key, await self.query(build_get(key), consistency=consistency, timeout=timeout))
 
     async def list(self, prefix: str = "", *, limit: int | None = None, consistency: Consistency = "linearizable",
                    timeout: float | None = None) -> AsyncIterator[Entry]:
@@ -106,29 +109,29 @@ class AsyncClient:
     async def put(self, key: str, value: object, *, ttl: float | None = None, if_unchanged: Entry | None | EllipsisType = ...,
                   if_modified: int | None = None, idempotency_key: str | None = None, timeout: float | None = None) -> int:
         """Stores a value, and returns its `modified`. Raises Conflict if `entry` would no longer return `if_unchanged`."""
-        return await self._core.put(key, value, ttl, if_unchanged, if_modified, idempotency_key, timeout)
+        return await self._create_writer(idempotency_key, timeout).put(key, value, ttl, if_unchanged, if_modified)
 
     async def create(self, key: str, value: object, *, ttl: float | None = None,
                      idempotency_key: str | None = None, timeout: float | None = None) -> int:
         """Stores a value, and returns its `modified`. Raises Conflict if the key exists."""
-        return await self._core.create(key, value, ttl, idempotency_key, timeout)
+        return await self._create_writer(idempotency_key, timeout).create(key, value, ttl)
 
     async def delete(self, key: str, *, if_unchanged: Entry | None | EllipsisType = ..., if_modified: int | None = None,
                      idempotency_key: str | None = None, timeout: float | None = None) -> bool:
         """Deletes a key, and returns whether it existed. Raises Conflict if `entry` would no longer return `if_unchanged`."""
-        return await self._core.delete(key, if_unchanged, if_modified, idempotency_key, timeout)
+        return await self._create_writer(idempotency_key, timeout).delete(key, if_unchanged, if_modified)
 
     async def delete_prefix(self, prefix: str, *, idempotency_key: str | None = None, timeout: float | None = None) -> int:
         """Deletes all keys with this prefix atomically, and returns their number."""
-        return await self._core.delete_prefix(prefix, idempotency_key, timeout)
+        return await self._create_writer(idempotency_key, timeout).delete_prefix(prefix)
 
     async def touch(self, key: str, ttl: float, *, idempotency_key: str | None = None, timeout: float | None = None) -> bool:
         """Lets the key expire `ttl` from now, and returns whether it exists."""
-        return await self._core.touch(key, ttl, idempotency_key, timeout)
+        return await self._create_writer(idempotency_key, timeout).touch(key, ttl)
 
     async def add(self, key: str, by: int = 1, *, ttl: float | None = None, idempotency_key: str | None = None, timeout: float | None = None) -> int:
         """Adds to a counter, and returns the sum. An absent key counts as 0. `ttl` applies only if the key has no expiry yet."""
-        return await self._core.add(key, by, ttl, idempotency_key, timeout)
+        return await self._create_writer(idempotency_key, timeout).add(key, by, ttl)
 
     @overload
     async def update(self, key: str | Keys, function: Callable[[Any], Awaitable[T]], *, default: Any = None, ttl: float | None = None,
@@ -177,3 +180,6 @@ class AsyncClient:
     def register(self, key: str, value: object, ttl: float = 10, *, timeout: float | None = None) -> Opening[AsyncRegistration]:
         """Stores a key, and renews it until the result or the client is closed. If it has expired in an outage, creates it again."""
         return Opening(_wrap_result(AsyncRegistration, lambda: self._core.register(key, value, ttl, timeout)))
+
+    def _create_writer(self, idempotency_key: str | None, timeout: float | None) -> Writer:
+        return Writer(lambda command: self.propose(command, idempotency_key=idempotency_key, timeout=timeout))

@@ -5,6 +5,7 @@ from ssl import SSLContext
 from types import EllipsisType
 from typing import Any, TypeVar, cast
 
+from ._commands import build_get, parse_entry
 from ._core import Core, Pages
 from ._lock import Lock
 from ._mirror import Mirror
@@ -12,6 +13,7 @@ from ._registration import Registration
 from ._runtime import ThreadRuntime, run_blocking
 from ._types import Consistency, Entry, Keys, Response
 from ._watch import Watch
+from ._writer import Writer
 
 T = TypeVar("T")
 
@@ -60,11 +62,12 @@ class Client:
 
     def get(self, key: str, default: Any = None, *, consistency: Consistency = "linearizable", timeout: float | None = None) -> Any:
         """Returns the key's value, or `default` if the key is absent."""
-        return run_blocking(self._core.get(key, default, consistency, timeout))
+        entry = self.entry(key, consistency=consistency, timeout=timeout)
+        return default if entry is None else entry.value
 
     def entry(self, key: str, *, consistency: Consistency = "linearizable", timeout: float | None = None) -> Entry | None:
         """Returns the key's value and version, or None if the key is absent."""
-        return run_blocking(self._core.entry(key, consistency, timeout))
+        return parse_entry(key, self.query(build_get(key), consistency=consistency, timeout=timeout))
 
     def list(self, prefix: str = "", *, limit: int | None = None, consistency: Consistency = "linearizable",
              timeout: float | None = None) -> Iterator[Entry]:
@@ -78,29 +81,29 @@ class Client:
     def put(self, key: str, value: object, *, ttl: float | None = None, if_unchanged: Entry | None | EllipsisType = ...,
             if_modified: int | None = None, idempotency_key: str | None = None, timeout: float | None = None) -> int:
         """Stores a value, and returns its `modified`. Raises Conflict if `entry` would no longer return `if_unchanged`."""
-        return run_blocking(self._core.put(key, value, ttl, if_unchanged, if_modified, idempotency_key, timeout))
+        return run_blocking(self._create_writer(idempotency_key, timeout).put(key, value, ttl, if_unchanged, if_modified))
 
     def create(self, key: str, value: object, *, ttl: float | None = None,
                idempotency_key: str | None = None, timeout: float | None = None) -> int:
         """Stores a value, and returns its `modified`. Raises Conflict if the key exists."""
-        return run_blocking(self._core.create(key, value, ttl, idempotency_key, timeout))
+        return run_blocking(self._create_writer(idempotency_key, timeout).create(key, value, ttl))
 
     def delete(self, key: str, *, if_unchanged: Entry | None | EllipsisType = ..., if_modified: int | None = None,
                idempotency_key: str | None = None, timeout: float | None = None) -> bool:
         """Deletes a key, and returns whether it existed. Raises Conflict if `entry` would no longer return `if_unchanged`."""
-        return run_blocking(self._core.delete(key, if_unchanged, if_modified, idempotency_key, timeout))
+        return run_blocking(self._create_writer(idempotency_key, timeout).delete(key, if_unchanged, if_modified))
 
     def delete_prefix(self, prefix: str, *, idempotency_key: str | None = None, timeout: float | None = None) -> int:
         """Deletes all keys with this prefix atomically, and returns their number."""
-        return run_blocking(self._core.delete_prefix(prefix, idempotency_key, timeout))
+        return run_blocking(self._create_writer(idempotency_key, timeout).delete_prefix(prefix))
 
     def touch(self, key: str, ttl: float, *, idempotency_key: str | None = None, timeout: float | None = None) -> bool:
         """Lets the key expire `ttl` from now, and returns whether it exists."""
-        return run_blocking(self._core.touch(key, ttl, idempotency_key, timeout))
+        return run_blocking(self._create_writer(idempotency_key, timeout).touch(key, ttl))
 
     def add(self, key: str, by: int = 1, *, ttl: float | None = None, idempotency_key: str | None = None, timeout: float | None = None) -> int:
         """Adds to a counter, and returns the sum. An absent key counts as 0. `ttl` applies only if the key has no expiry yet."""
-        return run_blocking(self._core.add(key, by, ttl, idempotency_key, timeout))
+        return run_blocking(self._create_writer(idempotency_key, timeout).add(key, by, ttl))
 
     def update(self, key: str | Keys, function: Callable[[Any], T], *, default: Any = None, ttl: float | None = None,
                timeout: float | None = None) -> T:
@@ -144,3 +147,8 @@ class Client:
     def register(self, key: str, value: object, ttl: float = 10, *, timeout: float | None = None) -> Registration:
         """Stores a key, and renews it until the result or the client is closed. If it has expired in an outage, creates it again."""
         return Registration(run_blocking(self._core.register(key, value, ttl, timeout)))
+
+    def _create_writer(self, idempotency_key: str | None, timeout: float | None) -> Writer:
+        async def propose(command: object) -> Response:
+            return self.propose(command, idempotency_key=idempotency_key, timeout=timeout)
+        return Writer(propose)

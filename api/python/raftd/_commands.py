@@ -1,14 +1,20 @@
-"""Builds commands and queries of the state machine `hashmap`."""
+"""Builds commands and queries of the state machine `hashmap`, and parses its entries."""
 
 from collections.abc import Mapping
 
 from ._arguments import check_key, encode_ttl
+from ._types import Entry, Response
 
 Versions = Mapping[str, int | None]  # The `modified` of some keys. None stands for an absent key.
 
 
 def build_get(key: str) -> object:
     return {"op": "get", "key": check_key(key), "meta": True}
+
+
+def parse_entry(key: str, response: Response) -> Entry | None:
+    result = response.result
+    return Entry(key, result["value"], result["modified"]) if result["found"] else None
 
 
 def build_set(key: str, value: object, ttl: float | None) -> object:

@@ -6,13 +6,10 @@ import os
 import weakref
 from collections.abc import Iterable, Mapping, Sequence
 from ssl import SSLContext
-from types import EllipsisType
 from typing import Any
 
-from ._arguments import check_integer, check_key, check_prefix, check_seconds, check_write_timeout, encode_json, encode_ttl
-from ._commands import Versions, build_get, build_set, build_txn
+from ._arguments import check_integer, check_key, check_prefix, check_seconds, check_write_timeout, encode_json
 from ._connection import Trust
-from ._errors import Conflict, ResultOmitted
 from ._lock import LockLease
 from ._mirror import Replica
 from ._registration import RegistrationLease
@@ -83,49 +80,6 @@ class Core:
     async def query(self, query: object, consistency: Consistency, timeout: float | None) -> Response:
         return await self.transport.query(query, self.resolve_timeout(timeout), consistency)
 
-    async def get(self, key: str, default: Any, consistency: Consistency, timeout: float | None) -> Any:
-        entry = await self.entry(key, consistency, timeout)
-        return default if entry is None else entry.value
-
-    async def entry(self, key: str, consistency: Consistency, timeout: float | None) -> Entry | None:
-        result = (await self.query(build_get(key), consistency, timeout)).result
-        return Entry(key, result["value"], result["modified"]) if result["found"] else None
-
-    async def put(self, key: str, value: object, ttl: float | None, if_unchanged: Entry | None | EllipsisType, if_modified: int | None,
-                  idempotency_key: str | None, timeout: float | None) -> int:
-        command = build_set(key, value, ttl)
-        if versions := _parse_condition(key, if_unchanged, if_modified):
-            return await self._propose_if(key, versions, command, idempotency_key, timeout)
-        try:
-            return (await self.propose(command, idempotency_key, timeout)).index
-        except ResultOmitted as applied:
-            return applied.index
-
-    async def create(self, key: str, value: object, ttl: float | None, idempotency_key: str | None, timeout: float | None) -> int:
-        command = build_set(key, value, ttl)
-        return await self._propose_if(key, {key: None}, command, idempotency_key, timeout)
-
-    async def delete(self, key: str, if_unchanged: Entry | None | EllipsisType, if_modified: int | None,
-                     idempotency_key: str | None, timeout: float | None) -> bool:
-        command = {"op": "delete", "key": check_key(key), "quiet": True}
-        if versions := _parse_condition(key, if_unchanged, if_modified):
-            await self._propose_if(key, versions, command, idempotency_key, timeout)
-            return versions[key] is not None
-        return bool((await self.propose(command, idempotency_key, timeout)).result["deleted"])
-
-    async def delete_prefix(self, prefix: str, idempotency_key: str | None, timeout: float | None) -> int:
-        if not check_prefix(prefix):
-            raise ValueError("the empty prefix would delete all keys")
-        return int((await self.propose({"op": "delete", "prefix": prefix}, idempotency_key, timeout)).result["deleted"])
-
-    async def touch(self, key: str, ttl: float, idempotency_key: str | None, timeout: float | None) -> bool:
-        command = {"op": "touch", "key": check_key(key), **encode_ttl(check_seconds("ttl", ttl))}
-        return bool((await self.propose(command, idempotency_key, timeout)).result["found"])
-
-    async def add(self, key: str, by: int, ttl: float | None, idempotency_key: str | None, timeout: float | None) -> int:
-        command = {"op": "add", "key": check_key(key), "by": check_integer("by", by), **encode_ttl(ttl)}
-        return int((await self.propose(command, idempotency_key, timeout)).result["value"])
-
     async def update(self, key: str | Sequence[str], function: Function, default: Any, ttl: float | None, timeout: float | None) -> Any:
         return await Update(self.transport, key, default, ttl, self.resolve_timeout(timeout)).run(function)
 
@@ -153,25 +107,6 @@ class Core:
         lease = RegistrationLease(self.transport, check_key(key), value, check_seconds("ttl", ttl, minimum=1), timeout)
         await lease.register()
         return lease
-
-    async def _propose_if(self, key: str, versions: Versions, command: object, idempotency_key: str | None, timeout: float | None) -> int:
-        response = await self.propose(build_txn(versions, [command]), idempotency_key, timeout)
-        if not response.result["succeeded"]:
-            reason = "exists" if versions[key] is None else f"does not have the version {versions[key]}"
-            raise Conflict("condition_failed", f"the key {key!r} {reason}")
-        return response.index
-
-
-def _parse_condition(key: str, if_unchanged: Entry | None | EllipsisType, if_modified: int | None) -> Versions:
-    if if_unchanged is ...:
-        return {} if if_modified is None else {key: check_integer("if_modified", if_modified)}
-    if if_modified is not None:
-        raise TypeError("if_unchanged and if_modified exclude each other")
-    if if_unchanged is None:
-        return {key: None}
-    if not isinstance(if_unchanged, Entry) or if_unchanged.key != key:
-        raise TypeError(f"if_unchanged must be the result of entry({key!r})")
-    return {key: check_integer("modified", if_unchanged.modified)}
 
 
 def _on_fork() -> None:

@@ -17,6 +17,18 @@ export const balances: number[] = await db.update(["a", "b"], ([a, b]) => [a - 1
 await db.put("key", 1, { ifUnchanged: await db.entry("key") });
 for await (const names of (await db.mirror<string>("names/")).changes()) names.get("key")?.toUpperCase();
 
+// A subclass and a mock with the signatures of 0.5.0.
+export class Subclass extends declared.Client {
+  override add(key: string, by?: number | bigint): Promise<number | bigint> {
+    return super.add(key, by);
+  }
+
+  override update<T>(key: string, change: (value: T | undefined) => T | Promise<T>): Promise<T> {
+    return super.update(key, change);
+  }
+}
+export const mock: Pick<declared.Client, "add"> = { add: async () => 1 };
+
 for await (const event of db.watch<string>("key")) {
   if (event.type === "put") event.value.toUpperCase();
   // @ts-expect-error: Only a put has a value.

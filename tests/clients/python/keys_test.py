@@ -106,6 +106,19 @@ class KeysTest(ClientTest):
     def test_update_passes_on_even_a_stop_iteration(self):
         self.assertRaises(StopIteration, self.db.update, "k", lambda items: next(iter(items)), default=[])
 
+    @only_for_threads
+    def test_calls_use_the_methods_of_a_subclass(self) -> None:
+        class Fake(raftd.Client):
+            propose = mock.Mock(return_value=raftd.Response(7, 1, {"succeeded": True, "deleted": 2, "found": True, "value": 3}))
+            query = mock.Mock(return_value=raftd.Response(7, 1, {"found": True, "value": 4, "modified": 5}))
+        with Fake(self.rig.proxied) as db:
+            self.assertEqual([db.put("k", 1), db.create("new", 1), db.delete("k"), db.delete_prefix("k"), db.touch("k", 1)], [7, 7, True, 2, True])
+            self.assertEqual([db.add("k", idempotency_key="once", timeout=9), db.get("k")], [3, 4])
+            Fake.propose.assert_called_with({"op": "add", "key": "k", "by": 1}, idempotency_key="once", timeout=9)
+            with mock.patch.object(db, "entry", return_value=None):
+                self.assertIsNone(db.get("k"))
+        self.assertEqual(self.rig.requests(), [])
+
     def test_update_distinguishes_null_from_absent(self):
         self.db.put("k", None)
         self.assertEqual(self.db.update("k", lambda value: [value], default=1), [None])

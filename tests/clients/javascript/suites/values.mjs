@@ -19,6 +19,11 @@ export const tests = {
     equal(await db.get("object"), { date: "1970-01-01T00:00:00.000Z" });
   },
 
+  async "calls use a replaced propose and query"({ db }) {
+    db.propose = db.query = async () => ({ index: 7, term: 1, result: { found: true, value: 3, deleted: 2 } });
+    equal([await db.add("k"), await db.touch("k", 1), await db.deletePrefix("k"), await db.get("k")], [3, true, 2, 3]);
+  },
+
   async "a key is never normalized"({ db }) {
     const keys = ["a/b", "a//b", "/a//b/", "..", ".", "a/../b", "a+b c?#%2F&prefix", "é\u2028\n😀", "__proto__", "é".repeat(2048)];
     await repeat(keys.length, (i) => db.put(keys[i], i));
