@@ -371,6 +371,9 @@ static void look_at_contact(const struct checkup *checkup, const struct checkup_
     if (peer == NULL || peer->last_contact_ms < CHECKUP_SILENT_MS || !checkup_takes_part(checkup, node)) {
         return;
     }
+    if (node->stalled) {
+        return; /* It cannot respond before it has stored the leader's term. The disk has its own finding. */
+    }
     struct checkup_finding *found = checkup_add(findings, &finding_member_without_contact, node->id);
     checkup_say(found->problem, "node %s can be reached, but does not respond to the leader", node->label.text);
     checkup_say(found->evidence, "the leader, node %s, last had contact with it %s%" PRIu64 " s ago",

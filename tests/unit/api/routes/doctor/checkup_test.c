@@ -605,6 +605,8 @@ START_TEST(a_member_that_does_not_answer_the_leader_is_without_contact) {
     nothing_is_found();
     checkup->peers[1][0].last_contact_ms = CHECKUP_SILENT_MS;
     found("member_without_contact", CHECKUP_PROBLEM, 2);
+    checkup->nodes[1].stalled = true;
+    found("disk_stalled", CHECKUP_PROBLEM, 2);
     end();
 }
 END_TEST
