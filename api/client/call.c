@@ -4,10 +4,14 @@
 #include "api/client/learn.h"
 #include "api/client/pause.h"
 
+#include "server/base/min_max.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+enum { SLOW_LOOKUP_MS = 10000 /* A resolver needs 5 s to skip a dead name server. */ };
 
 uint64_t call_deadline(const struct raftclient *client) {
     return clock_after(clock_ms(), client->timeout_ms);
@@ -122,11 +126,31 @@ static bool any_left(const struct raftclient *client, const struct call *call) {
     return call->only != NULL ? !call->only->barred : nodes_any(&client->nodes);
 }
 
+static bool are_all_lookups_slow(const struct nodes *nodes, const struct call *call) {
+    if (call->only != NULL) {
+        return call->only->lookup_timed_out;
+    }
+    for (size_t i = 0; i < nodes->count; i++) {
+        if (!nodes->list[i].barred && !nodes->list[i].lookup_timed_out) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void call_attempt(struct raftclient *client, struct nodes_entry *node, const struct call *call, uint64_t deadline_ms) {
+    /* libcurl discards a lookup that outlasts its request, so short attempts would never get an address. */
+    const uint64_t extra_ms = are_all_lookups_slow(&client->nodes, call) ? SLOW_LOOKUP_MS : 0;
+    const uint64_t until = clock_after(clock_ms(), attempt_ms(client, call) + extra_ms);
+    client->setting.connect_ms = (uint32_t)MIN(client->options.connect_ms + extra_ms, UINT32_MAX);
+    call_exchange(client, node, call, MIN(until, deadline_ms));
+    client->setting.connect_ms = client->options.connect_ms;
+    node->lookup_timed_out = client->exchange.lookup_timed_out;
+}
+
 static struct verdict attempt(struct raftclient *client, struct attempts *attempts, struct nodes_entry *node) {
     const struct call *call = attempts->call;
-    uint64_t now = clock_ms(), until = clock_after(now, attempt_ms(client, call));
-    until = until < call->deadline_ms ? until : call->deadline_ms;
-    call_exchange(client, node, call, until);
+    call_attempt(client, node, call, call->deadline_ms);
     attempts->rested = false;
     client->answer.attempts++;
     take_answer(client, node);

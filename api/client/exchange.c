@@ -78,7 +78,15 @@ struct course {
     size_t read;       /* Of the request's body. */
     uint64_t heard_ms; /* When something last came. */
     bool enough, too_large;
+    bool has_socket; /* libcurl has an address, and has begun to connect. */
 };
+
+static int record_socket(void *context, curl_socket_t descriptor, curlsocktype purpose) {
+    (void)descriptor, (void)purpose;
+    struct course *course = context;
+    course->has_socket = true;
+    return CURL_SOCKOPT_OK;
+}
 
 static size_t read_body(char *bytes, size_t one, size_t count, void *context) {
     struct course *course = context;
@@ -245,6 +253,8 @@ static void prepare(struct course *course, struct curl_slist *lines, char *error
     curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);
     curl_easy_setopt(easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
+    curl_easy_setopt(easy, CURLOPT_SOCKOPTFUNCTION, record_socket);
+    curl_easy_setopt(easy, CURLOPT_SOCKOPTDATA, course);
     curl_easy_setopt(easy, CURLOPT_HEADERFUNCTION, read_header);
     curl_easy_setopt(easy, CURLOPT_HEADERDATA, course);
     curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, write_body);
@@ -320,6 +330,7 @@ static void conclude(struct course *course, bool ended, CURLcode code, const cha
                   : sent > 0                   ? EXCHANGE_BROKEN
                   : ended && is_distrust(code) ? EXCHANGE_REFUSED
                                                : EXCHANGE_NOT_SENT;
+    answer->lookup_timed_out = sent == 0 && !course->has_socket && (!ended || code == CURLE_OPERATION_TIMEDOUT);
     if (course->too_large) {
         snprintf(answer->why, sizeof answer->why, "the answer has more than %zu bytes", course->setting->answer_max);
     } else if (ended && has_expired(course->setting->easy, code)) {

@@ -63,6 +63,7 @@ struct exchange_answer {
     enum exchange_end end;
     enum exchange_distrust distrust;
     char why[CURL_ERROR_SIZE + 64];      /* A sentence, when it is not answered. */
+    bool lookup_timed_out;               /* The time ran out before the host name was resolved. */
     unsigned status;                     /* 0: no head came. */
     uint64_t node, leader, index;        /* Headers; 0: none. */
     bool has_leader;                     /* There was a Raft-Leader. */

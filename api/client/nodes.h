@@ -10,6 +10,7 @@ struct nodes_entry {
     uint64_t id;                      /* 0: not known. */
     uint64_t avoid_until_ms;          /* It failed lately. */
     unsigned failures;                /* In a row. */
+    bool lookup_timed_out;            /* In the last attempt. */
     bool given;
     bool listed; /* In the list of members that is being taken over. */
     bool tried;  /* In this round of attempts. */

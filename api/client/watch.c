@@ -102,10 +102,10 @@ static void follow(struct watch *watch, struct nodes_entry *node) {
                               .silence_ms = RAFTCLIENT_SILENCE_MS,
                               .sink = sink,
                               .sink_context = watch};
-    uint64_t begun = clock_ms(), until = clock_after(begun, client->options.attempt_ms);
+    uint64_t begun = clock_ms();
     watch->bad = watch->heard = false;
     client->problem = (struct verdict_problem){.code = ""};
-    call_exchange(client, node, &call, until < watch->give_up_ms ? until : watch->give_up_ms);
+    call_attempt(client, node, &call, watch->give_up_ms);
     if (watch->cluster[0] == '\0' && client->exchange.status == 200) {
         memcpy(watch->cluster, client->exchange.cluster, sizeof watch->cluster);
     }

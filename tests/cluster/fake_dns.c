@@ -1,6 +1,6 @@
 /* Preloaded into raftd by tests: resolves each name by the file of that name in the directory TEST_HOSTS. The file has an
  * address, or "hang" for a lookup that lasts until the file changes. Without a file, only IP addresses resolve.
- * Each lookup creates the file NAME.PID there. */
+ * Each lookup creates the file NAME.PID there, and takes TEST_LOOKUP_SECONDS if that is set. */
 #include <dlfcn.h>
 #include <limits.h>
 #include <netdb.h>
@@ -39,6 +39,10 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
     struct addrinfo numeric = *hints;
     numeric.ai_flags |= AI_NUMERICHOST;
     record_lookup(name);
+    const char *seconds = getenv("TEST_LOOKUP_SECONDS");
+    if (seconds != NULL) {
+        sleep((unsigned)strtoul(seconds, NULL, 10));
+    }
     char address[ADDRESS_SIZE];
     while (read_address(name, address)) {
         if (strcmp(address, "hang") != 0) {

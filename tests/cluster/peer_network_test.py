@@ -3,10 +3,11 @@
 import json
 import re
 import shutil
+import subprocess
 import unittest
 from pathlib import Path
 
-from harness import LIBRARIES, Client, ClusterTest, Node, wait_for
+from harness import LIBRARIES, RAFTD, Client, ClusterTest, Node, wait_for
 from kubeadm import Authority, request
 
 SUSPICION = "seems to be gone"  # The log line of a follower that begins an election early.
@@ -102,6 +103,14 @@ class PeerNetworkTest(ClusterTest):
             self.set_record(node, node.host)
         wait_for(first.status, "the node has probed the others")
         self.assertIn("is ignored", first.log())
+
+    def test_raftctl_waits_if_all_lookups_are_slow(self) -> None:
+        node = self.create_nodes()[0]
+        self.group.start()
+        command = [Path(RAFTD).with_name("raftctl"), "--endpoints", f"http://node1.test:{node.port}", "put", "key", "1"]
+        environment = {**node.environment, "TEST_LOOKUP_SECONDS": "4"}  # Longer than an attempt.
+        result = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+        self.assertEqual((result.returncode, result.stdout), (0, "OK\n"), result.stderr)
 
     def test_follower_resolves_a_member_that_it_never_calls(self) -> None:
         self.create_nodes(election="5s")
