@@ -1,6 +1,7 @@
 """Name lookups and connections between members: neither may stop the cluster, nor change when an election begins."""
 
 import json
+import os
 import re
 import shutil
 import subprocess
@@ -108,7 +109,7 @@ class PeerNetworkTest(ClusterTest):
         node = self.create_nodes()[0]
         self.group.start()
         command = [Path(RAFTD).with_name("raftctl"), "--endpoints", f"http://node1.test:{node.port}", "put", "key", "1"]
-        environment = {**node.environment, "TEST_LOOKUP_SECONDS": "4"}  # Longer than an attempt.
+        environment = {**os.environ, **node.environment, "TEST_LOOKUP_SECONDS": "4"}  # Longer than an attempt.
         result = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
         self.assertEqual((result.returncode, result.stdout), (0, "OK\n"), result.stderr)
 

@@ -7,7 +7,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from ._runtime import Runtime
 from ._scope import Scope
@@ -33,8 +33,12 @@ class Connection:
         self._mutex = threading.RLock()  # Keeps `abort` from using a descriptor that is being closed.
         self._scope = Scope()
 
-    async def connect(self, context: ssl.SSLContext | None, deadline: float) -> None:
-        await self._connect_tcp(deadline)
+    async def resolve(self, deadline: float) -> list[Any]:
+        """Returns the node's addresses. With threads, that can be after the deadline."""
+        return await self._runtime.resolve(self.node.host, self.node.port, self._compute_timeout(deadline), self._scope)
+
+    async def connect(self, addresses: list[Any], context: ssl.SSLContext | None, deadline: float) -> None:
+        await self._connect_tcp(addresses, deadline)
         if context is not None:
             self._tls = context.wrap_bio(self._incoming, self._outgoing, server_hostname=self.node.host)
             await self._run_tls(self._tls.do_handshake, deadline)
@@ -86,8 +90,7 @@ class Connection:
         with suppress(OSError):
             self.close()
 
-    async def _connect_tcp(self, deadline: float) -> None:
-        addresses = await self._runtime.resolve(self.node.host, self.node.port, self._compute_timeout(deadline), self._scope)
+    async def _connect_tcp(self, addresses: list[Any], deadline: float) -> None:
         for tried, (family, kind, protocol, _, address) in enumerate(addresses):
             untried = len(addresses) - tried
             try:

@@ -168,9 +168,7 @@ class Transport:
 
     async def send(self, request: Request, cluster: Cluster, attempt: Attempt, connection: Connection) -> Exchange:
         """Makes one attempt, and returns a 200 with its body unread. Raises OSError if the connection breaks, and else Failure."""
-        deadline = min(time.monotonic() + attempt.silence, attempt.deadline)
-        if not connection.idle:
-            await self._connect(connection, deadline)
+        deadline = _compute_deadline(attempt) if connection.idle else await self._connect(connection, attempt)
         with self._mutex:
             own_id, parent_id, index = cluster.id, cluster.parent_id, cluster.index
         parameters = dict(request.parameters)
@@ -200,14 +198,23 @@ class Transport:
                     self.cluster = Cluster()
         raise failure
 
-    async def _connect(self, connection: Connection, deadline: float) -> None:
+    async def _connect(self, connection: Connection, attempt: Attempt) -> float:
+        """Returns the deadline for the response. It counts from the end of the lookup, which a dead name server delays by 5 s."""
         node = connection.node
         try:
-            await connection.connect(self._trust.load_context() if node.tls else None, deadline)
+            context = self._trust.load_context() if node.tls else None
+            addresses = await connection.resolve(_compute_deadline(attempt))
+            deadline = _compute_deadline(attempt)
+            await connection.connect(addresses, context, deadline)
+            return deadline
         except ssl.SSLCertVerificationError as error:
             raise Failure("bad_certificate", f"{node.url}: {error}{self._trust.hint}") from error
         except OSError as error:
             raise Failure("unreachable", f"{node.url}: {error}") from error
+
+
+def _compute_deadline(attempt: Attempt) -> float:
+    return min(time.monotonic() + attempt.silence, attempt.deadline)
 
 
 def encode_consistency(consistency: Consistency) -> dict[str, str]:
