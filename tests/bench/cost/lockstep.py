@@ -17,6 +17,9 @@ TURNS_MAX = 10000
 OPEN_FILES = 4096  # Valgrind does not start with the limit of 2^30 that some container engines set.
 # Valgrind counts `rep movsb` and `rep stosb` once for each byte. With these settings, glibc uses vector loops instead.
 TUNABLES = "glibc.cpu.x86_rep_movsb_threshold=0x40000000:glibc.cpu.x86_rep_stosb_threshold=0x40000000"
+# SQLite allocates and frees the same sizes for each row. With malloc's default cache, the heap's layout decides whether all rows
+# take the slow path, so an unrelated change moves a count by 4 %.
+SQLITE_TUNABLES = f"{TUNABLES}:glibc.malloc.tcache_count=65535"
 CALLGRIND = ["valgrind", "-q", "--tool=callgrind", "--instr-atstart=no", "--separate-threads=yes", "--collect-systime=yes",
              "--vgdb=no", "--callgrind-out-file=profile"]
 
@@ -83,10 +86,11 @@ class Cluster:
         hard_limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
         resource.setrlimit(resource.RLIMIT_NOFILE, (min(OPEN_FILES, hard_limit),) * 2)
         members = ",".join(f"{number}=http://127.0.0.1:{port}" for number, port in enumerate(self.ports, 1))
+        tunables = SQLITE_TUNABLES if machine == "sqlite" else TUNABLES
         for number, port in enumerate(self.ports, 1):
             command = [*(CALLGRIND if number <= len(ROLES) else []), str(raftd), "--listen", f"127.0.0.1:{port}", "--cluster", members,
                        "--machine", machine]
-            environment = {"PATH": os.environ["PATH"], "LD_PRELOAD": str(preload), "GLIBC_TUNABLES": TUNABLES, "RAFTD_ID": str(number)}
+            environment = {"PATH": os.environ["PATH"], "LD_PRELOAD": str(preload), "GLIBC_TUNABLES": tunables, "RAFTD_ID": str(number)}
             self.nodes.append(Node(command, environment, directory / str(number)))
             self.nodes[-1].await_response()
 
