@@ -32,10 +32,11 @@ export class Client {
   add(key: string, by?: number | bigint, options?: WriteOptions & { ttlMs?: number }): Promise<any>;
 
   // `Keys` is a type parameter so that a subclass or a mock may still declare `update` for one key only.
+  // With `| []`, it is inferred as a tuple, whose values are defined even under `noUncheckedIndexedAccess`.
   /** Updates several keys atomically. `change` takes and returns their values in the same order. The options apply to each key. */
-  update<T = any, Keys extends readonly string[] = readonly string[]>(
-    keys: Keys, change: (values: T[]) => T[] | Promise<T[]>, options: UpdateOptions<T> & { default: T },
-  ): Promise<T[]>;
+  update<T = any, Keys extends readonly string[] | [] = readonly string[]>(
+    keys: Keys, change: (values: Values<Keys, T>) => T[] | Promise<T[]>, options: UpdateOptions<T> & { default: T },
+  ): Promise<Values<Keys, T>>;
   update<T = any, Keys extends readonly string[] = readonly string[]>(
     keys: Keys, change: (values: (T | undefined)[]) => T[] | Promise<T[]>, options?: UpdateOptions<T>,
   ): Promise<T[]>;
@@ -123,6 +124,9 @@ export interface Condition {
   /** The `modified` that the key must have. Prefer `ifUnchanged`: here, `undefined` means no condition at all. */
   ifModified?: number;
 }
+
+/** One value for each key. */
+type Values<Keys extends readonly string[], T> = { -readonly [I in keyof Keys]: T };
 
 export interface UpdateOptions<T> extends CallOptions, Expiry {
   default?: T;
