@@ -16,6 +16,7 @@ class Fault:
     match: str = ""
     times: int | None = 1
     hold: bool = False  # The request waits in the proxy until the faults are cleared.
+    delay: float = 0  # The request waits in the proxy for so many seconds.
     forward: bool = True  # If false, the node never gets the request. Without `status`, the connection is then closed.
     cut_after: int | None = None  # Closes the connection after so many bytes of the response, including its head.
     stall_after: int | None = None  # Passes on so many bytes of the response, and then stays silent.
@@ -123,6 +124,8 @@ class Connection:
     def pass_requests(self, reader):
         while request := self.read_request(reader):
             self.fault, self.passed = self.proxy.admit(request), 0
+            if self.fault.delay:
+                time.sleep(self.fault.delay)
             if not self.fault.forward:
                 if self.fault.status:
                     self.client.sendall(self.fault.response())

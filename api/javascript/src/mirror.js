@@ -25,7 +25,7 @@ export class Mirror {
 
   /** @param {Transport} transport @param {string} prefix @param {CallOptions} options */
   static async load(transport, prefix, { timeoutMs = transport.timeoutMs, signal }) {
-    const mirror = new Mirror(transport, prefix, timeoutMs);
+    const mirror = new Mirror(transport, prefix);
     try {
       await mirror.#syncAfter(0, timeoutMs, signal);
       return mirror;
@@ -35,12 +35,11 @@ export class Mirror {
     }
   }
 
-  /** @param {Transport} transport @param {string} prefix @param {number} loadTimeoutMs */
-  constructor(transport, prefix, loadTimeoutMs) {
+  /** @param {Transport} transport @param {string} prefix */
+  constructor(transport, prefix) {
     this.#timeoutMs = transport.timeoutMs;
     this.#scope = new Scope(transport.closed);
     this.#stream = new KeyStream(transport, { key: prefix, prefix: "true" }, { timeoutMs: Infinity, signal: this.#scope.signal });
-    this.#stream.fitAttempts(loadTimeoutMs);
     this.#followStream().catch((error) => this.#scope.abort(error));
   }
 
@@ -130,7 +129,6 @@ export class Mirror {
       if (this.#generation === this.#stream.generation) this.#stream.reconnect();
       return false;
     };
-    this.#stream.fitAttempts(timeoutMs);
     if (await this.#waitUntil(poll, timeoutMs, signal)) return;
     throw this.#stream.error ?? new Unavailable("timeout", "the mirror did not catch up in time");
   }

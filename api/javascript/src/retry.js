@@ -10,7 +10,7 @@ import { sleep } from "./scope.js";
 export const FIRST_ATTEMPT_MS = 2000;
 const ATTEMPT_MAX_MS = 60_000;
 const GRACE_MIN_MS = 100;
-const SHARE_MIN_MS = 250; // A timeout is not divided into attempts that would be too short for a healthy node.
+const HEDGE_DELAY_MIN_MS = 250; // Even a healthy node may take so long.
 
 /**
  * Returns a random pause that grows from 20 ms to 1 s.
@@ -20,7 +20,7 @@ export function choosePauseMs(round) {
   return Math.min(20 * 2 ** round, 500) * (1 + Math.random());
 }
 
-/** The attempts of one call. A round tries each node once, and the first leaves time for all of them. */
+/** The attempts of one call. A round tries each node once. */
 export class Retry {
   #nodes;
   #node;
@@ -49,13 +49,23 @@ export class Retry {
     return this.#nodes.urls[this.#node];
   }
 
-  /** @param {number} awaitedMs How long the caller still waits, if that is less than the timeout. */
-  beginAttempt(awaitedMs = Infinity) {
+  /** Returns half of the time left, or `Infinity` if the first attempt ends before that anyway. */
+  chooseHedgeDelayMs() {
+    const delayMs = Math.max(this.leftMs / 2, HEDGE_DELAY_MIN_MS);
+    return this.#fixedAttemptMs === undefined && delayMs < Math.min(FIRST_ATTEMPT_MS, this.leftMs) ? delayMs : Infinity;
+  }
+
+  /** Returns the attempts for the nodes after the present one. A single URL stays, because it may lead to several nodes. */
+  makeHedge() {
+    const { urls } = this.#nodes;
+    const others = [...urls.slice(this.#node + 1), ...urls.slice(0, this.#node)];
+    return new Retry({ urls: others.length > 0 ? others : urls, preferred: 0 }, this.leftMs);
+  }
+
+  beginAttempt() {
     if (!this.#hasStarted) this.#node = this.#nodes.preferred; // Other calls may have left a failed node while this one was queued.
     this.#hasStarted = true;
-    const untried = Math.max(this.#nodes.urls.length, 2) - this.#failures; // A single URL may lead to several nodes.
-    const shareMs = untried > 1 ? Math.max(Math.min(this.leftMs, awaitedMs) / untried, SHARE_MIN_MS) : Infinity;
-    const ms = this.#fixedAttemptMs ?? Math.min(FIRST_ATTEMPT_MS * 2 ** this.#round, shareMs);
+    const ms = this.#fixedAttemptMs ?? FIRST_ATTEMPT_MS * 2 ** this.#round;
     this.attemptMs = Math.max(1, Math.ceil(Math.min(ms, this.leftMs, ATTEMPT_MAX_MS)));
   }
 

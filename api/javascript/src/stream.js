@@ -2,7 +2,6 @@
 import { reserveStream } from "./capacity.js";
 import { classifyException, classifyProblem } from "./failure.js";
 import { decode } from "./json.js";
-import { startStopwatch } from "./platform.js";
 import { Retry } from "./retry.js";
 import { Scope } from "./scope.js";
 import { EventParser } from "./sse.js";
@@ -21,8 +20,6 @@ export class KeyStream {
   #connection = new Scope();
   #lastId = "";
   #isEstablished = false;
-  /** Returns how long a caller still waits for a new connection. */
-  #awaitedMs = () => Infinity;
   /** The number of the current connection, from 1. */
   generation = 0;
   /** @type {import("./errors.js").Rejected | undefined} The last failure, until the next `synced`. */
@@ -38,15 +35,6 @@ export class KeyStream {
     this.#keys = keys;
     this.#options = options;
     this.#retry = new Retry(transport.nodes, options.timeoutMs ?? transport.timeoutMs);
-  }
-
-  /**
-   * Fits the next attempts into the time that a caller waits for a new connection.
-   * @param {number} timeoutMs
-   */
-  fitAttempts(timeoutMs) {
-    const elapsedMs = startStopwatch();
-    this.#awaitedMs = () => (elapsedMs() < timeoutMs ? timeoutMs - elapsedMs() : Infinity);
   }
 
   /** Resumes on a new connection to the same node. */
@@ -100,7 +88,7 @@ export class KeyStream {
     const connection = new Scope(signal, this.#transport.sameCluster);
     this.#connection = connection;
     this.generation++;
-    this.#retry.beginAttempt(this.#awaitedMs());
+    this.#retry.beginAttempt();
     connection.signal.addEventListener("abort", () => this.#transport.streams.delete(connection));
     try {
       connection.abortAfter(Math.min(this.#retry.hangUpMs, SILENCE_MAX_MS));

@@ -1,9 +1,10 @@
 // Sends commands and queries to a cluster, and remembers its ID and the highest index seen.
 import { checkDuration, makeHeaders, parseUrls } from "./arguments.js";
 import { getCallLimit } from "./capacity.js";
-import { trackConnections } from "./connections.js";
+import { retireConnections, trackConnections } from "./connections.js";
 import { ResultOmitted, Unavailable, UnknownOutcome } from "./errors.js";
 import { classifyException, classifyProblem } from "./failure.js";
+import { Race } from "./hedge.js";
 import { decode, encode } from "./json.js";
 import { IS_BROWSER, makeRandomId, readEnvironment, startStopwatch } from "./platform.js";
 import { Queues } from "./queue.js";
@@ -19,6 +20,13 @@ import { Scope } from "./scope.js";
 /** @typedef {import("../raftd.js").ReadOptions & import("../raftd.js").WriteOptions & InternalOptions} Options */
 /** @typedef {import("../raftd.js").Result & {ageMs: () => number}} Success `ageMs` counts from the start of its attempt. */
 /** @typedef {{path: string, parameters?: Record<string, string>, headers: Record<string, string>, body?: string}} HttpRequest */
+/**
+ * @typedef {object} Call The state that all attempts of a request share.
+ * @property {HttpRequest} request
+ * @property {Race} race
+ * @property {boolean} isWaiting The response to an attempt has not begun yet. Only the start of the hedge reads it.
+ * @property {boolean} isUnknown An attempt may have applied a write. The rejection of another does not undo that.
+ */
 
 const DEFAULT_URLS = "http://127.0.0.1:8001 http://127.0.0.1:8002 http://127.0.0.1:8003";
 const DEFAULT_TIMEOUT_MS = 30_000;
@@ -77,30 +85,62 @@ export class Transport {
     request.parameters = this.makeReadParameters(consistency);
 
     const retry = new Retry(this.nodes, timeoutMs, options.attemptMs);
-    const call = new Scope(options.signal, sameCluster, options.role === "release" ? undefined : this.closed);
+    const race = new Race(options.signal, sameCluster, options.role === "release" ? undefined : this.closed);
     const ticket = { name: chooseQueue(options) };
-    let isUnknown = false;
+    const call = { request, race, isWaiting: false, isUnknown: false };
     try {
-      if (options.role !== "renewal" && !((await this.#calls.wait(ticket, timeoutMs, call.signal)) && retry.leftMs > 0)) {
+      if (options.role !== "renewal" && !((await this.#calls.wait(ticket, timeoutMs, race.retries.signal)) && retry.leftMs > 0)) {
         throw new Unavailable("timeout", "the call has timed out behind other calls of this client");
       }
-      for (;;) {
-        call.signal.throwIfAborted();
-        try {
-          return await this.#postOnce(request, retry, call.signal);
-        } catch (thrown) {
-          const failure = classifyException(retry.url, thrown);
-          isUnknown ||= failure.isUnknown; // The rejection of a retry does not undo an earlier attempt.
-          if (failure.error.code === "unreachable" && !call.signal.aborted) this.#abortStreams(retry.url);
-          retry.throwIfFinal(failure);
-          await retry.advance(failure, call.signal);
-        }
-      }
+      return await race.run(() => this.#repeat(call, retry), () => this.#hedge(call, retry), retry.chooseHedgeDelayMs());
     } catch (error) {
-      throw isUnknown && idempotencyKey ? new UnknownOutcome(idempotencyKey, error) : error;
+      throw call.isUnknown && idempotencyKey ? new UnknownOutcome(idempotencyKey, error) : error;
     } finally {
       this.#calls.leave(ticket);
-      call.abort();
+      race.attempts.abort();
+    }
+  }
+
+  /** @param {Call} call @param {Retry} retry */
+  async #repeat(call, retry) {
+    const { signal } = call.race.retries;
+    for (;;) {
+      signal.throwIfAborted();
+      try {
+        return await this.#postOnce(call, retry);
+      } catch (thrown) {
+        const failure = classifyException(retry.url, thrown);
+        call.isUnknown ||= failure.isUnknown;
+        if (failure.error.code === "unreachable" && !signal.aborted) this.#abortStreams(retry.url);
+        retry.throwIfFinal(failure);
+        await retry.advance(failure, signal);
+      }
+    }
+  }
+
+  /**
+   * Tries the other nodes if the call is waiting for one. That counts as failed only if another responds first.
+   * @param {Call} call @param {Retry} regular
+   */
+  async #hedge(call, regular) {
+    if (!call.isWaiting) return undefined;
+    const silentUrl = regular.url;
+    const retry = regular.makeHedge();
+    const ticket = { name: "calls" };
+    try {
+      // A browser has too few connections to give each call two.
+      const isAdmitted = !IS_BROWSER || (await this.#calls.wait(ticket, retry.leftMs, call.race.retries.signal));
+      if (!isAdmitted || retry.leftMs <= 0) return undefined;
+      if (retry.url === silentUrl) retireConnections(silentUrl);
+      const success = await this.#repeat(call, retry);
+      if (retry.url !== silentUrl) {
+        this.nodes.preferred = this.nodes.urls.indexOf(retry.url);
+        retireConnections(silentUrl);
+      }
+      this.#abortStreams(silentUrl);
+      return success;
+    } finally {
+      this.#calls.leave(ticket);
     }
   }
 
@@ -114,15 +154,17 @@ export class Transport {
     }
   }
 
-  /** @param {HttpRequest} request @param {Retry} retry @param {AbortSignal} signal */
-  async #postOnce(request, retry, signal) {
+  /** @param {Call} call @param {Retry} retry */
+  async #postOnce(call, retry) {
+    const { signal } = call.race.attempts;
     const ageMs = startStopwatch();
     const attempt = new Scope(signal);
     const restartTimer = () => attempt.abortAfter(retry.hangUpMs);
     retry.beginAttempt();
     restartTimer();
     try {
-      const response = await this.open(request, retry, attempt.signal);
+      call.isWaiting = true;
+      const response = await this.open(call.request, retry, attempt.signal).finally(() => (call.isWaiting = false));
       const { index, term, result, result_omitted: isOmitted } = decode(await readText(response, restartTimer));
       if (typeof index !== "number") throw new SyntaxError("the response has no index");
       if (!signal.aborted) this.recordIndex(index); // Otherwise it may be an index of the former cluster.

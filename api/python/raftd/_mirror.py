@@ -37,7 +37,6 @@ class Replica:
         self._ended = False
         self._error: Exception | None = None  # The reason for the end, unless the replica was closed.
         self._waiters = Scope()  # Cancelled and replaced at each `Synced`, and at the end.
-        stream.awaited_until = time.monotonic() + timeout
         self._join = self._transport.runtime.start(self._run, "raftd-mirror")
 
     @property
@@ -103,7 +102,6 @@ class Replica:
             self._stream.reconnect(synced)
             return False
 
-        self._stream.awaited_until = time.monotonic() + timeout
         if await self._wait_until(poll, timeout):
             return
         if self._ended:

@@ -11,7 +11,7 @@ from ._settings import Node
 
 MIN_PAUSE, MAX_PAUSE = 0.02, 1.0
 FIRST_TIMEOUT, MAX_TIMEOUT = 2.0, 60.0
-MIN_SHARE = 0.25  # A timeout is not divided into attempts that would be too short for a healthy node.
+MIN_HEDGE_DELAY = 0.25  # Even a healthy node may take so long.
 MIN_GRACE = 0.1  # Time for the response to a very short attempt, whose outcome would otherwise be unknown.
 
 _random = random.SystemRandom()  # Leaves the application's seeded generator alone.
@@ -55,6 +55,11 @@ class Rotation:
     nodes: list[Node]
     position: int = 0
 
+    def exclude(self, node: Node) -> "Rotation":
+        """Returns a rotation of the nodes after this one. A single URL stays, because it may lead to several nodes."""
+        position = self.nodes.index(node)
+        return Rotation(self.nodes[position + 1:] + self.nodes[:position] or [node])
+
 
 @dataclass(frozen=True)
 class Attempt:
@@ -65,7 +70,7 @@ class Attempt:
 
 
 class Retry:
-    """The attempts of one call. Their timeout doubles with each round of the nodes, and in the first leaves time for each node.
+    """The attempts of one call. Their timeout doubles with each round of the nodes.
 
     `attempt_timeout` fixes it instead, and also limits the pauses.
     """
@@ -85,23 +90,27 @@ class Retry:
     def left(self) -> float:
         return self._deadline - read_clock()
 
-    def begin_attempt(self, awaited_for: float = math.inf) -> Attempt:
-        """Returns the next attempt, or raises Unavailable if no time is left. A caller may wait for less than that time."""
+    @property
+    def node(self) -> Node:
+        return self._rotation.nodes[self._position]
+
+    def choose_hedge_delay(self) -> float:
+        """Returns half of the time left, or infinity if the first attempt ends before that anyway."""
+        left = self.left
+        delay = max(left / 2, MIN_HEDGE_DELAY)
+        return delay if self._attempt_timeout is None and delay < min(FIRST_TIMEOUT, left) else math.inf
+
+    def begin_attempt(self) -> Attempt:
+        """Returns the next attempt, or raises Unavailable if no time is left."""
         left = self.left
         if left <= 0:
             raise Unavailable(self._cause.code, self._cause.detail, self._cause.status)
         if not self._started:  # Other calls may have left a failed node while this one was queued.
             self._started, self._position = True, self._rotation.position
-        timeout = min(self._attempt_timeout or self._choose_timeout(min(left, awaited_for)), MAX_TIMEOUT, left)
+        rounds = min(self._failures // len(self._rotation.nodes), 10)
+        timeout = min(self._attempt_timeout or FIRST_TIMEOUT * 2**rounds, MAX_TIMEOUT, left)
         grace = max(timeout / 4, MIN_GRACE)
-        return Attempt(self._rotation.nodes[self._position], math.ceil(timeout * 1000), timeout + grace, time.monotonic() + left + grace)
-
-    def _choose_timeout(self, left: float) -> float:
-        count = len(self._rotation.nodes)
-        untried = max(count, 2) - self._failures  # A single URL may lead to several nodes.
-        if untried > 1:
-            return min(FIRST_TIMEOUT, max(left / untried, MIN_SHARE))
-        return FIRST_TIMEOUT * 2.0 ** min(self._failures // count, 10)
+        return Attempt(self.node, math.ceil(timeout * 1000), timeout + grace, time.monotonic() + left + grace)
 
     def raise_if_final(self, failure: Failure) -> None:
         """Raises Rejected if no other attempt can succeed."""

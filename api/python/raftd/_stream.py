@@ -29,7 +29,6 @@ class Stream:
         self.transport = transport
         self.connected = False  # True if the present connection has delivered a `Synced`.
         self.failure: Failure | None = None  # The reason for the last reconnect, until the next `Synced`.
-        self.awaited_until = -math.inf  # When a caller stops waiting for a new connection. The attempts fit into that time.
         self._parameters = {"key": key, "watch": "", **({"prefix": ""} if prefix else {})}
         self._consistency = consistency
         self._timeout = timeout
@@ -98,8 +97,7 @@ class Stream:
         return None
 
     def _create_reader(self, retry: Retry) -> "_Reader":
-        awaited_for = self.awaited_until - time.monotonic()
-        attempt = retry.begin_attempt(awaited_for if awaited_for > 0 else math.inf)
+        attempt = retry.begin_attempt()
         parameters = {**self._parameters, **encode_consistency(self._consistency)}
         request = Request("/v1/kv/", None, parameters, {"Last-Event-ID": self._last_id} if self._last_id else {})
         scope = Scope()

@@ -15,6 +15,7 @@ from urllib.parse import urlencode
 from ._arguments import check_header, check_write_timeout, encode_json
 from ._connection import Connection, Pool, Trust
 from ._errors import Rejected, ResultOmitted, Unavailable, UnknownOutcome
+from ._hedge import Race
 from ._http import Exchange
 from ._queue import Queues, Ticket
 from ._retry import Attempt, Failure, Retry, Rotation
@@ -48,6 +49,18 @@ class Request:
     parameters: Mapping[str, str] = field(default_factory=dict)
     headers: Mapping[str, str] = field(default_factory=dict)
     queue: Queue = "calls"
+
+
+@dataclass
+class Call:
+    """The state that all attempts of a request share."""
+
+    request: Request
+    cluster: Cluster
+    race: Race
+    awaited: Node | None = None  # The node whose response has not begun yet. Only the start of the hedge reads it.
+    hedged: bool = False
+    unknown: bool = False  # True if an attempt may have applied a write. The rejection of another does not undo that.
 
 
 class Transport:
@@ -114,35 +127,55 @@ class Transport:
         with Ticket(self._calls, request.queue) as ticket:
             if request.queue and not await ticket.wait(retry.left, scope):
                 raise Unavailable("timeout", "the call has timed out behind other calls of this client")
-            return await self._repeat(request, retry, scope, cluster)
+            return await self._run_call(Call(request, cluster, Race(self.runtime)), retry, scope)
 
     async def back_off(self, retry: Retry, node: Node, failure: Failure, scope: Scope) -> None:
         """Leaves a node that has failed, and pauses."""
         self.pool.retire(node)
         await self.runtime.back_off(retry.advance(failure), scope)
 
-    async def _repeat(self, request: Request, retry: Retry, scope: Scope, cluster: Cluster) -> Response:
-        unknown = False
+    async def _run_call(self, call: Call, retry: Retry, scope: Scope) -> Response:
         try:
-            while True:
-                scope.raise_if_cancelled()
-                attempt = retry.begin_attempt()
-                try:
-                    return await self._exchange(request, cluster, attempt, scope)
-                except Failure as error:
-                    failure = error
-                unknown |= failure.unknown  # The rejection of a later attempt does not undo this one.
-                scope.raise_if_cancelled()
-                if isinstance(failure, OutdatedParent) and not (unknown and "Idempotency-Key" in request.headers):
-                    continue
-                if failure.code == "unreachable":
-                    self._abort_streams(attempt.node)
-                retry.raise_if_final(failure)
-                await self.back_off(retry, attempt.node, failure, scope)
+            with scope.on_cancel(call.race.abort):
+                return await call.race.run(lambda: self._repeat(call, retry), lambda: self._hedge(call, retry.left), retry.choose_hedge_delay())
         except Rejected as error:
-            if unknown and "Idempotency-Key" in request.headers:
-                raise UnknownOutcome(request.headers["Idempotency-Key"], str(error)) from None
+            if call.unknown and "Idempotency-Key" in call.request.headers:
+                raise UnknownOutcome(call.request.headers["Idempotency-Key"], str(error)) from None
             raise
+
+    async def _repeat(self, call: Call, retry: Retry) -> Response:
+        scope = call.race.retries
+        while True:
+            scope.raise_if_cancelled()
+            attempt = retry.begin_attempt()
+            try:
+                return await self._exchange(call, attempt)
+            except Failure as error:
+                failure = error
+            if failure.unknown:
+                call.unknown = True
+            scope.raise_if_cancelled()
+            if isinstance(failure, OutdatedParent) and not ((call.unknown or call.hedged) and "Idempotency-Key" in call.request.headers):
+                continue
+            if failure.code == "unreachable":
+                self._abort_streams(attempt.node)
+            retry.raise_if_final(failure)
+            await self.back_off(retry, attempt.node, failure, scope)
+
+    async def _hedge(self, call: Call, timeout: float) -> Response | None:
+        """Tries the other nodes if the call is waiting for one. That counts as failed only if another responds first."""
+        if (silent := call.awaited) is None:
+            return None
+        call.hedged = True
+        retry = Retry(self.rotation.exclude(silent), timeout)
+        if retry.node == silent:
+            self.pool.retire(silent)
+        response = await self._repeat(call, retry)
+        if retry.node != silent:
+            self.rotation.position = self.rotation.nodes.index(retry.node)
+            self.pool.retire(silent)
+        self._abort_streams(silent)
+        return response
 
     def _abort_streams(self, failed: Node) -> None:
         """Makes the streams of a node resume on the next. By themselves, they take much longer to detect its silence."""
@@ -150,10 +183,15 @@ class Transport:
             if node == failed:
                 connection.abort()
 
-    async def _exchange(self, request: Request, cluster: Cluster, attempt: Attempt, scope: Scope) -> Response:
+    async def _exchange(self, call: Call, attempt: Attempt) -> Response:
+        cluster = call.cluster
         try:
-            with self.pool.borrow(attempt.node, scope) as connection:
-                response = await self.send(request, cluster, attempt, connection)
+            with self.pool.borrow(attempt.node, call.race.attempts) as connection:
+                call.awaited = attempt.node
+                try:
+                    response = await self.send(call.request, cluster, attempt, connection)
+                finally:
+                    call.awaited = None
                 body = parse_object(await response.read_body())
         except OSError as error:
             raise Failure("unreachable", f"{attempt.node.url}: {error}", unknown=True) from error

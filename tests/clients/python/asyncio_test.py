@@ -8,6 +8,7 @@ import subprocess
 import sys
 import unittest
 from collections.abc import Awaitable, Callable
+from unittest import mock
 
 import raftd
 from harness import DEADLINE
@@ -22,6 +23,11 @@ async def hold_lock(db: raftd.AsyncClient) -> None:
 async def register(db: raftd.AsyncClient) -> None:
     async with db.register("k", 1, ttl=600):
         await asyncio.sleep(0)
+
+
+async def hedge_write(db: raftd.AsyncClient) -> None:
+    with mock.patch("raftd._retry.Retry.choose_hedge_delay", return_value=0):
+        await db.add("n")
 
 
 async def sync_mirror(db: raftd.AsyncClient) -> None:
@@ -93,7 +99,7 @@ class AsyncioTest(ClientTest):
 
     def test_cancelling_at_each_step_leaks_no_key_task_or_socket(self) -> None:
         async def run(db: raftd.AsyncClient) -> None:
-            for job, insist in itertools.product((hold_lock, register, sync_mirror, read_watch), (False, True)):
+            for job, insist in itertools.product((hold_lock, register, hedge_write, sync_mirror, read_watch), (False, True)):
                 for steps in itertools.count(1):
                     if not await self.cancel_and_check(db, job, steps, insist):
                         break

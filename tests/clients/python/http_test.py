@@ -1,14 +1,23 @@
-"""The forms of HTTP that proxies send."""
+"""The forms of HTTP that proxies send, and damaged ones."""
 
+import math
+import random
 import socket
+import unittest
 from contextlib import suppress
+from types import SimpleNamespace
 
 import raftd
-from support import ClientTest, problem, start
+from raftd._http import Exchange
+from raftd._runtime import run_blocking
+from support import ClientTest, only_for_threads, problem, start
 
 BODY = b'{"index":1,"term":1,"result":7}'
 OK = b"HTTP/1.1 200 OK\r\n"
 CHUNKED = OK + b"transfer-encoding: Chunked\r\n\r\nA;note=1\r\n%s\r\n15\r\n%s\r\n0\r\nTrailer: 1\r\n\r\n" % (BODY[:10], BODY[10:])
+DELIMITED = (CHUNKED, b"HTTP/1.1 100 Continue\r\n\r\n" + CHUNKED, OK + b"Content-Length: 31\r\n\r\n" + BODY)
+INSERTIONS = (b"", b"\r", b"\n", b"\r\n", b":", b";", b" ", b"-", b"0", b"\0", b"\xb2", b"f" * 16, b"9" * 5000, OK,
+              b"Content-Length: 5\r\n", b"Transfer-Encoding: chunked\r\n")
 
 
 class HttpTest(ClientTest):
@@ -33,3 +42,53 @@ class HttpTest(ClientTest):
 
     def test_name_of_a_header_cannot_add_a_line(self) -> None:
         self.assertRaises(ValueError, self.client, headers={"A: b\r\nC": "d"})
+
+
+class ScriptedConnection:
+    """Delivers a response in chunks of random sizes."""
+
+    node = SimpleNamespace(authority="node", path="", tls=False)
+
+    def __init__(self, response: bytes, generator: random.Random) -> None:
+        self.rest, self.generator, self.ended = response, generator, False
+
+    async def send(self, data: bytes, deadline: float) -> None:
+        pass
+
+    async def receive(self, deadline: float) -> bytes:
+        assert not self.ended, "the client reads beyond the end of the connection"
+        self.ended = not self.rest
+        size = self.generator.choice((1, 2, 7, 50, 5000))
+        chunk, self.rest = self.rest[:size], self.rest[size:]
+        return chunk
+
+
+@only_for_threads
+class FuzzTest(unittest.TestCase):
+    def read_body(self, response: bytes, generator: random.Random) -> bytes | None:
+        """Returns None after an OSError."""
+        exchange = Exchange(ScriptedConnection(response, generator), math.inf, math.inf)
+        try:
+            run_blocking(exchange.request("/", {}, None, math.inf))
+            return run_blocking(exchange.read_body())
+        except OSError:
+            return None
+
+    def check_seed(self, seed: int) -> None:
+        generator = random.Random(seed)
+        response = generator.choice(DELIMITED)
+        self.assertEqual(self.read_body(response, generator), BODY)
+        self.assertIsNone(self.read_body(response[:generator.randrange(len(response))], generator))
+        for _ in range(3):
+            offset = generator.randrange(len(response))
+            insertion = generator.choice((*INSERTIONS, generator.randbytes(2)))
+            response = response[:offset] + insertion + response[offset + generator.randrange(4):]
+            for data in (response, response[:generator.randrange(len(response))]):
+                self.assertEqual(self.read_body(data, generator), self.read_body(data, generator), "the chunks change the result")
+
+    def test_damaged_responses_raise_only_os_errors(self) -> None:
+        def check_seeds() -> None:
+            for seed in range(1000):
+                with self.subTest(seed=seed):
+                    self.check_seed(seed)
+        start(check_seeds)()  # A hang fails at the deadline.

@@ -158,17 +158,6 @@ class RotationTest(ClientTest):
         self.assertEqual([request["node"] for request in requests], [0, 0, 1, 1, 1])
         self.assertEqual(len({request["port"] for request in requests[2:]}), 1)
 
-    def test_short_timeout_leaves_time_for_the_next_node(self):
-        mirror = self.db.mirror("")
-        self.rig.forget_requests()
-        self.rig.fault(0, hold=True, forward=False, times=None)
-        calls = [start(self.client().add, "n", timeout=5.7), start(self.client().mirror, "", timeout=5.7),
-                 start(next, self.client().watch("k", timeout=5.7)), start(mirror.sync, timeout=5.7)]
-        for result in calls:
-            result()
-        timeouts = [int(re.search(r"timeout=(\d+)ms", request["path"])[1]) for request in self.rig.requests() if request["node"] == 0]
-        self.assertLessEqual(max(timeouts[:len(calls)]), 5700 / 3)
-
     def test_timeouts_and_pauses_grow_with_each_round(self):
         self.rig.fault(0, **problem(429, "overloaded", headers={"Retry-After": "7"}))
         self.rig.fault(**problem(503, "no_leader", times=6))

@@ -154,16 +154,6 @@ export const tests = {
     equal([...mirror], [["m/new", 2]]);
   },
 
-  async "a short timeout leaves time for the next node"({ db, connect, rig, requests }) {
-    const mirror = await db.mirror("");
-    await rig("forget_requests");
-    for (const match of ["GET /", "POST /"]) await rig("fault", { ...HELD, match, node: 0 });
-    const options = { timeoutMs: 5700 };
-    await Promise.all([connect(options).add("n"), connect(options).mirror(""), connect(options).watch("k").next(), mirror.sync(options)]);
-    const firstAttempts = (await requests()).filter(({ node }) => node === 0).slice(0, 4);
-    equal(firstAttempts.map((request) => parseInt(parameter(request, "timeout")) <= 5700 / 3), [true, true, true, true]);
-  },
-
   async "a response that arrives steadily is cut off only by the timeout"({ db, direct, rig, requests }) {
     const value = "€".repeat(12_000);
     await direct.put("k", value);

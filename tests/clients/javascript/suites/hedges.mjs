@@ -1,0 +1,68 @@
+// Short timeouts with slow and silent nodes. The tests of overlapping attempts supply the responses, to control their order.
+import { equal, parameter, Rejected, rejects, UnknownOutcome, waitFor } from "../support.mjs";
+
+export const rigOptions = { count: 1 };
+const SUCCESS = [200, { index: 1, term: 1, result: 7 }];
+const OMITTED = [200, { index: 1, term: 1, result_omitted: true }];
+const REJECTED = [507, { code: "storage_full", detail: "", outcome: "rejected" }];
+const UNKNOWN = [507, { code: "storage_full", detail: "", outcome: "unknown" }];
+
+/** Starts a write, and returns once two of its attempts are open. */
+async function startOverlap(connect, urls = ["http://127.0.0.1:1", "http://127.0.0.1:2"]) {
+  const attempts = [];
+  let onOverlap;
+  const fetch = (url, { signal, headers }) => new Promise((resolve, reject) => {
+    signal.addEventListener("abort", () => reject(signal.reason));
+    const respond = ([status, body]) => resolve(new Response(JSON.stringify(body), { status }));
+    if (attempts.push({ port: new URL(url).port, key: headers["idempotency-key"], signal, respond }) === 2) onOverlap();
+  });
+  const db = connect({ urls, fetch });
+  const write = db.propose(1, { timeoutMs: 2000 });
+  await Promise.race([write, new Promise((resolve) => (onOverlap = resolve))]);
+  equal([attempts[0].signal.aborted, attempts[0].key], [false, attempts[1].key]);
+  return { db, write, attempts };
+}
+
+export const tests = {
+  async "slow nodes get a whole attempt"({ connect, proxied, rig, requests }) {
+    const db = connect({ urls: Array(8).fill(proxied[0]), timeoutMs: 3500 });
+    const mirror = await db.mirror("");
+    for (const match of ["GET /", "POST /"]) await rig("fault", { match, delay: 1, times: null });
+    await Promise.all([db.add("n"), db.mirror(""), db.watch("n").next(), mirror.sync()]);
+    equal((await requests("watch")).filter((request) => parameter(request, "timeout") !== "2000ms"), []);
+  },
+
+  async "the first success ends the other attempt, and its node gets the next call"({ connect }) {
+    await Promise.all([0, 1].map(async (winner) => {
+      const { db, write, attempts } = await startOverlap(connect);
+      attempts[winner].respond(SUCCESS);
+      equal([(await write).result, attempts[1 - winner].signal.aborted], [7, true]);
+      const read = db.query(1);
+      await waitFor(() => attempts.length === 3);
+      attempts[2].respond(SUCCESS);
+      await read;
+      equal(attempts.map(({ port }) => Number(port)), [1, 2, winner + 1]);
+    }));
+  },
+
+  async "any other response waits for the open attempt"({ connect }) {
+    const respondInOrder = async (first, early, late) => {
+      const { write, attempts } = await startOverlap(connect);
+      attempts[first].signal.addEventListener("abort", () => setTimeout(() => attempts[1 - first].respond(late)));
+      attempts[first].respond(early);
+      return (await write).result;
+    };
+    await Promise.all([0, 1].flatMap((first) => [
+      ...[REJECTED, OMITTED].map(async (early) => equal(await respondInOrder(first, early, SUCCESS), 7)),
+      rejects(respondInOrder(first, REJECTED, UNKNOWN), UnknownOutcome),
+      rejects(respondInOrder(first, REJECTED, REJECTED), Rejected, "storage_full"),
+    ]));
+  },
+
+  async "close ends both attempts at a single URL"({ connect }) {
+    const { db, write, attempts } = await startOverlap(connect, ["http://127.0.0.1:1"]);
+    await db.close();
+    equal(attempts.map(({ signal }) => signal.aborted), [true, true]);
+    await rejects(write, UnknownOutcome);
+  },
+};
