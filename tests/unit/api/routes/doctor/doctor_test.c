@@ -27,6 +27,7 @@ static void know_each_other(struct harness *harness, const struct pair *pair) {
         members->list[i].incarnation[0] = '\0';
     }
     harness->node->status.disk = (struct node_disk_status){.free_bytes = UINT64_MAX};
+    harness->api->troubles = (struct troubles){0}; /* The fake node starts with a stalled disk. */
 }
 
 static struct pair begin_with_tokens(struct tokens *of_second) {
@@ -94,7 +95,7 @@ START_TEST(members_are_asked_and_what_is_wrong_is_told) {
     ck_assert_msg(strncmp(reply.body, begin_of_it, strlen(begin_of_it)) == 0, "%s", reply.body);
     ck_assert_msg(has(&reply, "\"severity\":\"problem\",\"code\":\"member_silent\",\"node\":3,"), "%s", reply.body);
     ck_assert_msg(has(&reply, "(asked by node 1, node 2)"), "%s", reply.body);
-    ck_assert(!has(&reply, "\"node\":2,"));
+    ck_assert_msg(!has(&reply, "\"node\":2,"), "%s", reply.body);
     reply_free(&reply);
     end(&pair);
 }
