@@ -37,6 +37,9 @@ bool resends_find_outcome(const struct node *node, const struct origin *origin, 
 
 /* Completes, fails or queues the proposal. Returns false if it must wait. */
 static bool settle_proposal(struct node *node, const struct forward *forward, struct proposal *proposal) {
+    /* A later leader takes no repeated request, so a node that cannot use its own table has nothing to wait for. */
+    const bool is_futile = !node_is_busy(node) && !is_table_reliable(node) &&
+                           raft_term_at(node->core, raft_commit_index(node->core)) > forward->term;
     const bool has_term_ended = is_table_reliable(node) && node->applier.applied.term > forward->term;
     const bool is_unused = node_is_key_unused(node, proposal->origins, forward->first_index);
     struct message_outcome outcome = {0};
@@ -51,7 +54,7 @@ static bool settle_proposal(struct node *node, const struct forward *forward, st
     } else if (has_term_ended && is_unused) {
         proposals_requeue(node, proposal);
         return true;
-    } else if (has_term_ended || node_is_due(node, forward->wait_until_ms)) {
+    } else if (has_term_ended || is_futile || node_is_due(node, forward->wait_until_ms)) {
         problem_set(&outcome.problem, PROBLEM_LEADERSHIP_LOST, true,
                     "the leader's response was lost, and this node cannot determine whether the command took effect");
     } else {
