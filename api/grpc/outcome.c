@@ -51,7 +51,7 @@ struct grpc_status grpc_choose_status(const struct grpc_call *call, struct grpc_
     if (call->method != NULL && call->method->logs_in) {
         return restate_login_status(call, status);
     }
-    if (!call->may_take_effect) {
+    if (call->method == NULL || !call->may_take_effect) {
         return status;
     }
     /* The text of the denial makes a client log in and repeat its waiting Lock or Campaign, which finds its key again. */

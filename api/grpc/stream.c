@@ -10,6 +10,7 @@
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -260,6 +261,7 @@ void grpc_stream_begin(struct grpc_stream *stream, bool has_body) {
     if (!admit_call(stream, allowed, &problem)) {
         return;
     }
+    assert(method != NULL);
     call->inside = method->class == ROUTE_CLASS_STATUS && /* Only these methods return URLs. */
                    guard_host_is_for_members(&call->api->guard, headers->authority, headers->authority_size);
     call->requires_leader = headers->requires_leader;

@@ -6,6 +6,7 @@
 #include "server/machine/traits.h"
 #include "server/machine/operation.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -135,6 +136,7 @@ bool permission_confine(const struct api *api, const struct access_principal *pr
     for (size_t i = 0; i < count && added <= api->options.limits.ndjson_bytes_max; i++) {
         size_t begin = writer.size;
         if (principal->is_user) {
+            assert(api->options.users != NULL);
             api->options.users->write_with_caller(io_requests[i], json_span_of(principal->name), principal->token.revision,
                                                   &writer);
         } else if (i == first || (i > first && needs_scope(api, io_requests[i], are_queries))) {
