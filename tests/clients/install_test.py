@@ -113,7 +113,8 @@ class InstallTest(ClusterTest):
         start = 'import { Client } from "raftd-client";\nconst db = new Client();\n'
         self.call("node", self.write("others.mjs", start + "".join(others) + "await db.close();\n"))
         self.write("wrong.mts", start + 'await db.put("k", 1, { ttl: 1 });\n')
-        errors = self.call("tsc", "--strict", "--noUncheckedIndexedAccess", "--noEmit", "--skipDefaultLibCheck", "--module", "node16", "--target", "es2022",
+        errors = self.call("tsc", "--strict", "--noUncheckedIndexedAccess", "--noEmit", "--skipDefaultLibCheck",
+                           "--module", "node16", "--target", "es2022",
                            self.write("first.mts", first), self.write("others.mts", start + "".join(others)), "wrong.mts", status=2)
         self.assertEqual(re.findall(r"^(\S+)\((\d+),", errors, re.MULTILINE), [("wrong.mts", "3")], errors)
         self.check_bank("node", "js", ".mjs")

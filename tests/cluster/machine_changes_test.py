@@ -100,10 +100,14 @@ class RestartTest(ShopTest):
         for node in cluster.nodes:
             wait_recorded(node, index)
         correct.stop()
-        for node in set(cluster.nodes) - {correct}:
+        crashed = set(cluster.nodes) - {correct}
+        for node in crashed:
             node.kill()
-        for node in cluster.nodes:
+        for node in crashed:
             edit(node, LIMIT=10).start()
+        # If the correct node won the first election, its snapshot would prevent the replays.
+        wait_for(lambda: all(node.status().get("replay_differs_at") for node in crashed), "the others have replayed")
+        edit(correct, LIMIT=10).start()
         wait_for(lambda: correct.status()["diverged"], "the majority outvotes the node")
         wait_for(lambda: cluster.leader() is not correct, "another node leads")
         for node in cluster.nodes:

@@ -27,7 +27,8 @@ static void know_each_other(struct harness *harness, const struct pair *pair) {
         members->list[i].incarnation[0] = '\0';
     }
     harness->node->status.disk = (struct node_disk_status){.free_bytes = UINT64_MAX};
-    harness->api->troubles = (struct troubles){0}; /* The fake node starts with a stalled disk. */
+    /* The harness reports one slow write, which must not count as recent. */
+    harness->api->troubles.list[TROUBLE_DISK_PAUSED] = (struct trouble_state){.count = 1};
 }
 
 static struct pair begin_with_tokens(struct tokens *of_second) {
