@@ -76,9 +76,9 @@ struct raftd;
 struct raftd *raftd_start(const struct raftd_options *options, char *message, size_t message_size, enum raftd_end *out_end);
 
 /* Ends it as SIGTERM ends raftd: a leader hands over, what is in flight is finished or answered (for 5 s at most). Returns
- * when all of it is gone, but for a thread that hangs where nobody answers, in --backup-dir or in the lookup of a name:
- * that one uses nothing of the caller's nor of the data directory, and ends when it is answered, so libraftd must stay
- * loaded. NULL is a no-op. */
+ * once all its threads have ended, except those that are blocked in --backup-dir or in a name lookup. These use neither
+ * the caller's memory nor the data directory, and end when their call returns, so libraftd must stay loaded. NULL is a
+ * no-op. */
 void raftd_stop(struct raftd *node);
 
 #pragma GCC visibility pop
