@@ -37,7 +37,7 @@ services:
       retries: 3
       start_period: 30s
     restart: unless-stopped
-    stop_grace_period: 15s
+    stop_grace_period: 2m
     read_only: true
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]

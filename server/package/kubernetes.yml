@@ -63,7 +63,7 @@ spec:
       # No prometheus.io annotations: who scrapes by those has no token (docs/metrics.md).
     spec:
       # After preStop, a leader hands over within this, and requests in flight are answered.
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: 120
       securityContext:
         runAsNonRoot: true
         runAsUser: 8001
