@@ -216,6 +216,32 @@ class ProxiesTest(ClusterTest):
             for _ in range(3):
                 self.assertRegex(self.curl("/readyz"), "^200 ")
 
+    def spread_over_nodes(self, configuration: str) -> str:
+        """Starts three nodes. Returns the configuration with their addresses."""
+        cluster = self.cluster().start()
+        self.node, self.folder, self.authority = cluster.nodes[0], cluster.directory, os.devnull
+        self.port = free_ports(1)[0]
+        self.url = f"http://127.0.0.1:{self.port}"
+        return re.sub(r"node(\d):8001", lambda match: f"127.0.0.1:{cluster.nodes[int(match[1]) - 1].port}", configuration)
+
+    def check_page_comes_from_one_node(self) -> None:
+        def count_nodes(*paths: str) -> int:
+            return len({re.findall(r"(?im)^upstream: (.*)", self.curl(path, "-i"))[0] for path in paths * 3})
+        wait_for(lambda: self.curl("/readyz").startswith("200"), "the proxy listens")
+        self.assertEqual(count_nodes("/", "/app.js", "/data/panel.js", "/style.css"), 1)
+        self.assertEqual(count_nodes("/v1/kv/app.js"), 3)
+
+    def test_nginx_serves_the_page_from_one_node(self) -> None:
+        text = self.spread_over_nodes(read_configuration("nginx").replace("listen 80", "listen 2379; add_header Upstream $upstream_addr always"))
+        self.start_proxy(NGINX.format(folder=self.folder, servers=text), "/usr/sbin/nginx", "-e", "stderr", "-c")
+        self.check_page_comes_from_one_node()
+
+    def test_haproxy_serves_the_page_from_one_node(self) -> None:
+        frontend = "global\n maxconn 100\nfrontend all\n mode http\n bind :2379\n timeout client 1m\n default_backend raftd\n"
+        text = self.spread_over_nodes(frontend + read_configuration("HAProxy") + " http-response set-header Upstream %s\n")
+        self.start_proxy(text, "/usr/sbin/haproxy", "-db", "-f")
+        self.check_page_comes_from_one_node()
+
     def test_nginx_without_tls_to_the_nodes(self):
         self.start_node(False)
         self.start_nginx(False)
