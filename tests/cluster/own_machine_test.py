@@ -77,6 +77,11 @@ class OwnMachineTest(ClusterTest):
     def test_the_chapters_commands_give_the_chapters_answers(self):
         manual.check(self, chapter(), self.cluster(count=1, extra=["--machine", self.queue()]).start().nodes, 4)
 
+    def test_empty_queue_returns_null(self) -> None:
+        node = self.cluster(count=1, extra=["--machine", self.queue()]).start().nodes[0]
+        results = [node.propose(command).json()["result"] for command in (None, "job", None, None)]
+        self.assertEqual(results, [None, 1, "job", None])
+
     def test_a_queue_on_three_nodes_through_kills_and_snapshots(self):
         cluster = self.cluster(extra=["--machine", self.queue(), "--snapshot-entries", "50"]).start()
         lines = "".join(json.dumps({"job": number}) + "\n" for number in range(1001))

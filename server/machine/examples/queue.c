@@ -65,7 +65,7 @@ static enum machine_verdict apply(void *opaque, uint64_t index, const char *comm
         return append_text(result, count), MACHINE_DONE;
     }
     if (state->count == 0) {
-        return append_text(result, "the queue is empty"), MACHINE_REFUSED;
+        return append_text(result, "null"), MACHINE_DONE; /* An idle worker is no error. */
     }
     result.append(result.context, state->entries[0]->bytes, state->entries[0]->size);
     free(state->entries[0]);
