@@ -1,17 +1,48 @@
 """Exceptions of handlers."""
 
 import errno
+import inspect
+import re
 import sys
 import time
 import traceback
+from typing import TYPE_CHECKING, Any
 
 LOG_INTERVAL = 10  # Seconds.
 TRACEBACKS_PER_INTERVAL = 10
 MAX_TRACEBACK_CHARACTERS = 4096
+MAX_REFUSAL_BYTES = 1000
+UNPRINTABLE = re.compile("[\0-\x1f\x7f-\x9f\ud800-\udfff]")
+MIGRATION_HINT = 'see docs/own-state-machine.md: "Migrate in batches"'
 
 
 class Refused(Exception):
-    """Rejects a command or query. The client gets 422 with the text, and the state stays unchanged."""
+    """Rejects a command or query. The client gets 422 with the text, and the state stays unchanged.
+
+    A `Service` also passes on `code` and `data`, which must be JSON.
+    """
+
+    code: Any
+    data: Any
+
+    def __init__(self, *args: object, **details: Any) -> None:
+        if not inspect.ismethod(super().__init__):  # Otherwise, a subclass's second base takes the keywords.
+            vars(self).update({name: details.pop(name) for name in ("code", "data") if name in details})
+        super().__init__(*args, **details)
+
+    if not TYPE_CHECKING:
+        def __getattr__(self, name):
+            """Provides the defaults. As class attributes, they would become those of a dataclass's fields."""
+            return None if name in ("code", "data") else getattr(super(), "__getattr__", self.__getattribute__)(name)
+
+
+class Rejected(Refused):
+    """The library rejects a request or its outcome. For a service, that is an error, and no refusal."""
+
+
+def format_reason(reason: str) -> str:
+    """Returns a text that the node passes on: one line of valid Unicode."""
+    return UNPRINTABLE.sub(" ", reason[:MAX_REFUSAL_BYTES]).encode()[:MAX_REFUSAL_BYTES].decode(errors="ignore") or "refused"
 
 
 def explain(error: Exception, sentence: str | None = None) -> Exception:

@@ -1,18 +1,15 @@
 """The author's functions: their signatures, and calls to them."""
 
 import inspect
-import types
-import typing
 from collections.abc import Callable, Hashable
 from copy import deepcopy
 from typing import Any
 
-from ._errors import Refused
+from ._annotations import JSON_TYPES, UnsupportedType, resolve_plain, resolve_strictly
+from ._errors import Rejected
 from ._json import InvalidValue, encode, encode_checked
 from ._state import Message, State, list_changes
 from ._store import Changes, Store
-
-JSON_TYPES = (str, int, float, bool, list, dict, type(None))
 
 
 class Handler:
@@ -30,18 +27,35 @@ class Handler:
         self._types: dict[str, tuple[type, ...]] = {}
         self._required: list[str] = []
         self._takes_any_name = False
-        namespace = getattr(inspect.unwrap(function), "__globals__", {})
-        for parameter in parameters[1:]:
+        self._parameters = parameters[1:]
+        self._namespace = getattr(inspect.unwrap(function), "__globals__", {})
+        for parameter in self._parameters:
             if parameter.kind is parameter.VAR_KEYWORD:
                 self._takes_any_name = True
             elif parameter.name == "op" or parameter.kind in (parameter.POSITIONAL_ONLY, parameter.VAR_POSITIONAL):
                 raise TypeError(f'{self.op}: a request cannot set the parameter "{parameter.name}"')
             else:
-                self._types[parameter.name] = _resolve_annotation(parameter.annotation, namespace)
+                self._types[parameter.name] = resolve_plain(parameter.annotation, self._namespace)
                 if parameter.default is parameter.empty:
                     self._required.append(parameter.name)
                 elif not isinstance(parameter.default, Hashable):
                     self.mutable_defaults[parameter.name] = deepcopy(parameter.default)
+
+    def resolve_annotations(self) -> dict[str, tuple[type, ...]]:
+        """Returns the JSON types of each parameter. Raises TypeError if an argument would not have its declared type."""
+        if hasattr(self.function, "raw_function"):  # pydantic's validate_call checks and converts the arguments.
+            return {name: (*kinds, *JSON_TYPES) for name, kinds in self._types.items()}
+        resolved = {}
+        for parameter in self._parameters:
+            try:
+                resolved[parameter.name] = resolve_strictly(parameter.annotation, self._namespace)
+            except UnsupportedType as error:
+                raise TypeError(f'{self.op}: the parameter "{parameter.name}" is declared with {error}, but arguments arrive as JSON. '
+                                "Declare a JSON type and convert it, or put pydantic's @validate_call directly above the def") from None
+        return {name: resolved[name] for name in self._types}
+
+    def enforce_annotations(self) -> None:
+        self._types = self.resolve_annotations()
 
     def make_example(self) -> dict[str, object]:
         return {"op": self.op} | {name: self._types[name][0]() for name in self._required}
@@ -49,15 +63,15 @@ class Handler:
     def check_arguments(self, arguments: dict[str, object]) -> None:
         for name in self._required:
             if name not in arguments:
-                raise Refused(f'{self.op}: missing argument "{name}"')
+                raise Rejected(f'{self.op}: missing argument "{name}"')
         for name, value in arguments.items():
             accepted = self._types.get(name)
             if accepted is None:
                 if not self._takes_any_name:
-                    raise Refused(f"{self.op}: unknown argument {encode(name)}")
+                    raise Rejected(f"{self.op}: unknown argument {encode(name)}")
             elif type(value) not in accepted:
                 expected = " or ".join(kind.__name__ for kind in accepted)
-                raise Refused(f'{self.op}: argument "{name}" must be {expected}, not {type(value).__name__}')
+                raise Rejected(f'{self.op}: argument "{name}" must be {expected}, not {type(value).__name__}')
 
 
 class Handlers:
@@ -66,59 +80,47 @@ class Handlers:
     def __init__(self, kind: str, plural: str, path: str) -> None:
         self.by_op: dict[str, Handler] = {}
         self.other: Handlers | None = None  # The handlers of the other kind.
-        self._kind = kind
+        self.kind = kind
         self._plural = plural
         self._path = path
 
     def add(self, function: Callable[..., object]) -> None:
         handler = Handler(function)
         if handler.op in self.by_op:
-            raise ValueError(f'there already is a {self._kind} "{handler.op}"')
+            raise ValueError(f'there already is a {self.kind} "{handler.op}"')
         self.by_op[handler.op] = handler
 
     def make_examples(self) -> list[dict[str, object]]:
         return [handler.make_example() for handler in self.by_op.values()]
 
-    def call(self, store: Store, message: Message) -> tuple[str, Changes]:
-        """Runs the request in the message. Returns its encoded result, and the changes for the caller to commit."""
-        arguments = message[self._kind]
+    def bind(self, arguments: Any) -> tuple[Handler, dict[str, object]]:
+        """Returns the handler of a request, and its checked arguments. Consumes the request."""
         op = arguments.pop("op", None) if type(arguments) is dict else None
         handler = self.by_op.get(op) if type(op) is str else None
         if handler is None:
-            raise Refused(self._describe_unknown(op))
+            raise Rejected(self._describe_unknown(op))
         handler.check_arguments(arguments)
         if handler.mutable_defaults:
             arguments = deepcopy(handler.mutable_defaults) | arguments
+        return handler, arguments
 
-        state = State(store, message)
+    def call(self, store: Store, message: Message, state: State | None = None) -> tuple[str, Changes]:
+        """Runs the request in a machine's message. Returns its encoded result, and the changes for the caller to commit."""
+        handler, arguments = self.bind(message[self.kind])
+        if state is None:
+            state = State(store.values, message)
         result = handler.function(state, **arguments)
         try:
             text = encode_checked(result)
         except InvalidValue as error:
-            raise Refused(f"{op}: the result {error}") from error.__cause__
+            raise Rejected(f"{handler.op}: the result {error}") from error.__cause__
         try:
-            return text, list_changes(state) if self._kind == "command" else ([], {})
+            return text, list_changes(state) if self.kind == "command" else ([], {})
         except InvalidValue as error:
-            raise Refused(f"{op}: {error}") from error.__cause__
+            raise Rejected(f"{handler.op}: {error}") from error.__cause__
 
     def _describe_unknown(self, op: object) -> str:
         if isinstance(op, str) and self.other and op in self.other.by_op:
-            return f"{encode(op)} is a {self.other._kind}: send it to {self.other._path}"
-        problem = f"unknown {self._kind} {encode(op[:64])}" if isinstance(op, str) else f'a {self._kind} must be an object with "op"'
+            return f"{encode(op)} is a {self.other.kind}: send it to {self.other._path}"
+        problem = f"unknown {self.kind} {encode(op[:64])}" if isinstance(op, str) else f'a {self.kind} must be an object with "op"'
         return f"{problem}; the {self._plural} are: {', '.join(sorted(self.by_op))}"
-
-
-def _resolve_annotation(annotation: Any, namespace: dict[str, Any]) -> tuple[type, ...]:
-    """Returns the JSON types that an annotation accepts: all of them, unless it is a plain one or a union of such."""
-    if isinstance(annotation, str):
-        try:
-            annotation = eval(annotation, namespace)  # As typing.get_type_hints does, which fails for all parameters if one fails.
-        except NameError:
-            return JSON_TYPES
-    origin = typing.get_origin(annotation) or annotation
-    if origin in (typing.Union, types.UnionType):
-        kinds = (kind for member in typing.get_args(annotation) for kind in _resolve_annotation(member, namespace))
-        return tuple(dict.fromkeys(kinds))
-    if origin is float:
-        return (float, int)
-    return (origin,) if origin in JSON_TYPES else JSON_TYPES

@@ -35,11 +35,16 @@ def encode_checked(value: object) -> str:
         text = str(value) if type(value) is int else encode(value)  # `encode` spends microseconds on its setup.
     except (TypeError, ValueError, RecursionError) as error:
         raise InvalidValue("is not JSON") from error
+    check_structure(value, text)
+    return text
+
+
+def check_structure(value: object, text: str) -> None:
+    """Raises InvalidValue if a value, whose JSON is `text`, is too deep or has ambiguous keys."""
     if len(text) > 2 * MAX_DEPTH and text.count("[") + text.count("{") > MAX_DEPTH and _measure_depth(value) > MAX_DEPTH:
         raise InvalidValue(f"has more than {MAX_DEPTH} levels")
     if "{" in text and (keys := CONVERTED_KEY.findall(text)) and len(set(keys)) < len(keys):
         json.loads(text, object_pairs_hook=_check_unique_keys)
-    return text
 
 
 def _check_unique_keys(members: list[tuple[str, object]]) -> None:

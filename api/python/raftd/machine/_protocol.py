@@ -3,13 +3,12 @@
 import io
 import math
 import os
-import re
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import redirect_stderr, redirect_stdout
 from hashlib import blake2s
 
-from ._errors import Refused, TracebackLog, depends_on_host
+from ._errors import Refused, TracebackLog, depends_on_host, format_reason
 from ._handlers import Handlers
 from ._json import MAX_DIGITS, decode, encode, limit_digits
 from ._sources import Sources
@@ -17,8 +16,6 @@ from ._state import Message
 from ._store import FOREIGN_SNAPSHOT, Chunk, Store
 
 EXTENSIONS = ("stamp", "time", "size", "digest", "pipeline", "chunks")
-MAX_REFUSAL_BYTES = 1000
-UNPRINTABLE = re.compile("[\0-\x1f\x7f-\x9f\ud800-\udfff]")
 
 
 class Protocol:
@@ -123,6 +120,4 @@ class Protocol:
 
 
 def _format_refusal(reason: str) -> str:
-    """Returns a refusal that the node passes on: one line of valid Unicode."""
-    line = UNPRINTABLE.sub(" ", reason).encode()[:MAX_REFUSAL_BYTES].decode(errors="ignore")
-    return encode({"refused": line or "refused"})
+    return encode({"refused": format_reason(reason)})

@@ -1,17 +1,18 @@
-"""Runs a machine without a node."""
+"""Runs handlers without a node."""
 
 import json
 from typing import Any
 
 from ._handlers import Handlers
 from ._json import decode, limit_digits
-from ._store import Store
+from ._state import Message
+from ._store import Changes, Store
 
 START_UTC_MS = 1_893_456_000_000  # 2030-01-01.
 
 
 class Sandbox:
-    """A state for unit tests, from `Machine.sandbox`. Its times and random numbers are the same in every run."""
+    """A state for unit tests, from `sandbox()`. Its times and random numbers are the same in every run."""
 
     def __init__(self, commands: Handlers, queries: Handlers) -> None:
         limit_digits()
@@ -24,20 +25,19 @@ class Sandbox:
     def propose(self, command: object) -> Any:
         """Applies a command, and returns its result. Where a client would get 422, raises Refused or the handler's exception."""
         self._index += 1
-        result, changes = self._commands.call(self._store, {
+        result, changes = self._call(self._commands, json.dumps(command), {
             "do": "apply",
             "index": self._index,
             "time_ms": self._time_ms,
             "utc_ms": START_UTC_MS + self._time_ms,
             "seed": f"{self._index:032x}",
-            "command": decode(json.dumps(command)),
         })
         self._store.commit(changes)
         return decode(result)
 
     def query(self, query: object) -> Any:
         """Returns the result of a query, or raises as `propose` does."""
-        result, _ = self._queries.call(self._store, {"do": "query", "time_ms": self._time_ms, "query": decode(json.dumps(query))})
+        result, _ = self._call(self._queries, json.dumps(query), {"do": "query", "time_ms": self._time_ms})
         return decode(result)
 
     def advance(self, seconds: float) -> None:
@@ -47,3 +47,6 @@ class Sandbox:
         self._time_ms += round(seconds * 1000)
         while self._store.delete_expired(self._time_ms):
             pass
+
+    def _call(self, handlers: Handlers, request: str, stamp: Message) -> tuple[str, Changes]:
+        return handlers.call(self._store, stamp | {handlers.kind: decode(request)})

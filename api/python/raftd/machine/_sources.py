@@ -50,14 +50,18 @@ class Sources:
 
     def describe_exception(self, error: BaseException) -> str:
         """Returns the type and the innermost line of the program. The message may quote other clients' data, so it is left out."""
+        explanation = get_explanation(error)
+        return type(error).__name__ + self.locate_exception(error) + (f": {explanation}" if explanation else "")
+
+    def locate_exception(self, error: BaseException) -> str:
+        """Returns " in FUNCTION, line N", or "" if the traceback has no line of the program."""
         place = ""
         for frame, line in traceback.walk_tb(error.__traceback__):
             code = frame.f_code
             is_generated = code.co_filename.startswith("<") or code.co_name.startswith("<")
             if not is_generated and self._is_own(frame.f_globals.get("__name__", ""), code.co_filename):
                 place = f" in {code.co_name}, line {line}"
-        explanation = get_explanation(error)
-        return type(error).__name__ + place + (f": {explanation}" if explanation else "")
+        return place
 
     def _list_modules(self) -> Iterator[tuple[str, str, Any]]:
         modules = [(name, getattr(module, "__dict__", {})) for name, module in sorted(sys.modules.items())]

@@ -1,0 +1,85 @@
+"""Maps the annotations of parameters to JSON types."""
+
+import inspect
+import sys
+import types
+import typing
+from collections import abc
+from typing import Any
+
+JSON_TYPES = (str, int, float, bool, list, dict, type(None))
+ARRAYS = (list, abc.Sequence, abc.MutableSequence, abc.Collection, abc.Iterable)
+OBJECTS = (dict, abc.Mapping, abc.MutableMapping)
+UNIONS = (typing.Union, types.UnionType)
+QUALIFIERS = ("Annotated", "Required", "NotRequired", "ReadOnly")  # By name, since they may come from typing_extensions.
+
+
+class UnsupportedType(Exception):
+    """No JSON value has the type that the text names."""
+
+
+def resolve_plain(annotation: Any, namespace: dict[str, Any]) -> tuple[type, ...]:
+    """Returns the JSON types that an annotation accepts: all of them, unless it is a plain one or a union of such."""
+    if isinstance(annotation, str):
+        try:
+            annotation = eval(annotation, namespace)  # As typing.get_type_hints does, which fails for all parameters if one fails.
+        except NameError:
+            return JSON_TYPES
+    origin = typing.get_origin(annotation) or annotation
+    if origin in UNIONS:
+        return _unite(resolve_plain(member, namespace) for member in typing.get_args(annotation))
+    if origin is float:
+        return (float, int)
+    return (origin,) if origin in JSON_TYPES else JSON_TYPES
+
+
+def resolve_strictly(annotation: Any, namespace: dict[str, Any], enclosing: tuple[object, ...] = ()) -> tuple[type, ...]:
+    """Returns the JSON types that an annotation accepts. Raises UnsupportedType if any part of it is not JSON."""
+    def resolve(*parts: Any, scope: dict[str, Any] = namespace) -> tuple[type, ...]:
+        return _unite(resolve_strictly(part, scope, (*enclosing, annotation)) for part in parts)
+
+    if annotation in (Any, object, inspect.Parameter.empty, *enclosing):
+        return JSON_TYPES
+    if annotation is None:
+        return (type(None),)
+    if isinstance(annotation, str):
+        try:
+            return resolve(eval(annotation, namespace))
+        except NameError:
+            raise UnsupportedType(f"{annotation}, which is not defined at run time") from None
+    if isinstance(annotation, typing.TypeVar):
+        return resolve(*annotation.__constraints__ or [annotation.__bound__ or Any])
+
+    origin: Any = typing.get_origin(annotation) or annotation
+    members = typing.get_args(annotation)
+    if origin in UNIONS:
+        return resolve(*members)
+    if origin is typing.Literal:
+        return resolve(*map(type, members))
+    if members and getattr(origin, "__name__", "") in QUALIFIERS:
+        return resolve(members[0])
+    if origin in OBJECTS and members and str not in resolve(members[0]):
+        raise UnsupportedType(f"{annotation}, whose keys are not str")
+    kinds = _resolve_origin(origin, resolve)
+    resolve(*members)
+    return kinds
+
+
+def _resolve_origin(origin: Any, resolve: abc.Callable[..., tuple[type, ...]]) -> tuple[type, ...]:
+    if origin in ARRAYS:
+        return (list,)
+    if origin in OBJECTS:
+        return (dict,)
+    if origin in JSON_TYPES:
+        return resolve_plain(origin, {})
+    if hasattr(origin, "__required_keys__"):  # A TypedDict.
+        resolve(*origin.__annotations__.values(), scope=getattr(sys.modules.get(origin.__module__), "__dict__", {}))
+        return (dict,)
+    for target in ("__forward_arg__", "__supertype__", "__value__"):  # A quoted name, a NewType, or an alias.
+        if hasattr(origin, target):
+            return resolve(getattr(origin, target))
+    raise UnsupportedType(getattr(origin, "__name__", repr(origin)))
+
+
+def _unite(groups: abc.Iterable[tuple[type, ...]]) -> tuple[type, ...]:
+    return tuple(dict.fromkeys(kind for group in groups for kind in group))

@@ -1,0 +1,89 @@
+"""Runs a service's handler, and encodes its outcome within the node's limits."""
+
+from ._errors import MIGRATION_HINT, Refused, Rejected, format_reason
+from ._handlers import Handler
+from ._json import InvalidValue
+from ._service_state import ServiceState
+from ._state import ABSENT
+from ._store import Changes
+from ._values import ALWAYS_VALID, check_types, describe_value, encode_result, encode_value, quote
+
+MAX_COMMAND_BYTES = 8 << 20
+MAX_QUERY_BYTES = 16 << 20
+
+
+def run_handler(handler: Handler, arguments: dict[str, object], state: ServiceState, is_query: bool) -> tuple[bytes, Changes]:
+    """Returns the outcome of a handler that succeeds, and its changes. Their deadlines count from now."""
+    try:
+        result = handler.function(state, **arguments)
+    finally:
+        state._thread = None
+    try:
+        text = encode_result(result)
+    except InvalidValue as error:
+        raise Rejected(f"{handler.op}: the result {error}") from None
+    members, changes = ("", ([], {})) if is_query else _format_changes(handler.op, state)
+    return _encode_outcome(handler.op, f'{{"result":{text}{members}}}', is_query), changes
+
+
+def encode_refusal(op: str, refusal: Refused, is_query: bool) -> bytes:
+    try:
+        details = encode_result({name: value for name in ("code", "data") if (value := getattr(refusal, name)) is not None})
+    except InvalidValue as error:
+        raise Rejected(f"{op}: the refusal {error}") from None
+    return _encode_outcome(op, f'{{"refused":{quote(format_reason(str(refusal)))},"refusal":{details}}}', is_query)
+
+
+def encode_error(reason: str) -> bytes:
+    return f'{{"refused":{quote(format_reason(reason))}}}'.encode()
+
+
+def _format_changes(op: str, state: ServiceState) -> tuple[str, Changes]:
+    """Returns the handler's changes as members of an outcome, and for a store."""
+    writes: list[tuple[str, str | None]] = []
+    puts = []
+    deletions = []
+    deadlines = state._deadlines
+    size = 0
+    for key, value in state._touched.items():
+        if value is ABSENT:
+            del deadlines[key]
+            if state._stored[key] is not None:
+                writes.append((key, None))
+                deletions.append(quote(key))
+            continue
+        try:
+            if type(value) not in ALWAYS_VALID:
+                check_types(value)
+            text = encode_value(value)
+        except InvalidValue as error:
+            raise Rejected(f"{op}: {describe_value(key, error)}") from None
+        if text != state._stored.get(key):
+            writes.append((key, text))
+            puts.append(f"{quote(key)}:{text}")
+            size += len(key) + len(text)
+            if size > MAX_COMMAND_BYTES:
+                raise _describe_excess(op)
+
+    members = f',"delete":[{",".join(deletions)}]' if deletions else ""
+    if puts:
+        members += f',"put":{{{",".join(puts)}}}'
+    if deadlines:
+        members += f',"expire":{encode_value(deadlines)}'
+    return members, (writes, deadlines)
+
+
+def _encode_outcome(op: str, text: str, is_query: bool) -> bytes:
+    try:
+        outcome = text.encode()
+    except UnicodeEncodeError:
+        raise Rejected(f"{op}: a string has a lone surrogate, which is not valid Unicode") from None
+    if len(outcome) > MAX_COMMAND_BYTES and not is_query:
+        raise _describe_excess(op)
+    if len(outcome) > MAX_QUERY_BYTES:
+        raise Rejected(f"{op}: the result exceeds {MAX_QUERY_BYTES >> 20} MiB; return it in pages")
+    return outcome
+
+
+def _describe_excess(op: str) -> Rejected:
+    return Rejected(f"{op}: the result and changes exceed {MAX_COMMAND_BYTES >> 20} MiB; {MIGRATION_HINT}")

@@ -1,0 +1,36 @@
+"""The definition of a service."""
+
+from ._channel import Channel
+from ._process import exit_if_interactive, ignore_signals, take_streams
+from ._program import Program, check_identifier
+from ._sandbox import Sandbox
+from ._service_protocol import ServiceProtocol
+from ._service_sandbox import ServiceSandbox
+from ._sources import Sources
+
+MAX_NAME_LENGTH = 55
+
+
+class Service(Program):
+    """Commands and queries on a `State`. Only the leader runs a command, and the log holds its changes, so any code will do."""
+
+    def __init__(self, name: str) -> None:
+        super().__init__(check_identifier("name", name, MAX_NAME_LENGTH))
+
+    def sandbox(self) -> Sandbox:
+        """Returns an empty state on which a test can run commands and queries."""
+        self._enforce_annotations()
+        return ServiceSandbox(self._commands, self._queries)
+
+    def run(self) -> None:
+        """Serves the node that started this process, until it stops."""
+        self._enforce_annotations()
+        exit_if_interactive()
+        ignore_signals()
+        sources = Sources(handler.function for handler in self._list_handlers())
+        ServiceProtocol(self._name, self._commands, self._queries, sources, Channel(*take_streams()).exchange).serve()
+
+    def _enforce_annotations(self) -> None:
+        """Runs after all definitions, since an annotation may name a later one."""
+        for handler in self._list_handlers():
+            handler.enforce_annotations()

@@ -1,0 +1,107 @@
+"""The state of a service's handler. It checks keys and types, and a write reads nothing."""
+
+import os
+import time
+from bisect import insort
+from collections.abc import Iterator
+from threading import get_ident
+from typing import Any
+
+from ._cache import Cache
+from ._errors import explain
+from ._json import InvalidValue
+from ._state import ABSENT, Message, State, Values
+from ._values import ALWAYS_VALID, check_types, describe_value
+
+MAX_KEY_BYTES = 4096
+MAX_INSERTIONS = 1000  # Sorting is faster than inserting more keys than these.
+
+
+class ServiceState(State):
+    __slots__ = ("_blind", "_thread")
+
+    def __init__(self, values: Values, message: Message) -> None:
+        State.__init__(self, values, message)
+        self._blind: list[str] = []  # The written keys that `_added` and `_growth` do not reflect yet.
+        self._thread: int | None = get_ident()  # None after the handler has ended.
+
+    def __setitem__(self, key: str, value: Any) -> None:
+        key = self._normalize_key(key)
+        # A value that was changed in place is checked at the end. Doing so at each write could take quadratic time.
+        if type(value) not in ALWAYS_VALID and value is not self._touched.get(key):
+            try:
+                check_types(value)
+            except InvalidValue as error:
+                raise explain(TypeError(describe_value(key, error))) from None
+        if key not in self._touched:
+            if self._stored.get(key) is None:
+                self._blind.append(key)
+        elif self._touched[key] is ABSENT:
+            super().__setitem__(key, value)
+        self._touched[key] = value
+
+    def __delitem__(self, key: str) -> None:
+        if self._touched.get(key, ABSENT) is not ABSENT and self._stored.get(key) is None:
+            self._resolve_blind_writes()
+        super().__delitem__(key)
+
+    def __len__(self) -> int:
+        self._resolve_blind_writes()
+        return super().__len__()
+
+    def _scan(self, prefix: str, start: str) -> Iterator[tuple[str, str]]:
+        self._resolve_blind_writes()
+        for entry in super()._scan(prefix, start):
+            yield entry
+            self._resolve_blind_writes()
+
+    def _resolve_blind_writes(self) -> None:
+        """Determines which of the written keys are new."""
+        if self._thread != get_ident():
+            raise _describe_leak()
+        if not self._blind:
+            return
+        stored = self._stored
+        unknown = [key for key in self._blind if key not in stored]
+        if len(unknown) > 1 and isinstance(self._values, Cache):
+            stored.update(self._values.get_many(unknown))
+        else:
+            for key in unknown:
+                stored[key] = self._values.get(key)
+        added = [key for key in self._blind if stored[key] is None]
+        if len(added) > MAX_INSERTIONS:
+            self._added = sorted(self._added + added)
+        else:
+            for key in added:
+                insort(self._added, key)
+        self._growth += len(added)
+        self._blind = []
+
+    def _normalize_key(self, key: str) -> str:
+        if self._thread != get_ident():
+            raise _describe_leak()
+        if type(key) is str and key.isascii() and len(key) <= MAX_KEY_BYTES:
+            return key
+        key = super()._normalize_key(key)
+        try:
+            size = len(key.encode())
+        except UnicodeEncodeError:
+            raise explain(ValueError("a key must be valid Unicode")) from None
+        if size > MAX_KEY_BYTES:
+            raise explain(ValueError(f"a key has at most {MAX_KEY_BYTES} bytes, not {size}"))
+        return key
+
+    def _get_stamp(self, name: str) -> Any:
+        """Returns a member of the message. The time and the seed are chosen at their first use, unless a sandbox has set them."""
+        if name not in self._message:
+            if name == "utc_ms":
+                self._message[name] = time.time_ns() // 1_000_000
+            elif self._message["do"] == "query":
+                raise explain(RuntimeError("only a command has state.random and state.index"))
+            else:
+                self._message[name] = os.urandom(16).hex()
+        return self._message[name]
+
+
+def _describe_leak() -> Exception:
+    return explain(RuntimeError("only the handler's own thread can use its state, and only until the handler returns"))

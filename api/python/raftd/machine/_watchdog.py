@@ -1,0 +1,67 @@
+"""Ends a handler that takes too long. A signal also interrupts sleeps and other system calls."""
+
+import signal
+import threading
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from ._errors import MIGRATION_HINT
+from ._sources import Sources
+
+TIMEOUT = 3.0  # Seconds.
+REPEAT_INTERVAL = 0.05  # Seconds until a handler that has caught the exception gets the next one.
+
+
+class HandlerTimeout(BaseException):
+    """Passes through `except Exception`."""
+
+
+class Watchdog:
+    def __init__(self) -> None:
+        self.may_interrupt = False  # True while a handler runs, except during its messages.
+        self.is_overdue = False
+        self.timeout: HandlerTimeout | None = None  # The first one since `start`, even if the handler has caught it.
+
+    def install(self) -> None:
+        signal.signal(signal.SIGALRM, self._on_alarm)
+
+    def start(self) -> None:
+        self.is_overdue = False
+        self.timeout = None
+        signal.setitimer(signal.ITIMER_REAL, TIMEOUT, REPEAT_INTERVAL)
+
+    def stop(self) -> None:
+        signal.setitimer(signal.ITIMER_REAL, 0)
+
+    def interrupt(self) -> None:
+        timeout = HandlerTimeout()
+        self.timeout = self.timeout or timeout
+        raise timeout
+
+    @contextmanager
+    def borrow_alarm(self) -> Iterator[None]:
+        """Runs the timer where that is possible, and then restores the alarm that a test runner may have set."""
+        if threading.current_thread() is not threading.main_thread() or not hasattr(signal, "setitimer"):
+            yield
+            return
+        delay, interval = signal.setitimer(signal.ITIMER_REAL, 0)
+        due = time.monotonic() + delay
+        previous = signal.signal(signal.SIGALRM, self._on_alarm)
+        try:
+            self.start()
+            yield
+        finally:
+            self.stop()
+            signal.signal(signal.SIGALRM, previous or signal.SIG_DFL)
+            if delay:
+                signal.setitimer(signal.ITIMER_REAL, max(due - time.monotonic(), 0.001), interval)
+
+    def _on_alarm(self, number: int, frame: object) -> None:
+        self.is_overdue = True
+        if self.may_interrupt:
+            self.interrupt()
+
+
+def describe_timeout(op: str, timeout: HandlerTimeout, sources: Sources) -> str:
+    return f"{op}: timed out after {TIMEOUT:g} s{sources.locate_exception(timeout)}; {MIGRATION_HINT}"
