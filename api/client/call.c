@@ -4,6 +4,7 @@
 #include "api/client/learn.h"
 #include "api/client/pause.h"
 
+#include "server/base/memory.h"
 #include "server/base/min_max.h"
 
 #include <stdarg.h>
@@ -23,10 +24,18 @@ void call_begin(struct raftclient *client) {
     client->last_body = exchange->body;
     exchange->body = NULL;
     exchange->body_size = exchange->body_capacity = 0;
+    free(client->refusal);
+    client->refusal = NULL;
     client->node_url[0] = '\0';
     client->problem = (struct verdict_problem){.code = ""};
     client->answer = (struct raftclient_answer){
         .code = client->problem.code, .detail = client->problem.detail, .body = "", .node_url = client->node_url};
+}
+
+void call_read_problem(struct raftclient *client, const char *body, size_t size) {
+    const struct json_span refusal = verdict_read_problem(body, size, &client->problem);
+    free(client->refusal);
+    client->refusal = refusal.data != NULL ? memory_text(refusal.data, refusal.size) : NULL;
 }
 
 const struct raftclient_answer *call_say(struct raftclient *client, enum raftclient_outcome outcome, const char *code,
@@ -57,7 +66,7 @@ static void take_answer(struct raftclient *client, const struct nodes_entry *nod
     answer->body_size = exchange->body_size;
     snprintf(client->node_url, sizeof client->node_url, "%s", node->url);
     if (exchange->end == EXCHANGE_ANSWERED && (exchange->status < 200 || exchange->status > 299)) {
-        verdict_read_problem(exchange->body, exchange->body_size, &client->problem);
+        call_read_problem(client, exchange->body, exchange->body_size);
         if (client->problem.code[0] == '\0') {
             /* A node's HTTP library rejects a very long header by itself, without a problem document. */
             const bool is_too_long = exchange->status == 414 || exchange->status == 431;

@@ -33,6 +33,8 @@ uint64_t call_deadline(const struct raftclient *client);
 
 /* Empties the answer, for a call that begins. */
 void call_begin(struct raftclient *client);
+/* Sets the client's problem and refusal from the body of an error, or from the last event of a stream. */
+void call_read_problem(struct raftclient *client, const char *body, size_t size);
 /* Sets the answer to one of our own making. */
 const struct raftclient_answer *call_say(struct raftclient *client, enum raftclient_outcome outcome, const char *code,
                                          const char *format, ...) __attribute__((format(printf, 4, 5)));

@@ -96,6 +96,7 @@ void raftclient_destroy(struct raftclient *client) {
     exchange_close(&client->setting);
     free(client->exchange.body);
     free(client->last_body);
+    free(client->refusal);
     free(client);
 }
 
@@ -105,6 +106,10 @@ void raftclient_set_timeout(struct raftclient *client, uint32_t timeout_ms) {
 
 void raftclient_stop(struct raftclient *client) {
     exchange_stop(&client->setting);
+}
+
+const char *raftclient_refusal(const struct raftclient *client) {
+    return client->refusal;
 }
 
 bool raftclient_node(const struct raftclient *client, size_t n, const char **out_url, uint64_t *out_id) {

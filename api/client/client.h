@@ -25,15 +25,21 @@ struct raftclient {
     uint64_t sequence;                           /* The last one used in it. */
     struct raftclient_answer answer;
     struct verdict_problem problem; /* What `code` and `detail` of the answer point into. */
+    char *refusal;                  /* Owned. A service's refusal of the last call, as JSON, or NULL. */
     char node_url[RAFTCLIENT_URL_MAX + 1];
     /* Called when a node has rejected an attempt that the call will repeat later. May be NULL. */
     void (*on_retry)(struct raftclient *client);
     const char *login; /* Borrowed. NAME:PASSWORD, to fetch a token when a node rejects the current one. May be NULL. */
 };
 
+/* Returns the client that has returned a response. */
+static inline const struct raftclient *client_of(const struct raftclient_answer *answer) {
+    return (const struct raftclient *)((const char *)answer - offsetof(struct raftclient, answer));
+}
+
 /* Returns the problem behind a response that a client has returned. */
 static inline const struct verdict_problem *client_problem_of(const struct raftclient_answer *answer) {
-    return &((const struct raftclient *)((const char *)answer - offsetof(struct raftclient, answer)))->problem;
+    return &client_of(answer)->problem;
 }
 
 /* Parses the body of a response to a command or query, and sets its members. The result points into the body. Returns

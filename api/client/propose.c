@@ -13,6 +13,9 @@ enum { PATH_SIZE = 96, HEADER_SIZE = 64 + RAFTCLIENT_KEY_MAX };
 /* Reads what a call that is done was answered. An answer that is none leaves it open what has happened. */
 static const struct raftclient_answer *read_answer(struct raftclient *client) {
     struct raftclient_answer *answer = &client->answer;
+    if (answer->status == 422 && client->problem.recorded) {
+        answer->outcome = RAFTCLIENT_REJECTED; /* All attempts had the same key or sequence number, and so this outcome. */
+    }
     if (answer->outcome == RAFTCLIENT_DONE && !reading_result(answer)) {
         return call_say(client, RAFTCLIENT_UNKNOWN, "bad_answer", "%s answered %u, which is not a raftd response",
                         client->node_url, answer->status);

@@ -196,6 +196,10 @@ struct raftclient_request {
 };
 const struct raftclient_answer *raftclient_call(struct raftclient *client, const struct raftclient_request *request);
 
+/* Returns the refusal with which a service has rejected the last command, query or watch: a NUL-terminated JSON object,
+ * whose members "code" and "data" are optional. Returns NULL after any other outcome. Valid until the next request. */
+const char *raftclient_refusal(const struct raftclient *client);
+
 /* The nodes it knows, given and learnt: URL and id (0: not known yet) of the n-th; false: there are no more. */
 bool raftclient_node(const struct raftclient *client, size_t n, const char **out_url, uint64_t *out_id);
 

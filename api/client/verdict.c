@@ -9,10 +9,10 @@ static void copy_string(struct json_span object, const char *name, char *out, si
     }
 }
 
-void verdict_read_problem(const char *body, size_t size, struct verdict_problem *out_problem) {
+struct json_span verdict_read_problem(const char *body, size_t size, struct verdict_problem *out_problem) {
     struct verdict_problem problem = {.code = ""};
-    struct json_span object, value;
-    if (json_scan(body, size, &object, NULL) && json_type(object) == JSON_OBJECT) {
+    struct json_span object, value, refusal = {0};
+    if (json_scan_message(body, size, &object, NULL) && json_type(object) == JSON_OBJECT) {
         copy_string(object, "code", problem.code, sizeof problem.code);
         copy_string(object, "detail", problem.detail, sizeof problem.detail);
         if (json_member(object, "outcome", &value) && json_type(value) == JSON_STRING) {
@@ -20,8 +20,13 @@ void verdict_read_problem(const char *body, size_t size, struct verdict_problem 
             problem.outcome_unknown = json_string_is(value, "unknown");
         }
         json_member_uint64(object, "first_index", UINT64_MAX, &problem.first_index);
+        problem.recorded = json_member(object, "recorded", &value) && json_type(value) == JSON_TRUE;
+        if (json_member(object, "refusal", &value) && json_type(value) == JSON_OBJECT) {
+            refusal = value;
+        }
     }
     *out_problem = problem;
+    return refusal;
 }
 
 static bool is(const struct verdict_problem *problem, const char *const *codes) {

@@ -16,9 +16,11 @@ struct verdict_problem {
     bool outcome_unknown;            /* or that it may. */
     enum exchange_distrust distrust; /* With the code "unreachable". */
     uint64_t first_index;
+    bool recorded;    /* The log holds the rejection, and a retry with the same key or session gets it again. */
     char detail[512]; /* Cut to that. */
 };
-void verdict_read_problem(const char *body, size_t size, struct verdict_problem *out_problem);
+/* Parses a problem. Returns a service's refusal, which points into the body, or a span whose data is NULL. */
+struct json_span verdict_read_problem(const char *body, size_t size, struct verdict_problem *out_problem);
 
 /* What kind of request it was. */
 enum verdict_kind {

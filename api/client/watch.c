@@ -64,7 +64,7 @@ static bool on_event(void *context, const char *name, const char *data, size_t s
         return deliver_event(watch, name, data, size);
     }
     if (strcmp(name, "end") == 0) {
-        verdict_read_problem(data, size, &watch->client->problem);
+        call_read_problem(watch->client, data, size);
         return false; /* Whatever it is, another node may do better. */
     }
     if (watch->on_key_event != NULL) {
@@ -132,7 +132,7 @@ static bool judge(struct watch *watch, struct nodes_entry *node) {
         return false;
     }
     if (exchange->end == EXCHANGE_ANSWERED && exchange->status != 200) {
-        verdict_read_problem(exchange->body, exchange->body_size, &client->problem);
+        call_read_problem(client, exchange->body, exchange->body_size);
     }
     if (strcmp(client->problem.code, "compacted") == 0) {
         uint64_t first = client->problem.first_index;

@@ -168,6 +168,10 @@ int ctl_judge(const struct raftclient_answer *answer) {
         fprintf(stderr, "raftctl: %s%s: %s%s%s%s\n",
                 answer->outcome == RAFTCLIENT_UNKNOWN ? "the outcome is unknown: " : "", answer->code,
                 says_who ? "" : answer->node_url, says_who ? "" : ": ", answer->detail, cure(answer));
+        const char *refusal = raftclient_refusal(client_of(answer));
+        if (refusal != NULL) {
+            fprintf(stderr, "raftctl: refusal: %s\n", refusal);
+        }
     }
     return exits[answer->outcome];
 }

@@ -15,6 +15,10 @@ enum { CASE_NODES = 3 };
 /* Headers of a node that leads, is node 1, and knows node 1 to lead. */
 #define LEADS "Raft-Node: 1\r\nRaft-Leader: 1\r\nRaft-Index: 5\r\n"
 
+/* A service's refusal, and the body of a 422 that has it. */
+#define REFUSAL          "{\"code\":\"taken\",\"data\":[1]}"
+#define REFUSED(members) "{\"code\":\"invalid_command\",\"detail\":\"no\",\"refusal\":" REFUSAL members "}"
+
 static struct fake_server fakes[CASE_NODES];
 static struct raftclient *client;
 

@@ -200,6 +200,37 @@ START_TEST(without_a_session_nothing_was_proposed) {
 }
 END_TEST
 
+START_TEST(recorded_rejection_settles_earlier_attempts_and_uses_up_its_number) {
+    begin_alone((struct raftclient_options){.connect_ms = 5000});
+    fake_answer(&fakes[0], 201, LEADS, "{\"session\":17}");
+    fake_problem(&fakes[0], 504, "timeout", "unknown", LEADS);
+    fake_answer(&fakes[0], 422, LEADS, REFUSED(",\"recorded\":true"));
+    fake_answer(&fakes[0], 200, LEADS, DONE("9"));
+    is_problem(propose("1"), RAFTCLIENT_REJECTED, "invalid_command");
+    ck_assert_pstr_eq(raftclient_refusal(client), REFUSAL);
+    is_result(propose("2"), "{}");
+    ck_assert_pstr_eq(raftclient_refusal(client), NULL);
+    ck_assert(fake_asked(&fakes[0], 3, "POST /v1/propose?session=17&seq=2&", "\r\n\r\n2"));
+    end();
+}
+END_TEST
+
+START_TEST(rejection_settles_only_if_recorded_under_a_key) {
+    begin_alone((struct raftclient_options){.connect_ms = 5000, .use_keys = true});
+    const char *const bodies[] = {REFUSED(",\"recorded\":true"), REFUSED(""), REFUSED(",\"recorded\":true")};
+    for (size_t i = 0; i < sizeof bodies / sizeof bodies[0]; i++) {
+        fake_problem(&fakes[0], 504, "timeout", "unknown", LEADS);
+        fake_answer(&fakes[0], 422, LEADS, bodies[i]);
+    }
+    is_problem(propose("1"), RAFTCLIENT_REJECTED, "invalid_command");
+    is_problem(propose("1"), RAFTCLIENT_UNKNOWN, "invalid_command");
+    const struct raftclient_request keyless = {
+        .size = sizeof keyless, .method = "POST", .path = "/v1/propose", .body = "1", .body_size = 1, .repeatable = true};
+    is_problem(raftclient_call(client, &keyless), RAFTCLIENT_UNKNOWN, "invalid_command");
+    end();
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, the_first_proposal_opens_a_session_and_each_has_the_next_number);
     tcase_add_test(tcase, a_proposal_without_an_answer_is_sent_again_under_the_same_number);
@@ -212,6 +243,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_key_of_ones_own_is_sent_as_it_is);
     tcase_add_test(tcase, an_answer_that_is_none_leaves_the_outcome_open);
     tcase_add_test(tcase, without_a_session_nothing_was_proposed);
+    tcase_add_test(tcase, recorded_rejection_settles_earlier_attempts_and_uses_up_its_number);
+    tcase_add_test(tcase, rejection_settles_only_if_recorded_under_a_key);
 }
 
 CHECK_MAIN(add_tests)

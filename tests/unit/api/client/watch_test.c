@@ -201,6 +201,18 @@ START_TEST(a_query_that_has_no_room_in_a_url_is_refused) {
 }
 END_TEST
 
+START_TEST(watched_query_keeps_the_refusal) {
+    begin_alone((struct raftclient_options){.connect_ms = 5000});
+    fake_answer(&fakes[0], 422, LEADS, REFUSED(""));
+    fake_bytes(&fakes[0], FAKE_END, STREAM "event: end\ndata: " REFUSED("") "\n\n");
+    for (int i = 0; i < 2; i++) {
+        is_problem(watch_query("1", 9), RAFTCLIENT_REJECTED, "invalid_command");
+        ck_assert_pstr_eq(raftclient_refusal(client), REFUSAL);
+    }
+    end();
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_watch_goes_on_where_it_was_and_tells_nothing_twice);
     tcase_add_test(tcase, from_now_on_begins_behind_what_is_committed);
@@ -213,6 +225,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_watched_query_goes_on_with_the_id_of_the_last_whole_event);
     tcase_add_test(tcase, a_query_that_is_refused_is_not_asked_of_others);
     tcase_add_test(tcase, a_query_that_has_no_room_in_a_url_is_refused);
+    tcase_add_test(tcase, watched_query_keeps_the_refusal);
 }
 
 CHECK_MAIN(add_tests)

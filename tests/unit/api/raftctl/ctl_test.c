@@ -1,7 +1,7 @@
-/* What raftctl says on standard error when a node is not to be trusted. */
+/* The errors that raftctl prints. */
 #include "api/raftctl/ctl.h"
 
-#include "api/client/client.h"
+#include "api/client/call.h"
 #include "tests/support/check_main.h"
 #include "tests/support/fake_tls.h"
 
@@ -44,9 +44,30 @@ START_TEST(a_certificate_that_is_refused_has_the_cure_that_helps) {
 }
 END_TEST
 
+START_TEST(refusal_is_printed_after_the_error) {
+    static const char body[] = "{\"code\":\"invalid_command\",\"detail\":\"no\",\"refusal\":{\"code\":\"taken\"}}";
+    char text[256] = "";
+    struct raftclient *client = raftclient_create("http://127.0.0.1:1", NULL, NULL, 0);
+    call_begin(client);
+    call_read_problem(client, body, strlen(body));
+    client->answer.outcome = RAFTCLIENT_REJECTED;
+    int captured = memfd_create("stderr", 0), original = dup(STDERR_FILENO);
+    dup2(captured, STDERR_FILENO);
+    int code = ctl_judge(&client->answer);
+    dup2(original, STDERR_FILENO);
+    ck_assert_int_gt((int)pread(captured, text, sizeof text - 1, 0), 0);
+    ck_assert_int_eq(code, CTL_FAILED);
+    ck_assert_str_eq(text, "raftctl: invalid_command: no\nraftctl: refusal: {\"code\":\"taken\"}\n");
+    close(captured);
+    close(original);
+    raftclient_destroy(client);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_set_timeout(tcase, 30);
     tcase_add_test(tcase, a_certificate_that_is_refused_has_the_cure_that_helps);
+    tcase_add_test(tcase, refusal_is_printed_after_the_error);
 }
 
 CHECK_MAIN(add_tests)
