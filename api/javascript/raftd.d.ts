@@ -73,6 +73,11 @@ export class Client {
   propose<T = any>(command: unknown, options?: WriteOptions): Promise<Result<T>>;
   /** Sends a query to any state machine. */
   query<T = any>(query: unknown, options?: ReadOptions): Promise<Result<T>>;
+  /**
+   * Yields what `query` returns: now, and whenever the result changes. It may skip results, but never the last, and never goes back.
+   * It resumes as `watch` does, and throws `Rejected` as soon as the state machine rejects the query.
+   */
+  watchQuery<T = any>(query: unknown, options?: ReadOptions): AsyncGenerator<Result<T>, void, void>;
 
   /** Ends all calls, watches, mirrors and registrations. Signals and releases all locks, without waiting for their blocks. Can be repeated. */
   close(): Promise<void>;
@@ -195,12 +200,20 @@ export class RaftdError extends Error {}
 
 /** The call had no effect, and never will. */
 export class Rejected extends RaftdError {
-  constructor(code: string, detail: string, status?: number);
+  constructor(code: string, detail: string, status?: number, refusal?: Refusal);
   /** A code of raftd or of the client. Codes are stable, while the words of `detail` may change. */
   readonly code: string;
   readonly detail: string;
   /** The HTTP status, if a response reported the error. */
   readonly status: number | undefined;
+  /** Present only if a handler of a service has thrown `Refused`. */
+  readonly refusal?: Refusal | undefined;
+}
+
+/** The options that a service has passed to `Refused`. */
+export interface Refusal {
+  code?: string;
+  data?: any;
 }
 
 /** A condition did not hold (`condition_failed`), or the wait for a lock is over (`locked`). */
@@ -209,7 +222,7 @@ export class Conflict extends Rejected {}
 /** No node served the call in time. `code` is that of the last error response, or else of the last failure. */
 export class Unavailable extends Rejected {}
 
-/** The write may have been applied, or still may be. Repeat it with `idempotencyKey`: only a success settles the outcome. */
+/** The write may have been applied, or still may be. Repeat it with `idempotencyKey`: a success or a service's rejection settles it. */
 export class UnknownOutcome extends RaftdError {
   constructor(idempotencyKey: string, cause: unknown);
   readonly idempotencyKey: string;

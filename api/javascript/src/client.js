@@ -6,7 +6,8 @@ import { Conflict, Rejected } from "./errors.js";
 import { Lock } from "./lock.js";
 import { Mirror } from "./mirror.js";
 import { Registration } from "./registration.js";
-import { KeyStream } from "./stream.js";
+import { Stream } from "./stream.js";
+import { makeKeyTopic, makeQueryTopic } from "./topics.js";
 import { requireResult, Transport } from "./transport.js";
 import { Update } from "./update.js";
 
@@ -111,13 +112,13 @@ export class Client {
   /** @param {string} key @param {ReadOptions} options */
   async *watch(key, options = {}) {
     checkOptions(options, READ_OPTIONS);
-    yield* new KeyStream(this.#transport, { key: checkKey(key) }, options);
+    yield* new Stream(this.#transport, makeKeyTopic({ key: checkKey(key) }), options);
   }
 
   /** @param {string} prefix @param {ReadOptions} options */
   async *watchPrefix(prefix, options = {}) {
     checkOptions(options, READ_OPTIONS);
-    yield* new KeyStream(this.#transport, { key: checkPrefix(prefix), prefix: "true" }, options);
+    yield* new Stream(this.#transport, makeKeyTopic({ key: checkPrefix(prefix), prefix: "true" }), options);
   }
 
   /** @param {string} prefix @param {import("../raftd.js").CallOptions} options */
@@ -174,6 +175,12 @@ export class Client {
     checkOptions(options, READ_OPTIONS);
     const { index, term, result } = await this.#transport.read(query, options);
     return { index, term, result };
+  }
+
+  /** @param {unknown} query @param {ReadOptions} options */
+  async *watchQuery(query, options = {}) {
+    checkOptions(options, READ_OPTIONS);
+    yield* new Stream(this.#transport, makeQueryTopic(query), options);
   }
 
   async close() {

@@ -7,12 +7,13 @@ export class RaftdError extends Error {
 export class Rejected extends RaftdError {
   name = "Rejected";
 
-  /** @param {string} code @param {string} detail @param {number} [status] */
-  constructor(code, detail, status) {
+  /** @param {string} code @param {string} detail @param {number} [status] @param {import("../raftd.js").Refusal} [refusal] */
+  constructor(code, detail, status, refusal) {
     super(`${code}: ${detail}`);
     this.code = code;
     this.detail = detail;
     this.status = status;
+    if (refusal) this.refusal = refusal;
   }
 }
 

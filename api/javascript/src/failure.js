@@ -6,12 +6,15 @@ export class Failure extends Error {
   /**
    * @param {Rejected} error The error for the caller if no attempt follows. Only `Unavailable` is worth a retry.
    * @param {boolean} isUnknown A write may have taken effect.
+   * @param {number} retryAfterMs
+   * @param {boolean} isRecorded The log holds the rejection, so every attempt with the same idempotency key has this outcome.
    */
-  constructor(error, isUnknown, retryAfterMs = 0) {
+  constructor(error, isUnknown, retryAfterMs = 0, isRecorded = false) {
     super(error.message);
     this.error = error;
     this.isUnknown = isUnknown;
     this.retryAfterMs = retryAfterMs;
+    this.isRecorded = isRecorded;
   }
 }
 
@@ -28,7 +31,8 @@ export function classifyProblem(url, status, problem, retryAfter) {
   // If a reused connection breaks, a browser silently resends the request. The outcome then covers only the second copy.
   const isUnknown = outcome !== "rejected" || (IS_BROWSER && isTransient);
   const retryAfterMs = Number(retryAfter) * 1000 || 0;
-  return new Failure(new (isTransient ? Unavailable : Rejected)(code, detail, status), isUnknown, retryAfterMs);
+  const error = new (isTransient ? Unavailable : Rejected)(code, detail, status, problem?.refusal);
+  return new Failure(error, isUnknown, retryAfterMs, status === 422 && problem?.recorded === true);
 }
 
 /**

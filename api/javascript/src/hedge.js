@@ -2,7 +2,7 @@
 import { Rejected, Unavailable } from "./errors.js";
 import { Scope, sleep } from "./scope.js";
 
-/** @typedef {import("./transport.js").Success} Success */
+/** @typedef {import("./transport.js").Success | Rejected} Outcome A success, or a rejection that is in the log. It settles all attempts. */
 
 /** The regular attempts of one call, and its hedge: a second series of attempts, which begins after a delay. */
 export class Race {
@@ -15,26 +15,34 @@ export class Race {
   }
 
   /**
-   * Returns the first success. Fails only after all attempts have ended, since any of them may apply a write.
-   * @param {() => Promise<Success>} regular @param {() => Promise<Success | undefined>} hedge @param {number} delayMs
+   * Returns the first outcome. Fails only after all attempts have ended, since any of them may apply a write.
+   * @param {() => Promise<Outcome>} regular @param {() => Promise<Outcome | undefined>} hedge @param {number} delayMs
    */
   async run(regular, hedge, delayMs) {
     if (delayMs === Infinity) return regular();
-    /** @type {Success | undefined} */
+    /** @type {Outcome | undefined} */
     let best;
-    /** @param {Success | undefined} success */
-    const onSuccess = (success) => {
-      if (success && best?.result === undefined) best = success;
-      if (best?.result !== undefined) this.attempts.abort(); // A duplicate may lack the result that the other attempt has.
+    /** @param {Outcome | undefined} outcome */
+    const onOutcome = (outcome) => {
+      if (outcome && !isComplete(best)) best = outcome;
+      if (isComplete(best)) this.attempts.abort();
     };
     const { signal } = this.retries;
-    const outcomes = await Promise.allSettled([
-      regular().then(onSuccess).finally(() => this.retries.abort()),
-      sleep(delayMs, signal).then(() => (signal.aborted ? undefined : hedge())).then(onSuccess),
+    const ends = await Promise.allSettled([
+      regular().then(onOutcome).finally(() => this.retries.abort()),
+      sleep(delayMs, signal).then(() => (signal.aborted ? undefined : hedge())).then(onOutcome),
     ]);
     if (best) return best;
-    const [error, hedgeError] = outcomes.map((outcome) => (outcome.status === "rejected" ? outcome.reason : undefined));
+    const [error, hedgeError] = ends.map((end) => (end.status === "rejected" ? end.reason : undefined));
     const wasSilent = error instanceof Unavailable && error.status === undefined;
     throw wasSilent && hedgeError instanceof Rejected && hedgeError.status !== undefined ? hedgeError : error;
   }
+}
+
+/**
+ * Returns whether no other attempt can add to an outcome. A duplicate may lack the result that the other attempt has.
+ * @param {Outcome | undefined} outcome
+ */
+function isComplete(outcome) {
+  return outcome instanceof Rejected || outcome?.result !== undefined;
 }

@@ -7,7 +7,8 @@ import { Conflict, LockLost, Rejected } from "./errors.js";
 import { Lease, RENEW_AFTER } from "./lease.js";
 import { makeRandomId, startStopwatch } from "./platform.js";
 import { Scope, sleep } from "./scope.js";
-import { KeyStream } from "./stream.js";
+import { Stream } from "./stream.js";
+import { makeKeyTopic } from "./topics.js";
 
 const CLOCK_POLL_MS = 250; // Timers stand still while the machine is suspended.
 const LOST_AFTER = 4 / 5; // A fraction of the TTL.
@@ -118,7 +119,7 @@ export class Lock {
     wait.abortAfter(leftMs, conflict);
     try {
       let isUnchanged = false;
-      for await (const event of new KeyStream(this.#transport, { key: this.#key }, { timeoutMs: Infinity, signal: wait.signal })) {
+      for await (const event of new Stream(this.#transport, makeKeyTopic({ key: this.#key }), { timeoutMs: Infinity, signal: wait.signal })) {
         if (event.type !== "synced") isUnchanged = event.type === "put" && event.modified === modified;
         else if (!isUnchanged) return;
       }

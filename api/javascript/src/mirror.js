@@ -3,7 +3,8 @@ import { CALL_OPTIONS, checkOptions } from "./arguments.js";
 import { Rejected, Unavailable } from "./errors.js";
 import { startStopwatch } from "./platform.js";
 import { Scope, sleep } from "./scope.js";
-import { KeyStream } from "./stream.js";
+import { Stream } from "./stream.js";
+import { makeKeyTopic } from "./topics.js";
 
 /** @typedef {import("../raftd.js").CallOptions} CallOptions */
 /** @typedef {import("./transport.js").Transport} Transport */
@@ -39,7 +40,7 @@ export class Mirror {
   constructor(transport, prefix) {
     this.#timeoutMs = transport.timeoutMs;
     this.#scope = new Scope(transport.closed);
-    this.#stream = new KeyStream(transport, { key: prefix, prefix: "true" }, { timeoutMs: Infinity, signal: this.#scope.signal });
+    this.#stream = new Stream(transport, makeKeyTopic({ key: prefix, prefix: "true" }), { timeoutMs: Infinity, signal: this.#scope.signal });
     this.#followStream().catch((error) => this.#scope.abort(error));
   }
 

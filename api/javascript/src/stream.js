@@ -1,4 +1,4 @@
-// The changes of a key or a prefix, resumed across connections and nodes.
+// The events of a topic, resumed across connections and nodes.
 import { reserveStream } from "./capacity.js";
 import { classifyException, classifyProblem } from "./failure.js";
 import { decode } from "./json.js";
@@ -6,15 +6,13 @@ import { Retry } from "./retry.js";
 import { Scope } from "./scope.js";
 import { EventParser } from "./sse.js";
 
-/** @typedef {AsyncGenerator<import("../raftd.js").WatchEvent, void, void>} Events */
-
-const EVENT_TYPES = ["reset", "put", "delete", "synced"];
 const SILENCE_MAX_MS = 20_000; // A node sends at least a comment every 15 s.
 const RECONNECT = new Error("the owner of the stream needs a new connection");
 
-export class KeyStream {
+/** @template {import("../raftd.js").WatchEvent | import("../raftd.js").Result} E */
+export class Stream {
   #transport;
-  #keys;
+  #topic;
   #options;
   #retry;
   #connection = new Scope();
@@ -27,12 +25,12 @@ export class KeyStream {
 
   /**
    * @param {import("./transport.js").Transport} transport
-   * @param {{key: string, prefix?: "true"}} keys
+   * @param {import("./topics.js").Topic<E>} topic
    * @param {import("../raftd.js").ReadOptions} options
    */
-  constructor(transport, keys, options) {
+  constructor(transport, topic, options) {
     this.#transport = transport;
-    this.#keys = keys;
+    this.#topic = topic;
     this.#options = options;
     this.#retry = new Retry(transport.nodes, options.timeoutMs ?? transport.timeoutMs);
   }
@@ -44,7 +42,7 @@ export class KeyStream {
 
   /**
    * Yields events until the client closes.
-   * @returns {Events}
+   * @returns {AsyncGenerator<E, void, void>}
    */
   async *[Symbol.asyncIterator]() {
     this.#transport.closed.throwIfAborted();
@@ -74,7 +72,7 @@ export class KeyStream {
     const failure = classifyException(this.#retry.url, thrown);
     this.error = failure.error;
     const { code, status } = failure.error;
-    if (status === 401 || status === 403) throw failure.error;
+    if (status !== undefined && this.#topic.finalStatuses.includes(status)) throw failure.error;
     if (code === "wrong_cluster") this.#lastId = "";
     else if (!this.#isEstablished) this.#retry.throwIfFinal(failure);
     await this.#retry.advance(failure, signal);
@@ -82,7 +80,7 @@ export class KeyStream {
 
   /**
    * Yields the events of one connection, and throws when it ends.
-   * @param {AbortSignal} signal @returns {Events}
+   * @param {AbortSignal} signal @returns {AsyncGenerator<E, void, void>}
    */
   async *#readConnection(signal) {
     const connection = new Scope(signal, this.#transport.sameCluster);
@@ -107,7 +105,7 @@ export class KeyStream {
           hasEvent = true;
           this.#transport.streams.set(connection, this.#retry.url);
           connection.abortAfter(Infinity); // The caller's time is not the node's silence.
-          yield event;
+          if (this.#topic.acceptEvent(this.#lastId)) yield event;
         }
       }
     } finally {
@@ -117,32 +115,30 @@ export class KeyStream {
 
   /** @param {AbortSignal} signal */
   async #open(signal) {
-    const parameters = { ...this.#keys, watch: "true", ...this.#transport.makeReadParameters(this.#options.consistency) };
-    const headers = { Accept: "text/event-stream", ...(this.#lastId ? { "Last-Event-ID": this.#lastId } : {}) };
-    const response = await this.#transport.open({ path: "/v1/kv/", parameters, headers }, this.#retry, signal);
+    const request = this.#topic.makeRequest(this.#lastId, this.#transport.seenIndex);
+    const parameters = { ...request.parameters, ...this.#transport.makeReadParameters(this.#options.consistency) };
+    const headers = { Accept: "text/event-stream", ...request.headers };
+    const response = await this.#transport.open({ ...request, parameters, headers }, this.#retry, signal);
     if (!response.body) throw new SyntaxError("the response has no body");
     return response.body.getReader();
   }
 
   /**
    * Records the position of a block. Returns its event, if it has one for the caller.
-   * @param {{id?: string, event?: string, data: string}} block @returns {import("../raftd.js").WatchEvent | undefined}
+   * @param {{id?: string, event?: string, data: string}} block @returns {E | undefined}
    */
   #acceptBlock({ id, event: type = "", data }) {
     if (type === "end") {
       const problem = decode(data);
       throw classifyProblem(this.#retry.url, problem.status, problem);
     }
-    const event = EVENT_TYPES.includes(type) ? { type, ...decode(data) } : undefined;
+    const event = this.#topic.parseEvent(type, data);
     this.#lastId = id ?? this.#lastId;
-    if (event) {
-      this.#isEstablished = true;
-      this.#retry.restart();
-    }
-    if (type === "synced") {
-      this.error = undefined;
-      this.#transport.recordIndex(event.index);
-    }
+    if (!event) return undefined;
+    this.#isEstablished = true;
+    this.#retry.restart();
+    if (type === "synced") this.error = undefined;
+    if ("index" in event) this.#transport.recordIndex(event.index);
     return event;
   }
 }

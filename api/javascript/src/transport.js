@@ -2,7 +2,7 @@
 import { checkDuration, makeHeaders, parseUrls } from "./arguments.js";
 import { getCallLimit, OVERFLOW_AFTER, OVERFLOW_MAX } from "./capacity.js";
 import { retireConnections, trackConnections } from "./connections.js";
-import { ResultOmitted, Unavailable, UnknownOutcome } from "./errors.js";
+import { Rejected, ResultOmitted, Unavailable, UnknownOutcome } from "./errors.js";
 import { classifyException, classifyProblem } from "./failure.js";
 import { Race } from "./hedge.js";
 import { decode, encode } from "./json.js";
@@ -19,13 +19,20 @@ import { Scope } from "./scope.js";
  */
 /** @typedef {import("../raftd.js").ReadOptions & import("../raftd.js").WriteOptions & InternalOptions} Options */
 /** @typedef {import("../raftd.js").Result & {ageMs: () => number}} Success `ageMs` counts from the start of its attempt. */
-/** @typedef {{path: string, parameters?: Record<string, string>, headers: Record<string, string>, body?: string}} HttpRequest */
+/**
+ * @typedef {object} HttpRequest
+ * @property {string} path
+ * @property {Record<string, string>} [parameters]
+ * @property {Record<string, string>} headers
+ * @property {string} [body]
+ * @property {boolean} [omitsTimeout] The path does not have the parameter `timeout`.
+ */
 /**
  * @typedef {object} Call The state that all attempts of a request share.
  * @property {HttpRequest} request
  * @property {Race} race
  * @property {boolean} isWaiting The response to an attempt has not begun yet. Only the start of the hedge reads it.
- * @property {boolean} isUnknown An attempt may have applied a write. The rejection of another does not undo that.
+ * @property {boolean} isUnknown An attempt may have applied a write. Only a success or a recorded rejection settles that.
  */
 
 const DEFAULT_URLS = "http://127.0.0.1:8001 http://127.0.0.1:8002 http://127.0.0.1:8003";
@@ -56,6 +63,10 @@ export class Transport {
   /** A signal that aborts when the URLs turn out to lead to another cluster. */
   get sameCluster() {
     return this.#cluster.replaced.signal;
+  }
+
+  get seenIndex() {
+    return this.#cluster.index;
   }
 
   /** @param {number} index */
@@ -89,11 +100,12 @@ export class Transport {
     const race = new Race(options.signal, sameCluster, options.role === "release" ? undefined : this.closed);
     const ticket = { name: chooseQueue(options) };
     const call = { request, race, isWaiting: false, isUnknown: false };
+    let outcome;
     try {
       if (options.role !== "renewal" && !((await this.#waitForAdmission(ticket, retry, race.retries.signal)) && retry.leftMs > 0)) {
         throw new Unavailable("timeout", "the call has timed out behind other calls of this client");
       }
-      return await race.run(() => this.#repeat(call, retry), () => this.#hedge(call, retry), retry.chooseHedgeDelayMs());
+      outcome = await race.run(() => this.#repeat(call, retry), () => this.#hedge(call, retry), retry.chooseHedgeDelayMs());
     } catch (error) {
       throw call.isUnknown && idempotencyKey ? new UnknownOutcome(idempotencyKey, error) : error;
     } finally {
@@ -101,6 +113,8 @@ export class Transport {
       this.#overflow.leave(ticket);
       race.attempts.abort();
     }
+    if (outcome instanceof Rejected) throw outcome;
+    return outcome;
   }
 
   /**
@@ -124,6 +138,7 @@ export class Transport {
         return await this.#postOnce(call, retry);
       } catch (thrown) {
         const failure = classifyException(retry.url, thrown);
+        if (failure.isRecorded) return failure.error;
         call.isUnknown ||= failure.isUnknown;
         if (failure.error.code === "unreachable" && !signal.aborted) this.#abortStreams(retry.url);
         retry.throwIfFinal(failure);
@@ -146,13 +161,13 @@ export class Transport {
       const isAdmitted = !IS_BROWSER || (await this.#calls.wait(ticket, retry.leftMs, call.race.retries.signal));
       if (!isAdmitted || retry.leftMs <= 0) return undefined;
       if (retry.url === silentUrl) retireConnections(silentUrl);
-      const success = await this.#repeat(call, retry);
+      const outcome = await this.#repeat(call, retry);
       if (retry.url !== silentUrl) {
         this.nodes.preferred = this.nodes.urls.indexOf(retry.url);
         retireConnections(silentUrl);
       }
       this.#abortStreams(silentUrl);
-      return success;
+      return outcome;
     } finally {
       this.#calls.leave(ticket);
     }
@@ -203,7 +218,8 @@ export class Transport {
     const headers = new Headers(this.#headers);
     for (const [name, value] of Object.entries(request.headers)) headers.set(name, value);
     if (cluster.id) headers.set("Raft-Cluster", cluster.id);
-    const parameters = new URLSearchParams({ ...request.parameters, timeout: `${retry.attemptMs}ms` });
+    const parameters = new URLSearchParams(request.parameters);
+    if (!request.omitsTimeout) parameters.set("timeout", `${retry.attemptMs}ms`);
 
     const response = await this.#send(retry.url, `${request.path}?${parameters}`, {
       method: request.body === undefined ? "GET" : "POST",
@@ -279,7 +295,7 @@ async function readProblem(response) {
   // A browser accepts a head that ends early.
   if (!text && response.status >= 400 && response.headers.get("Content-Length") !== "0") throw new Error("the response is incomplete");
   try {
-    return JSON.parse(text);
+    return decode(text);
   } catch (error) {
     if (response.headers.get("Content-Type")?.includes("json")) throw error;
     return undefined;

@@ -7,13 +7,13 @@ from ._lock import AsyncLock, Lock
 from ._mirror import AsyncMirror, Mirror
 from ._registration import AsyncRegistration, Registration
 from ._types import Consistency, Delete, Entry, Event, Put, Reset, Response, Synced
-from ._watch import AsyncWatch, Watch
+from ._watch import AsyncQueryWatch, AsyncWatch, QueryWatch, Watch
 
 __version__ = "0.7.0"
 
 __all__ = [
-    "Client", "Lock", "Mirror", "Registration", "Watch",
-    "AsyncClient", "AsyncLock", "AsyncMirror", "AsyncRegistration", "AsyncWatch",
+    "Client", "Lock", "Mirror", "QueryWatch", "Registration", "Watch",
+    "AsyncClient", "AsyncLock", "AsyncMirror", "AsyncQueryWatch", "AsyncRegistration", "AsyncWatch",
     "Consistency", "Entry", "Response",
     "Event", "Delete", "Put", "Reset", "Synced",
     "RaftdError", "Conflict", "LockLost", "Rejected", "ResultOmitted", "Unavailable", "UnknownOutcome",

@@ -14,7 +14,7 @@ from ._lock import AsyncLock
 from ._mirror import AsyncMirror
 from ._registration import AsyncRegistration
 from ._types import Consistency, Entry, Keys, Response
-from ._watch import AsyncWatch
+from ._watch import AsyncQueryWatch, AsyncWatch
 from ._writer import Writer
 
 T = TypeVar("T")
@@ -84,6 +84,10 @@ class AsyncClient:
     async def query(self, query: object, *, consistency: Consistency = "linearizable", timeout: float | None = None) -> Response:
         """Runs a query, and returns its result."""
         return await self._core.query(query, consistency, timeout)
+
+    def watch_query(self, query: object, *, consistency: Consistency = "linearizable", timeout: float | None = None) -> AsyncQueryWatch:
+        """Returns an iterator over what `query` returns: now, and whenever the result changes. The timeout covers only the first."""
+        return AsyncQueryWatch(self._core.watch_query(query, consistency, timeout))
 
     # -- Reads --
 

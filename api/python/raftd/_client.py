@@ -12,7 +12,7 @@ from ._mirror import Mirror
 from ._registration import Registration
 from ._runtime import ThreadRuntime, run_blocking
 from ._types import Consistency, Entry, Keys, Response
-from ._watch import Watch
+from ._watch import QueryWatch, Watch
 from ._writer import Writer
 
 T = TypeVar("T")
@@ -57,6 +57,10 @@ class Client:
     def query(self, query: object, *, consistency: Consistency = "linearizable", timeout: float | None = None) -> Response:
         """Runs a query, and returns its result."""
         return run_blocking(self._core.query(query, consistency, timeout))
+
+    def watch_query(self, query: object, *, consistency: Consistency = "linearizable", timeout: float | None = None) -> QueryWatch:
+        """Returns an iterator over what `query` returns: now, and whenever the result changes. The timeout covers only the first."""
+        return QueryWatch(self._core.watch_query(query, consistency, timeout))
 
     # -- Reads --
 

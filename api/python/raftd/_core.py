@@ -16,8 +16,9 @@ from ._registration import RegistrationLease
 from ._runtime import Runtime
 from ._settings import build_headers, parse_nodes
 from ._stream import Stream
+from ._topics import E, KeyTopic, QueryTopic, Topic
 from ._transport import Transport
-from ._types import Consistency, Entry, Response
+from ._types import Consistency, Entry, Event, Response
 from ._update import Function, Update
 
 PAGE_SIZE = 1000
@@ -83,15 +84,21 @@ class Core:
     async def update(self, key: str | Sequence[str], function: Function, default: Any, ttl: float | None, timeout: float | None) -> Any:
         return await Update(self.transport, key, default, ttl, self.resolve_timeout(timeout)).run(function)
 
-    def watch(self, key: str, consistency: Consistency, timeout: float | None) -> Stream:
-        return Stream(self.transport, check_key(key), prefix=False, consistency=consistency, timeout=self.resolve_timeout(timeout))
+    def watch(self, key: str, consistency: Consistency, timeout: float | None) -> Stream[Event]:
+        return self._create_stream(KeyTopic(check_key(key), prefix=False), consistency, timeout)
 
-    def watch_prefix(self, prefix: str, consistency: Consistency, timeout: float | None) -> Stream:
-        return Stream(self.transport, check_prefix(prefix), prefix=True, consistency=consistency, timeout=self.resolve_timeout(timeout))
+    def watch_prefix(self, prefix: str, consistency: Consistency, timeout: float | None) -> Stream[Event]:
+        return self._create_stream(KeyTopic(check_prefix(prefix), prefix=True), consistency, timeout)
+
+    def watch_query(self, query: object, consistency: Consistency, timeout: float | None) -> Stream[Response]:
+        return self._create_stream(QueryTopic(query), consistency, timeout)
+
+    def _create_stream(self, topic: Topic[E], consistency: Consistency, timeout: float | None) -> Stream[E]:
+        return Stream(self.transport, topic, consistency=consistency, timeout=self.resolve_timeout(timeout))
 
     async def mirror(self, prefix: str, timeout: float | None) -> Replica:
         timeout = self.resolve_timeout(timeout)
-        replica = Replica(Stream(self.transport, check_prefix(prefix), prefix=True), timeout)
+        replica = Replica(Stream(self.transport, KeyTopic(check_prefix(prefix), prefix=True)), timeout)
         await replica.load()
         return replica
 

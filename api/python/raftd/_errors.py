@@ -1,18 +1,24 @@
 """The exceptions. Each passes its arguments to `Exception`, so that it can be pickled."""
 
+from typing import Any
+
 
 class RaftdError(Exception):
     """The base of this package's exceptions. An invalid argument raises TypeError or ValueError instead."""
 
 
 class Rejected(RaftdError):
-    """The call had no effect, and never will. `status` is that of the HTTP error, if there was one."""
+    """The call had no effect, and never will. `status` is that of the HTTP error, if there was one.
 
-    def __init__(self, code: str, detail: str, status: int | None = None) -> None:
+    If a service has refused the call, `refusal` has the "code" and the "data" that it gave, and may be empty. Otherwise it is None.
+    """
+
+    def __init__(self, code: str, detail: str, status: int | None = None, *, refusal: dict[str, Any] | None = None) -> None:
         super().__init__(code, detail, status)
         self.code = code
         self.detail = detail
         self.status = status
+        self.refusal = refusal
 
     def __str__(self) -> str:
         return f"{self.code}: {self.detail}"

@@ -2,11 +2,22 @@
 
 import math
 from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
 
 from ._errors import RaftdError, Rejected, ResultOmitted, Unavailable
 from ._runtime import Job, Runtime
 from ._scope import Scope
 from ._types import Response
+
+
+@dataclass(frozen=True)
+class RecordedRejection:
+    """A rejection that is in the log. Like a success, it settles all attempts of its call."""
+
+    error: Rejected
+
+
+Outcome = Response | RecordedRejection
 
 
 class Race:
@@ -17,14 +28,14 @@ class Race:
         self.attempts = Scope()  # Cancelled to abort those in progress.
         self._runtime = runtime
         self._hedging = Scope()  # Cancelled when the hedge has ended.
-        self._outcome: Response | Exception | None = None  # The outcome of the hedge, if it has sent anything.
+        self._outcome: Outcome | Exception | None = None  # The outcome of the hedge, if it has sent anything.
 
     def abort(self) -> None:
         self.retries.cancel()
         self.attempts.cancel()
 
-    async def run(self, regular: Callable[[], Awaitable[Response]], hedge: Callable[[], Awaitable[Response | None]], delay: float) -> Response:
-        """Returns the first success. Fails only after all attempts have ended, since any of them may apply a write."""
+    async def run(self, regular: Callable[[], Awaitable[Outcome]], hedge: Callable[[], Awaitable[Outcome | None]], delay: float) -> Outcome:
+        """Returns the first outcome. Fails only after all attempts have ended, since any of them may apply a write."""
         join = None
         try:
             join = self._start_hedge(hedge, delay)
@@ -33,7 +44,7 @@ class Race:
             self.retries.cancel()
             if join is not None:
                 await self._runtime.wait(math.inf, self._hedging)
-            if isinstance(self._outcome, Response):
+            if isinstance(self._outcome, (Response, RecordedRejection)):
                 return self._outcome
             if self._outcome is not None and _explains_more(self._outcome, error):
                 raise self._outcome from None
@@ -43,12 +54,12 @@ class Race:
             if join is not None:
                 await join()
 
-    def _start_hedge(self, hedge: Callable[[], Awaitable[Response | None]], delay: float) -> Job | None:
+    def _start_hedge(self, hedge: Callable[[], Awaitable[Outcome | None]], delay: float) -> Job | None:
         async def run_hedge() -> None:
             try:
                 await self._runtime.wait(delay, self.retries)
-                if not self.retries.cancelled and (response := await hedge()) is not None:
-                    self._outcome = response
+                if not self.retries.cancelled and (outcome := await hedge()) is not None:
+                    self._outcome = outcome
                     self.abort()
             except Exception as error:
                 self._outcome = error

@@ -15,6 +15,7 @@ from ._lease import RENEW_AFTER, Lease
 from ._queue import Ticket
 from ._runtime import run_blocking
 from ._stream import Stream
+from ._topics import KeyTopic
 from ._transport import Transport
 from ._types import Put, Synced
 
@@ -93,7 +94,7 @@ class LockLease(Lease):
     async def _wait_for_change(self, modified: int, deadline: float) -> None:
         """Returns when the key no longer has this version, or at the deadline. A stream begins with the state, so it misses no release."""
         unchanged = False
-        with closing(Stream(self._transport, self.key, prefix=False, deadline=deadline)) as stream, suppress(Unavailable):
+        with closing(Stream(self._transport, KeyTopic(self.key, prefix=False), deadline=deadline)) as stream, suppress(Unavailable):
             while event := await stream.read_event():
                 if not isinstance(event, Synced):
                     unchanged = isinstance(event, Put) and event.modified == modified

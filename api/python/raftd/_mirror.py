@@ -15,7 +15,7 @@ from ._errors import Rejected, Unavailable
 from ._runtime import run_blocking
 from ._scope import Scope
 from ._stream import Stream
-from ._types import Delete, Put, Reset, Synced
+from ._types import Delete, Event, Put, Reset, Synced
 
 
 @dataclass
@@ -26,7 +26,7 @@ class Cursor:
 class Replica:
     """Follows a stream in the background, and publishes its changes at each `Synced`."""
 
-    def __init__(self, stream: Stream, timeout: float) -> None:
+    def __init__(self, stream: Stream[Event], timeout: float) -> None:
         self._stream = stream
         self._transport = stream.transport
         self._timeout = timeout

@@ -5,6 +5,7 @@ import random
 import sys
 import time
 from dataclasses import dataclass
+from typing import Any
 
 from ._errors import Rejected, Unavailable
 from ._settings import Node
@@ -33,15 +34,24 @@ def choose_pause(failures: int) -> float:
 
 
 class Failure(Exception):
-    """The failure of one attempt. `unknown` is true if a write may have been applied nevertheless."""
+    """The failure of one attempt. `unknown` is true if a write may have been applied nevertheless.
 
-    def __init__(self, code: str, detail: str, status: int | None = None, *, unknown: bool = False, retry_after: float = 0) -> None:
+    `recorded` is true if the log holds the rejection, so that every attempt with the same idempotency key has this outcome.
+    """
+
+    def __init__(self, code: str, detail: str, status: int | None = None, *, unknown: bool = False, retry_after: float = 0,
+                 refusal: dict[str, Any] | None = None, recorded: bool = False) -> None:
         super().__init__(f"{code}: {detail}")
         self.code = code
         self.detail = detail
         self.status = status
         self.unknown = unknown
         self.retry_after = retry_after
+        self.refusal = refusal
+        self.recorded = recorded
+
+    def build_error(self) -> Rejected:
+        return Rejected(self.code, self.detail, self.status, refusal=self.refusal)
 
     @property
     def transient(self) -> bool:
@@ -117,7 +127,7 @@ class Retry:
         if failure.code == "bad_certificate":
             self._untrusted.add(self._position)
         if not failure.transient or len(self._untrusted) == len(self._rotation.nodes):
-            raise Rejected(failure.code, failure.detail, failure.status) from None
+            raise failure.build_error() from None
 
     def advance(self, failure: Failure) -> float:
         """Moves on to the next node, and returns the pause before its attempt."""

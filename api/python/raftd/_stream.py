@@ -1,4 +1,4 @@
-"""A stream of the changes of keys, which resumes on the next node after any failure."""
+"""A stream of events, which resumes on the next node after any failure."""
 
 import math
 import threading
@@ -6,30 +6,32 @@ import time
 from collections.abc import Iterator
 from contextlib import ExitStack
 from dataclasses import replace
+from typing import Generic
 
 from ._http import Exchange
 from ._retry import Attempt, Failure, Retry
 from ._scope import Scope
 from ._sse import Parser
+from ._topics import E, Topic
 from ._transport import Request, Transport, encode_consistency, parse_object
-from ._types import Consistency, Delete, Event, Put, Reset, Synced
+from ._types import Consistency, Response, Synced
 
 MAX_SILENCE = 20.0  # Seconds. A node sends at least a comment every 15 s.
 
 
-class Stream:
+class Stream(Generic[E]):
     """One thread or task reads the events at a time. Any other may call `reconnect` and `close`.
 
     It is no asynchronous generator, because only an event loop could close that.
     """
 
-    def __init__(self, transport: Transport, key: str, *, prefix: bool, consistency: Consistency = "linearizable",
+    def __init__(self, transport: Transport, topic: Topic[E], *, consistency: Consistency = "linearizable",
                  timeout: float = math.inf, deadline: float = math.inf) -> None:
         transport.scope.raise_if_cancelled()
         self.transport = transport
         self.connected = False  # True if the present connection has delivered a `Synced`.
         self.failure: Failure | None = None  # The reason for the last reconnect, until the next `Synced`.
-        self._parameters = {"key": key, "watch": "", **({"prefix": ""} if prefix else {})}
+        self._topic = topic
         self._consistency = consistency
         self._timeout = timeout
         self._deadline = deadline
@@ -38,7 +40,7 @@ class Stream:
         self._last_id: str | None = None
         self._scope = Scope()
         self._connection = (0, Scope())  # The number and the scope of the present connection.
-        self._reader: _Reader | None = None
+        self._reader: _Reader[E] | None = None
         self._reading = threading.Lock()  # Guards `_reader`.
         transport.scope.add(self.close)
 
@@ -64,7 +66,7 @@ class Stream:
         if number == present:
             scope.cancel()
 
-    async def read_event(self) -> Event | None:
+    async def read_event(self) -> E | None:
         """Returns the next event, or None once closed. Raises Unavailable if the first exceeds the timeout, and at the deadline."""
         self.transport.raise_if_inherited()
         try:
@@ -77,7 +79,7 @@ class Stream:
             if self._scope.cancelled:
                 self.close()
 
-    async def _read_with_retries(self) -> Event | None:
+    async def _read_with_retries(self) -> E | None:
         retry = self._retry = self._retry or Retry(self.transport.rotation, min(self._timeout, self._deadline - time.monotonic()))
         while not self._scope.cancelled:
             reader = self._reader = self._reader or self._create_reader(retry)
@@ -93,17 +95,18 @@ class Stream:
             retry.renew(self._deadline - time.monotonic())
             if isinstance(event, Synced):
                 self.connected, self.failure = True, None
-            return event
+            if self._topic.accept_event(reader.last_id):
+                return event
         return None
 
-    def _create_reader(self, retry: Retry) -> "_Reader":
+    def _create_reader(self, retry: Retry) -> "_Reader[E]":
         attempt = retry.begin_attempt()
-        parameters = {**self._parameters, **encode_consistency(self._consistency)}
-        request = Request("/v1/kv/", None, parameters, {"Last-Event-ID": self._last_id} if self._last_id else {})
+        request = self._topic.build_request(self._last_id, self.transport.cluster.index)
+        request = replace(request, parameters={**request.parameters, **encode_consistency(self._consistency)})
         scope = Scope()
         self._connection = (self.connection_number + 1, scope)
         self._scope.add(scope.cancel)
-        return _Reader(self.transport, request, attempt, scope, self._deadline)
+        return _Reader(self.transport, self._topic, request, attempt, scope, self._deadline)
 
     def _disconnect(self) -> None:
         self.connected = False
@@ -120,24 +123,25 @@ class Stream:
         self.failure = failure
         if failure.code == "wrong_cluster":
             self._last_id = None
-        elif not self._established or failure.status in (401, 403):
+        elif not self._established or failure.status in self._topic.final_statuses:
             retry.raise_if_final(failure)
         await self.transport.back_off(retry, attempt.node, failure, self._scope)
 
 
-class _Reader:
+class _Reader(Generic[E]):
     """The events of one connection."""
 
-    def __init__(self, transport: Transport, request: Request, attempt: Attempt, scope: Scope, deadline: float) -> None:
+    def __init__(self, transport: Transport, topic: Topic[E], request: Request, attempt: Attempt, scope: Scope, deadline: float) -> None:
         self.attempt = replace(attempt, silence=min(attempt.silence, MAX_SILENCE), deadline=min(attempt.deadline, deadline))
         self.last_id = request.headers.get("Last-Event-ID")
         self._transport = transport
         self._cluster = transport.cluster
+        self._topic = topic
         self._request = request
         self._deadline = deadline
         self._response: Exchange | None = None
         self._parser = Parser()
-        self._events: Iterator[Event] = iter(())
+        self._events: Iterator[E] = iter(())
         self._cleanup = ExitStack()
         self._connection = self._cleanup.enter_context(transport.pool.borrow(attempt.node, scope))
 
@@ -145,7 +149,7 @@ class _Reader:
         self._transport.streams.pop(self._connection, None)
         self._cleanup.close()
 
-    async def read_event(self) -> Event:
+    async def read_event(self) -> E:
         """Returns the next event, or raises Failure."""
         try:
             if self._response is None:
@@ -159,35 +163,27 @@ class _Reader:
         except OSError as error:
             raise Failure("unreachable", f"{self.attempt.node.url}: {error}") from error
         self._transport.streams[self._connection] = self.attempt.node
-        if isinstance(event, Synced):
-            self._transport.record_index(self._cluster, event.index)
+        self._record_index(event)
         return event
 
-    def _decode(self, blocks: Iterator[dict[bytes, bytes]]) -> Iterator[Event]:
+    def _record_index(self, event: object) -> None:
+        if isinstance(event, (Synced, Response)):
+            self._transport.record_index(self._cluster, event.index)
+
+    def _decode(self, blocks: Iterator[dict[bytes, bytes]]) -> Iterator[E]:
         for block in blocks:
-            event = _parse_event(block)
+            event = self._parse_event(block)
             if b"id" in block:
                 self.last_id = block[b"id"].decode("latin-1").replace("\r", "")  # It goes into a header.
             if event is not None:
                 yield event
 
-
-def _parse_event(block: dict[bytes, bytes]) -> Event | None:
-    """Returns None for a block without an event, or with one of a later version."""
-    name = block.get(b"event")
-    data = parse_object(block.get(b"data", b"{}"))
-    try:
-        match name:
-            case b"reset":
-                return Reset()
-            case b"put":
-                return Put(data["key"], data["value"], data["modified"])
-            case b"delete":
-                return Delete(data["key"])
-            case b"synced":
-                return Synced(data["index"])
-            case b"end":
-                raise Failure(data["code"], data.get("detail", "the node has ended the stream"), data.get("status"))
-    except KeyError as member:
-        raise Failure("bad_response", f"an event lacks the member {member}") from None
-    return None
+    def _parse_event(self, block: dict[bytes, bytes]) -> E | None:
+        name = block.get(b"event")
+        data = parse_object(block.get(b"data", b"{}"))
+        try:
+            if name == b"end":
+                raise Failure(data["code"], data.get("detail", "the node has ended the stream"), data.get("status"), refusal=data.get("refusal"))
+            return self._topic.parse_event(name, data)
+        except KeyError as member:
+            raise Failure("bad_response", f"an event lacks the member {member}") from None

@@ -15,7 +15,7 @@ from urllib.parse import urlencode
 from ._arguments import check_header, check_write_timeout, encode_json
 from ._connection import Connection, Pool, Trust
 from ._errors import Rejected, ResultOmitted, Unavailable, UnknownOutcome
-from ._hedge import Race
+from ._hedge import Outcome, Race, RecordedRejection
 from ._http import Exchange
 from ._queue import Queues, Ticket
 from ._retry import Attempt, Failure, Retry, Rotation
@@ -54,6 +54,7 @@ class Request:
     parameters: Mapping[str, str] = field(default_factory=dict)
     headers: Mapping[str, str] = field(default_factory=dict)
     queue: Queue = "calls"
+    takes_timeout: bool = True  # False if the path does not have the parameter `timeout`.
 
 
 @dataclass
@@ -65,7 +66,7 @@ class Call:
     race: Race
     awaited: Node | None = None  # The node whose response has not begun yet. Only the start of the hedge reads it.
     hedged: bool = False
-    unknown: bool = False  # True if an attempt may have applied a write. The rejection of another does not undo that.
+    unknown: bool = False  # True if an attempt may have applied a write. Only a success or a recorded rejection settles that.
 
 
 class Transport:
@@ -144,13 +145,16 @@ class Transport:
     async def _run_call(self, call: Call, retry: Retry, scope: Scope) -> Response:
         try:
             with scope.on_cancel(call.race.abort):
-                return await call.race.run(lambda: self._repeat(call, retry), lambda: self._hedge(call, retry.left), retry.choose_hedge_delay())
+                outcome = await call.race.run(lambda: self._repeat(call, retry), lambda: self._hedge(call, retry.left), retry.choose_hedge_delay())
         except Rejected as error:
             if call.unknown and "Idempotency-Key" in call.request.headers:
                 raise UnknownOutcome(call.request.headers["Idempotency-Key"], str(error)) from None
             raise
+        if isinstance(outcome, RecordedRejection):
+            raise outcome.error
+        return outcome
 
-    async def _repeat(self, call: Call, retry: Retry) -> Response:
+    async def _repeat(self, call: Call, retry: Retry) -> Outcome:
         scope = call.race.retries
         while True:
             scope.raise_if_cancelled()
@@ -159,6 +163,8 @@ class Transport:
                 return await self._exchange(call, attempt)
             except Failure as error:
                 failure = error
+            if failure.recorded:
+                return RecordedRejection(failure.build_error())
             if failure.unknown:
                 call.unknown = True
             scope.raise_if_cancelled()
@@ -169,7 +175,7 @@ class Transport:
             retry.raise_if_final(failure)
             await self.back_off(retry, attempt.node, failure, scope)
 
-    async def _hedge(self, call: Call, timeout: float) -> Response | None:
+    async def _hedge(self, call: Call, timeout: float) -> Outcome | None:
         """Tries the other nodes if the call is waiting for one. That counts as failed only if another responds first."""
         if (silent := call.awaited) is None:
             return None
@@ -177,12 +183,12 @@ class Transport:
         retry = Retry(self.rotation.exclude(silent), timeout)
         if retry.node == silent:
             self.pool.retire(silent)
-        response = await self._repeat(call, retry)
+        outcome = await self._repeat(call, retry)
         if retry.node != silent:
             self.rotation.position = self.rotation.nodes.index(retry.node)
             self.pool.retire(silent)
         self._abort_streams(silent)
-        return response
+        return outcome
 
     def _abort_streams(self, failed: Node) -> None:
         """Makes the streams of a node resume on the next. By themselves, they take much longer to detect its silence."""
@@ -219,7 +225,8 @@ class Transport:
         parameters = dict(request.parameters)
         if parameters.get("consistency") == "stale" and index:  # Even a stale read includes all that this client has seen.
             parameters["min_index"] = str(index)
-        parameters["timeout"] = f"{attempt.timeout_ms}ms"
+        if request.takes_timeout:
+            parameters["timeout"] = f"{attempt.timeout_ms}ms"
         headers = {**self._headers, **request.headers}
         if request.body is not None:
             headers["Content-Type"] = "application/json"
@@ -294,4 +301,6 @@ def _parse_failure(node: Node, response: Exchange, body: bytes) -> Failure:
         response.status,
         unknown=outcome != "rejected",
         retry_after=int(retry_after) if re.fullmatch("[0-9]{1,6}", retry_after) else 0,
+        refusal=problem.get("refusal"),
+        recorded=response.status == 422 and problem.get("recorded") is True,
     )

@@ -3,23 +3,23 @@
 import asyncio
 import weakref
 from collections.abc import AsyncIterator, Iterator
+from typing import Any, TypeVar
 
 from ._runtime import run_blocking
 from ._stream import Stream
-from ._types import Event
+from ._topics import E
+from ._types import Event, Response
+
+Self = TypeVar("Self", bound="_Watch[Any]")
+AsyncSelf = TypeVar("AsyncSelf", bound="_AsyncWatch[Any]")
 
 
-class Watch(Iterator[Event]):
-    """The result of `Client.watch`. It connects at the first `next`, and reads only as fast as the caller does.
-
-    It ends when it or its client is closed, or when the last reference to it is dropped.
-    """
-
-    def __init__(self, stream: Stream) -> None:
+class _Watch(Iterator[E]):
+    def __init__(self, stream: Stream[E]) -> None:
         self._stream = stream
         weakref.finalize(self, stream.close).atexit = False
 
-    def __next__(self) -> Event:
+    def __next__(self) -> E:
         if event := run_blocking(self._stream.read_event()):
             return event
         raise StopIteration
@@ -28,22 +28,31 @@ class Watch(Iterator[Event]):
         """Ends the iteration, also if another thread is waiting in it."""
         self._stream.close()
 
-    def __enter__(self) -> "Watch":
+    def __enter__(self: Self) -> Self:
         return self
 
     def __exit__(self, *exception: object) -> None:
         self.close()
 
 
-class AsyncWatch(AsyncIterator[Event]):
-    """The result of `AsyncClient.watch`: a `Watch` for `async for`. After a cancelled wait, it resumes on a new connection."""
+class Watch(_Watch[Event]):
+    """The result of `Client.watch`. It connects at the first `next`, and reads only as fast as the caller does.
 
-    def __init__(self, stream: Stream) -> None:
+    It ends when it or its client is closed, or when the last reference to it is dropped.
+    """
+
+
+class QueryWatch(_Watch[Response]):
+    """The result of `Client.watch_query`. It connects and ends as a `Watch` does."""
+
+
+class _AsyncWatch(AsyncIterator[E]):
+    def __init__(self, stream: Stream[E]) -> None:
         self._stream = stream
         self._reading = asyncio.Lock()
         weakref.finalize(self, stream.close).atexit = False
 
-    async def __anext__(self) -> Event:
+    async def __anext__(self) -> E:
         async with self._reading:
             if event := await self._stream.read_event():
                 return event
@@ -53,8 +62,16 @@ class AsyncWatch(AsyncIterator[Event]):
         """Ends the iteration, also if another task is waiting in it."""
         self._stream.close()
 
-    async def __aenter__(self) -> "AsyncWatch":
+    async def __aenter__(self: AsyncSelf) -> AsyncSelf:
         return self
 
     async def __aexit__(self, *exception: object) -> None:
         await self.close()
+
+
+class AsyncWatch(_AsyncWatch[Event]):
+    """The result of `AsyncClient.watch`: a `Watch` for `async for`. After a cancelled wait, it resumes on a new connection."""
+
+
+class AsyncQueryWatch(_AsyncWatch[Response]):
+    """The result of `AsyncClient.watch_query`. It connects, resumes and ends as an `AsyncWatch` does."""

@@ -16,6 +16,8 @@ export const isLarge: boolean = (await db.add("used")) === 2n ** 60n;
 export const balances: number[] = await db.update(["a", "b"], ([a, b]) => [a - 1, b + 1], { default: 0 });
 await db.put("key", 1, { ifUnchanged: await db.entry("key") });
 for await (const names of (await db.mirror<string>("names/")).changes()) names.get("key")?.toUpperCase();
+for await (const { result } of db.watchQuery<string[]>({ op: "seats" }, { consistency: "stale" })) result.join();
+export const readRefusalCode = (error: declared.Rejected): string | undefined => error.refusal?.code;
 
 // A subclass and a mock with the signatures of 0.5.0.
 export class Subclass extends declared.Client {

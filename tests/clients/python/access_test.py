@@ -27,7 +27,12 @@ class TokensTest(ClientTest):
         for db, code in ((self.db, "unauthorized"), (self.client(token=TOKEN), "forbidden")):
             self.fails(raftd.Rejected, code, db.put, "k", 1)
             self.fails(raftd.Rejected, code, next, db.watch("k"))
+            self.fails(raftd.Rejected, code, next, db.watch_query({"op": "get", "key": "k"}))
             self.fails(raftd.Rejected, code, db.mirror, "k")
+
+    def test_limited_token_watches_a_query(self) -> None:
+        watch = self.client(token=TOKEN).watch_query({"op": "get", "key": "app/k"})
+        self.assertFalse(start(next, watch)().result["found"])
 
     def test_revocation_ends_streams(self):
         db = self.client(token=REVOKED)

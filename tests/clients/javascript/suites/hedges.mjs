@@ -6,6 +6,7 @@ const SUCCESS = [200, { index: 1, term: 1, result: 7 }];
 const OMITTED = [200, { index: 1, term: 1, result_omitted: true }];
 const REJECTED = [507, { code: "storage_full", detail: "", outcome: "rejected" }];
 const UNKNOWN = [507, { code: "storage_full", detail: "", outcome: "unknown" }];
+const RECORDED = [422, { code: "invalid_command", detail: "", outcome: "rejected", recorded: true }];
 
 /** Starts a write, and returns once two of its attempts are open. */
 async function startOverlap(connect, urls = ["http://127.0.0.1:1", "http://127.0.0.1:2"]) {
@@ -65,5 +66,13 @@ export const tests = {
     await db.close();
     equal(attempts.map(({ signal }) => signal.aborted), [true, true]);
     await rejects(write, UnknownOutcome);
+  },
+
+  async "a recorded rejection of either attempt settles the other"({ connect }) {
+    for (const winner of [0, 1]) {
+      const { write, attempts } = await startOverlap(connect);
+      attempts[winner].respond(RECORDED);
+      await rejects(write, Rejected, "invalid_command");
+    }
   },
 };

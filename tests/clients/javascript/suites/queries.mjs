@@ -1,0 +1,114 @@
+// Watched queries, and the refusals of a service.
+import { Rejected, Unavailable, UnknownOutcome } from "../support.mjs";
+import { check, collect, equal, PAGE_HEADERS, problem, rejects, TOKEN, waitFor } from "../support.mjs";
+
+const REVOKED = "token-that-gets-revoked";
+export const rigOptions = { tokens: [`write ${TOKEN}`, `read:k ${REVOKED}`] };
+const GET = { op: "get", key: "k" };
+const REFUSAL = { code: "taken", data: 2n ** 60n + 1n };
+const REFUSED = `,"refusal":{"code":"taken","data":${REFUSAL.data}}`;
+
+const readValue = async (watch) => (await watch.next()).value.result.value;
+const formatRejection = (members) => `{"status":422,"code":"invalid_command","detail":"no","outcome":"rejected"${members}}`;
+const rejection = (members, fault) => problem(422, "", { body: formatRejection(members), ...fault });
+
+export const tests = {
+  async "a watch yields the result and each change"({ db, direct }) {
+    const key = "a b&c+%Å";
+    const watch = db.watchQuery({ op: "get", key });
+    equal(await readValue(watch), undefined);
+    for (const value of [1, 2n ** 60n, "Å\u2028"]) {
+      await direct.put("other", value);
+      const { index, term } = await direct.propose({ op: "set", key, value });
+      equal((await watch.next()).value, { index, term, result: { found: true, value } });
+    }
+    const rest = collect(watch);
+    await db.close();
+    equal(await rest, []);
+  },
+
+  async "a watch resumes without repeating the result"({ connect, direct, rig }) {
+    let responses = 0;
+    const watch = connect({ fetch: (url, init) => fetch(url, init).finally(() => responses++) }).watchQuery(GET);
+    await watch.next();
+    await direct.put("other", 1);
+    await rig("disconnect");
+    const [before, value] = [responses, readValue(watch)];
+    await waitFor(() => responses > before);
+    await direct.put("k", 1);
+    equal(await value, 1);
+  },
+
+  async "a watch outlives a dead or frozen leader"({ connect, rig, urls }) {
+    for (const fault of ["kill", "freeze"]) {
+      const node = await rig("leader");
+      const db = connect({ urls: [...urls.slice(node), ...urls.slice(0, node)] });
+      const watch = db.watchQuery(GET);
+      await watch.next();
+      await rig(fault, { node });
+      await db.put("k", fault);
+      equal(await readValue(watch), fault);
+      await rig("heal");
+    }
+  },
+
+  async "a watch never goes back on a node that lags"({ connect, rig, requests, urls, proxied }) {
+    const leader = await rig("leader");
+    const [behind, writer] = [(leader + 1) % 3, connect({ urls: urls[leader] })];
+    await rig("cut_off", { node: behind });
+    await writer.put("k", 1);
+    const watch = connect({ urls: [proxied[leader], proxied[behind]] }).watchQuery(GET, { consistency: "stale" });
+    equal(await readValue(watch), 1);
+    await rig("disconnect");
+    await writer.put("k", 2);
+    equal(await readValue(watch), 2);
+    check((await requests("watch")).some(({ node }) => node === behind));
+  },
+
+  async "a watch throws for an invalid query, a timeout or a revoked token"({ db, connect, rig }) {
+    await rejects(db.watchQuery({ op: "none" }).next(), Rejected, "invalid_command");
+    await rejects(connect({ fetch: () => Promise.reject(new Error()) }).watchQuery(GET, { timeoutMs: 100 }).next(), Unavailable);
+    const watch = connect({ token: REVOKED }).watchQuery(GET);
+    await watch.next();
+    await rig("set_tokens", { tokens: rigOptions.tokens.slice(0, 1) });
+    await rejects(watch.next(), Rejected, "unauthorized");
+  },
+
+  async "the error has the refusal"({ db, rig }) {
+    const calls = [["POST /", () => db.propose(1)], ["POST /", () => db.query(1)], ["GET /", () => db.watchQuery(1).next()]];
+    for (const [members, expected] of [[REFUSED, REFUSAL], [',"refusal":{}', {}], ["", undefined]]) {
+      for (const [match, call] of calls) {
+        await rig("fault", rejection(members, { node: 0, match }));
+        equal((await rejects(call(), Rejected, "invalid_command")).refusal, expected);
+      }
+    }
+  },
+
+  async "a later refusal ends a watch"({ db, rig }) {
+    const body = formatRejection(REFUSED);
+    for (const response of [{ status: 422, body }, { status: 200, body: `event: end\ndata: ${body}\n\n` }]) {
+      const watch = db.watchQuery(GET);
+      await watch.next();
+      await rig("fault", { match: "GET /", forward: false, headers: PAGE_HEADERS, ...response });
+      await rig("disconnect");
+      equal((await rejects(watch.next(), Rejected, "invalid_command")).refusal, REFUSAL);
+      await rig("clear");
+    }
+  },
+
+  async "only a recorded rejection settles an unknown outcome"({ connect, rig }) {
+    for (const [members, type] of [[',"recorded":true', Rejected], [REFUSED, UnknownOutcome]]) {
+      await rig("fault", problem(504, "timeout", { node: 0, outcome: "unknown" }));
+      await rig("fault", rejection(members, { node: 1 }));
+      await rejects(connect().propose(1), type);
+    }
+  },
+
+  async "a watch starts afresh in another cluster"({ db, rig }) {
+    for (let i = 0; i < 10; i++) await db.put("k", 1); // The new cluster will not reach this index.
+    const watch = db.watchQuery(GET);
+    await watch.next();
+    await rig("replace_cluster");
+    equal(await readValue(watch), undefined);
+  },
+};
