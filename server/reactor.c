@@ -101,7 +101,8 @@ static void refresh(struct reactor *reactor, uint64_t now_ms) {
     }
     audit_refresh(reactor->audit, now_ms, reactor->diagnostics);
     /* A service manager may stop the program together with the node. */
-    if (reactor->program && !reactor->shutting_down && !node_is_busy(reactor->node)) {
+    if (reactor->program && !machine_traits_of(reactor->options->machine)->is_service && !reactor->shutting_down &&
+        !node_is_busy(reactor->node)) {
         machine_exec_look(node_machine_state(reactor->node));
     }
 }

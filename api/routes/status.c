@@ -335,7 +335,8 @@ static void write_members(const struct api *api, const struct node_status *statu
     }
     json_write_member_text(writer, "incarnation", status->incarnation);
     json_write_member_text(writer, "version", RAFTD_VERSION);
-    json_write_member_text(writer, "machine", api->options.machine->name);
+    json_write_member_text(writer, "machine", machine_skip_service_prefix(api->options.machine->name));
+    json_write_optional_bool(writer, "service", machine_traits_of(api->options.machine)->is_service);
     json_write_optional_text(writer, "machine_version", status->machine.version);
     json_write_member_text(writer, "role", node_role_name(status->role));
     json_write_member_uint64(writer, "term", status->raft.hard_state.term);

@@ -121,6 +121,7 @@ void problem_set_va(struct problem *problem, enum problem_code code, bool outcom
     assert((unsigned)code < PROBLEM_CODE_COUNT);
     problem->code = code;
     problem->outcome_unknown = outcome_unknown;
+    problem->is_recorded = problem->is_deliberate = false;
     problem->cause = (struct cause){.limit = code == PROBLEM_COMPACTED         ? LIMIT_HISTORY
                                              : code == PROBLEM_STORAGE_FULL    ? LIMIT_DISK_SPACE
                                              : code == PROBLEM_CATCH_UP_FAILED ? LIMIT_CATCH_UP

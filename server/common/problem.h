@@ -55,6 +55,8 @@ enum { PROBLEM_DETAIL_SIZE = 256 };
 struct problem {
     enum problem_code code;
     bool outcome_unknown; /* Of a changing request: it may have taken effect, or still may. False: it never will. */
+    bool is_recorded;     /* A service's rejection is in the log, so a retry gets the same one. */
+    bool is_deliberate;   /* The author of a service has refused the request, which is no sign of a fault. */
     struct cause cause;
     char detail[PROBLEM_DETAIL_SIZE]; /* A sentence for people, UTF-8, cut to fit at a character's edge. */
 };

@@ -133,3 +133,8 @@ bool machine_name_valid(const char *name) {
     size_t size = strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
     return size >= 1 && size <= MACHINE_NAME_SIZE_MAX && name[size] == '\0';
 }
+
+const char *machine_skip_service_prefix(const char *name) {
+    const size_t size = strlen(MACHINE_SERVICE_PREFIX);
+    return strncmp(name, MACHINE_SERVICE_PREFIX, size) == 0 ? name + size : name;
+}

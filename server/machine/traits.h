@@ -11,6 +11,7 @@
 struct ignored_members;
 struct operation;
 struct prefixes;
+struct service_driver;
 
 enum { MACHINE_SECRET_RANDOM_BYTES = 24 };
 
@@ -100,6 +101,10 @@ struct machine_traits {
     bool growth_when_full;
     /* Examples for the console: a JSON object with the arrays "commands" and "queries". */
     struct json_span operations;
+
+    /* Services (server/machine/service), whose log holds effects. Of the members for programs, they have `operations`. */
+    bool is_service;
+    const struct service_driver *driver;
 
     /* The feature level that every raftd with this state machine supports, so that no member must be probed for it. */
     uint32_t founding_level;

@@ -4,7 +4,9 @@
 #include "server/base/work.h"
 #include "server/machine/registry.h"
 #include "server/machine/operation.h"
+#include "server/machine/service/service_state.h"
 #include "server/node/node_state.h"
+#include "server/node/outcomes.h"
 #include "server/node/pipeline.h"
 #include "server/sessions/stamp.h"
 
@@ -93,12 +95,18 @@ uint64_t applier_state_bytes(const struct node *node) {
     return applier->is_busy ? applier->busy_bytes : machine->size != NULL ? machine->size(applier->state) : 0;
 }
 
-void applier_begin_call(struct node *node) {
+void applier_begin_wait(struct node *node) {
     assert(!node->applier.is_busy);
     if (node->io.standby.begin != NULL) {
         node->applier.busy_bytes = applier_state_bytes(node);
         node->applier.is_busy = true;
         node->io.standby.begin(node->io.standby.context);
+    }
+}
+
+void applier_begin_call(struct node *node) {
+    if (!node->is_service) {
+        applier_begin_wait(node);
     }
 }
 
@@ -205,12 +213,29 @@ static void run_machine(struct node *node, struct applier *applier, const struct
     }
 }
 
+static inline struct sessions_origin decode_origin(const struct raft_entry *entry, struct origin_key *out_key) {
+    const struct origin given = origin_of_entry(entry);
+    struct sessions_origin origin = origin_decode(&given, entry->id.index, out_key);
+    origin.time_ms = entry->time_ms;
+    return origin;
+}
+
+/* Sets the outcome of a command that the table of sessions keeps from the state. */
+static void skip_command(const struct raft_entry *entry, enum sessions_verdict verdict, const struct sessions_answer *first,
+                         struct message_outcome *outcome) {
+    if (verdict == SESSIONS_DUPLICATE) {
+        *outcome = outcomes_of_duplicate(first);
+    } else {
+        refuse(entry, verdict, &outcome->problem);
+        /* Only a command is a hit: a backup reads a session that does not exist. */
+        outcome->problem.cause.limit = verdict == SESSIONS_EXPIRED ? LIMIT_SESSIONS : LIMIT_NONE;
+    }
+}
+
 static void apply_command(struct node *node, struct applier *applier, const struct raft_entry *entry,
                           struct message_outcome *outcome) {
-    const struct origin given = origin_of_entry(entry);
     struct origin_key key;
-    struct sessions_origin origin = origin_decode(&given, entry->id.index, &key);
-    origin.time_ms = entry->time_ms;
+    const struct sessions_origin origin = decode_origin(entry, &key);
     struct sessions_answer first;
     enum sessions_verdict verdict =
         sessions_begin(applier->sessions, &origin, find_compared_bytes(node, applier, entry), &first);
@@ -218,15 +243,27 @@ static void apply_command(struct node *node, struct applier *applier, const stru
         run_machine(node, applier, entry, &origin, outcome);
     } else if (applier_denies(node, (struct json_span){entry->data, entry->size})) { /* It gets no stored result. */
         run_machine(node, applier, entry, &(struct sessions_origin){.time_ms = entry->time_ms}, outcome);
-    } else if (verdict == SESSIONS_DUPLICATE) {
-        outcome->id = first.id;
-        outcome->result = first.result;
-        outcome->duplicate = true;
-        outcome->omitted = first.omitted;
     } else {
-        refuse(entry, verdict, &outcome->problem);
-        /* Only a command is a hit: a backup reads a session that does not exist. */
-        outcome->problem.cause.limit = verdict == SESSIONS_EXPIRED ? LIMIT_SESSIONS : LIMIT_NONE;
+        skip_command(entry, verdict, &first, outcome);
+    }
+}
+
+/* Applies an entry of a service (server/machine/service/effects.h). */
+static void apply_effects(struct applier *applier, const struct raft_entry *entry, struct message_outcome *outcome) {
+    struct effects effects;
+    const bool is_valid = effects_parse((struct json_span){entry->data, entry->size}, &effects);
+    struct origin_key key;
+    const struct sessions_origin origin = decode_origin(entry, &key);
+    struct sessions_answer first;
+    const enum sessions_verdict verdict = sessions_begin(applier->sessions, &origin, effects.command, &first);
+    work_count(1, entry->size);
+    if (verdict != SESSIONS_APPLY) {
+        skip_command(entry, verdict, &first, outcome);
+    } else if (!is_valid || !service_state_apply(applier->state, entry->id.index, &effects)) {
+        problem_set(&outcome->problem, PROBLEM_NOT_READY, false,
+                    "the command was prepared for another state, so it had no effect; send it again");
+    } else {
+        outcomes_record(applier->sessions, &origin, &effects, outcome);
     }
 }
 
@@ -248,7 +285,7 @@ static void add_to_hash(struct applier *applier, const struct raft_entry *entry,
         verdict = STATE_HASH_KEY_REUSED;
         break;
     default:
-        assert(outcome->problem.code == PROBLEM_INVALID_COMMAND);
+        assert(outcome->problem.code == PROBLEM_INVALID_COMMAND || outcome->problem.code == PROBLEM_NOT_READY);
         verdict = STATE_HASH_REFUSED;
         break;
     }
@@ -363,7 +400,9 @@ static bool apply(struct node *node, struct applier *applier, const struct raft_
     struct message_outcome outcome = {.id = entry->id};
     sessions_advance(applier->sessions, entry->time_ms);
     tell_time(applier, node->options.machine);
-    if (entry->type == RAFT_COMMAND) {
+    if (entry->type == RAFT_COMMAND && node->is_service) {
+        apply_effects(applier, entry, &outcome);
+    } else if (entry->type == RAFT_COMMAND) {
         apply_command(node, applier, entry, &outcome);
     } else if (cluster_entry_is(entry)) {
         apply_cluster_entry(node, applier, entry, &outcome);

@@ -90,6 +90,8 @@ bool applier_loaded(struct node *node, struct applier *applier, uint64_t token, 
  * the caller uses only the state and its own variables there, and keeps no pointer to what a turn may move or free. */
 void applier_begin_call(struct node *node);
 void applier_end_call(struct node *node);
+/* Like applier_begin_call, which does nothing for the built-in state of a service, for a call of its program. */
+void applier_begin_wait(struct node *node);
 /* The same for loading a snapshot, which may take any time. */
 void applier_begin_restore(struct node *node);
 void applier_end_restore(struct node *node);

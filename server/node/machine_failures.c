@@ -1,13 +1,23 @@
 #include "server/node/machine_failures.h"
 
+#include "server/base/text.h"
 #include "server/node/node_state.h"
 
 #include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
 
 /* A quarantine lasts this many rebuilds, and up to QUARANTINE_SHIFTS - 1 more by the node's ID. So nodes that have failed
  * together do not fail together again. */
 enum { QUARANTINE_REBUILDS = 8, QUARANTINE_SHIFTS = 4 };
 enum { QUARANTINE_ALL_REBUILDS = 3 /* A leader applies commands for at least three quarters of the time. */ };
+
+void machine_failures_record_error(struct node *node, const char *error) {
+    struct machine_failures *failures = node->machine_failures;
+    size_t size = text_without_partial_character(error, strnlen(error, sizeof failures->error - 1));
+    snprintf(failures->error, sizeof failures->error, "%.*s", (int)size, error);
+    failures->count++;
+}
 
 bool machine_failures_is_stalled(const struct node *node) {
     const uint64_t lost_ms = node->machine_failures->lost_ms;

@@ -13,7 +13,7 @@ enum { MACHINE_FAILURES_QUERIES = 16 };
 struct machine_failures {
     uint64_t count;
     char error[NODE_FAILURE_SIZE]; /* The last failure. */
-    uint64_t lost_ms;              /* The time at which the state was lost; 0 if it is intact. */
+    uint64_t lost_ms;              /* Since when the state, or a service's program, is lost; 0 if it is not. */
 
     struct sessions_hash queries[MACHINE_FAILURES_QUERIES]; /* A ring of the queries that have failed last. */
     size_t next_query;
@@ -23,6 +23,8 @@ struct machine_failures {
     uint64_t quarantine_all_ms; /* The end of the quarantine for queries that have not failed. */
 };
 
+/* Counts a failure, and keeps its text for the status. */
+void machine_failures_record_error(struct node *node, const char *error);
 /* Returns true if the state has been lost for so long that another node should lead and serve. */
 bool machine_failures_is_stalled(const struct node *node);
 /* Sets the error of a request that has just lost the state. Clients do not retry it. */

@@ -62,6 +62,8 @@ enum { NODE_SHUT_DOWN_GRACE_MS = 2000 };
     PART(replay_check)                                                                                                     \
     PART(machine_failures)                                                                                                 \
     PART(rebuild)                                                                                                          \
+    PART(service_program)                                                                                                  \
+    PART(preparer)                                                                                                         \
     PART(events)                                                                                                           \
     PART(node_metrics)                                                                                                     \
     PART(traces)                                                                                                           \
@@ -72,6 +74,7 @@ struct node {
     struct node_io io;
     struct storage_identity identity;
     bool has_custom_machine; /* The state machine may fail, or change its behaviour: see turn/custom_machine.h. */
+    bool is_service;         /* The log holds effects: see service/preparer.h. This excludes `has_custom_machine`. */
     uint64_t now_ms;
     uint64_t *wake_ms;               /* The time of the next turn: the earliest that any part requested in the last turn. */
     uint64_t next_number;            /* The next ticket or token. Numbers are unique within this run, and never 0. */

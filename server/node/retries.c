@@ -2,6 +2,7 @@
 
 #include "server/machine/registry.h"
 #include "server/node/node_state.h"
+#include "server/node/outcomes.h"
 
 bool node_is_known_retry(const struct node *node, const struct origin *origin) {
     struct origin_key key;
@@ -20,8 +21,7 @@ bool node_find_first_outcome(const struct node *node, const struct origin *origi
     if (!sessions_find_first(node->applier.sessions, &decoded, command, &first)) {
         return false;
     }
-    *out_outcome =
-        (struct message_outcome){.id = first.id, .result = first.result, .duplicate = true, .omitted = first.omitted};
+    *out_outcome = outcomes_of_duplicate(&first);
     return true;
 }
 

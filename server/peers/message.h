@@ -157,7 +157,8 @@ struct message_request {
 struct message_outcome {
     struct problem problem;  /* code PROBLEM_NONE: done; then a limit in its cause has replaced the result. */
     struct raft_entry_id id; /* Of a duplicate: the first attempt's, as are the others. */
-    struct json_span result; /* Size 0 when omitted; `null` of what opened or closed a session. */
+    struct json_span result; /* Size 0 when omitted; `null` of what opened or closed a session. With a deliberate
+                              * problem, the object "refusal". */
     bool duplicate;          /* A retry: nothing was applied (§6.3). */
     bool omitted;            /* The first result was not kept. */
 };

@@ -12,6 +12,10 @@
  * that what is over gets less with every entry. */
 enum { OVER_PER_ENTRY = 16 };
 
+/* Set in the term of a record that is a refusal. Unlike a mark in the result, it stays when the result is dropped. */
+#define REFUSAL_BIT (UINT64_C(1) << 63)
+
+static_assert(RAFT_NUMBER_MAX < REFUSAL_BIT, "no term has that bit");
 static_assert(SESSIONS_RESULT_MAX <= SESSIONS_RESULTS_MAX, "one result alone must not exceed what all may have");
 static_assert(SESSIONS_KEY_SIZE_MAX <= PAIR_KEY_SIZE_MAX / 2, "keys are parts of the trees' keys");
 
@@ -81,14 +85,18 @@ void sessions_advance(struct sessions *sessions, uint64_t time_ms) {
     }
 }
 
-static struct sessions_answer answer_of_client(const struct sessions *sessions, const struct sessions_client *client) {
-    struct json_span result = sessions_clients_result(&sessions->clients, client);
+static struct sessions_answer decode_record(struct raft_entry_id id, uint64_t sequence, struct json_span result) {
     return (struct sessions_answer){
-        .id = client->id,
-        .sequence = client->sequence,
-        .omitted = client->sequence != 0 && result.size == 0,
+        .id = {.index = id.index, .term = id.term & ~REFUSAL_BIT},
+        .sequence = sequence,
+        .is_refusal = (id.term & REFUSAL_BIT) != 0,
+        .omitted = id.index != 0 && result.size == 0,
         .result = result,
     };
+}
+
+static struct sessions_answer answer_of_client(const struct sessions *sessions, const struct sessions_client *client) {
+    return decode_record(client->id, client->sequence, sessions_clients_result(&sessions->clients, client));
 }
 
 static enum sessions_verdict begin_in_session(struct sessions *sessions, const struct sessions_origin *origin,
@@ -118,7 +126,7 @@ static enum sessions_verdict begin_with_key(const struct sessions *sessions, con
     if (!sessions_hash_equal(record.command, sessions_hash_of(command))) {
         return SESSIONS_KEY_REUSED;
     }
-    *out_answer = (struct sessions_answer){.id = record.id, .omitted = record.result.size == 0, .result = record.result};
+    *out_answer = decode_record(record.id, 0, record.result);
     return SESSIONS_DUPLICATE;
 }
 
@@ -251,6 +259,12 @@ void sessions_end(struct sessions *sessions, const struct sessions_origin *origi
     } else {
         end_with_key(sessions, origin, command, id, what);
     }
+}
+
+void sessions_end_refusal(struct sessions *sessions, const struct sessions_origin *origin, struct json_span command,
+                          struct raft_entry_id id, struct json_span reason) {
+    id.term |= REFUSAL_BIT;
+    sessions_end(sessions, origin, command, id, false, reason);
 }
 
 bool sessions_last(const struct sessions *sessions, uint64_t session, struct sessions_answer *out_answer) {

@@ -65,6 +65,7 @@ enum sessions_verdict {
 struct sessions_answer {
     struct raft_entry_id id;
     uint64_t sequence;       /* Of sessions. */
+    bool is_refusal;         /* It was stored by sessions_end_refusal. */
     bool omitted;            /* The result was dropped, was too large, or is no JSON to the scanner. */
     struct json_span result; /* Size 0 when omitted. */
 };
@@ -105,6 +106,9 @@ bool sessions_is_key_unused(const struct sessions *sessions, const struct sessio
  * leave no trace. */
 void sessions_end(struct sessions *sessions, const struct sessions_origin *origin, struct json_span command,
                   struct raft_entry_id id, bool refused, struct json_span result);
+/* Like sessions_end, for a service's refusal, which is remembered like a result. `reason` is JSON. */
+void sessions_end_refusal(struct sessions *sessions, const struct sessions_origin *origin, struct json_span command,
+                          struct raft_entry_id id, struct json_span reason);
 
 /* The last applied proposal of a session (sequence 0 and no more before the first). False: no such session. This is no use
  * of it: reads are not in the log. */

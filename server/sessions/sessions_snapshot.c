@@ -13,6 +13,8 @@
  * bytes; for the same reason what sessions_restore accepts would be written again byte for byte. There are no counts: they
  * would have to be found out by a walk before the first record could be written.
  *
+ * In the table of a service, the highest bit of a term marks a refusal.
+ *
  * A table at 7 s with session 5, opened at 6 s and not used yet, and no key, 73 bytes:
  *
  *     72 61 66 74 64 73 65 73  00 00 00 01  00 00 00 00 00 00 1b 58      raftdses, version 1, 7000 ms

@@ -161,6 +161,7 @@ static bool replay_store(struct replay *replay, const struct store_copy *copy) {
     struct node *node = &replay->node;
     const bool is_listing = replay->request->output == NULL;
     replay->listing.machine = node->options.machine;
+    node->is_service = machine_traits_of(node->options.machine)->is_service;
     members_history_init(&node->members_history);
     applier_init(&node->applier, node->options.machine, is_listing ? on_applied : NULL);
 

@@ -23,8 +23,7 @@ static void destroy(void *state) {
     }
 }
 
-/* The entry at `index` begins to change the state. */
-static struct hashmap *begin(void *state, uint64_t index) {
+struct hashmap *hashmap_begin_entry(void *state, uint64_t index) {
     struct hashmap *map = state;
     hashmap_changes_begin(&map->news, index);
     map->index = index;
@@ -38,7 +37,7 @@ static uint32_t command_level(const char *command, size_t size) {
 
 static enum machine_verdict apply(void *state, uint64_t index, const char *command, size_t size,
                                   struct machine_output result) {
-    struct hashmap *map = begin(state, index);
+    struct hashmap *map = hashmap_begin_entry(state, index);
     struct hashmap_command parsed;
     if (hashmap_read(command, size, &parsed, result) == MACHINE_REFUSED) {
         return MACHINE_REFUSED;
@@ -92,7 +91,7 @@ static uint64_t due(const void *state) {
 }
 
 static void expire(void *state, uint64_t index, struct machine_output result) {
-    hashmap_expire(begin(state, index), result);
+    hashmap_expire(hashmap_begin_entry(state, index), result);
 }
 
 /* Every key is as if it had last changed here: snapshots of before do not tell when that was. */

@@ -56,6 +56,9 @@ struct hashmap {
     uint64_t changes;           /* Counts changes of `now`, for machine_query. Not part of a snapshot. */
 };
 
+/* Call it before the entry at `index` changes the state. Returns the state. */
+struct hashmap *hashmap_begin_entry(void *state, uint64_t index);
+
 /* -- hashmap_keys.c: what is known of a key, and its changes -- */
 
 /* The log index of the key's last change; 0 below level 1. */

@@ -26,9 +26,9 @@ bool exec_hello_parse(struct json_span response, struct exec_hello *out_hello, s
     if (!read_number(response, "version", &version)) {
         return fail(out_message, "answers hello without a version");
     }
-    if (version != MACHINE_EXEC_VERSION) {
-        return fail(out_message, "speaks version %" PRIu64 " of the protocol, this raftd version %d", version,
-                    MACHINE_EXEC_VERSION);
+    if (version != MACHINE_EXEC_VERSION && version != MACHINE_EXEC_SERVICE_VERSION) {
+        return fail(out_message, "speaks version %" PRIu64 " of the protocol, this raftd versions %d and %d", version,
+                    MACHINE_EXEC_VERSION, MACHINE_EXEC_SERVICE_VERSION);
     }
     uint64_t deadline_ms = MACHINE_EXEC_DEADLINE_MS;
     if (read_number(response, "deadline_ms", &deadline_ms) &&
@@ -40,6 +40,7 @@ bool exec_hello_parse(struct json_span response, struct exec_hello *out_hello, s
     bool growth_when_full = read_name(response, "growth", growth) && strcmp(growth, "when_full") == 0;
     *out_hello = (struct exec_hello){
         .deadline_ms = (uint32_t)deadline_ms,
+        .is_service = version == MACHINE_EXEC_SERVICE_VERSION,
         .has_time = json_member_true(response, "time"),
         .has_size = json_member_true(response, "size"),
         .has_growth = growth_when_full || json_member_true(response, "growth"),
@@ -49,8 +50,9 @@ bool exec_hello_parse(struct json_span response, struct exec_hello *out_hello, s
         .has_pipeline = json_member_true(response, "pipeline"),
         .has_chunks = json_member_true(response, "chunks"),
     };
-    if (!read_name(response, "name", out_hello->name)) {
-        return fail(out_message, "does not report a name of " NAME_RULE, MACHINE_NAME_SIZE_MAX);
+    const int name_size_max = out_hello->is_service ? MACHINE_SERVICE_NAME_SIZE_MAX : MACHINE_NAME_SIZE_MAX;
+    if (!read_name(response, "name", out_hello->name) || strlen(out_hello->name) > (size_t)name_size_max) {
+        return fail(out_message, "does not report a name of " NAME_RULE, name_size_max);
     }
     struct json_span value;
     if (find_member(response, "machine_version", &value) &&
@@ -92,6 +94,9 @@ bool exec_hello_check_compatible(const struct exec_hello *first, const struct ex
                                  struct program_message *out_message) {
     if (strcmp(first->name, later->name) != 0) {
         return fail(out_message, CHANGED("its name to %s"), later->name);
+    }
+    if (first->is_service != later->is_service) {
+        return fail(out_message, "has changed between Service and Machine, which needs a new cluster: undo that edit");
     }
     if (first->has_time != later->has_time) {
         return fail(out_message, CHANGED("\"time\""));

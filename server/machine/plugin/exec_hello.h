@@ -7,7 +7,8 @@
 #include "server/machine/registry.h"
 
 enum {
-    MACHINE_EXEC_VERSION = 1, /* The version of the protocol. */
+    MACHINE_EXEC_VERSION = 1,         /* The version of the protocol. */
+    MACHINE_EXEC_SERVICE_VERSION = 2, /* The version with which a service responds. */
     MACHINE_EXEC_DEADLINE_MS = 5000,
     MACHINE_EXEC_DEADLINE_MS_MIN = 10,
     MACHINE_EXEC_DEADLINE_MS_MAX = 60000,
@@ -21,6 +22,7 @@ struct exec_hello {
     char name[MACHINE_NAME_SIZE_MAX + 1];
     char machine_version[MACHINE_NAME_SIZE_MAX + 1]; /* Empty if the program declares none. */
     uint32_t deadline_ms;
+    bool is_service;
     bool has_time;
     bool has_size;
     bool has_growth;

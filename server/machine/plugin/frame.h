@@ -4,15 +4,11 @@
 #define RAFTD_MACHINE_FRAME_H
 
 #include "server/json/json.h"
+#include "server/machine/program_message.h"
 
 enum {
     PROGRAM_FRAME_BYTES_MAX = 1024 * 1024 * 1024,
-    PROGRAM_HEAD_SIZE_MAX = 12, /* Bytes of a frame's first line, its line feed included. */
-    PROGRAM_MESSAGE_SIZE = 448
-};
-
-struct program_message {
-    char text[PROGRAM_MESSAGE_SIZE]; /* An error, as one line of UTF-8 that follows the words "the program". */
+    PROGRAM_HEAD_SIZE_MAX = 12 /* Bytes of a frame's first line, its line feed included. */
 };
 
 enum frame_status {

@@ -6,6 +6,7 @@
 #include "server/base/memory.h"
 #include "server/machine/operation.h"
 #include "server/machine/plugin/exec_process.h"
+#include "server/machine/plugin/exec_service.h"
 #include "server/machine/plugin/exec_snapshot.h"
 #include "server/machine/plugin/machine_guard.h"
 #include "server/machine/plugin/program.h"
@@ -263,8 +264,9 @@ static bool restore(void *opaque, struct machine_input snapshot, struct machine_
 
 #define CLEAN_EXIT "has ended with exit code 0" /* The message of program_ask. */
 
-/* Runs the program once, and sets `first_hello`. Returns false with a message if the program cannot be used. */
-static bool probe_program(const char *path, struct json_writer *operations, struct program_message *out_message) {
+/* Starts the program, and sets `first_hello`. Returns NULL with a message if the program cannot be used. */
+static struct program *probe_program(const char *path, struct json_writer *operations,
+                                     struct program_message *out_message) {
     const struct json_span request = json_span_of(EXEC_HELLO_REQUEST);
     struct json_span response;
     struct program *program = program_start(path, out_message);
@@ -279,8 +281,11 @@ static bool probe_program(const char *path, struct json_writer *operations, stru
     } else if (!is_usable && strcmp(out_message->text, CLEAN_EXIT) == 0) {
         fail(out_message, CLEAN_EXIT " before hello; with a library for state machines, its main file must call run()");
     }
-    program_end(program);
-    return is_usable;
+    if (!is_usable) {
+        program_end(program);
+        return NULL;
+    }
+    return program;
 }
 
 const struct machine *machine_exec_open(const char *path, struct machine_exec_message *out_message) {
@@ -289,16 +294,23 @@ const struct machine *machine_exec_open(const char *path, struct machine_exec_me
     if (opened != NULL && strcmp(path, program_path) == 0) {
         return opened;
     }
-    if (machine_guard_taken()) {
+    if (opened != NULL || machine_guard_taken()) {
         fail(out_message, "%s%s: this process already runs another state machine, and can run only one",
              MACHINE_EXEC_PREFIX, path);
         return NULL;
     }
-    if (!probe_program(path, &operations, &message)) {
+    struct program *program = probe_program(path, &operations, &message);
+    if (program == NULL) {
         fail(out_message, "%s%s %s", MACHINE_EXEC_PREFIX, path, message.text);
         return NULL;
     }
     program_path = memory_text(path, strlen(path));
+    if (first_hello.is_service) {
+        opened =
+            exec_service_open(program_path, program, &first_hello, (struct json_span){operations.data, operations.size});
+        return opened;
+    }
+    program_end(program);
     table = (struct machine){
         .abi_version = MACHINE_ABI_VERSION,
         .table_size = sizeof table,

@@ -2,7 +2,9 @@
  *
  * Each state is a process: `create` starts one, and `destroy` ends it. If the process exits, misses its deadline or sends
  * an invalid response, it is killed, and its state is lost. The trait `failure` (traits.h) then returns the reason, and the
- * node builds a new state. Results pass through the guard (machine_guard.h). */
+ * node builds a new state. Results pass through the guard (machine_guard.h).
+ *
+ * A program that is a service has no state, and runs as exec_service.h describes. */
 #ifndef RAFTD_MACHINE_EXEC_H
 #define RAFTD_MACHINE_EXEC_H
 

@@ -5,6 +5,7 @@
 #include "server/node/handover.h"
 #include "server/node/membership/admission.h"
 #include "server/node/node_state.h"
+#include "server/node/service_program.h"
 
 static bool has_time(const struct node *node) {
     return node_is_leader(node) && node->options.machine->expire != NULL && node->applier.level >= CLUSTER_LEVEL_TIME;
@@ -18,7 +19,8 @@ static bool can_expire_something(const struct node *node) {
 
 static bool rejects_commands(const struct node *node) {
     return node->shutting_down || admission_blocks_commands(node) || disk_space_bars_commands(node) ||
-           node->handover->is_active || node->applier.is_lost || node->applier.applied.index >= node->applier.limit;
+           node->handover->is_active || node->applier.is_lost || node->applier.applied.index >= node->applier.limit ||
+           service_program_is_down(node);
 }
 
 void cluster_time_turn(struct node *node) {
@@ -96,11 +98,11 @@ static bool may_expire(const struct node *node) {
 }
 
 /* Returns the cluster time at which the next time entry is due, to expire something or just to record the time. Returns
- * UINT64_MAX if none is needed. */
+ * UINT64_MAX if none is needed. The keys of a service expire by entries of their own (service/preparer.h). */
 static uint64_t next_entry_ms(const struct node *node) {
     uint64_t due_ms = node->options.machine->due(node_machine_state(node));
     uint64_t periodic_ms = node->clock.newest_ms + CLUSTER_TIME_LOG_MS;
-    return due_ms == UINT64_MAX || due_ms < periodic_ms ? due_ms : periodic_ms;
+    return due_ms == UINT64_MAX || (due_ms < periodic_ms && !node->is_service) ? due_ms : periodic_ms;
 }
 
 /* Warns once if the state machine's `expire` makes no progress, because the log then fills with expiry entries. */

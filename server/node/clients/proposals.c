@@ -12,6 +12,7 @@
 #include "server/node/machine_failures.h"
 #include "server/node/membership/admission.h"
 #include "server/node/node_state.h"
+#include "server/node/service_program.h"
 #include "server/node/traces.h"
 #include "server/sessions/stamp.h"
 
@@ -56,6 +57,7 @@ uint64_t node_propose(struct node *node, const struct node_proposal *content, st
     struct proposals *proposals = node->proposals;
     struct proposal *proposal = proposal_create(node, content);
     assert(wait.timeout_ms > 0);
+    proposal->arrived_ms = node->now_ms;
     proposal->until_ms = proposal->deadline_ms = node->now_ms + wait.timeout_ms;
     proposal->forward = wait.forward;
     proposal->done = done;
@@ -89,7 +91,7 @@ void proposals_resolve(struct proposals *proposals, struct proposal *proposal, c
     struct message_outcome *own = &proposal->outcomes[proposal->resolved++];
     *own = *outcome;
     if (proposal->doubt_term != 0) {
-        own->problem.outcome_unknown = own->problem.code != PROBLEM_NONE;
+        own->problem.outcome_unknown = own->problem.code != PROBLEM_NONE && !own->problem.is_recorded;
         /* The client has not retried if the first attempt is this node's earlier forwarding. */
         own->duplicate = own->duplicate && (own->id.index < proposal->doubt_index || own->id.term > proposal->doubt_term);
     }
@@ -230,13 +232,23 @@ static void note_deadline(struct proposals *proposals, const struct proposal *pr
     proposals->appended_due_ms = MIN(proposals->appended_due_ms, proposal->deadline_ms);
 }
 
+void proposals_record_appended(struct node *node, struct proposal *proposal, struct raft_entry_id first, size_t count) {
+    proposal->in_log = count;
+    proposal->term = first.term;
+    proposal->next_index = first.index;
+    proposal->moved_ms = node->now_ms;
+    traces_appended(node, proposal->ticket, first);
+    proposal_list_push(&node->proposals->appended, proposal);
+    note_deadline(node->proposals, proposal);
+}
+
 /* Returns true if the entry gets a stamp. The level in the log counts, because a new leader may not have applied it yet. */
 static bool needs_stamp(const struct node *node, const struct raft_entry *entry) {
     return node->options.machine->stamp != NULL && entry->type == RAFT_COMMAND &&
            cluster_level_newest(node) >= MACHINE_LEVEL_STAMPS;
 }
 
-/* Appends the proposal's next `count` commands. Returns false if this leader accepts no more proposals. */
+/* Appends the first queued proposal's next `count` commands. Returns false if this leader accepts no more proposals. */
 static bool append_chunk(struct node *node, struct proposal *proposal, size_t count, uint64_t time_ms) {
     struct raft_entry *entries = memory_alloc(count * sizeof *entries);
     for (size_t i = 0; i < count; i++) {
@@ -258,26 +270,28 @@ static bool append_chunk(struct node *node, struct proposal *proposal, size_t co
         buffer_release(entries[i].buffer != proposal->body ? entries[i].buffer : NULL);
     }
     if (appended) {
-        proposal->in_log = count;
-        proposal->term = entries[0].id.term;
-        proposal->next_index = entries[0].id.index;
-        proposal->moved_ms = node->now_ms;
-        traces_appended(node, proposal->ticket, entries[0].id);
+        proposals_record_appended(node, proposal_list_pop(&node->proposals->queued), entries[0].id, count);
     }
     free(entries);
     return appended;
 }
 
-/* Rejects the commands of the first queued proposal up to position `end`. Later ones stay queued. */
-static void reject_commands(struct node *node, size_t end, const struct problem *problem) {
-    struct proposals *proposals = node->proposals;
-    struct proposal *proposal = proposals->queued.head;
-    const struct message_outcome outcome = {.problem = *problem};
+void proposals_reject_request(struct node *node, struct proposal *proposal) {
+    /* A forwarded proposal may have the requests of other clients behind this one. */
+    const size_t end = proposal_request_end(proposal, proposal->resolved);
+    struct message_outcome outcome = {0};
+    node->state_quota->rejected += end - proposal->resolved;
+    state_quota_set_problem(node, &outcome.problem);
     while (proposal->resolved < end) {
-        proposals_resolve(proposals, proposal, &outcome);
+        proposals_resolve(node->proposals, proposal, &outcome);
     }
-    if (end == proposal->count) {
-        proposals_finish(node, proposal_list_pop(&proposals->queued));
+}
+
+/* Finishes the first queued proposal if it has all its outcomes. */
+static void finish_first(struct node *node) {
+    struct proposal_list *queued = &node->proposals->queued;
+    if (queued->head->resolved == queued->head->count) {
+        proposals_finish(node, proposal_list_pop(queued));
     }
 }
 
@@ -294,7 +308,8 @@ static bool append_first(struct node *node, uint64_t time_ms, struct proposal_li
     state_quota_decide(node, proposal, &decision);
     if (decision.verdict == STATE_QUOTA_FAIL) {
         machine_failures_set_request_problem(node, &problem);
-        reject_commands(node, proposal->resolved + 1, &problem);
+        proposals_resolve(proposals, proposal, &(struct message_outcome){.problem = problem});
+        finish_first(node);
         return true;
     }
     if (decision.verdict == STATE_QUOTA_WAIT) {
@@ -302,11 +317,8 @@ static bool append_first(struct node *node, uint64_t time_ms, struct proposal_li
         return true;
     }
     if (decision.verdict == STATE_QUOTA_REJECT) {
-        /* A forwarded proposal may have the requests of other clients behind this one. */
-        const size_t end = proposal_request_end(proposal, proposal->resolved);
-        node->state_quota->rejected += end - proposal->resolved;
-        state_quota_set_problem(node, &problem);
-        reject_commands(node, end, &problem);
+        proposals_reject_request(node, proposal);
+        finish_first(node);
         return true;
     }
     uint64_t bytes = proposal_next_bytes(proposal, decision.count);
@@ -318,8 +330,6 @@ static bool append_first(struct node *node, uint64_t time_ms, struct proposal_li
         return false;
     }
     state_quota_record(node, &decision);
-    proposal_list_push(&proposals->appended, proposal_list_pop(&proposals->queued));
-    note_deadline(proposals, proposal);
     return true;
 }
 
@@ -337,7 +347,7 @@ static void append_all(struct node *node) {
             struct problem problem;
             admission_problem(node, &problem);
             proposals_fail(node, proposal_list_pop(&proposals->queued), &problem);
-        } else if (admission_delays_commands(node)) {
+        } else if (admission_delays_commands(node) || node->is_service) { /* preparer_turn appends for a service. */
             proposal_list_push(&waiting, proposal_list_pop(&proposals->queued));
         } else if (!append_first(node, time_ms, &waiting)) {
             break;
@@ -389,6 +399,34 @@ static void reject_queued(struct node *node) {
     }
 }
 
+void proposals_put_back(struct node *node, struct proposal_list *taken, raft_term term) {
+    struct proposal_list *queued = &node->proposals->queued;
+    struct proposal_list later = *queued;
+    const bool is_leading = node_is_leader(node) && raft_current_term(node->core) == term;
+    *queued = (struct proposal_list){0};
+    struct proposal *proposal;
+    while ((proposal = proposal_list_pop(taken)) != NULL) {
+        if (proposal->resolved == proposal->count) {
+            proposals_finish(node, proposal);
+        } else if (proposal->withdrawn) {
+            drop_proposal(node, proposal);
+        } else if (node->shutting_down && is_fresh(node, proposal)) {
+            reject_shutting_down(node, proposal);
+        } else if (!is_leading && must_not_be_forwarded(node, proposal)) {
+            reject_unforwardable(node, proposal);
+        } else {
+            proposal_list_push(queued, proposal);
+        }
+    }
+    while ((proposal = proposal_list_pop(&later)) != NULL) {
+        proposal_list_push(queued, proposal);
+    }
+}
+
+bool proposals_may_append(const struct node *node) {
+    return raft_accepts(node->core) && !node_is_busy(node) && !node->handover->is_active;
+}
+
 void proposals_turn(struct node *node) {
     if (node->proposals->has_withdrawn) {
         node->proposals->has_withdrawn = false;
@@ -403,7 +441,7 @@ void proposals_turn(struct node *node) {
         /* Also while the node is busy: followers rely on it that no forwarded command waits for a later term. */
         proposal_list_take_if(node, &node->proposals->queued, must_not_be_forwarded, reject_unforwardable);
         proposal_list_take_if(node, &node->proposals->held, must_not_be_forwarded, reject_unforwardable);
-    } else if (has_queued && raft_accepts(node->core) && !node_is_busy(node) && !node->handover->is_active) {
+    } else if (has_queued && proposals_may_append(node)) {
         /* Otherwise they stay queued: during a leadership transfer (§3.10), and while this leader leaves the cluster
          * (§4.2.2). They soon go to the next leader, or into this log after all. */
         append_all(node);
@@ -518,6 +556,8 @@ void proposals_time_out_problem(const struct node *node, const struct proposal *
         problem_set(out_problem, PROBLEM_LEADERSHIP_LOST, entered_log,
                     "node %" PRIu64 " lost leadership of term %" PRIu64 " before the command was committed",
                     node->options.id, proposal->term);
+    } else if (!entered_log && node_is_leader(node) && service_program_is_down(node)) {
+        service_program_set_problem(node, out_problem);
     } else if (node_is_busy(node) && node_is_leader(node)) {
         problem_set(out_problem, PROBLEM_TIMEOUT, entered_log,
                     "the state machine of the leader, node %" PRIu64 ", is busy with a long request", leader);

@@ -33,6 +33,7 @@ struct proposal {
     struct proposal *next;
     struct proposal *next_in_bucket;
     uint64_t ticket;
+    uint64_t arrived_ms;
     uint64_t until_ms;          /* So long the client waits, */
     uint64_t deadline_ms;       /* or shorter, while nobody knows what became of its entries. */
     bool forward;               /* May be passed on to another node. */
@@ -150,6 +151,18 @@ void proposal_list_clear(struct proposal_list *list);
 void proposal_list_take_if(struct node *node, struct proposal_list *from,
                            bool (*wanted)(const struct node *, const struct proposal *),
                            void (*handle)(struct node *, struct proposal *));
+
+/* -- For a service, whose queued proposals are appended by server/node/service/preparer.c -- */
+
+/* Returns true if this node leads, and may append commands now. */
+bool proposals_may_append(const struct node *node);
+/* Records that the next `count` commands of a proposal, which is in no list, are the entries from `first` on. */
+void proposals_record_appended(struct node *node, struct proposal *proposal, struct raft_entry_id first, size_t count);
+/* Rejects the rest of the client's request that has the proposal's next command, because of the quota. */
+void proposals_reject_request(struct node *node, struct proposal *proposal);
+/* Returns proposals to the front of the queue, from which the leader of `term` has taken them. Finishes those that have all
+ * outcomes, or that the turns in between would have rejected. */
+void proposals_put_back(struct node *node, struct proposal_list *taken, raft_term term);
 
 /* -- For forwards.c and level_raise.c -- */
 

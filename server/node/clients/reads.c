@@ -10,6 +10,7 @@
 #include "server/node/contradiction.h"
 #include "server/node/machine_failures.h"
 #include "server/node/node_state.h"
+#include "server/node/service_program.h"
 #include "server/node/requests_in_flight.h"
 
 #include <assert.h>
@@ -352,6 +353,11 @@ static void query_session(struct node *node, const struct reads_query *query) {
 
 bool reads_ask_machine(struct node *node, struct json_span query, struct json_writer *out_result,
                        struct problem *out_problem) {
+    if (node->is_service) {
+        const bool is_done = service_program_query(node, query, out_result, out_problem);
+        work_count(1, query.size + out_result->size);
+        return is_done;
+    }
     struct operation_reply reply = {.writer = out_result};
     enum machine_verdict verdict = machine_check_operations(
         node->options.machine, query, (uint32_t)node->options.limits.txn_operations_max, operation_output(&reply));
@@ -381,7 +387,8 @@ static void query_machine(struct node *node, size_t at) {
     const struct raft_entry_id applied = node->applier.applied;
     struct node_query_answer answer = {.index = applied.index, .term = applied.term};
     query->state = READS_RUNNING;
-    if (query->query.size > 0 && reads_ask_machine(node, query->query, &result, &answer.problem)) {
+    if (query->query.size > 0 &&
+        (reads_ask_machine(node, query->query, &result, &answer.problem) || answer.problem.is_deliberate)) {
         answer.result = (struct json_span){result.data, result.size};
     }
     query = &node->reads->list[at];
@@ -474,7 +481,8 @@ static bool is_ready(struct node *node, const struct reads_query *query) {
     return !node_is_new(node) && fitness_is_usable(&node->fitness) && query->state == READS_WAITING &&
            query->index <= node->applier.applied.index &&
            (query->served <= node->applier.applied.index || give_up_on_served(node, query)) &&
-           (!node->has_custom_machine || machine_failures_admits_query(node, query->query));
+           (!node->has_custom_machine || machine_failures_admits_query(node, query->query)) &&
+           (!node->is_service || !service_program_delays(node, query->query));
 }
 
 bool reads_awaits_memory(const struct node *node, struct account_client *client, size_t bytes) {

@@ -27,6 +27,10 @@ static uint64_t get_max_bytes(const struct node *node) {
     return node->options.limits.state_bytes_max * (node->state_quota->is_extended ? STATE_QUOTA_EXTENSION : 1);
 }
 
+uint64_t state_quota_max_bytes(const struct node *node) {
+    return is_enforced(node) ? get_max_bytes(node) : UINT64_MAX;
+}
+
 bool state_quota_is_full(const struct node *node) {
     return is_enforced(node) && applier_state_bytes(node) >= get_max_bytes(node);
 }
@@ -142,6 +146,20 @@ static void start_read(struct node *node) {
     }
 }
 
+/* Returns true if such a read has completed since the proposal arrived. Otherwise starts one. */
+static bool check_earlier_attempts(struct node *node, const struct proposal *proposal) {
+    if (proposal->ticket > node->state_quota->checked_ticket) {
+        start_read(node);
+        return false;
+    }
+    return true;
+}
+
+bool state_quota_may_reject(struct node *node, const struct proposal *proposal) {
+    return proposal->origins == NULL || origin_is_plain(&proposal->origins[proposal->resolved]) ||
+           check_earlier_attempts(node, proposal);
+}
+
 /* -- Decisions -- */
 
 bool state_quota_uses_growth(const struct node *node) {
@@ -188,11 +206,7 @@ static enum state_quota_verdict judge_when_full(struct node *node, const struct 
             return STATE_QUOTA_ADMIT;
         }
     }
-    if (may_be_retry && proposal->ticket > quota->checked_ticket) {
-        start_read(node);
-        return STATE_QUOTA_WAIT;
-    }
-    return STATE_QUOTA_REJECT;
+    return !may_be_retry || check_earlier_attempts(node, proposal) ? STATE_QUOTA_REJECT : STATE_QUOTA_WAIT;
 }
 
 /* Decides on the command at `line`. `ahead` is the growth of all unapplied entries before it. */

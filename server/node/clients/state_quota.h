@@ -14,6 +14,7 @@
  *   admits one command at a time, and rejects all for STATE_QUOTA_PAUSE_MS after one that has grown the state. Below the
  *   quota it expects as much growth as the largest of the recent entries had, and applies a batch's first command alone.
  * - A program with `growth_when_full` counts as one without `growth` while the state is below the quota.
+ * - A service needs no estimates, because its leader knows the effects (server/node/service/preparer.h).
  * - A library or program may give a huge estimate whenever it is in doubt, which 0.3.0 ignored below half of the quota. If
  *   the state is still below half after one such command, the next ones count as what recent entries have added.
  * - The default quota must not stop a state that an earlier release has stored without one.
@@ -93,6 +94,12 @@ void state_quota_set_problem(const struct node *node, struct problem *out_proble
 void state_quota_applied(struct node *node);
 /* Records whether the leader that sent this AppendEntries is at its quota. */
 void state_quota_receive(struct node *node, const struct message_request *request);
+
+/* Returns true if the proposal's next command may be rejected, provided that the table of sessions does not know it.
+ * Otherwise starts the read that rules out an earlier attempt. */
+bool state_quota_may_reject(struct node *node, const struct proposal *proposal);
+/* Returns the quota, or UINT64_MAX if there is none. */
+uint64_t state_quota_max_bytes(const struct node *node);
 
 /* Returns true if a decision would now rest on the state machine's `growth`. */
 bool state_quota_uses_growth(const struct node *node);

@@ -53,6 +53,8 @@ void node_destroy(struct node *node) {
     snapshot_requests_clear(node->snapshot_requests);
     node_metrics_clear(node->node_metrics);
     rebuild_clear(node);
+    preparer_clear(node->preparer);
+    runner_clear(&node->service_program->runner);
     applier_clear(&node->applier, node->options.machine);
     free(node);
 }
@@ -61,6 +63,9 @@ static void applied(struct node *node, const struct raft_entry *entry, struct me
     snapshots_applied(node, entry);
     cluster_level_applied(node, entry->id.index);
     state_quota_applied(node);
+    if (node->is_service) {
+        preparer_applied(node, entry, outcome);
+    }
     if (entry->id.index == node->replay_check->expected.index) {
         replay_check_compare(node);
     }
@@ -79,7 +84,9 @@ struct node *node_create(const struct node_options *options, const struct node_i
     node->options = *options;
     node->io = *io;
     node->identity = state.identity;
-    node->has_custom_machine = machine_may_block(options->machine) || options->machine->version != NULL;
+    node->is_service = machine_traits_of(options->machine)->is_service;
+    node->has_custom_machine =
+        !node->is_service && (machine_may_block(options->machine) || options->machine->version != NULL);
     node->admission->kind = options->founding;
     fitness_record_contradiction(&node->fitness, options->contradiction);
     node->now_ms = now_ms;
@@ -88,6 +95,7 @@ struct node *node_create(const struct node_options *options, const struct node_i
     members_history_init(&node->members_history);
     entry_cache_init(&node->cache, options->cache_bytes, state.last.index + 1);
     applier_init(&node->applier, options->machine, applied);
+    service_program_init(node);
     key_streams_init(node);
     snapshots_init(node, storage, &state.snapshot);
     struct raft *core = startup_load(node, storage, &state, out_message);
@@ -310,6 +318,25 @@ static void check_fitness(struct node *node) {
     links_turn(node);
 }
 
+/* Runs the parts that append or forward commands. */
+static void submit_commands(struct node *node, bool is_idle) {
+    node_end_replaced_calls(node); /* It queues commands again, which level_raise_turn must see. */
+    if (is_idle) {
+        level_raise_turn(node);
+        retry_budget_turn(node);
+        state_quota_turn(node);
+    }
+    proposals_turn(node);
+    if (is_idle && node->is_service) {
+        preparer_turn(node);
+    }
+    forwards_turn(node);
+    proposals_end_overdue(node);
+    if (is_idle) {
+        cluster_time_expire(node); /* After the renewals that came in this turn. */
+    }
+}
+
 /* The parts that need the state, or append entries, wait while the node is busy (struct node_standby). */
 void node_turn(struct node *node, uint64_t now_ms) {
     const bool is_idle = !node_is_busy(node);
@@ -328,22 +355,14 @@ void node_turn(struct node *node, uint64_t now_ms) {
         formation_turn(node, discovery_may_found(node));
         joining_turn(node);
     }
+    if (is_idle && node->is_service && node->core != NULL) {
+        service_program_turn(node);
+    }
     if (is_idle) {
         cluster_time_turn(node);
     }
     check_fitness(node);
-    node_end_replaced_calls(node); /* It queues commands again, which level_raise_turn must see. */
-    if (is_idle) {
-        level_raise_turn(node);
-        retry_budget_turn(node);
-        state_quota_turn(node);
-    }
-    proposals_turn(node);
-    forwards_turn(node);
-    proposals_end_overdue(node);
-    if (is_idle) {
-        cluster_time_expire(node); /* After the renewals that came in this turn. */
-    }
+    submit_commands(node, is_idle);
     reads_turn(node);
     leader_transfer_turn(node);
     leader_shutdown_turn(node);

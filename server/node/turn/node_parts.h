@@ -34,6 +34,8 @@
 #include "server/node/node_state.h"
 #include "server/node/peer_table.h"
 #include "server/node/requests_in_flight.h"
+#include "server/node/service/preparer.h"
+#include "server/node/service_program.h"
 #include "server/node/snapshots/replay_check.h"
 #include "server/node/snapshots/snapshot_receipt.h"
 #include "server/node/snapshots/snapshot_requests.h"

@@ -1,7 +1,6 @@
 #include "server/node/versions/rebuild.h"
 
 #include "server/base/min_max.h"
-#include "server/base/text.h"
 #include "server/node/clients/proposals.h"
 #include "server/node/machine_failures.h"
 #include "server/node/snapshots/replay_check.h"
@@ -11,8 +10,6 @@
 #include "server/node/versions/lineage.h"
 
 #include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
 
 enum {
     BACKOFF_MIN_MS = 2000,
@@ -21,13 +18,6 @@ enum {
 };
 
 /* -- Failures -- */
-
-static void record_error(struct node *node, const char *error) {
-    struct machine_failures *failures = node->machine_failures;
-    size_t size = text_without_partial_character(error, strnlen(error, sizeof failures->error - 1));
-    snprintf(failures->error, sizeof failures->error, "%.*s", (int)size, error);
-    failures->count++;
-}
 
 static void schedule_retry(struct node *node) {
     struct rebuild *rebuild = node->rebuild;
@@ -60,7 +50,7 @@ static void halt_node(struct node *node, raft_index index) {
 
 /* Handles a failure at the entry `index`, or outside of any entry if that is 0. */
 static void on_failure(struct node *node, raft_index index, const char *error, bool is_repeated) {
-    record_error(node, error);
+    machine_failures_record_error(node, error);
     node->fitness.failure.is_retrying = false;
     node->work = true;
     if (is_repeated && index != 0 && index <= checkpoint_index(node) && !node->checkpoint->has_failed_replay) {
@@ -107,7 +97,7 @@ static void track_state(struct node *node) {
 void rebuild_init(struct node *node) {
     const struct node_crash *crash = &node->options.crash;
     if (crash->is_repeated && crash->index > node->applier.applied.index) {
-        record_error(node, crash->error);
+        machine_failures_record_error(node, crash->error);
         halt_node(node, crash->index);
     }
 }

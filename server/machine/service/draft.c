@@ -1,0 +1,133 @@
+#include "server/machine/service/draft.h"
+
+enum { EXPIRED_KEYS_MAX = 2000, EXPIRED_BYTES_MAX = 256 * 1024 };
+
+struct draft draft_of(const struct service_state *state) {
+    return (struct draft){.state = state,
+                          .changed_index = state->changed_index,
+                          .count = cow_tree_count(&state->map.now.tree),
+                          .bytes = state->map.bytes};
+}
+
+void draft_clear(struct draft *draft) {
+    cow_tree_clear(&draft->newer);
+    cow_tree_clear(&draft->older);
+}
+
+void draft_drop_applied(struct draft *draft) {
+    if (draft->state->changed_index >= draft->changed_index) {
+        draft_clear(draft);
+    } else if (draft->state->changed_index >= draft->older_index) {
+        cow_tree_clear(&draft->older);
+        draft->older = draft->newer;
+        draft->older_index = draft->changed_index;
+        draft->newer = (struct cow_tree){0};
+    }
+}
+
+/* -- Reading -- */
+
+static const struct cow_tree *get_layer(const struct draft *draft, size_t layer) {
+    const struct cow_tree *const layers[DRAFT_LAYERS] = {&draft->newer, &draft->older, &draft->state->map.now.tree};
+    return layers[layer];
+}
+
+const struct pair *draft_get(const struct draft *draft, struct json_span key) {
+    for (size_t i = 0; i < DRAFT_LAYERS; i++) {
+        const struct pair *pair = cow_tree_get(get_layer(draft, i), key.data, key.size);
+        if (pair != NULL) {
+            return pair->value_size > 0 ? pair : NULL;
+        }
+    }
+    return NULL;
+}
+
+void draft_seek(const struct draft *draft, struct json_span start, struct draft_cursor *out_cursor) {
+    for (size_t i = 0; i < DRAFT_LAYERS; i++) {
+        out_cursor->layers[i] = cow_cursor_seek(get_layer(draft, i), start.data, start.size, false);
+        out_cursor->heads[i] = cow_cursor_next(&out_cursor->layers[i]);
+    }
+}
+
+/* Returns the newest pair of the lowest key, and moves all layers past that key. */
+static const struct pair *take_lowest(struct draft_cursor *cursor) {
+    const struct pair *lowest = NULL;
+    for (size_t i = 0; i < DRAFT_LAYERS; i++) {
+        const struct pair *head = cursor->heads[i];
+        if (head != NULL && (lowest == NULL || pair_compare(head->bytes, head->key_size, lowest) < 0)) {
+            lowest = head;
+        }
+    }
+    for (size_t i = 0; lowest != NULL && i < DRAFT_LAYERS; i++) {
+        const struct pair *head = cursor->heads[i];
+        if (head != NULL && pair_compare(head->bytes, head->key_size, lowest) == 0) {
+            cursor->heads[i] = cow_cursor_next(&cursor->layers[i]);
+        }
+    }
+    return lowest;
+}
+
+const struct pair *draft_next(struct draft_cursor *cursor) {
+    const struct pair *pair = take_lowest(cursor);
+    while (pair != NULL && pair->value_size == 0) {
+        pair = take_lowest(cursor);
+    }
+    return pair;
+}
+
+size_t draft_write_expired(const struct draft *draft, uint64_t time_ms, struct json_writer *writer) {
+    const struct hashmap_expiry *queue = &draft->state->map.dues;
+    size_t positions[(2 * EXPIRED_KEYS_MAX) + 1]; /* A breadth-first search of the heap. */
+    size_t end = 0;
+    size_t count = 0;
+    positions[end++] = 0;
+    json_write_array_begin(writer);
+    for (size_t i = 0; i < end && i < EXPIRED_KEYS_MAX && writer->size < EXPIRED_BYTES_MAX; i++) {
+        const size_t position = positions[i];
+        if (position >= queue->count || queue->heap[position].expires_ms > time_ms) {
+            continue;
+        }
+        positions[end++] = (2 * position) + 1;
+        positions[end++] = (2 * position) + 2;
+        const struct pair *applied = queue->heap[position].pair;
+        const struct pair *pair = draft_get(draft, (struct json_span){applied->bytes, applied->key_size});
+        if (pair != NULL && hashmap_expires_ms(pair) != 0 && hashmap_expires_ms(pair) <= time_ms) {
+            json_write_string(writer, pair->bytes, pair->key_size);
+            count++;
+        }
+    }
+    json_write_array_end(writer);
+    return count;
+}
+
+/* -- Changing -- */
+
+static const struct pair *get_pair(void *draft, struct json_span key) {
+    return draft_get(draft, key);
+}
+
+static void put_pair(void *context, const struct pair *previous, struct pair *pair_take) {
+    struct draft *draft = context;
+    if (previous != NULL) {
+        draft->count--;
+        draft->bytes -= hashmap_key_bytes(previous->key_size, previous->value_size);
+    }
+    if (pair_take->value_size > 0) {
+        draft->count++;
+        draft->bytes += hashmap_key_bytes(pair_take->key_size, pair_take->value_size);
+    }
+    pair_release(cow_tree_put(&draft->newer, pair_take));
+}
+
+static void remove_pair(void *draft, const struct pair *previous) {
+    put_pair(draft, previous, pair_create(previous->bytes, previous->key_size, json_span_of("")));
+}
+
+void draft_add(struct draft *draft, struct effects *effects, uint64_t index, uint64_t time_ms) {
+    effects->has_base = true;
+    effects->base = draft->changed_index;
+    if (effects_has_changes(effects)) {
+        effects_apply(effects, index, time_ms, &(struct effects_target){draft, get_pair, put_pair, remove_pair});
+        draft->changed_index = index;
+    }
+}

@@ -1,0 +1,48 @@
+/* The state of a service as it will be once the prepared entries are applied. Handlers of commands read it, so the leader
+ * need not wait for a commit before it prepares more. The applied state, which queries and snapshots see, is untouched.
+ *
+ * The changes lie over the applied state in two generations. The older one is dropped as a whole once it is applied. */
+#ifndef RAFTD_MACHINE_DRAFT_H
+#define RAFTD_MACHINE_DRAFT_H
+
+#include "server/machine/btree/cow_cursor.h"
+#include "server/machine/service/service_state.h"
+
+struct draft {
+    const struct service_state *state; /* Borrowed. It may change only by the effects that were added here. */
+    struct cow_tree newer;             /* A pair without a value marks a deletion. */
+    struct cow_tree older;
+    uint64_t older_index;   /* The last change in `older`. */
+    uint64_t changed_index; /* The base for the next effects. */
+    uint64_t count;         /* The number of keys. */
+    uint64_t bytes;         /* The size for the quota. */
+};
+
+/* Returns a draft without changes, which owns no memory yet. */
+struct draft draft_of(const struct service_state *state);
+void draft_clear(struct draft *draft);
+
+/* Adds the effects that will be the entry at `index`, and sets their base. */
+void draft_add(struct draft *draft, struct effects *effects, uint64_t index, uint64_t time_ms);
+/* Frees changes that the state has by now. */
+void draft_drop_applied(struct draft *draft);
+
+/* Returns the pair of a key, or NULL. */
+const struct pair *draft_get(const struct draft *draft, struct json_span key);
+/* Writes an array of keys that expire by `time_ms`, as many as one entry should delete. Returns their number. It finds a
+ * key only once an expiry of that key is applied. */
+size_t draft_write_expired(const struct draft *draft, uint64_t time_ms, struct json_writer *writer);
+
+enum { DRAFT_LAYERS = 3 };
+
+struct draft_cursor {
+    struct cow_cursor layers[DRAFT_LAYERS]; /* Newest first. */
+    const struct pair *heads[DRAFT_LAYERS];
+};
+
+/* Positions the cursor at the first key that is not below `start`. */
+void draft_seek(const struct draft *draft, struct json_span start, struct draft_cursor *out_cursor);
+/* Returns the next pair, or NULL at the end. */
+const struct pair *draft_next(struct draft_cursor *cursor);
+
+#endif

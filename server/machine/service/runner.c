@@ -1,0 +1,287 @@
+#include "server/machine/service/runner.h"
+
+#include "server/base/fail.h"
+#include "server/base/memory.h"
+#include "server/machine/service/handler_reads.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+    PREPARE_BYTES = 60 * 1024, /* A request takes no further command beyond this size. It then mostly fits in a pipe. */
+    EXPIRED_BYTES_MAX = 1024 * 1024,
+    KEPT_BYTES_MAX = 2 * 1024 * 1024 /* A larger buffer for requests is freed. */
+};
+
+static uint64_t read_clock_ms(const struct runner *runner) {
+    return runner->read_clock_ms(runner->clock_context);
+}
+
+/* -- The program's caches -- */
+
+void runner_invalidate_caches(struct runner *runner) {
+    runner->has_command_cache = runner->has_query_cache = false;
+    json_writer_discard(&runner->expired);
+}
+
+void runner_record_expired(struct runner *runner, struct json_span keys) {
+    if (runner->expired.size + keys.size > EXPIRED_BYTES_MAX) {
+        runner_invalidate_caches(runner);
+    } else if (runner->has_command_cache) {
+        json_write_raw(&runner->expired, runner->expired.size > 0 ? "," : "");
+        json_write_bytes(&runner->expired, keys.data + 1, keys.size - 2);
+    }
+}
+
+/* -- The process -- */
+
+void runner_clear(struct runner *runner) {
+    if (runner->process != NULL) {
+        runner->driver->end(runner->process);
+        runner->process = NULL;
+    }
+    runner_invalidate_caches(runner);
+    json_writer_discard(&runner->request);
+}
+
+static void record_failure(struct runner *runner) {
+    runner->failures++;
+    runner_clear(runner);
+}
+
+bool runner_start(struct runner *runner) {
+    if (runner->process == NULL) {
+        const uint64_t begun_ms = read_clock_ms(runner);
+        runner->process = runner->driver->start(&runner->failure);
+        runner->start_ms = read_clock_ms(runner) - begun_ms;
+        runner->failures += runner->process == NULL ? 1 : 0;
+    }
+    return runner->process != NULL;
+}
+
+void runner_poll(struct runner *runner) {
+    if (runner->process != NULL && !runner->driver->poll(runner->process, &runner->failure)) {
+        record_failure(runner);
+    }
+}
+
+/* -- An exchange: one `prepare` or `query`, with its reads -- */
+
+struct exchange {
+    const struct runner_client *client;
+    const struct json_span *requests;
+    size_t count;
+    size_t outcome_bytes_max;
+    size_t done;         /* The number of requests that have their outcome. */
+    uint64_t elapsed_ms; /* The time up to the last response or the failure. */
+};
+
+struct response {
+    struct json_span outcomes;
+    struct json_span get;
+    struct json_span scan;
+};
+
+static struct response parse_response(struct json_span object) {
+    struct response response = {0};
+    struct json_span name;
+    struct json_span value;
+    for (struct json_cursor cursor = json_open(object); json_next_member(&cursor, &name, &value);) {
+        if (json_string_is(name, "outcomes") && json_type(value) == JSON_ARRAY) {
+            response.outcomes = value;
+        } else if (json_string_is(name, "get")) {
+            response.get = value;
+        } else if (json_string_is(name, "scan")) {
+            response.scan = value;
+        }
+    }
+    return response;
+}
+
+static struct json_writer *reset_request(struct runner *runner) {
+    if (runner->request.capacity > KEPT_BYTES_MAX) {
+        json_writer_discard(&runner->request);
+    }
+    runner->request.size = 0;
+    runner->request.need_comma = false;
+    return &runner->request;
+}
+
+/* Quarantines the last finished request, whose handler the library has ended with the error in `outcome`. */
+static void record_timeout(struct runner *runner, const struct exchange *exchange, const struct effects *outcome) {
+    char *error = memory_alloc(outcome->refused.size);
+    error[json_string_decode(outcome->refused, error)] = '\0';
+    quarantine_add(&runner->quarantine, exchange->requests[exchange->done - 1], error, read_clock_ms(runner),
+                   exchange->elapsed_ms);
+    free(error);
+}
+
+/* Passes the outcomes to the client. Returns false, and sets `failure`, at an invalid one. */
+static bool deliver_outcomes(struct runner *runner, struct exchange *exchange, struct json_span outcomes) {
+    struct effects outcome = {0};
+    struct json_span text;
+    for (struct json_cursor cursor = json_open_optional(outcomes); json_next_element(&cursor, &text);) {
+        if (exchange->done == exchange->count) {
+            return fail(&runner->failure, "responds with too many outcomes");
+        }
+        if (text.size > exchange->outcome_bytes_max) {
+            return fail(&runner->failure, "responds with an outcome of %zu bytes, but the limit is %zu", text.size,
+                        exchange->outcome_bytes_max);
+        }
+        const char *error = effects_parse(text, &outcome) ? effects_check(&outcome) : "an outcome of the wrong form";
+        if (error != NULL) {
+            return fail(&runner->failure, "responds with %s", error);
+        }
+        exchange->done++;
+        exchange->client->on_outcome(exchange->client->context, &outcome);
+    }
+    if (exchange->elapsed_ms >= RUNNER_HANDLER_MS && outcome.refused.size > 0 && outcome.refusal.size == 0) {
+        record_timeout(runner, exchange, &outcome);
+    }
+    return true;
+}
+
+/* Sends `runner->request`, and serves reads until the last response. Returns false, and sets `failure`, at any error. */
+static bool converse(struct runner *runner, struct exchange *exchange) {
+    const struct draft *draft = exchange->client->draft;
+    const uint64_t begun_ms = read_clock_ms(runner);
+    while (exchange->elapsed_ms < RUNNER_DEADLINE_MS) {
+        const struct json_span request = {runner->request.data, runner->request.size};
+        struct json_span object;
+        const bool has_responded = runner->driver->call(
+            runner->process, request, (uint32_t)(RUNNER_DEADLINE_MS - exchange->elapsed_ms), &object, &runner->failure);
+        exchange->elapsed_ms = read_clock_ms(runner) - begun_ms;
+        if (!has_responded) {
+            return false;
+        }
+        const struct response response = parse_response(object);
+        if (!deliver_outcomes(runner, exchange, response.outcomes)) {
+            return false;
+        }
+        if (response.get.size == 0 && response.scan.size == 0) {
+            return exchange->done > 0 || fail(&runner->failure, "responds with neither an outcome nor a read");
+        }
+        const bool is_valid = response.get.size > 0 ? handler_reads_get(draft, response.get, reset_request(runner))
+                                                    : handler_reads_scan(draft, response.scan, reset_request(runner));
+        if (!is_valid) {
+            return fail(&runner->failure, "responds with an invalid read");
+        }
+    }
+    return false;
+}
+
+static void deliver_error(const struct runner_client *client, const char *error) {
+    struct json_writer text = {0};
+    json_write_text(&text, error);
+    client->on_outcome(client->context, &(struct effects){.refused = {text.data, text.size}});
+    json_writer_discard(&text);
+}
+
+/* Runs the exchange. If the process fails, returns the number of requests that must run again. Otherwise returns 0. */
+static size_t run_exchange(struct runner *runner, struct exchange *exchange, bool is_suspect) {
+    if (converse(runner, exchange)) {
+        return 0;
+    }
+    record_failure(runner);
+    const bool is_timeout = exchange->elapsed_ms >= RUNNER_DEADLINE_MS;
+    if (is_timeout) {
+        fail(&runner->failure,
+             "has not finished a handler within %d s; split long work (docs/own-state-machine.md: \"Migrate in batches\")",
+             RUNNER_HANDLER_MS / 1000);
+    }
+    const size_t unfinished = exchange->count - exchange->done;
+    if (unfinished != 1 || !(is_suspect || is_timeout)) {
+        return unfinished;
+    }
+    char error[sizeof "the program " + PROGRAM_MESSAGE_SIZE];
+    snprintf(error, sizeof error, "the program %s", runner->failure.text);
+    quarantine_add(&runner->quarantine, exchange->requests[exchange->done], error, read_clock_ms(runner),
+                   (is_suspect ? 2 : 1) * (exchange->elapsed_ms + runner->start_ms));
+    deliver_error(exchange->client, error);
+    return 0;
+}
+
+/* Returns true, after delivering its outcome, if the request is in quarantine. */
+static bool reject_quarantined(const struct runner *runner, struct json_span request, const struct runner_client *client) {
+    const char *error = quarantine_find_error(&runner->quarantine, request, read_clock_ms(runner));
+    if (error != NULL) {
+        deliver_error(client, error);
+    }
+    return error != NULL;
+}
+
+static struct json_writer *begin_request(struct runner *runner, const char *action, bool is_cached) {
+    struct json_writer *writer = reset_request(runner);
+    json_write_object_begin(writer);
+    json_write_member_text(writer, "do", action);
+    json_write_member_bool(writer, "cached", is_cached);
+    return writer;
+}
+
+/* -- Commands -- */
+
+/* Writes the request `prepare`. Returns the number of commands in it. */
+static size_t write_prepare(struct runner *runner, const struct json_span *commands, size_t count, uint64_t index) {
+    const uint64_t now_ms = read_clock_ms(runner);
+    struct json_writer *writer = begin_request(runner, "prepare", runner->has_command_cache);
+    json_write_member_uint64(writer, "index", index);
+    json_write_member_array_begin(writer, "commands");
+    size_t written = 0;
+    do {
+        json_write_value(writer, commands[written++]);
+    } while (written < count && writer->size < PREPARE_BYTES &&
+             quarantine_find_error(&runner->quarantine, commands[written], now_ms) == NULL);
+    json_write_array_end(writer);
+    if (runner->expired.size > 0) {
+        json_write_member_array_begin(writer, "expired");
+        json_write_bytes(writer, runner->expired.data, runner->expired.size);
+        json_write_array_end(writer);
+    }
+    json_write_object_end(writer);
+    runner->expired.size = 0;
+    runner->has_command_cache = true;
+    return written;
+}
+
+void runner_prepare(struct runner *runner, const struct json_span *commands, size_t count, uint64_t index,
+                    const struct runner_client *client) {
+    assert(runner->process != NULL && count > 0);
+    if (reject_quarantined(runner, commands[0], client)) {
+        return;
+    }
+    const bool is_suspect = runner->suspects > 0;
+    struct exchange exchange = {.client = client,
+                                .requests = commands,
+                                .count = write_prepare(runner, commands, is_suspect ? 1 : count, index),
+                                .outcome_bytes_max = EFFECTS_BYTES_MAX};
+    const size_t unfinished = run_exchange(runner, &exchange, is_suspect);
+    runner->suspects = is_suspect ? runner->suspects - 1 : unfinished;
+}
+
+/* -- Queries -- */
+
+/* Returns true if the query has its outcome. */
+static bool try_query(struct runner *runner, struct json_span query, const struct runner_client *client, bool is_suspect) {
+    const uint64_t index = client->draft->changed_index;
+    struct json_writer *writer = begin_request(runner, "query", runner->has_query_cache && runner->query_index == index);
+    json_write_member_value(writer, "query", query);
+    json_write_object_end(writer);
+    runner->has_query_cache = true;
+    runner->query_index = index;
+    struct exchange exchange = {
+        .client = client, .requests = &query, .count = 1, .outcome_bytes_max = MACHINE_RESULT_BYTES_MAX};
+    return run_exchange(runner, &exchange, is_suspect) == 0;
+}
+
+bool runner_query(struct runner *runner, struct json_span query, const struct runner_client *client) {
+    if (reject_quarantined(runner, query, client)) {
+        return true;
+    }
+    for (int attempt = 0; runner_start(runner); attempt++) {
+        if (try_query(runner, query, client, attempt > 0)) {
+            return true;
+        }
+    }
+    return false;
+}

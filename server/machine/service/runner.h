@@ -1,0 +1,62 @@
+/* Runs a service's handlers in its program, by the messages of docs/service-protocol.md.
+ *
+ * The program has no state, so a failure only ends its process. The cause may be any request of the exchange, or a signal
+ * from outside. So those requests run again, one at a time, and the next failure is the outcome of its request. */
+#ifndef RAFTD_MACHINE_RUNNER_H
+#define RAFTD_MACHINE_RUNNER_H
+
+#include "server/machine/service/draft.h"
+#include "server/machine/service/driver.h"
+#include "server/machine/service/quarantine.h"
+
+enum {
+    RUNNER_HANDLER_MS = 3000, /* The time after which a library ends a handler. */
+    RUNNER_DEADLINE_MS = 3500 /* The time after which the node ends the program. */
+};
+
+/* Set the first three members, and zero the others. */
+struct runner {
+    const struct service_driver *driver;
+    uint64_t (*read_clock_ms)(void *context);
+    void *clock_context;
+
+    void *process;     /* Owned; NULL if none runs. */
+    uint64_t start_ms; /* The duration of the last start. */
+    uint64_t failures;
+    struct program_message failure; /* The last one. */
+    size_t suspects;                /* This many further commands run one at a time. */
+    struct quarantine quarantine;
+
+    struct json_writer request;
+    bool has_command_cache;     /* The program's cache for commands agrees with the draft, except for `expired`. */
+    struct json_writer expired; /* Keys as JSON strings, separated by commas. */
+    bool has_query_cache;       /* Its cache for queries is that of the state at `query_index`. */
+    uint64_t query_index;
+};
+
+/* The keys that handlers read, and the receiver of their outcomes. The outcome is valid, and borrowed for the call. */
+struct runner_client {
+    const struct draft *draft;
+    void (*on_outcome)(void *context, struct effects *outcome);
+    void *context;
+};
+
+void runner_clear(struct runner *runner);
+/* Starts a process unless one runs. Returns false if that fails. */
+bool runner_start(struct runner *runner);
+/* Ends an idle process that has failed. */
+void runner_poll(struct runner *runner);
+
+/* Runs some of the commands, in order, for the entries from `index` on. A process must run. The client adds each outcome to
+ * its draft. There is at least one outcome, unless the process fails. */
+void runner_prepare(struct runner *runner, const struct json_span *commands, size_t count, uint64_t index,
+                    const struct runner_client *client);
+/* Runs a query. Returns false, without an outcome, if no process can be started. */
+bool runner_query(struct runner *runner, struct json_span query, const struct runner_client *client);
+
+/* Records that the keys in this array were deleted from the draft. */
+void runner_record_expired(struct runner *runner, struct json_span keys);
+/* Records that the draft or the state was replaced. */
+void runner_invalidate_caches(struct runner *runner);
+
+#endif

@@ -1,0 +1,225 @@
+#include "server/node/service/preparer.h"
+
+#include "server/base/min_max.h"
+#include "server/node/clients/cluster_time.h"
+#include "server/node/clients/state_quota.h"
+#include "server/node/disk_space.h"
+#include "server/node/membership/admission.h"
+#include "server/node/node_state.h"
+#include "server/node/service/service_batch.h"
+#include "server/node/service_program.h"
+
+enum {
+    BATCH_COMMANDS = 1000, /* A batch of this size takes no further proposal. */
+    /* A small command may have large effects, so the limits of the queue do not bound the log's memory. */
+    UNAPPLIED_BYTES_MAX = 2 * EFFECTS_BYTES_MAX
+};
+
+/* -- The draft -- */
+
+void preparer_clear(struct preparer *preparer) {
+    draft_clear(&preparer->draft);
+    pending_origins_trim(&preparer->origins, UINT64_MAX, 0);
+    *preparer = (struct preparer){0};
+}
+
+static bool is_draft_valid(const struct node *node) {
+    const struct preparer *preparer = node->preparer;
+    return node_is_leader(node) && preparer->term == raft_current_term(node->core) &&
+           preparer->replaced == node->applier.replaced && fitness_is_usable(&node->fitness);
+}
+
+/* Drops what is applied, or begins a new draft. Returns false if this node has none. */
+static bool update_draft(struct node *node) {
+    struct preparer *preparer = node->preparer;
+    if (is_draft_valid(node)) {
+        draft_drop_applied(&preparer->draft);
+        pending_origins_trim(&preparer->origins, node->applier.applied.index, raft_last_index(node->core));
+        return true;
+    }
+    preparer_clear(preparer);
+    if (!node_is_leader(node) || node->applier.applied.index < raft_last_index(node->core)) {
+        return false;
+    }
+    preparer->term = raft_current_term(node->core);
+    preparer->replaced = node->applier.replaced;
+    preparer->draft = draft_of(node->applier.state);
+    runner_invalidate_caches(&node->service_program->runner);
+    return is_draft_valid(node);
+}
+
+void preparer_applied(struct node *node, const struct raft_entry *entry, const struct message_outcome *outcome) {
+    struct preparer *preparer = node->preparer;
+    const struct service_state *state = node->applier.state;
+    preparer->unapplied_bytes -= MIN(preparer->unapplied_bytes, (uint64_t)entry->size + entry->key_size);
+    if (outcome->problem.code == PROBLEM_NOT_READY ||
+        (entry->id.index == preparer->draft.changed_index && entry->id.index != state->changed_index)) {
+        preparer_clear(preparer); /* The draft has effects that were not applied. */
+    }
+    /* Commands may wait for this entry, or it may have set an earlier expiry. */
+    node->work |= node_is_leader(node) && (node->proposals->queued.head != NULL || state->map.dues.count > 0);
+}
+
+/* -- Commands -- */
+
+static bool needs_handler(const struct node *node, const struct origin *origin, raft_index index, uint64_t time_ms) {
+    if (origin->type != RAFT_COMMAND) {
+        return false;
+    }
+    struct origin_key key;
+    struct sessions_origin decoded = origin_decode(origin, index, &key);
+    decoded.time_ms = time_ms;
+    return sessions_would_apply(node->applier.sessions, &decoded);
+}
+
+/* Adds the proposal's next chunk to the batch, up to the first command that must wait. Sets `in_log` to their number. */
+static void collect_chunk(struct node *node, struct proposal *proposal, struct service_batch *batch) {
+    if (proposal->waits_for_quota && state_quota_is_full(node) && !state_quota_may_reject(node, proposal)) {
+        return;
+    }
+    const struct origin plain = origin_plain();
+    uint64_t bytes;
+    const size_t end = proposal->resolved + proposal_piece(node, proposal, &bytes);
+    for (size_t line = proposal->resolved; line < end; line++) {
+        const struct origin *origin = proposal->origins != NULL ? &proposal->origins[line] : &plain;
+        const raft_index index = batch->first_index + batch->count;
+        if (service_program_delays(node, proposal->commands[line]) ||
+            !pending_origins_add(&node->preparer->origins, origin, index)) {
+            return;
+        }
+        service_batch_add(batch, origin, proposal->commands[line], needs_handler(node, origin, index, batch->time_ms));
+        proposal->in_log++;
+    }
+}
+
+/* Appends the prepared entries. Returns false if it drops them, with a problem if their commands must be rejected. */
+static bool append_batch(struct node *node, const struct service_batch *batch, struct problem *out_problem) {
+    if (!is_draft_valid(node) || raft_last_index(node->core) + 1 != batch->first_index) {
+        return false;
+    }
+    node->preparer->unapplied_bytes += batch->text.size;
+    return batch->prepared == 0 || (disk_space_admit(node, batch->prepared, batch->text.size, out_problem) &&
+                                    service_batch_append(batch, node->core));
+}
+
+/* Handles a proposal whose next command would grow a full draft. It is rejected only if that is the applied state. */
+static void reject_beyond_quota(struct node *node, struct proposal *proposal) {
+    if (node->applier.applied.index == raft_last_index(node->core)) {
+        proposal->waits_for_quota = !state_quota_may_reject(node, proposal);
+        if (!proposal->waits_for_quota) {
+            proposals_reject_request(node, proposal);
+        }
+    }
+}
+
+/* Appends the batch, and moves the proposals that it was collected from to their next lists. */
+static void finish_batch(struct node *node, const struct service_batch *batch, struct proposal_list *taken) {
+    const raft_term term = node->preparer->term;
+    struct problem problem = {.code = PROBLEM_NONE};
+    const bool is_appended = append_batch(node, batch, &problem);
+    struct proposal_list waiting = {0};
+    size_t position = 0;
+    for (struct proposal *proposal; (proposal = proposal_list_pop(taken)) != NULL;) {
+        const size_t first = position;
+        position += proposal->in_log;
+        proposal->in_log = 0;
+        const size_t prepared = MIN(position, batch->prepared) - MIN(first, batch->prepared);
+        if (prepared > 0 && is_appended) {
+            const struct raft_entry_id id = {.index = batch->first_index + first, .term = term};
+            proposals_record_appended(node, proposal, id, prepared);
+        } else if (prepared > 0 && problem.code != PROBLEM_NONE) {
+            proposals_fail(node, proposal, &problem);
+        } else {
+            if (is_appended && batch->exceeds_quota && first == 0 && position > 0) {
+                reject_beyond_quota(node, proposal);
+            }
+            proposal_list_push(&waiting, proposal);
+        }
+    }
+    proposals_put_back(node, &waiting, term);
+    if (!is_appended || batch->exceeds_quota) {
+        preparer_clear(node->preparer);
+    }
+    pending_origins_trim(&node->preparer->origins, 0, raft_last_index(node->core));
+}
+
+static void prepare_commands(struct node *node) {
+    struct proposal_list *queued = &node->proposals->queued;
+    struct proposal_list taken = {0}; /* The turns during the call must not end or forward these. */
+    struct service_batch batch = {.draft = &node->preparer->draft,
+                                  .first_index = raft_last_index(node->core) + 1,
+                                  .time_ms = cluster_time_stamp(node),
+                                  .quota_bytes = state_quota_max_bytes(node)};
+    while (queued->head != NULL && batch.count < BATCH_COMMANDS) {
+        collect_chunk(node, queued->head, &batch);
+        proposal_list_push(&taken, proposal_list_pop(queued));
+    }
+    if (batch.count > 0) {
+        service_program_begin_call(node);
+        service_batch_prepare(&batch, &node->service_program->runner);
+        service_program_end_call(node);
+    }
+    finish_batch(node, &batch, &taken);
+    node->work |= batch.count > 0 && queued->head != NULL;
+    service_batch_clear(&batch);
+}
+
+/* -- Expiry -- */
+
+/* Returns the age of the list's oldest proposal that still has commands to prepare, or 0. */
+static uint64_t find_longest_wait_ms(const struct node *node, const struct proposal_list *list) {
+    uint64_t wait_ms = 0;
+    for (const struct proposal *proposal = list->head; proposal != NULL; proposal = proposal->next) {
+        if (proposal->resolved + proposal->in_log < proposal->count) {
+            wait_ms = MAX(wait_ms, node->now_ms - proposal->arrived_ms);
+        }
+    }
+    return wait_ms;
+}
+
+/* Appends an entry that deletes keys which expire by `time_ms`, if there are any. */
+static void append_expiry(struct node *node, uint64_t time_ms) {
+    struct preparer *preparer = node->preparer;
+    struct json_writer keys = {0};
+    struct json_writer data = {0};
+    if (draft_write_expired(&preparer->draft, time_ms, &keys) > 0) {
+        struct effects effects = {.deletes = {keys.data, keys.size}};
+        draft_add(&preparer->draft, &effects, raft_last_index(node->core) + 1, time_ms);
+        runner_record_expired(&node->service_program->runner, effects.deletes);
+        effects_write(&effects, &data);
+        preparer->unapplied_bytes += data.size;
+        preparer->expiry_index = cluster_time_propose(node, RAFT_COMMAND, (struct json_span){data.data, data.size}).index;
+        if (preparer->expiry_index == 0) {
+            preparer_clear(preparer);
+        }
+    }
+    json_writer_discard(&keys);
+    json_writer_discard(&data);
+}
+
+static void expire_keys(struct node *node) {
+    struct preparer *preparer = node->preparer;
+    const uint64_t due_ms = node->options.machine->due(node->applier.state);
+    const uint64_t time_ms = cluster_clock_now(&node->clock);
+    if (due_ms == UINT64_MAX || node->cluster_time->paused || preparer->expiry_index > node->applier.applied.index) {
+        return;
+    }
+    node_wake(node, node->now_ms + (due_ms > time_ms ? due_ms - time_ms : 1));
+    if (due_ms <= time_ms && preparer->expiry_ms < node->now_ms) {
+        const uint64_t queued_ms = find_longest_wait_ms(node, &node->proposals->queued);
+        const uint64_t appended_ms = find_longest_wait_ms(node, &node->proposals->appended);
+        preparer->expiry_ms = node->now_ms;
+        append_expiry(node, time_ms - MIN(time_ms, MAX(queued_ms, appended_ms)));
+    }
+}
+
+void preparer_turn(struct node *node) {
+    if (!update_draft(node) || !proposals_may_append(node) || admission_delays_commands(node)) {
+        return;
+    }
+    expire_keys(node);
+    if (node->proposals->queued.head != NULL && node->service_program->runner.process != NULL && is_draft_valid(node) &&
+        node->preparer->unapplied_bytes < UNAPPLIED_BYTES_MAX) {
+        prepare_commands(node);
+    }
+}
