@@ -1,4 +1,28 @@
 /**
+ * A service for `raftd --machine 'exec:node FILE'`. It needs Node.
+ *
+ * The leader runs a command's handler, and the log holds its effects. So handlers may use clocks and random IDs, and the code may
+ * change at any time. A handler has 3 s. It may run twice, so it must change nothing but `state`.
+ */
+export class Service {
+  /** The name has 1 to 55 letters, digits, '.', '_' or '-'. */
+  constructor(name: string);
+
+  /** Adds the handler of the commands with this `op`. If it throws, the state is unchanged and the client gets 422. */
+  command<Arguments = any>(op: string, handler: Handler<Arguments>): void;
+  /** Adds the handler of the queries with this `op`. Its changes to the state are dropped. */
+  query<Arguments = any>(op: string, handler: Handler<Arguments>): void;
+
+  /**
+   * Starts to serve the node, and returns. The process ends when the node stops. Timers and promises run between requests, and cannot
+   * use a `state`. Does nothing in a file that is only imported, for example by a test.
+   */
+  run(): void;
+  /** Returns an empty state for tests without a node. It has a node's limits, except for the time. */
+  sandbox(): Sandbox;
+}
+
+/**
  * A state machine for `raftd --machine 'exec:node FILE'`. It needs Node.
  *
  * Handlers must be deterministic: they use only `state` and their arguments, and keep nothing in other variables.
@@ -20,7 +44,7 @@ export class Machine {
    * Does nothing in a file that is only imported, for example by a test.
    */
   run(): void;
-  /** Returns an empty state for tests without a node. */
+  /** Returns an empty state for tests without a node. It runs each command twice, and warns if the runs differ. */
   sandbox(): Sandbox;
 }
 
@@ -31,13 +55,20 @@ export class Machine {
 export type Handler<Arguments = any> = (state: State, args: Arguments) => unknown;
 
 /** Rejects a request. The client gets 422 with the message. */
-export class Refused extends Error {}
+export class Refused extends Error {
+  /** The client of a `Service` also gets `code` and `data`, as `refusal`. `data` is any JSON value. */
+  constructor(message?: string, options?: { code?: string; data?: unknown; cause?: unknown });
+}
+export interface Refused {
+  code?: any;
+  data?: any;
+}
 
 /** A sorted map from strings to JSON values, valid during one call of a handler. Integers beyond 2^53 are `bigint`. */
 export interface State extends Iterable<[string, any]> {
   /** Returns the value, or `undefined` if the key is absent. A command may change the value in place. */
   get<T = any>(key: string): T | undefined;
-  /** Stores a value. The key keeps its expiry. */
+  /** Stores a value. The key keeps its expiry. A `Service` rejects what JSON would change, such as a `Date`. */
   set(key: string, value: unknown): void;
   has(key: string): boolean;
   /** Deletes a key and its expiry. Returns whether it existed. */
@@ -45,7 +76,10 @@ export interface State extends Iterable<[string, any]> {
   /** The number of keys. */
   readonly size: number;
 
-  /** Yields the keys that have the prefix and are at least `start`, in the order of `<`. The loop may set and delete keys. */
+  /**
+   * Yields the keys that have the prefix and are at least `start`. The loop may set and delete keys.
+   * A `Service` sorts them by code point, and a `Machine` as `<` does.
+   */
   keys(prefix?: string, start?: string): IterableIterator<string>;
   values<T = any>(prefix?: string, start?: string): IterableIterator<T>;
   entries<T = any>(prefix?: string, start?: string): IterableIterator<[string, T]>;
@@ -53,11 +87,11 @@ export interface State extends Iterable<[string, any]> {
   /** Deletes an existing key after `ms` of cluster time. `null` cancels that. */
   expire(key: string, ms: number | null): void;
 
-  /** The leader's `Date.now()` for this command. It can go back. Throws in a query. */
+  /** The `Date.now()` of this request; for a command, the leader's. It can go back. Throws in a query of a `Machine`. */
   readonly now: number;
   /** The log index of this command. Throws in a query. */
   readonly index: number;
-  /** Returns a number from 0 up to, but excluding, 1. It is the same on every node, and no secret. Throws in a query. */
+  /** Returns a number from 0 up to, but excluding, 1. It is no secret. Throws in a query of a `Machine`. */
   random(): number;
 }
 

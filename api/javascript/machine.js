@@ -1,7 +1,7 @@
 import { webcrypto } from "node:crypto";
 import { isInputPipe, redirectOutput } from "./src/machine/stdio.js";
 
-export { Machine } from "./src/machine/machine.js";
+export { Machine, Service } from "./src/machine/machine.js";
 export { Refused } from "./src/machine/refusal.js";
 
 // Debian 12 has Node 18, which lacks this global. The first large integer would end the program on every node.

@@ -1,10 +1,10 @@
 // Compiled, never run: the same checks as in types.mts, for raftd-client/machine.
 import * as declared from "../../../api/javascript/machine.js";
-import { Machine } from "../../../api/javascript/src/machine/machine.js";
+import { Machine, Service } from "../../../api/javascript/src/machine/machine.js";
 import { Refused } from "../../../api/javascript/src/machine/refusal.js";
 import { Transaction } from "../../../api/javascript/src/machine/transaction.js";
 
-export const implemented: typeof declared = { Machine, Refused };
+export const implemented: typeof declared = { Machine, Refused, Service };
 export const allMembersAreDeclared = (name: keyof Transaction): keyof declared.State => name;
 
 const bank = new declared.Machine("bank", { version: "2" });

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Machine, Refused } from "../../../api/javascript/machine.js";
+import { makeHandlers } from "../../../api/javascript/src/machine/handlers.js";
 import { Store } from "../../../api/javascript/src/machine/store.js";
 import { Transaction } from "../../../api/javascript/src/machine/transaction.js";
 
@@ -94,7 +95,9 @@ test("the state is no plain object, also in sloppy mode", () => {
 test("a transaction behaves as a sorted map while it changes", () => {
   const draw = makeGenerator();
   const model = new Map();
-  const box = makeSandbox((state) => {
+  const store = new Store();
+  const { commands } = makeHandlers();
+  commands.add("run", (state) => {
     for (let step = 0; step < 60; step++) {
       const key = String(draw(60));
       const action = draw(3);
@@ -111,7 +114,7 @@ test("a transaction behaves as a sorted map while it changes", () => {
       assert.equal(state.size, model.size);
     }
   });
-  for (let round = 0; round < 100; round++) box.propose({ op: "run" });
+  for (let round = 0; round < 100; round++) store.commit(commands.dispatch(store, { op: "run" }, { index: 1, time_ms: 0 }).changes);
 });
 
 test("draining a queue from its head takes a linear number of seeks", (context) => {
@@ -152,4 +155,20 @@ test("the digest covers keys, values, deadlines and deletions", () => {
   const entries = [undefined, { json: "1", deadline: null }, { json: "2", deadline: null }, { json: "1", deadline: 5 }];
   const digests = ["a", "b"].flatMap((key) => entries.map((entry) => writeEntry(new Store(), key, entry)));
   assert.equal(new Set(digests).size, 8);
+});
+
+test("the sandbox warns once about a type that changes, and about runs that differ", (context) => {
+  const warnings = context.mock.method(process, "emitWarning", () => {}).mock;
+  const cases = [
+    [(state, { list }) => state.set("key", [state.now, state.random(), list.pop()]), /^$/],
+    [(state) => state.set("key", new Date(0)), /^run: a type changes.*"key".*Date.*$/],
+    [(state) => state.set("key", Date.now()), /^run: two runs differ.*$/],
+    [() => Math.random(), /^run: two runs differ.*$/],
+  ];
+  for (const [handler, expected] of cases) {
+    const earlier = warnings.callCount();
+    const box = makeSandbox(handler);
+    for (let round = 0; round < 2; round++) box.propose({ op: "run", list: [1] });
+    assert.match(warnings.calls.slice(earlier).map((call) => call.arguments[0]).join("\n"), expected);
+  }
 });

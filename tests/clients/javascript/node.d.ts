@@ -21,11 +21,23 @@ interface StandardStream {
 }
 declare const process: {
   argv: string[];
+  env: Record<string, string | undefined>;
+  stderr: StandardStream;
   stdin: StandardStream;
   stdout: StandardStream;
   exit(code: number): never;
-  on(signal: string, listener: () => void): void;
+  emitWarning(text: string, type: string): void;
+  nextTick(callback: Function, ...args: unknown[]): void;
+  on(event: string, listener: (cause: unknown) => void): void;
 };
+
+interface Immediate {
+  _idlePrev?: Immediate | null;
+  _onImmediate?: Function | null;
+  _argv?: unknown[];
+}
+declare function setImmediate(callback: () => void): Immediate;
+declare function clearImmediate(immediate: Immediate): void;
 
 interface ErrorConstructor {
   prepareStackTrace?: (error: Error, sites: { getFileName(): string | null }[]) => unknown;
@@ -42,13 +54,20 @@ declare module "node:crypto" {
   function createHash(algorithm: string): Hash;
 }
 declare module "node:fs" {
-  function fstatSync(fd: number): { isFIFO(): boolean };
+  function fstatSync(fd: number): { ino: number; isFIFO(): boolean };
   function readFileSync(path: string, encoding: "utf8"): string;
   function readSync(fd: number, buffer: Buffer, offset: number, length: number, position: null): number;
   function writeSync(fd: number, buffer: Buffer, offset: number): number;
 }
 declare module "node:module" {
+  function syncBuiltinESMExports(): void;
   function createRequire(url: string): { (name: string): any; cache: object; resolve(name: string): string };
+}
+declare module "node:net" {
+  class Socket {
+    constructor(options: { fd: number; writable: boolean; onread: { buffer: Buffer; callback(count: number): void } });
+    on(event: string, listener: () => void): void;
+  }
 }
 declare module "node:path" {
   function dirname(path: string): string;
@@ -62,4 +81,11 @@ declare module "node:url" {
 }
 declare module "node:util" {
   function inspect(value: unknown): string;
+}
+declare module "node:vm" {
+  function createContext(globals: object): any;
+  class Script {
+    constructor(code: string);
+    runInContext(context: object, options: { timeout: number }): unknown;
+  }
 }

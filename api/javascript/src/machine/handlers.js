@@ -1,20 +1,32 @@
 // Dispatches a request to its handler, and encodes the result and the changes.
-import { decode, encode } from "../json.js";
-import { isStackOverflow, Refused } from "./refusal.js";
+import { decode } from "../json.js";
+import { Invalid } from "./refusal.js";
 import { Transaction } from "./transaction.js";
+import { encodeValue, quoteName } from "./values.js";
 
 /** @typedef {import("../../machine.js").Handler} Handler */
 
-const LEVELS_MAX = 512;
 /** Converting a much longer integer would exceed the deadline on every node. */
 const DIGITS_MAX = 10000;
 
 /** @param {string} json */
 export function decodeRequest(json) {
-  return decode(json, (digits) => {
-    if (digits.replace("-", "").length > DIGITS_MAX) throw new Refused(`an integer has more than ${DIGITS_MAX} digits`);
-    return BigInt(digits);
-  });
+  return decode(json, parseInteger);
+}
+
+/** @param {string} digits */
+export function parseInteger(digits) {
+  if (digits.replace("-", "").length > DIGITS_MAX) throw new Invalid(`an integer has more than ${DIGITS_MAX} digits`);
+  return BigInt(digits);
+}
+
+/** Returns empty sets of handlers for commands and for queries. */
+export function makeHandlers() {
+  const commands = new Handlers("command", "commands", "/v1/propose");
+  const queries = new Handlers("query", "queries", "/v1/query");
+  commands.other = queries;
+  queries.other = commands;
+  return { commands, queries };
 }
 
 /** The handlers of either commands or queries. */
@@ -50,21 +62,29 @@ export class Handlers {
   }
 
   /**
-   * Calls the handler of a request. Returns its result as JSON, and the changes for the caller to commit. A query has no stamp.
+   * Runs a request of a `Machine`. Returns its result as JSON, the drafts, and the changes to commit. A query has no stamp.
    * @param {import("./store.js").Store} store @param {any} request @param {import("./transaction.js").Stamp} [stamp]
    */
   dispatch(store, request, stamp) {
-    if (typeof request?.op !== "string") throw new Refused(`a ${this.#kind} must be an object with "op"; ${this.#describeOps()}`);
+    const drafts = new Map();
+    const result = encodeValue(this.callHandler(new Transaction(store, drafts, stamp), request), request.op);
+    return { result, drafts, changes: stamp ? listChanges(drafts, request.op) : [] };
+  }
+
+  /**
+   * Calls the handler of a request, and returns its result.
+   * @param {import("../../machine.js").State} state @param {any} request
+   */
+  callHandler(state, request) {
+    if (typeof request?.op !== "string") throw new Invalid(`a ${this.#kind} must be an object with "op"; ${this.#describeOps()}`);
     const { op, ...args } = request;
     const found = this.#byOp.get(op);
-    if (!found) throw new Refused(this.#describeUnknown(op));
+    if (!found) throw new Invalid(this.#describeUnknown(op));
     const { handler, required } = found;
     for (const name of required) {
-      if (!Object.hasOwn(args, name)) throw new Refused(`${op}: missing argument "${name}"`);
+      if (!Object.hasOwn(args, name)) throw new Invalid(`${op}: missing argument "${name}"`);
     }
-    const drafts = new Map();
-    const result = encodeValue(handler(new Transaction(store, drafts, stamp), args) ?? null, op);
-    return { result, changes: stamp ? listChanges(drafts, op) : [] };
+    return handler(state, args) ?? null;
   }
 
   /** @param {string} op */
@@ -87,47 +107,6 @@ function listChanges(drafts, op) {
     if (after?.json !== before?.json || after?.deadline !== before?.deadline) changes.push({ key, before, after });
   }
   return changes;
-}
-
-/**
- * Returns the value of a key, or without a key the result, as JSON. Throws `Refused` if that is impossible.
- * @param {unknown} value @param {string} op @param {string} [key]
- */
-function encodeValue(value, op, key) {
-  if (value === null || typeof value === "string" || Number.isSafeInteger(value)) return JSON.stringify(value);
-  let problem = `has more than ${LEVELS_MAX} levels`;
-  let cause;
-  try {
-    const json = encode(value);
-    if (!isTooDeep(json)) return json;
-  } catch (error) {
-    if (!isStackOverflow(error)) problem = "is not JSON";
-    cause = error;
-  }
-  throw new Refused(`${op}: ${key === undefined ? "the result" : `the value of ${quoteName(key)}`} ${problem}`, { cause });
-}
-
-/** @param {string} json */
-function isTooDeep(json) {
-  if (json.length <= 2 * LEVELS_MAX) return false;
-  let level = 0;
-  let inString = false;
-  for (let i = 0; i < json.length && level <= LEVELS_MAX; i++) {
-    const character = json[i];
-    if (character === "\\") i++;
-    else if (character === '"') inString = !inString;
-    else if (!inString && (character === "[" || character === "{")) level++;
-    else if (!inString && (character === "]" || character === "}")) level--;
-  }
-  return level > LEVELS_MAX;
-}
-
-/**
- * Quotes the start of a client's text, so that the rest of a refusal still fits.
- * @param {string} name
- */
-function quoteName(name) {
-  return JSON.stringify(name.slice(0, 100));
 }
 
 /**

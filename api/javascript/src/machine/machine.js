@@ -1,60 +1,98 @@
-// The class that a program uses. machine.d.ts documents its methods.
+// The classes that a program uses. machine.d.ts documents their methods.
 import { relative } from "node:path";
 import { isatty } from "node:tty";
 import { freezeBuiltIns } from "./built-ins.js";
-import { Handlers } from "./handlers.js";
+import { captureCallbacks } from "./callbacks.js";
+import { makeHandlers } from "./handlers.js";
 import { Protocol } from "./protocol.js";
-import { Sandbox } from "./sandbox.js";
+import { logException } from "./refusal.js";
+import { makeMachineSandbox, makeServiceSandbox } from "./sandbox.js";
+import { ServiceProtocol } from "./service-protocol.js";
 import { hashSources, isCalledFromMainFile } from "./sources.js";
-import { redirectOutput, serveMessages, writeLog } from "./stdio.js";
+import { exchangeMessages, listenForMessages, redirectOutput, serveMessages, writeLog } from "./stdio.js";
 
 export class Machine {
   #name;
   #version;
-  #commands = new Handlers("command", "commands", "/v1/propose");
-  #queries = new Handlers("query", "queries", "/v1/query");
+  #handlers = makeHandlers();
 
   /** @param {string} name @param {{ version?: string }} options */
   constructor(name, { version, ...unknown } = {}) {
     if (Object.keys(unknown).length > 0) throw new TypeError("the options of a machine must be an object with only a version");
-    this.#name = checkLabel("name", name);
-    this.#version = version === undefined ? undefined : checkLabel("version", version);
-    this.#commands.other = this.#queries;
-    this.#queries.other = this.#commands;
+    this.#name = checkLabel("name of a machine", name, 64);
+    this.#version = version === undefined ? undefined : checkLabel("version of a machine", version, 64);
   }
 
   /** @param {string} op @param {import("./handlers.js").Handler} handler */
   command(op, handler) {
-    this.#commands.add(op, handler);
+    this.#handlers.commands.add(op, handler);
   }
 
   /** @param {string} op @param {import("./handlers.js").Handler} handler */
   query(op, handler) {
-    this.#queries.add(op, handler);
+    this.#handlers.queries.add(op, handler);
   }
 
   sandbox() {
-    return new Sandbox(this.#commands, this.#queries);
+    return makeMachineSandbox(this.#handlers);
   }
 
   run() {
     if (!isCalledFromMainFile()) return;
-    if (isatty(0)) {
-      writeLog(`This is a state machine for raftd. Run it with:\n  raftd --machine 'exec:node ${relative(".", process.argv[1])}'\n`);
-      process.exit(2);
-    }
-    redirectOutput();
-    // A service manager signals all processes of the service, but the node still needs its last snapshot.
-    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => {});
-    const protocol = new Protocol(this.#name, this.#version ?? hashSources(), this.#commands, this.#queries);
+    setUpProcess();
+    const protocol = new Protocol(this.#name, this.#version ?? hashSources(), this.#handlers.commands, this.#handlers.queries);
     freezeBuiltIns();
-    serveMessages((request) => protocol.respond(request));
+    serveMessages((request) => protocol.respond(request), captureCallbacks());
     process.exit(0);
   }
 }
 
-/** @param {string} what @param {unknown} label */
-function checkLabel(what, label) {
-  if (typeof label === "string" && /^[\w.-]{1,64}$/.test(label)) return label;
-  throw new TypeError(`the ${what} of a machine must be a string of 1 to 64 letters, digits, '.', '_' or '-'`);
+export class Service {
+  #name;
+  #handlers = makeHandlers();
+
+  /** @param {string} name */
+  constructor(name) {
+    this.#name = checkLabel("name of a service", name, 55);
+  }
+
+  /** @param {string} op @param {import("./handlers.js").Handler} handler */
+  command(op, handler) {
+    this.#handlers.commands.add(op, handler);
+  }
+
+  /** @param {string} op @param {import("./handlers.js").Handler} handler */
+  query(op, handler) {
+    this.#handlers.queries.add(op, handler);
+  }
+
+  sandbox() {
+    return makeServiceSandbox(this.#handlers);
+  }
+
+  run() {
+    if (!isCalledFromMainFile()) return;
+    setUpProcess();
+    const protocol = new ServiceProtocol(this.#name, this.#handlers, exchangeMessages);
+    freezeBuiltIns();
+    listenForMessages((request) => protocol.respond(request));
+    // An exit would fail the next request, which is not to blame.
+    process.on("uncaughtException", (error) => logException(error, "a timer or promise"));
+  }
+}
+
+function setUpProcess() {
+  if (isatty(0)) {
+    writeLog(`This is a state machine for raftd. Run it with:\n  raftd --machine 'exec:node ${relative(".", process.argv[1])}'\n`);
+    process.exit(2);
+  }
+  redirectOutput();
+  // A service manager signals all processes of the unit, but the node needs the program until it has stopped.
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => {});
+}
+
+/** @param {string} what @param {unknown} label @param {number} lengthMax */
+function checkLabel(what, label, lengthMax) {
+  if (typeof label === "string" && /^[\w.-]+$/.test(label) && label.length <= lengthMax) return label;
+  throw new TypeError(`the ${what} must be a string of 1 to ${lengthMax} letters, digits, '.', '_' or '-'`);
 }

@@ -82,6 +82,7 @@ export class Protocol {
     try {
       outcome = handlers.dispatch(this.#store, request, stamp);
     } catch (error) {
+      if (dependsOnHost(error)) throw error; // Other nodes may not have had it.
       return JSON.stringify({ refused: formatRefusal(error, request?.op) });
     }
     return stamp ? this.#commitChanges(outcome.result, outcome.changes) : `{"result":${outcome.result}}`;

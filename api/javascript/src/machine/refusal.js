@@ -15,7 +15,17 @@ let tracesLeft = 0;
 
 export class Refused extends Error {
   name = "Refused";
+
+  /** @param {string} [message] @param {{ code?: string, data?: any, cause?: any }} [options] */
+  constructor(message, options) {
+    super(message, options);
+    if (options?.code !== undefined) this.code = options.code;
+    if (options?.data !== undefined) this.data = options.data;
+  }
 }
+
+/** A request or value that the library rejects. For a service, this is an error and no deliberate refusal. */
+export class Invalid extends Refused {}
 
 /**
  * Marks a misuse of the library. The client gets its message, so that must quote no data.
@@ -27,11 +37,10 @@ export function explain(error) {
 }
 
 /**
- * Returns the text for the client, and logs an unexpected exception. Rethrows one that other nodes may not have had.
+ * Returns the text for the client, and logs an unexpected exception.
  * @param {unknown} error @param {string} op
  */
 export function formatRefusal(error, op) {
-  if (dependsOnHost(error)) throw error;
   if (!(error instanceof Refused) || error.cause) logException(error, op);
   const text = error instanceof Refused ? String(error.message) : describeException(error, op);
   return truncateText(text.replace(/[\p{Cc}\p{Cs}\p{Zl}\p{Zp}]/gu, " "), REFUSAL_BYTES_MAX) || "refused";
@@ -62,7 +71,7 @@ function describeException(error, op) {
 }
 
 /** @param {unknown} error @param {string} op */
-function logException(error, op) {
+export function logException(error, op) {
   if (performance.now() >= periodEnd) {
     periodEnd = performance.now() + TRACE_PERIOD_MS;
     tracesLeft = TRACES_PER_PERIOD;

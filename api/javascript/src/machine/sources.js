@@ -5,12 +5,14 @@ import { createRequire } from "node:module";
 import { dirname, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 
-const requireHere = createRequire(import.meta.url);
+/** The URL of this file. A bundle in CommonJS has none. */
+const HERE = import.meta.url ?? "file:///bundle";
+const requireHere = createRequire(HERE);
 /** The file that Node was started with, or "" for `node --eval`. */
 const MAIN_FILE = findMainFile();
 /** The paths of this library, for a copy outside node_modules. */
-const LIBRARY = ["./", "../json.js", "../platform.js", "../../machine.js"].map((path) => fileURLToPath(new URL(path, import.meta.url)));
-const IS_BUNDLED = !import.meta.url.endsWith("/src/machine/sources.js");
+const LIBRARY = ["./", "../json.js", "../platform.js", "../../machine.js"].map((path) => fileURLToPath(new URL(path, HERE)));
+const IS_BUNDLED = !HERE.endsWith("/src/machine/sources.js");
 
 /**
  * Returns false for the files of Node, of this library and of the program's dependencies.

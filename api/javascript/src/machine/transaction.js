@@ -4,7 +4,12 @@ import { decode } from "../json.js";
 import { explain } from "./refusal.js";
 import { getSuccessor, SortedMap } from "./sorted-map.js";
 
-/** @typedef {import("./store.js").Store} Store */
+/**
+ * @typedef {object} Store The keys before the call.
+ * @property {number} size
+ * @property {(key: string) => import("./store.js").Entry | undefined} get
+ * @property {(start: string) => string | undefined} findKey Returns the first key that is at least `start`.
+ */
 /** @typedef {{ index: number, time_ms: number, utc_ms?: number, seed?: string }} Stamp The members of an `apply` message. */
 /**
  * @typedef {object} Draft A key that the handler has changed, or may have changed in place.
@@ -19,7 +24,7 @@ export class Transaction {
   #store;
   #drafts;
   #stamp;
-  #size;
+  #addedKeys = 0;
   #randomCalls = 0;
   /** @type {SortedMap | undefined} Keys of the drafts that exist. The first iteration builds it. */
   #draftKeys;
@@ -32,11 +37,10 @@ export class Transaction {
     this.#store = store;
     this.#drafts = drafts;
     this.#stamp = stamp;
-    this.#size = store.size;
   }
 
   get size() {
-    return this.#size;
+    return this.#store.size + this.#addedKeys;
   }
 
   /** @param {string} key */
@@ -49,12 +53,20 @@ export class Transaction {
     return this.#readValue(checkKey(key), true);
   }
 
+  /**
+   * Lets a key without a draft count as stored with this entry, so that a write to it reads nothing.
+   * @param {Transaction} transaction @param {string} key @param {Draft["before"]} entry
+   */
+  static assumeEntry(transaction, key, entry) {
+    transaction.#addDraft(key, entry);
+  }
+
   /** @param {string} key @param {unknown} value */
   set(key, value) {
     const draft = this.#openDraft(checkKey(key));
     if (!draft.exists) {
       this.#draftKeys?.set(key, "");
-      this.#size++;
+      this.#addedKeys++;
     }
     draft.exists = true;
     draft.value = value;
@@ -65,7 +77,7 @@ export class Transaction {
     const draft = this.#openDraft(checkKey(key));
     if (!draft.exists) return false;
     this.#draftKeys?.set(key, undefined);
-    this.#size--;
+    this.#addedKeys--;
     Object.assign(draft, { exists: false, value: undefined, deadline: null });
     return true;
   }
@@ -168,15 +180,15 @@ export class Transaction {
   }
 }
 
-// The tag makes `encode` reject the state, which would otherwise pass for an empty object.
-Reflect.defineProperty(Transaction.prototype, Symbol.toStringTag, { value: "State" });
-rejectAssignments(Transaction.prototype);
+guardState(Transaction.prototype);
 
 /**
  * Makes `state[key] = value` throw for every key. A frozen object would ignore it in sloppy mode.
  * @param {object} prototype
  */
-function rejectAssignments(prototype) {
+export function guardState(prototype) {
+  // The tag makes `encode` reject the state, which would otherwise pass for an empty object.
+  Reflect.defineProperty(prototype, Symbol.toStringTag, { value: "State" });
   const set = () => {
     throw explain(new TypeError("use state.set(key, value) instead of an assignment"));
   };
@@ -198,7 +210,7 @@ export function addDuration(time, ms) {
 }
 
 /** @param {unknown} key */
-function checkKey(key) {
+export function checkKey(key) {
   if (typeof key !== "string") throw explain(new TypeError(`a key must be a string, not ${typeof key}`));
   return key;
 }

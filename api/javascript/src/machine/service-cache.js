@@ -1,0 +1,268 @@
+// The node's keys, read through a cache of key ranges. A range has all keys between its bounds, so it also proves that a key is absent.
+import { fromSortable, toSortable } from "./service-keys.js";
+import { KEPT } from "./service-state.js";
+import { getSuccessor } from "./sorted-map.js";
+
+/**
+ * @typedef {object} Range
+ * @property {string} start
+ * @property {string} end Exclusive bound.
+ * @property {string[]} keys
+ * @property {(string | null)[]} values JSON, or null for a large value that has not been read.
+ * @property {number} uses Number of reads. It sizes the scan for a miss after this range, so a run of reads gets growing pages.
+ */
+
+/** A bound above all sortable keys, in which it would be a lone surrogate. */
+const END = "\uffff";
+const CACHE_BYTES = 16 * 1024 * 1024;
+const ENTRY_BYTES = 64;
+/** More than a range takes. That keeps the list of ranges short, and insertions into it cheap. */
+const RANGE_BYTES = 1024;
+const PAGE_KEYS_MAX = 512;
+const FIRST_ITERATION_KEYS = 16;
+/** Number of misses that cost about as much as a full page. */
+const MISSES_PER_PRELOAD = 16;
+
+export class ServiceCache {
+  #read;
+  #bytesMax;
+  /** @type {Range[]} Sorted and disjoint. */
+  #ranges = [];
+  #bytes = 0;
+  /** @type {number | undefined} Number of all keys. A write outside the ranges makes it unknown. */
+  #count;
+  #misses = 0;
+  #hasOverflowed = false;
+
+  /** @param {(members: string) => any} read Sends a `get` or `scan`, and returns the node's `continue`. */
+  constructor(read, bytesMax = CACHE_BYTES) {
+    this.#read = read;
+    this.#bytesMax = bytesMax;
+  }
+
+  clear() {
+    this.#ranges = [];
+    this.#bytes = this.#misses = 0;
+    this.#count = undefined;
+    this.#hasOverflowed = false;
+  }
+
+  get size() {
+    if (this.#count === undefined) this.#fetchValues([""]);
+    return /** @type {number} */ (this.#count);
+  }
+
+  /** @param {string} key */
+  get(key) {
+    const { keys, values } = this.#loadRange(key, 1);
+    const at = seekKey(keys, key);
+    if (keys[at] !== key) return undefined;
+    let json = values[at];
+    if (json === null) {
+      json = /** @type {string} */ (this.#fetchValues([key])[0]);
+      this.set(key, json);
+    }
+    return { json, deadline: KEPT };
+  }
+
+  /**
+   * Returns the first key that is at least `start`, or `undefined`.
+   * @param {string} start
+   */
+  findKey(start) {
+    while (start !== END) {
+      const { keys, end } = this.#loadRange(start, FIRST_ITERATION_KEYS);
+      const at = seekKey(keys, start);
+      if (at < keys.length) return keys[at];
+      start = end;
+    }
+    return undefined;
+  }
+
+  /** @param {string[]} keys */
+  countAbsent(keys) {
+    if (keys.length === 1) return this.get(keys[0]) ? 0 : 1; // A loop that checks the size after each write gains from a range.
+    const unknown = [];
+    let absent = 0;
+    for (const key of keys) {
+      const range = this.#findRange(key);
+      if (!range) unknown.push(key);
+      else if (range.keys[seekKey(range.keys, key)] !== key) absent++;
+    }
+    for (let done = 0; done < unknown.length; ) {
+      const values = this.#fetchValues(unknown.slice(done, done + PAGE_KEYS_MAX));
+      absent += values.filter((json) => json === null).length;
+      done += values.length;
+    }
+    return absent;
+  }
+
+  /**
+   * Records a change that the node has by the next read. `undefined` deletes the key.
+   * @param {string} key @param {string | undefined} json
+   */
+  set(key, json) {
+    const range = this.#findRange(key);
+    if (!range) {
+      this.#count = undefined;
+      return;
+    }
+    const { keys, values } = range;
+    const at = seekKey(keys, key);
+    const existed = keys[at] === key;
+    const exists = json !== undefined;
+    this.#bytes += (exists ? measureEntry(key, json) : 0) - (existed ? measureEntry(key, values[at]) : 0);
+    if (this.#count !== undefined) this.#count += Number(exists) - Number(existed);
+    if (existed && exists) {
+      values[at] = json;
+    } else if (exists) {
+      keys.splice(at, 0, key);
+      values.splice(at, 0, json);
+      if (keys.length > PAGE_KEYS_MAX) this.#splitRange(range);
+    } else if (existed) {
+      keys.splice(at, 1);
+      values.splice(at, 1);
+      if (keys.length === 0) this.#mergeEmptyRange(range);
+    }
+    this.#evictIfFull();
+  }
+
+  /**
+   * Returns the index of the first range that ends after a key.
+   * @param {string} key
+   */
+  #seekRange(key) {
+    let low = 0;
+    for (let high = this.#ranges.length; low < high; ) {
+      const middle = (low + high) >> 1;
+      if (this.#ranges[middle].end <= key) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  /** @param {string} key */
+  #findRange(key) {
+    const range = this.#ranges.at(this.#seekRange(key));
+    return range && range.start <= key ? range : undefined;
+  }
+
+  /**
+   * Returns the range of a key. A miss fetches at least `limit` keys.
+   * @param {string} key @param {number} limit
+   */
+  #loadRange(key, limit) {
+    let range = this.#findRange(key);
+    if (!range && ++this.#misses % MISSES_PER_PRELOAD === 0) {
+      this.#preloadPage();
+      range = this.#findRange(key);
+    }
+    if (!range) {
+      const index = this.#seekRange(key);
+      if (index > 0) {
+        const previous = this.#ranges[index - 1];
+        limit = Math.min(Math.max(limit, 2 * previous.uses), PAGE_KEYS_MAX);
+        previous.uses = 0;
+      }
+      range = this.#fetchRange(key, limit);
+    }
+    range.uses++;
+    return range;
+  }
+
+  /** Fetches a page in the first gap, if all keys may fit. So reads in random order soon stop missing. */
+  #preloadPage() {
+    if (this.#hasOverflowed || this.size * ENTRY_BYTES > this.#bytesMax) return;
+    let gap = "";
+    for (const { start, end } of this.#ranges) {
+      if (start !== gap) break;
+      gap = end;
+    }
+    this.#fetchRange(gap, PAGE_KEYS_MAX);
+  }
+
+  /**
+   * Adds a range that begins in a gap, and returns it. It replaces the ranges that it covers, and ends before any other.
+   * @param {string} start @param {number} limit
+   */
+  #fetchRange(start, limit) {
+    /** @type {{ count: number, entries: [string, string | null][], more?: boolean }} */
+    const { count, entries, more } = this.#read(`"scan":{"prefix":"","start":${JSON.stringify(fromSortable(start))},"limit":${limit}}`);
+    this.#evictIfFull();
+    this.#count = count;
+    const keys = entries.map((entry) => toSortable(entry[0]));
+    const values = entries.map((entry) => entry[1]);
+    const range = { start, end: more ? getSuccessor(keys[keys.length - 1]) : END, keys, values, uses: 0 };
+    const first = this.#seekRange(start);
+    const last = this.#seekRange(range.end);
+    const next = this.#ranges.at(last);
+    if (next && next.start < range.end) {
+      range.end = next.start;
+      keys.length = values.length = seekKey(keys, next.start);
+    }
+    for (const covered of this.#ranges.splice(first, last - first, range)) this.#bytes -= measureRange(covered);
+    this.#bytes += measureRange(range);
+    return range;
+  }
+
+  /**
+   * Returns the values of at least the first key, with null for an absent one.
+   * @param {string[]} keys @returns {(string | null)[]}
+   */
+  #fetchValues(keys) {
+    const { count, values } = this.#read(`"get":${JSON.stringify(keys.map(fromSortable))}`);
+    this.#count = count;
+    return values;
+  }
+
+  /** @param {Range} range */
+  #splitRange(range) {
+    const keys = range.keys.splice(PAGE_KEYS_MAX / 2);
+    const upper = { start: keys[0], end: range.end, keys, values: range.values.splice(PAGE_KEYS_MAX / 2), uses: 0 };
+    range.end = upper.start;
+    this.#ranges.splice(this.#seekRange(upper.start), 0, upper);
+    this.#bytes += RANGE_BYTES;
+  }
+
+  /**
+   * Joins a range to an adjacent one before it. Otherwise the search for a queue's head would pass ever more empty ranges.
+   * @param {Range} range
+   */
+  #mergeEmptyRange(range) {
+    const index = this.#seekRange(range.start);
+    if (index === 0 || this.#ranges[index - 1].end !== range.start) return;
+    Object.assign(this.#ranges[index - 1], { end: range.end, uses: range.uses });
+    this.#ranges.splice(index, 1);
+    this.#bytes -= RANGE_BYTES;
+  }
+
+  #evictIfFull() {
+    if (this.#bytes <= this.#bytesMax) return;
+    this.clear();
+    this.#hasOverflowed = true;
+  }
+}
+
+/**
+ * Returns the index of the first key that is at least `key`.
+ * @param {string[]} keys @param {string} key
+ */
+function seekKey(keys, key) {
+  let low = 0;
+  for (let high = keys.length; low < high; ) {
+    const middle = (low + high) >> 1;
+    if (keys[middle] < key) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** @param {string} key @param {string | null} json */
+function measureEntry(key, json) {
+  return ENTRY_BYTES + key.length + (json?.length ?? 0);
+}
+
+/** @param {Range} range */
+function measureRange({ keys, values }) {
+  return keys.reduce((sum, key, at) => sum + measureEntry(key, values[at]), RANGE_BYTES);
+}

@@ -1,0 +1,108 @@
+// Runs one handler of a service, and encodes its outcome within the node's limits.
+import { formatRefusal, Invalid, Refused } from "./refusal.js";
+import { fromSortable } from "./service-keys.js";
+import { KEPT, ServiceState } from "./service-state.js";
+import { encodeStrictly } from "./values.js";
+
+/** @typedef {import("./handlers.js").Handlers} Handlers */
+/** @typedef {import("./service-state.js").Keys} Keys */
+/** @typedef {{ key: string, json: string | undefined, ttl: number | null }} Effect A sortable key after a command. `ttl` may be KEPT. */
+
+export const MIGRATION_HINT = 'see docs/own-state-machine.md: "Migrate in batches"';
+const MIB = 1024 * 1024;
+const COMMAND_LIMIT = { bytes: 8 * MIB, text: `the result and the changes exceed 8 MiB; ${MIGRATION_HINT}` };
+const QUERY_LIMIT = { bytes: 16 * MIB, text: "the result exceeds 16 MiB; return it in pages" };
+/** It leaves space for the text. */
+const REFUSAL_LIMIT = { bytes: 8 * MIB - 4096, text: "the refusal exceeds 8 MiB" };
+
+/**
+ * Returns the result and the outcome as JSON, and the effects. Throws the handler's exception.
+ * @param {Handlers} handlers @param {Keys} keys @param {any} command @param {import("./transaction.js").Stamp} stamp
+ */
+export function runCommand(handlers, keys, command, stamp) {
+  const drafts = new Map();
+  const result = runHandler(handlers, keys, command, { drafts, stamp, now: stamp.utc_ms, isOver: false });
+  const { members, effects } = encodeEffects(drafts, command.op);
+  return { result, outcome: checkSize(`{"result":${result}${members}}`, COMMAND_LIMIT, command.op), effects };
+}
+
+/**
+ * Returns the result and the outcome as JSON. Throws the handler's exception.
+ * @param {Handlers} handlers @param {Keys} keys @param {any} query @param {number} [now]
+ */
+export function runQuery(handlers, keys, query, now) {
+  const result = runHandler(handlers, keys, query, { drafts: new Map(), stamp: undefined, now, isOver: false });
+  return { result, outcome: checkSize(`{"result":${result}}`, QUERY_LIMIT, query.op) };
+}
+
+/**
+ * Returns the outcome for anything that was thrown.
+ * @param {unknown} error @param {string} op
+ */
+export function encodeFailure(error, op) {
+  try {
+    const refusal = encodeRefusal(error, op);
+    return `{"refused":${JSON.stringify(formatRefusal(error, op))}${refusal ? `,"refusal":${refusal}` : ""}}`;
+  } catch {
+    return JSON.stringify({ refused: `exception in ${op}` }); // A getter of the exception has thrown.
+  }
+}
+
+/** @param {Handlers} handlers @param {Keys} keys @param {any} request @param {import("./service-state.js").Call} call */
+function runHandler(handlers, keys, request, call) {
+  try {
+    return encodeStrictly(handlers.callHandler(new ServiceState(keys, call), request), request.op);
+  } catch (error) {
+    encodeRefusal(error, request?.op); // A refusal with invalid data becomes an error, also in the sandbox.
+    throw error;
+  } finally {
+    call.isOver = true;
+  }
+}
+
+/**
+ * Returns the code and data of a deliberate refusal as JSON, or `undefined` for any other exception.
+ * @param {unknown} error @param {string} op
+ */
+function encodeRefusal(error, op) {
+  if (!(error instanceof Refused) || error instanceof Invalid) return undefined;
+  let json;
+  try {
+    json = encodeStrictly({ code: error.code, data: error.data }, op);
+  } catch (cause) {
+    throw new Invalid(`${op}: the refusal is not JSON`, { cause });
+  }
+  return checkSize(json, REFUSAL_LIMIT, op);
+}
+
+/**
+ * Returns the effects of a command, and the members of its outcome that describe them.
+ * @param {Map<string, import("./transaction.js").Draft>} drafts @param {string} op
+ */
+function encodeEffects(drafts, op) {
+  /** @type {Effect[]} */
+  const effects = [];
+  let deletions = "";
+  let puts = "";
+  let expiries = "";
+  for (const [key, { before, exists, value, deadline }] of drafts) {
+    const name = fromSortable(key);
+    const json = exists ? encodeStrictly(value, op, name) : undefined;
+    const ttl = exists && deadline !== (before ? KEPT : null) ? deadline : KEPT;
+    if (json === before?.json && ttl === KEPT) continue;
+    effects.push({ key, json, ttl });
+    const quoted = JSON.stringify(name);
+    if (!exists) deletions += `${deletions && ","}${quoted}`;
+    else if (json !== before?.json) puts += `${puts && ","}${quoted}:${json}`;
+    if (ttl !== KEPT) expiries += `${expiries && ","}${quoted}:${ttl}`;
+    if (puts.length > COMMAND_LIMIT.bytes) throw new Invalid(`${op}: ${COMMAND_LIMIT.text}`);
+  }
+  const members = (deletions && `,"delete":[${deletions}]`) + (puts && `,"put":{${puts}}`) + (expiries && `,"expire":{${expiries}}`);
+  return { members, effects };
+}
+
+/** @param {string} json @param {{ bytes: number, text: string }} limit @param {string} op */
+function checkSize(json, limit, op) {
+  if (json.length > limit.bytes / 3 && Buffer.byteLength(json) > limit.bytes) throw new Invalid(`${op}: ${limit.text}`);
+  return json;
+}

@@ -1,0 +1,177 @@
+// A service's responses to the node's messages. docs/service-protocol.md describes the protocol.
+import { createContext, Script } from "node:vm";
+import { decode } from "../json.js";
+import { parseInteger } from "./handlers.js";
+import { Invalid } from "./refusal.js";
+import { ServiceCache } from "./service-cache.js";
+import { encodeFailure, MIGRATION_HINT, runCommand, runQuery } from "./service-call.js";
+import { toSortable } from "./service-keys.js";
+
+const BATCH_MS = 20;
+const HANDLER_MS = 3000;
+/** Time from the end of a handler's reads to its termination, which must not interrupt a read. */
+const GRACE_MS = 150;
+
+export class ServiceProtocol {
+  #name;
+  #handlers;
+  #exchange;
+  #handlerMs;
+  #commandCache;
+  #queryCache;
+  #context = createContext({ action: undefined });
+  #script = new Script("action()");
+  /** @type {string[]} The outcomes of the current request. */
+  #outcomes = [];
+  #sentOutcomes = 0;
+  /** Time at which the current handler's reads end. It is 0 between requests. */
+  #deadline = 0;
+  /** Stays true if a read is interrupted, for example by a stack overflow. No further message may be sent then. */
+  #isReading = false;
+  #hasInvalidInteger = false;
+
+  /**
+   * @param {string} name @param {ReturnType<typeof import("./handlers.js").makeHandlers>} handlers
+   * @param {(response: string) => string} exchange Sends a response, and returns the next request.
+   * @param {{ handlerMs?: number, cacheBytes?: number }} limits
+   */
+  constructor(name, handlers, exchange, { handlerMs = HANDLER_MS, cacheBytes } = {}) {
+    this.#name = name;
+    this.#handlers = handlers;
+    this.#exchange = exchange;
+    this.#handlerMs = handlerMs;
+    this.#commandCache = new ServiceCache((members) => this.#readKeys(members), cacheBytes);
+    this.#queryCache = new ServiceCache((members) => this.#readKeys(members), cacheBytes);
+  }
+
+  /**
+   * Returns the last response to a request, as JSON. If it throws, the process must end.
+   * @param {string} request
+   */
+  respond(request) {
+    const message = this.#decodeMessage(request);
+    if (message.do === "hello") {
+      const operations = { commands: this.#handlers.commands.listExamples(), queries: this.#handlers.queries.listExamples() };
+      return JSON.stringify({ name: this.#name, version: 2, operations });
+    }
+    this.#outcomes = [];
+    this.#sentOutcomes = 0;
+    if (message.do === "prepare") this.#prepareBatch(message);
+    else if (message.do === "query") this.#serveQuery(message);
+    else throw new Error(`unknown message from the node: ${message.do}`);
+    this.#deadline = 0;
+    this.#checkNotReading();
+    return `{${this.#takeOutcomes()}}`;
+  }
+
+  /**
+   * Returns a message in which each invalid integer is replaced by its error, so that only its command fails.
+   * @param {string} json
+   */
+  #decodeMessage(json) {
+    this.#hasInvalidInteger = false;
+    return decode(json, (digits) => {
+      try {
+        return parseInteger(digits);
+      } catch (error) {
+        this.#hasInvalidInteger = true;
+        return /** @type {any} */ (error);
+      }
+    });
+  }
+
+  /** @param {{ cached: boolean, query: any }} message */
+  #serveQuery({ cached, query }) {
+    if (!cached) this.#queryCache.clear();
+    this.#deadline = performance.now() + this.#handlerMs;
+    let outcome;
+    try {
+      if (this.#hasInvalidInteger) throwEmbeddedError(query);
+      outcome = runQuery(this.#handlers.queries, this.#queryCache, query).outcome;
+    } catch (error) {
+      outcome = encodeFailure(error, query?.op);
+    }
+    this.#outcomes.push(performance.now() < this.#deadline ? outcome : this.#encodeTimeout(query, "read the keys in pages"));
+  }
+
+  /** @param {{ index: number, cached: boolean, expired?: string[], commands: any[] }} message */
+  #prepareBatch({ index, cached, expired = [], commands }) {
+    if (!cached) this.#commandCache.clear();
+    for (const key of expired) this.#commandCache.set(toSortable(key), undefined);
+    let begun = 0;
+    const runCommands = () => {
+      let now = performance.now();
+      for (const end = now + BATCH_MS; begun < commands.length && now < end; ) {
+        this.#deadline = now + this.#handlerMs;
+        const at = begun++;
+        const outcome = this.#prepareCommand(commands[at], index + at);
+        now = performance.now();
+        if (now >= this.#deadline) return;
+        this.#outcomes.push(outcome);
+      }
+    };
+    // A timeout costs a thread. If a single command hangs, the node's own timeout blames the right one.
+    if (commands.length === 1) runCommands();
+    else this.#callWithTimeout(runCommands);
+    if (this.#outcomes.length < begun) {
+      this.#commandCache.clear(); // It may have changes of the command that timed out.
+      this.#outcomes.push(this.#encodeTimeout(commands[begun - 1], MIGRATION_HINT));
+    }
+  }
+
+  /**
+   * Returns the outcome, and stores the changes in the cache.
+   * @param {any} command @param {number} index
+   */
+  #prepareCommand(command, index) {
+    try {
+      if (this.#hasInvalidInteger) throwEmbeddedError(command);
+      const { outcome, effects } = runCommand(this.#handlers.commands, this.#commandCache, command, { index, time_ms: 0 });
+      for (const { key, json } of effects) this.#commandCache.set(key, json);
+      return outcome;
+    } catch (error) {
+      return encodeFailure(error, command?.op);
+    }
+  }
+
+  /** @param {() => void} action */
+  #callWithTimeout(action) {
+    this.#context.action = action;
+    try {
+      this.#script.runInContext(this.#context, { timeout: BATCH_MS + this.#handlerMs + GRACE_MS });
+    } catch (error) {
+      if (Object(error).code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error;
+    }
+  }
+
+  /** @param {any} request @param {string} cure */
+  #encodeTimeout(request, cure) {
+    return encodeFailure(new Invalid(`${request?.op}: the handler took more than ${this.#handlerMs / 1000} s; ${cure}`), request?.op);
+  }
+
+  /** @param {string} members */
+  #readKeys(members) {
+    if (performance.now() >= this.#deadline) throw new Invalid("the handler's time is over");
+    this.#checkNotReading();
+    this.#isReading = true;
+    const request = this.#exchange(this.#sentOutcomes < this.#outcomes.length ? `{${this.#takeOutcomes()},${members}}` : `{${members}}`);
+    this.#isReading = false;
+    return JSON.parse(request);
+  }
+
+  #checkNotReading() {
+    if (this.#isReading) throw new Error("a read from the node was interrupted");
+  }
+
+  #takeOutcomes() {
+    const unsent = this.#outcomes.slice(this.#sentOutcomes);
+    this.#sentOutcomes = this.#outcomes.length;
+    return `"outcomes":[${unsent.join()}]`;
+  }
+}
+
+/** @param {unknown} value */
+function throwEmbeddedError(value) {
+  if (value instanceof Invalid) throw value;
+  if (typeof value === "object" && value !== null) Object.values(value).forEach(throwEmbeddedError);
+}

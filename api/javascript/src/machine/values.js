@@ -1,0 +1,106 @@
+// Checks and encodes the values that handlers store and return.
+import { encode } from "../json.js";
+import { Invalid, isStackOverflow } from "./refusal.js";
+
+const LEVELS_MAX = 512;
+const TOO_DEEP = `has more than ${LEVELS_MAX} levels`;
+const CURES = new Map([
+  ["Date", "date.getTime() or date.toISOString()"],
+  ["Map", "Object.fromEntries(map)"],
+  ["Set", "[...set]"],
+  ["Buffer", 'buffer.toString("base64")'],
+]);
+
+/**
+ * Returns why a later command would not get this value back, with the cure. Returns `undefined` if it would.
+ * @param {string} key @param {unknown} value
+ */
+export function describeLoss(key, value) {
+  const loss = findLoss(value, 0, true);
+  return loss && `the value of ${quoteName(key)} ${loss}`;
+}
+
+/**
+ * Returns the first part of a value that JSON cannot keep, as the end of a sentence.
+ * @param {any} value @param {number} level @param {boolean} allowsLarge Whether integers from 2^53 on are kept, as by `encode`.
+ * @returns {string | undefined}
+ */
+function findLoss(value, level, allowsLarge) {
+  if (value === null || typeof value === "string" || typeof value === "boolean") return undefined;
+  if (typeof value === "number" && Math.abs(value) <= (allowsLarge ? Number.MAX_VALUE : Number.MAX_SAFE_INTEGER)) return undefined;
+  if (typeof value === "bigint" && allowsLarge) return undefined;
+  if (typeof value === "number" || value === undefined) return `is not JSON: it has ${value}; store null instead`;
+  if (typeof value !== "object" || !isPlain(value)) {
+    const type = value[Symbol.toStringTag] && !ArrayBuffer.isView(value) ? value[Symbol.toStringTag] : value.constructor?.name;
+    return `is not JSON: it has the type ${type}; store ${CURES.get(type) ?? "a plain object, an array or a string"} instead`;
+  }
+  if (level === LEVELS_MAX) return TOO_DEEP;
+  const isArray = Array.isArray(value);
+  for (const member of isArray ? value : Object.values(value)) {
+    const loss = (isArray || member !== undefined) && findLoss(member, level + 1, allowsLarge);
+    if (loss) return loss;
+  }
+  return undefined;
+}
+
+/**
+ * Returns true for an array or object without a class. It may be of another realm, as under Jest.
+ * @param {object} value
+ */
+function isPlain(value) {
+  const prototype = Object.getPrototypeOf(value);
+  if (Array.isArray(value)) return Array.isArray(prototype);
+  return !(Symbol.toStringTag in value) && (prototype === null || Object.getPrototypeOf(prototype) === null);
+}
+
+/**
+ * Returns the same as `encodeValue`, but rejects a key's value that would come back as another type.
+ * @param {unknown} value @param {string} op @param {string} [key]
+ */
+export function encodeStrictly(value, op, key) {
+  if (!findLoss(value, 0, false)) return JSON.stringify(value);
+  const loss = key !== undefined && describeLoss(key, value);
+  if (loss) throw new Invalid(`${op}: ${loss}`);
+  return encodeValue(value, op, key);
+}
+
+/**
+ * Returns the value of a key, or without a key the result, as JSON. Throws `Invalid` if that is impossible.
+ * @param {unknown} value @param {string} op @param {string} [key]
+ */
+export function encodeValue(value, op, key) {
+  if (value === null || typeof value === "string" || Number.isSafeInteger(value)) return JSON.stringify(value);
+  let problem = TOO_DEEP;
+  let cause;
+  try {
+    const json = encode(value);
+    if (!isTooDeep(json)) return json;
+  } catch (error) {
+    if (!isStackOverflow(error)) problem = "is not JSON";
+    cause = error;
+  }
+  throw new Invalid(`${op}: ${key === undefined ? "the result" : `the value of ${quoteName(key)}`} ${problem}`, { cause });
+}
+
+/** @param {string} json */
+function isTooDeep(json) {
+  if (json.length <= 2 * LEVELS_MAX) return false;
+  let level = 0;
+  let inString = false;
+  for (let i = 0; i < json.length && level <= LEVELS_MAX; i++) {
+    const character = json[i];
+    if (character === "\\") i++;
+    else if (character === '"') inString = !inString;
+    else if (!inString && (character === "[" || character === "{")) level++;
+    else if (!inString && (character === "]" || character === "}")) level--;
+  }
+  return level > LEVELS_MAX;
+}
+
+/**
+ * Quotes the start of a client's text, so that the rest of a refusal still fits.
+ * @param {string} name
+ */
+export function quoteName(name) {
+  return JSON.stringify(name.slice(0, 100));
+}

@@ -1,0 +1,245 @@
+// Tests `Service` against a fake node. ../machines has the tests with real ones.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { runInNewContext } from "node:vm";
+import { Refused, Service } from "../../../api/javascript/machine.js";
+import { compareKeys, FakeNode } from "./fake-node.mjs";
+
+const RUN = { op: "run" };
+const PREFIXES = ["", "a/", "\0", "__proto__", "\uffff", "😀"];
+
+/** A state that changes its entries directly. */
+class Model {
+  constructor(entries) {
+    this.map = new Map(Array.from(entries, ([key, { json, ttl }]) => [key, { value: JSON.parse(json), ttl }]));
+  }
+  get size() {
+    return this.map.size;
+  }
+  has = (key) => this.map.has(key);
+  get = (key) => this.map.get(key)?.value;
+  set = (key, value) => void this.map.set(key, { value, ttl: this.map.get(key)?.ttl ?? null });
+  delete = (key) => this.map.delete(key);
+  expire = (key, ttl) => void (this.map.get(key).ttl = ttl);
+  entries(prefix, start) {
+    const keys = [...this.map.keys()].filter((key) => key.startsWith(prefix) && compareKeys(key, start) >= 0);
+    return keys.sort(compareKeys).map((key) => [key, this.get(key)]);
+  }
+}
+
+const STEPS = {
+  get: (state, key) => state.get(key),
+  has: (state, key) => state.has(key),
+  size: (state) => state.size,
+  set: (state, key, number) => state.set(key, [number === 0 ? "x".repeat(5000) : number]),
+  push: (state, key, number) => state.get(key)?.push(number),
+  delete: (state, key) => state.delete(key),
+  expire: (state, key, number) => state.has(key) && state.expire(key, number % 3 === 0 ? null : number),
+  fill(state, key, number) {
+    for (let each = 0; each < number; each++) state.set(key.replace(/\d*$/, each || ""), [each]);
+  },
+  scan(state, key, number) {
+    const found = [];
+    for (const entry of state.entries(PREFIXES[number % PREFIXES.length], key)) {
+      if (number % 5 === 0) state.delete(entry[0]);
+      if (found.push(entry) > number) break;
+    }
+    return found;
+  },
+};
+
+function runSteps(state, { steps, fails }) {
+  const results = JSON.stringify(steps.map(([name, ...args]) => JSON.stringify(STEPS[name](state, ...args))));
+  if (fails) throw new Refused("no", { data: results });
+  return results;
+}
+
+/** Returns the result or the refusal's data, and the entries after the request. */
+function runOnModel(entries, request) {
+  const model = new Model(entries);
+  const results = runSteps(model, { steps: request.steps });
+  const after = new Map(Array.from(model.map, ([key, { value, ttl }]) => [key, { json: JSON.stringify(value), ttl }]));
+  return { results, after: request.fails ? entries : after };
+}
+
+function makeGenerator(seed) {
+  const draw = (limit) => (seed = (seed * 48271) % 2147483647) % limit;
+  const pick = (items) => items[draw(items.length)];
+  const drawStep = () => [pick(Object.keys(STEPS)), pick(PREFIXES) + (draw(pick([2, 20])) || ""), draw(20)];
+  return { draw, pick, drawRequest: () => ({ op: "run", steps: Array.from({ length: draw(8) }, drawStep), fails: draw(6) === 0 }) };
+}
+
+function makeSandbox(handler) {
+  const service = new Service("test");
+  service.command("run", handler);
+  service.query("run", handler);
+  return service.sandbox();
+}
+
+function getOutcome(handler, command = RUN) {
+  return new FakeNode({ run: handler }).propose(command)[0];
+}
+
+function throwValue(value) {
+  throw value;
+}
+
+test("batches, caches, discards and expiry equal direct execution, and queries see only commits", () => {
+  for (let seed = 1; seed <= 30; seed++) {
+    const { draw, pick, drawRequest } = makeGenerator(seed);
+    const node = new FakeNode({ run: runSteps }, { cacheBytes: pick([3000, 20000, undefined]) });
+    node.listMax = pick([1, 3, Infinity]);
+    const checkOutcome = (outcome, entries, request) => {
+      const { results, after } = runOnModel(entries, request);
+      assert.equal(request.fails ? outcome.refusal?.data : outcome.result, results, `seed ${seed}`);
+      return after;
+    };
+    for (let round = 0; round < 50; round++) {
+      const commands = Array.from({ length: 1 + draw(5) }, drawRequest);
+      const { outcomes, commit } = node.prepare(commands);
+      const expected = outcomes.reduce((entries, outcome, at) => checkOutcome(outcome, entries, commands[at]), node.entries);
+      for (const query of [drawRequest(), drawRequest()]) checkOutcome(node.query(query), node.entries, query);
+      if (draw(5) === 0) continue;
+      commit();
+      assert.deepEqual(node.entries, expected, `seed ${seed}`);
+      for (const [key, { ttl }] of node.entries) if (ttl !== null && draw(4) === 0) node.expire(key);
+    }
+  }
+});
+
+test("the sandbox equals direct execution", () => {
+  const { drawRequest } = makeGenerator(1);
+  const box = makeSandbox(runSteps);
+  let entries = new Map();
+  for (let round = 1; round <= 1000; round++) {
+    const command = drawRequest();
+    const { results, after } = runOnModel(entries, command);
+    if (command.fails) assert.throws(() => box.propose(command), { name: "Refused", data: results });
+    else assert.equal(box.propose(command), results);
+    entries = after;
+    if (round % 10 !== 0) continue;
+    box.advance(20);
+    for (const [key, { ttl }] of entries) if (ttl !== null) entries.delete(key);
+  }
+});
+
+test("only the author's Refused is a refusal, and anything thrown is an outcome", () => {
+  const refusal = { code: "taken", data: { seat: 1 } };
+  assert.deepEqual(getOutcome(() => throwValue(new Refused("no", refusal))), { refused: "no", refusal });
+  assert.deepEqual(getOutcome(() => throwValue(new Refused("no"))), { refused: "no", refusal: {} });
+  const { proxy, revoke } = Proxy.revocable({}, {});
+  revoke();
+  const thrown = [null, Symbol(), proxy, new Refused("no", { data: NaN })];
+  const handlers = [(state, { seat }) => seat, () => NaN, () => Promise.resolve(), () => process.chdir("missing directory")];
+  const outcomes = [
+    ...thrown.map((value) => getOutcome(() => throwValue(value))),
+    ...handlers.map((handler) => getOutcome(handler)),
+    ...[null, { op: "other" }].map((command) => getOutcome(() => 1, command)),
+  ];
+  for (const outcome of outcomes) assert.deepEqual(Object.keys(outcome), ["refused"]);
+});
+
+test("an undecodable command fails alone", () => {
+  const node = new FakeNode({ run: (state, { list }) => String(list[0]) });
+  const outcomes = node.propose(...[2n ** 64n, 10n ** 10000n, 1].map((number) => ({ op: "run", list: [number] })));
+  assert.deepEqual(outcomes, [{ result: String(2n ** 64n) }, { refused: "an integer has more than 10000 digits" }, { result: "1" }]);
+});
+
+test("an endless loop fails alone, also if it catches errors", () => {
+  const add = (state) => state.set("sum", (state.get("sum") ?? 0) + 1);
+  const spin = (state) => {
+    for (add(state); ; ) {
+      try {
+        state.has(String(Math.random()));
+      } catch {
+        // The handler ignores its timeout.
+      }
+    }
+  };
+  const node = new FakeNode({ add, spin }, { handlerMs: 1000 });
+  node.propose({ op: "add" }, { op: "add" });
+  const outcomes = node.propose({ op: "spin" }, { op: "add" });
+  assert.match(outcomes[0].refused, /^spin: the handler took more than 1 s.*Migrate in batches/);
+  assert.deepEqual(outcomes[1].put, { sum: 3 });
+});
+
+test("the sandbox has the limits of a node", () => {
+  const cycle = [];
+  cycle.push(cycle);
+  const cases = [
+    [(state) => state.set("é".repeat(2049), 1), /more than 4096 bytes/],
+    [(state) => state.set("\ud800", 1), /lone surrogate/],
+    [(state) => state.set("key", cycle), /more than 512 levels/],
+    [(state) => state.set("key", "é".repeat(4 << 20)), /8 MiB.*Migrate in batches/],
+    [(state) => (state.set("key", 1), state.expire("key", 1e15 + 1)), /out of range/],
+    [() => throwValue(new Refused("no", { data: "x".repeat(8 << 20) })), /8 MiB/],
+  ];
+  for (const [handler, message] of cases) {
+    assert.match(getOutcome(handler).refused, message);
+    assert.throws(() => makeSandbox(handler).propose(RUN), message);
+  }
+  assert.throws(() => makeSandbox(() => "x".repeat(16 << 20)).query(RUN), /16 MiB/);
+  assert.throws(() => new Service("x".repeat(56)), /1 to 55/);
+});
+
+test("a value that would change is rejected with its key, type and cure", () => {
+  class Wallet {}
+  class Stack extends Array {}
+  for (const value of [new Date(), new Map(), new Set(), Buffer.alloc(1), new Wallet(), new Stack(), Object(1), () => 1]) {
+    const message = `the value of "key" .* type ${value.constructor.name}; store .* instead`;
+    assert.match(getOutcome((state) => state.set("key", { value })).refused, new RegExp(`line \\d+: ${message}`));
+    assert.match(getOutcome((state) => (state.set("key", []), state.get("key").push(value))).refused, new RegExp(message));
+  }
+  const box = makeSandbox((state) => state.get("key") ?? state.set("key", runInNewContext("[{ a: undefined }, 2n ** 64n, 1e20]")));
+  box.propose(RUN);
+  assert.deepEqual(box.query(RUN), [{}, 2n ** 64n, 1e20]);
+});
+
+test("handlers have the time, an index and random numbers", (context) => {
+  context.mock.method(Date, "now", () => 5);
+  const node = new FakeNode({ run: (state) => [state.index, state.now, state.random() === state.random()], now: (state) => state.now });
+  const { outcomes } = node.prepare([RUN, RUN]);
+  assert.deepEqual(outcomes, outcomes.map((_, at) => ({ result: [10 + at, 5, false] })));
+  assert.deepEqual(node.query({ op: "now" }), { result: 5 });
+  assert.equal(makeSandbox((state) => state.now).query(RUN), Date.UTC(2030, 0, 1));
+});
+
+test("a state and its iterators end with their handler", () => {
+  let uses;
+  getOutcome((state) => {
+    state.set("a", 1);
+    const iterators = [state.keys(), state.values()].map((iterator) => () => iterator.next());
+    for (const advance of iterators) advance();
+    uses = [...iterators, () => state.get("b"), () => state.set("b", 1), () => state.size];
+  });
+  for (const use of uses) assert.throws(use, /only until its handler returns/);
+});
+
+test("loops over many keys take few round trips", () => {
+  const keys = Array.from({ length: 10000 }, (_, number) => String(10000 + number));
+  const shuffled = keys.map((_, number) => keys[(number * 7919) % keys.length]);
+  const cases = [
+    [0, (state) => keys.every((key) => state.set(key, 2) === undefined)],
+    [25, (state) => keys.forEach((key) => state.set(`${key}+`, 2)) ?? state.size === 2 * keys.length],
+    [40, (state) => keys.every((key) => state.get(key) === 1)],
+    [40, (state) => [...state.keys()].every((key) => state.get(key) === 1)],
+    [40, (state) => keys.every(() => state.delete(state.keys().next().value))],
+    [500, (state) => shuffled.every((key) => !state.has(`${key}+`))],
+  ];
+  for (const [roundTripsMax, run] of cases) {
+    const node = new FakeNode({ run }, { handlerMs: 60000 });
+    for (const key of keys) node.entries.set(key, { json: "1", ttl: null });
+    assert.equal(node.propose(RUN)[0].result, true);
+    assert.ok(node.roundTrips <= roundTripsMax, `${node.roundTrips} round trips for ${run}`);
+  }
+});
+
+test("the cache follows a growing state until it is full", () => {
+  const keys = Array.from({ length: 3000 }, (_, number) => String(number));
+  const fill = (state) => keys.forEach((key) => state.has(key) || state.set(key, 1));
+  for (const cacheBytes of [undefined, 100000]) {
+    const node = new FakeNode({ fill, run: (state) => [...state.keys()] }, { cacheBytes });
+    assert.deepEqual(node.propose({ op: "fill" }, RUN)[1].result, [...keys].sort());
+    assert.equal(node.roundTrips > 2, cacheBytes !== undefined);
+  }
+});
