@@ -465,6 +465,7 @@ static bool apply_pipeline(struct node *node, struct applier *applier, raft_inde
     if (applier->suspect != 0 && applier->applied.index < applier->suspect + PIPELINE_COMMANDS_MAX) {
         last = MIN(last, applier->suspect - 1);
     }
+    last = MIN(last, applier->applied.index + applier->window);
     struct pipeline pipeline;
     pipeline_init(&pipeline);
     for (raft_index index = applier->applied.index + 1; index <= last; index++) {
@@ -515,7 +516,12 @@ void applier_run_until(struct node *node, struct applier *applier, raft_index la
         }
         applier->running = 0;
         node->applier.is_replaying = false;
-        begun_us = node_metrics_applied(node, begun_us);
+        const uint64_t ended_us = node_metrics_applied(node, begun_us);
+        if (applier->failure != NULL) {
+            const size_t count = (size_t)(applier->applied.index + 1 - index);
+            applier->window = pipeline_adapt_window(applier->window, count, ended_us - begun_us);
+        }
+        begun_us = ended_us;
     }
 }
 
@@ -531,7 +537,7 @@ void applier_run(struct node *node) {
     if (node->fitness.version.awaits_disk) {
         commit_index = MIN(commit_index, raft_persisted_index(node->core));
     }
-    applier_run_until(node, applier, applier->is_busy ? 0 : commit_index);
+    applier_run_until(node, applier, applier->is_busy || applier->is_stopped ? 0 : commit_index);
     if (applier->applied.index >= commit_index || applier->applied.index >= applier->limit) {
         applier->behind_ms = 0;
     } else if (applier->behind_ms == 0) {

@@ -30,6 +30,8 @@ struct applier {
     raft_index limit;             /* No later entry is applied; see applier_update_limit. */
     raft_index pause_at;          /* The applier waits at this index for checkpoint_verify; 0: nowhere. */
     raft_index running;        /* The last entry that the state machine has been given, until it is applied; otherwise 0. */
+    size_t window;             /* The most commands in the next pipeline; below 2, they run one by one. */
+    bool is_stopped;           /* A shutdown has no time for further entries. They stay in the log. */
     bool is_lost;              /* The program has failed (server/node/versions/rebuild.h). */
     raft_index failed_at;      /* The entry that has lost the state; 0 if another call has. */
     raft_index suspect;        /* The entry of the last failure. In a pipeline, a later one may have been the cause. */

@@ -50,3 +50,9 @@ bool pipeline_add(struct pipeline *pipeline, const struct sessions *sessions, co
     pipeline->count++;
     return true;
 }
+
+size_t pipeline_adapt_window(size_t window, size_t count, uint64_t elapsed_us) {
+    const uint64_t fitting = (uint64_t)count * PIPELINE_TARGET_US / MAX(elapsed_us, 1);
+    const size_t grown = MAX(window, 2 * count);
+    return (size_t)MIN(fitting, grown);
+}

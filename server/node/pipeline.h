@@ -8,7 +8,11 @@
 #include "server/machine/traits.h"
 #include "server/sessions/sessions.h"
 
-enum { PIPELINE_COMMANDS_MAX = 128, PIPELINE_BYTES_MAX = 256 * 1024 };
+enum {
+    PIPELINE_COMMANDS_MAX = 128,
+    PIPELINE_BYTES_MAX = 256 * 1024,
+    PIPELINE_TARGET_US = 500000 /* A pipeline cannot be cancelled, so a stop waits for all of it. */
+};
 
 struct pipeline {
     size_t count;
@@ -22,5 +26,8 @@ void pipeline_init(struct pipeline *pipeline);
 void pipeline_clear(struct pipeline *pipeline);
 /* Adds the next entry of the log. Returns false if the pipeline must end before it. */
 bool pipeline_add(struct pipeline *pipeline, const struct sessions *sessions, const struct raft_entry *entry);
+/* Returns the longest next pipeline, after `count` commands have taken `elapsed_us` with the limit `window`. It fits in
+ * PIPELINE_TARGET_US at that speed, and grows to at most twice as many commands as were measured. */
+size_t pipeline_adapt_window(size_t window, size_t count, uint64_t elapsed_us);
 
 #endif

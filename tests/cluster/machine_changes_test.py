@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import re
 import subprocess
 import unittest
 
@@ -31,6 +32,16 @@ class RestartTest(ShopTest):
             node.kill()
             self.assertEqual(read_state(node.start()), {"apple": 100, "pear": 99}, (old, new))
             self.assertNotIn("replay_differs_at", node.status())
+
+    def test_stop_leaves_a_backlog_in_the_log(self) -> None:
+        node = self.start_shop(1, VERSION="1", HELLO={"pipeline": True}, SECONDS=0.1).nodes[0]
+        index = self.book(node, "pear", 1)
+        node.ask("POST", "/v1/propose?timeout=1s", '["apple",1]\n' * 120, {"Content-Type": "application/x-ndjson"})
+        wait_for(lambda: node.status()["applied_index"] > index, "the backlog has begun")
+        self.assertEqual(node.stop(), 0)
+        applied = int(re.findall(r"checkpoint of index (\d+)", node.log())[-1]) - index
+        self.assertLess(applied, 120)
+        self.assertEqual(read_state(edit(node, VERSION="2", FEE=-1).start()), {"pear": 1, "apple": applied + 2 * (120 - applied)})
 
     def test_damaged_marker_stops_each_program_and_deletes_nothing(self) -> None:
         node = self.start_shop(1).nodes[0]

@@ -52,6 +52,24 @@ static void end_handover(struct node *node) {
     node->work = true;
 }
 
+/* Returns true if this leader has applied all that it will. */
+static bool is_state_final(const struct node *node) {
+    const struct applier *applier = &node->applier;
+    return applier->is_stopped ? applier->running == 0 : applier->applied.index == raft_commit_index(node->core);
+}
+
+/* Bounds the handover of a leader that stops. If its backlog outlasts the timeout, it leaves the rest in the log, and takes
+ * the time to seal the state that clients have seen. Without a seal, followers would continue as after a crash. */
+static void limit_for_stop(struct node *node) {
+    struct handover *handover = node->handover;
+    handover->deadline_ms = MIN(handover->deadline_ms, node->now_ms + HANDOVER_STOP_TIMEOUT_MS);
+    const bool is_sealed = is_state_final(node) && handover->sealed == node->applier.applied.index;
+    if (!is_sealed && (node->applier.is_stopped || node->now_ms >= handover->deadline_ms)) {
+        node->applier.is_stopped = true;
+        handover->deadline_ms = node->now_ms + node->options.election_timeout_ms;
+    }
+}
+
 void handover_turn(struct node *node) {
     struct handover *handover = node->handover;
     handover->is_needed = can_hand_over(node) && state_repair_has_mixed_peer(node);
@@ -63,7 +81,7 @@ void handover_turn(struct node *node) {
         return;
     }
     if (node->shutting_down) {
-        handover->deadline_ms = MIN(handover->deadline_ms, node->now_ms + HANDOVER_STOP_TIMEOUT_MS);
+        limit_for_stop(node);
     }
     const struct survey survey = survey_voters(node, node->shutting_down ? 0 : handover->to);
     const raft_index applied = node->applier.applied.index;
@@ -74,7 +92,7 @@ void handover_turn(struct node *node) {
         diagnostics_write(node->io.diagnostics, node_log_level(node, DIAGNOSTICS_WARNING, "handover", "failed"), "machine",
                           "no successor has received the state");
         end_handover(node);
-    } else if (applied != handover->sealed && applied == raft_commit_index(node->core)) {
+    } else if (applied != handover->sealed && is_state_final(node)) {
         handover->sealed = applied;
         (void)reads_catch_up(node, node->options.election_timeout_ms); /* Sends heartbeats at once. */
     }

@@ -3,6 +3,7 @@
 import json
 import os
 import sys
+import time
 
 VERSION = None
 FEE = 0  # Changes the state, but no result.
@@ -10,6 +11,7 @@ LIMIT = 1000  # Changes which commands are rejected.
 ACCEPTS_TEXT = False  # Otherwise an amount as a string crashes the program.
 RESTORE = "all"  # Or "nothing", "crash" or "refuse".
 SNAPSHOT = "all"  # Or "crash".
+SECONDS = 0  # The duration of a command.
 HELLO = {}
 SEPARATORS = (", ", ": ")
 REVERSES = False  # Writes the snapshot in another order.
@@ -22,6 +24,7 @@ def respond(request):
     if action == "hello":
         return {"name": "shop", "version": 1, **({"machine_version": VERSION} if VERSION else {}), **HELLO}
     if action == "apply":
+        time.sleep(SECONDS)
         name, amount = request["command"]
         amount = int(amount) if ACCEPTS_TEXT else amount
         if amount > LIMIT:

@@ -2,6 +2,8 @@
 #include "tests/unit/server/cluster_versions.h"
 #include "tests/support/check_main.h"
 
+#include "server/node/handover.h"
+
 static struct cluster *cluster;
 static size_t leader;
 static size_t mixed;
@@ -109,12 +111,53 @@ START_TEST(crash_during_a_repair_reports_no_differing_replay) {
 }
 END_TEST
 
+START_TEST(leader_that_stops_with_a_backlog_keeps_its_results) {
+    form_mixed_cluster();
+    stop(cluster, third);
+    start(cluster, third, &newer);
+    put(cluster);
+    struct node *node = cluster_node(cluster, leader);
+    node->applier.load_token = UINT64_MAX; /* The next entry never arrives from the disk. */
+    cluster_propose(cluster, leader, PUT("c", "1"));
+    cluster_settle(cluster);
+    node_shut_down(node);
+    const uint64_t deadline_ms = cluster->now_ms + HANDOVER_TIMEOUT_MS;
+    while (!node_may_end(node)) {
+        ck_assert_uint_lt(cluster->now_ms, deadline_ms);
+        cluster_run(cluster, HEARTBEAT_MS);
+    }
+    stop(cluster, leader);
+    cluster_run(cluster, _i == 0 ? 30 * ELECTION_MS : 1);
+    start(cluster, leader, &newer);
+    assert_kept(cluster);
+    assert_machines_equal(cluster);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(stop_applies_no_command_after_the_grace_period) {
+    form_mixed_cluster();
+    node_shut_down(cluster_node(cluster, third));
+    put(cluster);
+    cluster_run(cluster, NODE_SHUT_DOWN_GRACE_MS + HEARTBEAT_MS);
+    ck_assert_uint_eq(cluster_node(cluster, third)->applier.applied.index,
+                      cluster_node(cluster, leader)->applier.applied.index);
+    assert_result(client_await(cluster_propose(cluster, leader, PUT("c", "1"))), "{}");
+    cluster_run(cluster, ELECTION_MS);
+    ck_assert_uint_eq(cluster_node(cluster, third)->applier.applied.index,
+                      cluster_node(cluster, leader)->applier.applied.index - 1);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, follower_of_a_suspended_leader_serves_no_linearizable_query);
     tcase_add_test(tcase, follower_wins_the_first_transfer_that_it_accepts);
     tcase_add_test(tcase, suspended_leader_pauses_between_transfers_that_cannot_connect);
     tcase_add_test(tcase, wait_for_a_lost_response_ends_with_the_term);
     tcase_add_test(tcase, crash_during_a_repair_reports_no_differing_replay);
+    tcase_add_loop_test(tcase, leader_that_stops_with_a_backlog_keeps_its_results, 0, 2);
+    tcase_add_test(tcase, stop_applies_no_command_after_the_grace_period);
 }
 
 CHECK_MAIN(add_tests)
