@@ -157,5 +157,5 @@ wait_until_ready() { # OLD_DATA SERVICE...
 }
 
 report_success() { # TEXT OLD_DATA
-    echo "$1. The earlier data is in the volume backups; to delete it: ${compose[*]} exec node1 rm -r $2"
+    echo "$1. The earlier data is in the volume backups; to delete it: ${compose[*]} run --rm node1 rm -r $2"
 }
