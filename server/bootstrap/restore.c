@@ -6,6 +6,7 @@
 #include "server/base/told_to_end.h"
 #include "server/bootstrap/cluster_probe.h"
 #include "server/bootstrap/database_file.h"
+#include "server/bootstrap/machine_backup.h"
 #include "server/bootstrap/marks.h"
 #include "server/bootstrap/new_cluster.h"
 #include "server/bootstrap/takeover.h"
@@ -178,17 +179,24 @@ size_t restore_read_members(const struct etcd_import *import, struct members *ou
     return count;
 }
 
-/* -- A snapshot of etcd, or an SQLite database -- */
+/* -- A snapshot of etcd, an SQLite database, or the backup of a Machine -- */
 
-static void write_empty_sessions(struct snapshot_writer_file *writer) {
+static void write_sessions(struct sessions *sessions, struct snapshot_writer_file *writer) {
     struct json_writer bytes = {0};
-    struct sessions *sessions = sessions_create();
     void *frozen = sessions_freeze(sessions);
     (void)sessions_write(frozen, applier_output(&bytes));
     sessions_release(sessions, frozen);
-    sessions_destroy(sessions);
     snapshot_file_write(writer, SNAPSHOT_SESSIONS, bytes.data, bytes.size);
     json_writer_discard(&bytes);
+}
+
+static bool finish_with_state(const struct machine *machine, void *state, struct snapshot_writer_file *writer,
+                              struct storage_snapshot *out_snapshot, struct storage_message *out_message) {
+    if (!new_cluster_write_state(machine, state, writer, out_message)) {
+        snapshot_file_abandon(writer);
+        return false;
+    }
+    return snapshot_file_finish(writer, out_snapshot, out_message) == STORAGE_OK;
 }
 
 /* Writes the first snapshot of the cluster from the state that the check has loaded. Returns false with a message. */
@@ -210,14 +218,31 @@ static bool write_loaded(const struct restore_request *request, const char *clus
     if (import != NULL && import->is_from_raftd) { /* snapshot_file_finish reports write errors. */
         snapshot_file_write(writer, SNAPSHOT_SESSIONS, import->sessions.data, import->sessions.size);
     } else {
-        write_empty_sessions(writer);
+        struct sessions *empty = sessions_create();
+        write_sessions(empty, writer);
+        sessions_destroy(empty);
     }
     void *state = import != NULL ? import->store : request->check->database;
-    if (!new_cluster_write_state(request->machine, state, writer, out_message)) {
-        snapshot_file_abandon(writer);
+    return finish_with_state(request->machine, state, writer, out_snapshot, out_message);
+}
+
+/* Like new_cluster_snapshot, for the backup of a Machine. */
+static bool write_converted(struct snapshot_file *backup, const char *cluster_id, const struct members *members,
+                            const struct machine *service, struct snapshot_directory *directory,
+                            struct storage_snapshot *out_snapshot, struct storage_message *out_message) {
+    struct restored restored;
+    struct snapshot_writer_file *writer;
+    if (!machine_backup_read(backup, service, &restored, out_message)) {
         return false;
     }
-    return snapshot_file_finish(writer, out_snapshot, out_message) == STORAGE_OK;
+    bool is_written =
+        new_cluster_create_file(restored.head, cluster_id, members, directory, &writer, out_message) == STORAGE_OK;
+    if (is_written) {
+        write_sessions(restored.sessions, writer);
+        is_written = finish_with_state(service, restored.state, writer, out_snapshot, out_message);
+    }
+    restoring_discard(&restored);
+    return is_written;
 }
 
 /* -- Any backup -- */
@@ -251,7 +276,9 @@ static bool is_sound(const struct restore_request *request, struct storage_messa
         return false;
     }
     struct restored restored;
-    bool sound = restoring_read(file, request->machine, snapshot_file_head(file)->cluster_id, &restored, out_message);
+    bool sound = machine_backup_needs_conversion(file, request->machine)
+                     ? machine_backup_read(file, request->machine, &restored, out_message)
+                     : restoring_read(file, request->machine, snapshot_file_head(file)->cluster_id, &restored, out_message);
     if (sound) {
         request->check->members = restored.members;
         const bool is_etcd = machine_traits_of(request->machine)->reads_etcd_snapshots;
@@ -280,8 +307,10 @@ static bool copy_backup(const struct restore_request *request, const struct stor
     if (snapshot_file_open_path(request->file, &backup, &read, out_message) != STORAGE_OK) {
         return false;
     }
-    bool made = new_cluster_snapshot(backup, cluster_id, &members, request->machine, directory, out_snapshot,
-                                     out_message) == STORAGE_OK;
+    bool made = machine_backup_needs_conversion(backup, request->machine)
+                    ? write_converted(backup, cluster_id, &members, request->machine, directory, out_snapshot, out_message)
+                    : new_cluster_snapshot(backup, cluster_id, &members, request->machine, directory, out_snapshot,
+                                           out_message) == STORAGE_OK;
     snapshot_file_close(backup);
     return made;
 }
