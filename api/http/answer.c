@@ -244,14 +244,18 @@ bool answer_has_room(struct request *request, size_t size) {
     return true;
 }
 
-void answer_count(const struct request *request, unsigned status, const char *code) {
+void answer_count(const struct request *request, const struct answer *answer) {
+    const unsigned status = answer->grpc_message != NULL ? 400 : answer->status;
+    const char *code = answer->code;
     uint64_t taken_us = request->begun_us == 0 ? 0 : propose_latency_now_us() - request->begun_us;
     enum route_class class = request->route == NULL ? ROUTE_CLASS_NONE : request->route->class;
     http_metrics_count_response(&request->api->http_metrics, class, status, taken_us);
     /* /v1/kv is an unknown path for most state machines. The leader counts a redirected request. */
     const bool is_unknown = request->route == NULL || (code != NULL && strcmp(code, problem_name(PROBLEM_NOT_FOUND)) == 0);
     if (!is_unknown && !request_is_probe(request) && status != 307) {
-        api_count_request(request->api, class, clients_classify(code, status, request->head.authorization.count > 0));
+        const bool has_token = request->head.authorization.count > 0;
+        api_count_request(request->api, class,
+                          answer->is_refusal ? PROBLEM_NONE : clients_classify(code, status, has_token));
     }
 }
 
@@ -267,7 +271,7 @@ void answer_send(struct request *request, const struct answer *answer) {
     }
     throttle_leave(&request->api->throttle, &request->throttled);
     struct fields fields;
-    answer_count(request, answer->grpc_message != NULL ? 400 : answer->status, answer->code);
+    answer_count(request, answer);
     auditing_record_response(request, answer);
     collect(&fields, request, answer);
     bool waiting = request->stage == REQUEST_WAITING;
@@ -332,6 +336,7 @@ static struct answer describe_problem(const struct request *request, const struc
         .code = problem_name(problem->code),
         .denial = access_find_denial(problem),
         .retry = answer_retry(problem->code),
+        .is_refusal = problem->is_deliberate,
         .allow = request->allow[0] != '\0' && problem->code == PROBLEM_METHOD_NOT_ALLOWED ? request->allow : NULL,
     };
 }
@@ -342,6 +347,22 @@ void answer_problem_at(struct request *request, const struct problem *problem, r
     answer.index = index;
     answer.consistency = consistency;
     answer_problem_body(request, problem, answer.status, NULL, 0, &writer);
+    answer_written(request, &answer, &writer);
+}
+
+void answer_refusal_body(struct request *request, struct message_outcome outcome, struct json_writer *writer) {
+    outcome.omitted |= !answer_has_room(request, outcome.result.size + API_LINE_BYTES);
+    json_write_object_begin(writer);
+    message_problem_write(&outcome.problem, problem_status(outcome.problem.code), is_changing(request), writer);
+    message_refusal_write(&outcome, writer);
+    json_write_object_end(writer);
+}
+
+void answer_refusal(struct request *request, const struct message_outcome *outcome) {
+    struct answer answer = describe_problem(request, &outcome->problem);
+    struct json_writer writer = {0};
+    answer.index = outcome->id.index;
+    answer_refusal_body(request, *outcome, &writer);
     answer_written(request, &answer, &writer);
 }
 

@@ -47,6 +47,7 @@ struct answer {
     const char *etag;
     const char *policy; /* Of a file, its Content-Security-Policy: caches may keep it, and ask whether it has changed. */
     bool retry;         /* Retry-After: 1. */
+    bool is_refusal;    /* A service has refused deliberately, so the client counts as served. */
     bool preflight;     /* What a page of a listed origin may do at this path. */
 };
 
@@ -78,14 +79,19 @@ void answer_problem(struct request *request, const struct problem *problem);
 void answer_reject(struct request *request, enum problem_code code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* Counts a response as it leaves. `code` names its problem, or is NULL. */
-void answer_count(const struct request *request, unsigned status, const char *code);
+/* Counts a response as it leaves. */
+void answer_count(const struct request *request, const struct answer *answer);
 
 /* The same with one more member, a number. */
 void answer_problem_with(struct request *request, const struct problem *problem, const char *member, uint64_t number);
 
 /* Like answer_problem, for an error that the state at `index` has caused. `consistency` is NULL except after a query. */
 void answer_problem_at(struct request *request, const struct problem *problem, raft_index index, const char *consistency);
+
+/* Responds with a service's rejection, which is recorded or deliberate. */
+void answer_refusal(struct request *request, const struct message_outcome *outcome);
+/* Writes the body of that response. Omits the object "refusal" if the account has no space for it. */
+void answer_refusal_body(struct request *request, struct message_outcome outcome, struct json_writer *writer);
 
 /* The error of a body, these bytes, that stops being JSON there. */
 void answer_bad_json(struct request *request, const char *body, size_t size, size_t offset);

@@ -577,7 +577,7 @@ void request_stream(struct request *request, void (*undo)(struct request *reques
 }
 
 void request_close(struct request *request) {
-    answer_count(request, 503, NULL);
+    answer_count(request, &(struct answer){.status = 503});
     request_wait(request, NULL, NULL);
     request->gone = true;
     http_resume(request);

@@ -41,7 +41,7 @@ uint64_t http_metrics_sum_reads(const struct http_metrics *metrics) {
 }
 
 enum http_metrics_outcome http_metrics_outcome(const struct problem *problem, bool duplicate) {
-    if (problem->code == PROBLEM_NONE) {
+    if (problem->code == PROBLEM_NONE || problem->is_deliberate) {
         return duplicate ? HTTP_METRICS_DUPLICATE : HTTP_METRICS_DONE;
     }
     if (problem->outcome_unknown) {

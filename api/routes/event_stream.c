@@ -54,15 +54,24 @@ static void write_line(struct event_stream *stream, const char *name, const char
     event_stream_send(stream);
 }
 
-static void write_end(struct event_stream *stream, const struct problem *problem, const char *member, uint64_t number) {
-    api_record_limit_of_problem(stream->request->api, problem);
+/* Returns the writer for the data of the last event. */
+static struct json_writer *begin_end_event(struct event_stream *stream) {
     struct json_writer *out = event_stream_write(stream);
     json_write_raw(out, "event: end\ndata: ");
-    answer_problem_body(stream->request, problem, problem_status(problem->code), member, number, out);
+    return out;
+}
+
+static void send_end_event(struct event_stream *stream) {
     event_stream_send(stream);
     stream->paused = false;
     stream->ended = true;
     stream->progress_ms = stream->request->api->now_ms; /* The end event gets a full stall timeout of its own. */
+}
+
+static void write_end(struct event_stream *stream, const struct problem *problem, const char *member, uint64_t number) {
+    api_record_limit_of_problem(stream->request->api, problem);
+    answer_problem_body(stream->request, problem, problem_status(problem->code), member, number, begin_end_event(stream));
+    send_end_event(stream);
 }
 
 /* -- Reading: called by the HTTP library -- */
@@ -226,5 +235,17 @@ void event_stream_end(struct event_stream *stream, const struct problem *problem
         return;
     }
     answer_problem_with(request, problem, member, number);
+    destroy_stream(stream);
+}
+
+void event_stream_end_refused(struct event_stream *stream, const struct message_outcome *refusal) {
+    struct request *request = stream->request;
+    if (event_stream_is_open(stream)) {
+        answer_refusal_body(request, *refusal, begin_end_event(stream));
+        send_end_event(stream);
+        http_set_due(request, EVENT_STREAM_CHECK_MS);
+        return;
+    }
+    answer_refusal(request, refusal);
     destroy_stream(stream);
 }

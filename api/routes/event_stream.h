@@ -62,5 +62,7 @@ bool event_stream_send(struct event_stream *stream);
 /* Reports that the source has ended: with an `end` event, or with an error response if the headers are not sent yet. In
  * the latter case, also frees the stream. `member` and `number` are as in answer_problem_with. */
 void event_stream_end(struct event_stream *stream, const struct problem *problem, const char *member, uint64_t number);
+/* Like event_stream_end, for a query that a service has refused. */
+void event_stream_end_refused(struct event_stream *stream, const struct message_outcome *refusal);
 
 #endif

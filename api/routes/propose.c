@@ -35,7 +35,9 @@ static void on_proposed(void *context, const struct message_outcome *outcome, si
     struct request *request = context;
     const struct propose_format *format = request->format;
     (void)count;
-    if (outcome->problem.code != PROBLEM_NONE) {
+    if (outcome->problem.is_recorded) {
+        answer_refusal(request, outcome);
+    } else if (outcome->problem.code != PROBLEM_NONE) {
         respond_rejected(request, &outcome->problem);
     } else {
         api_record_limit_of_result(request->api, outcome);

@@ -201,7 +201,7 @@ static void answer_lines(struct request *request, const struct batch *batch, con
                 outcome.result = (struct json_span){0};
             }
             message_outcome_write(&outcome, &writer, true);
-            code = outcome.problem.code;
+            code = outcome.problem.is_deliberate ? PROBLEM_NONE : outcome.problem.code;
         }
         failed += code != PROBLEM_NONE ? 1 : 0;
         failure = failure != PROBLEM_NONE ? failure : code;

@@ -112,6 +112,10 @@ static const struct query_format result_format = {
 
 static void on_query_done(void *context, const struct node_query_answer *response) {
     struct request *request = context;
+    if (response->problem.is_deliberate) {
+        answer_refusal(request, &(struct message_outcome){.problem = response->problem, .result = response->result});
+        return;
+    }
     if (response->problem.code != PROBLEM_NONE) {
         redirect_or_problem(request, &response->problem);
         return;
@@ -289,6 +293,13 @@ static void on_watch_ended(void *context, const struct problem *problem) {
     redirect_or_problem(request, problem);
 }
 
+static void on_watch_refused(void *context, const struct message_outcome *refusal) {
+    struct query_wait *wait = context;
+    struct request *request = wait->request;
+    end_waiting(wait);
+    answer_refusal(request, refusal);
+}
+
 /* Responds with 304 if the last result is still the newest. Otherwise leaves the response to on_result. */
 static void on_wait_expired(struct request *request) {
     struct query_wait *wait = request->state;
@@ -323,8 +334,11 @@ static void begin_wait(struct request *request, struct buffer *body, struct json
     request_wait_due(request, on_wait_expired);
     request->revoke = revocation_abort;
     http_set_due(request, request->parameters.poll_ms);
-    const struct node_query_watcher watcher = {
-        .context = wait, .client = request->client, .result = on_result, .ended = on_watch_ended};
+    const struct node_query_watcher watcher = {.context = wait,
+                                               .client = request->client,
+                                               .result = on_result,
+                                               .ended = on_watch_ended,
+                                               .refused = on_watch_refused};
     const struct api_read read = {.query = make_query(request, body, query),
                                   .metrics = request_is_probe(request) ? SUBMISSION_PROBE : SUBMISSION_COUNTED,
                                   .watcher = &watcher};

@@ -116,6 +116,10 @@ static void on_watch_ended(void *context, const struct problem *problem) {
     event_stream_end(stream, &restated, NULL, 0);
 }
 
+static void on_watch_refused(void *context, const struct message_outcome *refusal) {
+    event_stream_end_refused(context, refusal);
+}
+
 /* Opens the stream if the first result takes long, so that the client sees that the node is alive. */
 static void on_timer(struct request *request) {
     open_stream(request->state);
@@ -145,7 +149,8 @@ void query_watch_handle(struct request *request) {
                                                 .client = request->client,
                                                 .known = on_result_known,
                                                 .result = on_result,
-                                                .ended = on_watch_ended};
+                                                .ended = on_watch_ended,
+                                                .refused = on_watch_refused};
     read.known = position.index != 0 ? &position.hash : NULL;
     api_prepare_submission(request)->wait = (struct node_wait){NODE_QUERY_WATCH_SILENT_MS, true};
     if (!api_read(&request->submission, read, &problem)) {

@@ -488,6 +488,8 @@ struct node_query_watcher {
     /* No more will come: the machine refuses the query, its first read failed as node_query's may, the node ends
      * (shutting_down), or has an outage (server/node/outage.h). */
     void (*ended)(void *context, const struct problem *problem);
+    /* Replaces `ended` if a service refuses the query deliberately; may be NULL. */
+    void (*refused)(void *context, const struct message_outcome *refusal);
 };
 
 /* The result of a query, and each newer one, for as long as the watcher likes. Results in between may be left out, the last

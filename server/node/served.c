@@ -4,7 +4,7 @@
 
 void served_record(struct served *served, const struct message_outcome *outcomes, size_t count) {
     for (size_t i = 0; i < count; i++) {
-        if (outcomes[i].problem.code == PROBLEM_NONE && outcomes[i].id.index > served->index) {
+        if (message_outcome_is_recorded(&outcomes[i]) && outcomes[i].id.index > served->index) {
             served->index = outcomes[i].id.index;
         }
     }
@@ -13,7 +13,7 @@ void served_record(struct served *served, const struct message_outcome *outcomes
 void served_record_committed(struct served *served, const struct message_answer *response) {
     for (size_t i = 0; i < response->propose.count; i++) {
         const struct message_outcome *outcome = &response->propose.outcomes[i];
-        if (outcome->problem.code == PROBLEM_NONE && outcome->id.term == response->term &&
+        if (message_outcome_is_recorded(outcome) && outcome->id.term == response->term &&
             outcome->id.index > served->committed.index) {
             served->committed = outcome->id;
         }

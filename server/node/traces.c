@@ -114,7 +114,7 @@ void traces_forwarding(struct node *node, uint64_t ticket, uint64_t forward) {
 void traces_forward_completed(struct node *node, uint64_t forward, raft_node_id leader,
                               const struct message_outcome *outcome) {
     struct trace *trace = find_forward(node, forward);
-    if (trace == NULL || outcome->problem.code != PROBLEM_NONE || outcome->duplicate) {
+    if (trace == NULL || !message_outcome_is_recorded(outcome) || outcome->duplicate) {
         return; /* The response to a retry has the entry of the first attempt. */
     }
     record_step(node, trace, TRACE_TOLD, leader);

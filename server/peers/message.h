@@ -163,6 +163,11 @@ struct message_outcome {
     bool omitted;            /* The first result was not kept. */
 };
 
+/* Returns true if the entry `id` has settled the command: with a result, or with a service's recorded rejection. */
+static inline bool message_outcome_is_recorded(const struct message_outcome *outcome) {
+    return outcome->problem.code == PROBLEM_NONE || outcome->problem.is_recorded;
+}
+
 enum message_formation_state {
     MESSAGE_BLANK,   /* Holds no configuration. */
     MESSAGE_HOLDING, /* Holds the first configuration; does not know yet that all do. */
@@ -273,5 +278,7 @@ void message_outcome_write(const struct message_outcome *outcome, struct json_wr
 /* The members of a problem object, without its brackets; `changing` adds "outcome". `status` is the answer's: most often
  * problem_status of its code. */
 void message_problem_write(const struct problem *problem, unsigned status, bool changing, struct json_writer *writer);
+/* Writes the members that a service's rejection adds to its problem object, on one line. */
+void message_refusal_write(const struct message_outcome *outcome, struct json_writer *writer);
 
 #endif

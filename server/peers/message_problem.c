@@ -17,9 +17,22 @@ void message_problem_write(const struct problem *problem, unsigned status, bool 
     }
 }
 
+void message_refusal_write(const struct message_outcome *outcome, struct json_writer *writer) {
+    if (outcome->problem.is_deliberate) {
+        json_write_name(writer, "refusal");
+        json_write_value_one_line(writer, outcome->omitted ? json_span_of("{}") : outcome->result);
+    }
+    json_write_optional_bool(writer, "result_omitted", outcome->omitted);
+    json_write_optional_bool(writer, "recorded", outcome->problem.is_recorded);
+    json_write_optional_bool(writer, "duplicate", outcome->duplicate);
+}
+
 static void write_outcome_members(const struct message_outcome *outcome, struct json_writer *writer, bool one_line) {
     if (outcome->problem.code != PROBLEM_NONE) {
         message_problem_write(&outcome->problem, problem_status(outcome->problem.code), true, writer);
+        if (outcome->problem.is_recorded) {
+            message_refusal_write(outcome, writer);
+        }
         return;
     }
     json_write_member_uint64(writer, "index", outcome->id.index);
@@ -54,6 +67,10 @@ void message_outcomes_write(const struct message_outcome *outcomes, size_t count
         write_outcome_members(outcome, writer, false);
         if (outcome->problem.code != PROBLEM_NONE || outcome->problem.cause.limit != LIMIT_NONE) {
             message_cause_write(outcome->problem.cause, writer);
+        }
+        if (outcome->problem.is_recorded) {
+            json_write_member_uint64(writer, "index", outcome->id.index);
+            json_write_member_uint64(writer, "term", outcome->id.term);
         }
         json_write_object_end(writer);
     }
@@ -156,6 +173,28 @@ bool message_problem_read(struct json_span object, unsigned status, struct probl
     return true;
 }
 
+/* Completes an outcome that has a problem. Only a recorded one keeps the members that it shares with a result. */
+static bool read_rejection(struct json_span object, unsigned status, struct message_outcome *outcome) {
+    struct json_span refusal = {0};
+    bool is_recorded = false;
+    struct message_field fields[] = {
+        {.name = "refusal", .type = MESSAGE_FIELD_OBJECT, .optional = true, .out = &refusal},
+        {.name = "recorded", .type = MESSAGE_FIELD_BOOL, .optional = true, .out = &is_recorded},
+    };
+    if (!message_field_read(object, fields, MESSAGE_FIELD_COUNT(fields), (struct message_place){0}, NULL) ||
+        !message_problem_read(object, status, &outcome->problem)) {
+        return false;
+    }
+    if (!is_recorded) {
+        *outcome = (struct message_outcome){.problem = outcome->problem};
+        return true;
+    }
+    outcome->problem.is_recorded = true;
+    outcome->problem.is_deliberate = refusal.size > 0;
+    outcome->result = outcome->omitted ? (struct json_span){0} : refusal;
+    return outcome->id.index != 0 && outcome->id.term != 0;
+}
+
 static bool read_outcome(struct json_span object, struct message_outcome *out_outcome) {
     struct json_span code = {0};
     uint64_t status = 0;
@@ -176,8 +215,7 @@ static bool read_outcome(struct json_span object, struct message_outcome *out_ou
     }
     outcome.problem.cause.limit = limit_of_number(limit);
     if (code.size > 0) {
-        outcome = (struct message_outcome){0};
-        if (!message_problem_read(object, status > 999 ? 0 : (unsigned)status, &outcome.problem)) {
+        if (!read_rejection(object, status > 999 ? 0 : (unsigned)status, &outcome)) {
             return false;
         }
     } else if (outcome.id.index == 0 || outcome.id.term == 0 || (outcome.result.size == 0) != outcome.omitted) {

@@ -10,6 +10,7 @@
 #include "server/node/contradiction.h"
 #include "server/node/machine_failures.h"
 #include "server/node/node_state.h"
+#include "server/node/outcomes.h"
 #include "server/node/service_program.h"
 #include "server/node/requests_in_flight.h"
 
@@ -330,6 +331,13 @@ static void write_session(const struct reads_query *query, const struct sessions
     if (last->sequence != 0) {
         json_write_member_uint64(writer, "index", last->id.index);
         json_write_member_uint64(writer, "term", last->id.term);
+    }
+    if (last->is_refusal) {
+        struct message_outcome outcome = outcomes_of_duplicate(last);
+        outcome.duplicate = false;
+        json_write_name(writer, "error");
+        message_outcome_write(&outcome, writer, false);
+    } else if (last->sequence != 0) {
         json_write_member_value(writer, last->omitted ? "result_omitted" : "result",
                                 last->omitted ? (struct json_span){"true", 4} : last->result);
     }
