@@ -35,6 +35,7 @@ class Cache:
         self._read = read
         self._hits = 0  # Since the last miss.
         self._misses = 0
+        self._last_miss = ""
         self._entry_bytes = ENTRY_OVERHEAD_BYTES  # The average in the last scan.
         self._last_count = 0
         self.clear()
@@ -58,8 +59,7 @@ class Cache:
         if text or (text is None and (key in self._texts or self._find_page(key) >= 0)):
             self._hits += 1
             return text
-        if text is None and self._should_read_ahead():
-            self._fetch_page(key, self._choose_limit())
+        if text is None and self._fetch_neighbours(key):
             text = self._texts.get(key)
             if text != LARGE:
                 return text
@@ -140,12 +140,20 @@ class Cache:
             return -1
         return number
 
-    def _should_read_ahead(self) -> bool:
-        """Returns whether a miss should fetch a page. That is a waste for random keys of a state that exceeds the cache."""
+    def _fetch_neighbours(self, key: str) -> bool:
+        """Fetches a page for a miss, if that is likely to pay. Returns whether the key is in a page now."""
+        previous, self._last_miss = self._last_miss, key
         self._misses += 1
-        if self._hits >= MIN_SCAN_KEYS // 2 or self._last_count * self._entry_bytes < MAX_BYTES or self._misses % PROBE_INTERVAL == 0:
+        if key < previous and key[:-2] == previous[:-2]:  # The handler seems to count down, but the node only scans up.
+            number = bisect_right(self._starts, key) - 1
+            gap_start = self._pages[number].end if number >= 0 else None
+            self._fetch_page(max(key[:-2], gap_start or ""), 101)  # All values of two digits, and the end of the page.
+            return self._find_page(key) >= 0
+        fits = self._last_count * self._entry_bytes < MAX_BYTES
+        if fits or self._hits >= MIN_SCAN_KEYS // 2 or self._misses % PROBE_INTERVAL == 0:
+            self._fetch_page(key, self._choose_limit())
             return True
-        self._hits = 0
+        self._hits = 0  # The keys seem random, so a page would be evicted before its next use.
         return False
 
     def _choose_limit(self) -> int:

@@ -10,6 +10,7 @@ from ._state import Message
 
 TOKEN = re.compile(rb'"[^"\\]*(?:\\.[^"\\]*)*"|[][{},:]')
 UNDECODABLE = object()
+EXCHANGE_FRAMES = 6  # For buffered I/O, and a signal handler during it.
 
 
 class Channel:
@@ -19,10 +20,8 @@ class Channel:
         os.register_at_fork(after_in_child=self._disconnect)
 
     def exchange(self, response: bytes) -> bytes:
-        """Sends the response, unless it is empty. Returns the next request, or b"" if the node is gone.
-
-        This calls no Python function, so a RecursionError cannot come between the two.
-        """
+        """Sends the response, unless it is empty. Returns the next request, or b"" if the node is gone."""
+        _check_stack(EXCHANGE_FRAMES)
         try:
             if response:
                 self._output.write(b"%d\n%b\n" % (len(response), response))
@@ -51,6 +50,12 @@ def decode_request(request: bytes) -> Message:
         if "commands" in members:
             message["commands"] = [_try_decode(part) for part in _split_container(members["commands"])]
     return message
+
+
+def _check_stack(frames: int) -> None:
+    """Raises RecursionError now if it would otherwise come in the middle of a message."""
+    if frames:
+        _check_stack(frames - 1)
 
 
 def _try_decode(text: bytes) -> Any:

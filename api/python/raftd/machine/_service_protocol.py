@@ -101,7 +101,9 @@ class ServiceProtocol:
                 cache.clear()
             outcome = encode_error(self._report_exception(error))
         if watchdog.timeout:
-            cache.clear()  # The exception may have interrupted an update.
+            # The exception may have interrupted the `finally` above, or an update of the cache.
+            watchdog.may_interrupt = False
+            cache.clear()
             return encode_error(describe_timeout(op, watchdog.timeout, self._sources))
         if writes:
             cache.commit(writes)

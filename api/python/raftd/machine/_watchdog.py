@@ -3,14 +3,17 @@
 import signal
 import threading
 import time
+import traceback
 from collections.abc import Iterator
 from contextlib import contextmanager
+from types import FrameType
 
 from ._errors import MIGRATION_HINT
 from ._sources import Sources
 
 TIMEOUT = 3.0  # Seconds.
 REPEAT_INTERVAL = 0.05  # Seconds until a handler that has caught the exception gets the next one.
+DEBUGGERS = ("bdb", "_pydevd")  # The prefixes of their modules.
 
 
 class HandlerTimeout(BaseException):
@@ -47,7 +50,7 @@ class Watchdog:
             return
         delay, interval = signal.setitimer(signal.ITIMER_REAL, 0)
         due = time.monotonic() + delay
-        previous = signal.signal(signal.SIGALRM, self._on_alarm)
+        previous = signal.signal(signal.SIGALRM, self._on_test_alarm)
         try:
             self.start()
             yield
@@ -56,6 +59,12 @@ class Watchdog:
             signal.signal(signal.SIGALRM, previous or signal.SIG_DFL)
             if delay:
                 signal.setitimer(signal.ITIMER_REAL, max(due - time.monotonic(), 0.001), interval)
+
+    def _on_test_alarm(self, number: int, frame: FrameType | None) -> None:
+        if any(caller.f_globals.get("__name__", "").startswith(DEBUGGERS) for caller, _ in traceback.walk_stack(frame)):
+            self.stop()  # The handler waits at a breakpoint.
+        else:
+            self._on_alarm(number, frame)
 
     def _on_alarm(self, number: int, frame: object) -> None:
         self.is_overdue = True
