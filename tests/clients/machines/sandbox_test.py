@@ -2,6 +2,7 @@
 
 import enum
 import unittest
+import warnings
 from typing import Any, Optional
 
 from raftd.machine import Machine, Refused, State
@@ -32,6 +33,7 @@ def dump(state: State) -> Any:
 
 class PythonTest(unittest.TestCase):
     def setUp(self) -> None:
+        warnings.filterwarnings("ignore", ".*which JSON does not keep")
         self.box = shop.sandbox()
 
     def test_values_pass_through_json_and_expire(self) -> None:

@@ -1,0 +1,60 @@
+"""A service whose handlers do what would break a careless library."""
+
+import logging
+import os
+import sys
+import time
+from typing import Any
+
+from raftd.machine import Refused, Service, State
+
+logging.basicConfig(stream=sys.stdout, level=logging.INFO)
+logging.info("logged before run")
+service = Service("unruly")
+
+
+@service.command
+def book(state: State, seat: str, guest: str) -> str:
+    logging.info("booking")
+    os.write(1, b"written to the descriptor\n")
+    if seat in state:
+        raise Refused("the seat is taken", code="taken", data=state[seat])
+    state[seat] = guest
+    return guest
+
+
+@service.command
+def drain(state: State) -> list[str]:
+    return [state.pop(next(iter(state))) for _ in range(len(state))]
+
+
+@service.command
+def recurse(state: State, depth: int = 0) -> None:
+    """Reads from the node at each depth up to the interpreter's limit."""
+    state._values.clear()
+    try:
+        state.get(f"absent/{depth}")
+    except RecursionError:
+        pass
+    recurse(state, depth + 1)
+
+
+@service.command
+def fork(state: State) -> int:
+    if os.fork() == 0:
+        sys.exit(0)
+    return os.wait()[1]
+
+
+@service.command
+def sleep(state: State) -> None:
+    state["slept"] = True
+    time.sleep(1000)
+
+
+@service.query
+def dump(state: State) -> Any:
+    return os.getpid(), dict(state.items())
+
+
+service.run()

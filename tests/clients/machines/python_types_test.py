@@ -1,0 +1,95 @@
+"""No type changes silently: a Python Service rejects it, and the sandbox of a Machine warns."""
+
+import enum
+import io
+import unittest
+import warnings
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from contextlib import redirect_stderr
+from datetime import datetime
+from decimal import Decimal
+from typing import Annotated, Any, Literal, NewType, Optional, TypedDict
+from uuid import uuid4
+
+from fake_node import FakeNode
+from raftd.machine import Machine, Refused, Service, State
+
+try:
+    from pydantic import BaseModel, validate_call
+except ImportError:
+    validate_call = None
+
+
+class Tier(str, enum.Enum):
+    VIP = "vip"
+
+
+class Tree(TypedDict):
+    children: "list[Tree]"
+
+
+class Priced(TypedDict):
+    price: Decimal
+
+
+def define(annotation: Any = Any, body: Any = lambda state: None, kind: Any = Service) -> Any:
+    program = kind("types")
+
+    @program.command
+    def run(state: State, x: annotation = None) -> Any:
+        return body(state)
+    return program
+
+
+class PythonTest(unittest.TestCase):
+    def test_annotations_that_json_cannot_satisfy(self) -> None:
+        for annotation, name in ((Decimal, "Decimal"), (Tier, "Tier"), (Optional["datetime"], "datetime"), (list[Priced], "Decimal"),
+                                 (tuple[int, ...], "tuple"), (dict[int, str], "dict"), (Literal[Tier.VIP], "Tier"), ("Missing", "Missing")):
+            pattern = f'run: the parameter "x" is declared with {name}.*@validate_call'
+            self.assertRaisesRegex(TypeError, pattern, define(annotation).sandbox)
+            self.assertRaisesRegex(TypeError, pattern, define(annotation).run)
+            self.assertWarnsRegex(RuntimeWarning, pattern, define(annotation, kind=Machine).sandbox)
+
+    def test_other_names_for_json_types_are_checked(self) -> None:
+        for annotation, value in ((Annotated[int, "seats"], 5), (NewType("Id", int), 5), (Literal[1, None], 1), (Tree, {"children": []}),
+                                  (Sequence[float], [1]), (Mapping[str, Any], {}), ("Optional[Tree]", None)):
+            box = define(annotation).sandbox()
+            box.propose({"op": "run", "x": value})
+            self.assertRaisesRegex(Refused, "not str", box.propose, {"op": "run", "x": "5"})
+
+    def test_values_that_would_change(self) -> None:
+        for value, pattern in (((1,), "type tuple.*use list"), ({1: 2}, "key of type int"), (Counter(), "type Counter.*use dict"),
+                               ({"tier": Tier.VIP}, r"type Tier at .*\['tier'\].*\.value"), (datetime.now(), "type datetime.*isoformat"),
+                               (Decimal(1), "type Decimal.*use str"), (float("nan"), "float nan")):
+            for error, body in ((TypeError, lambda state: state.setdefault("a", value)),
+                                (Refused, lambda state: state.setdefault("a", []).append(value))):
+                self.assertRaisesRegex(error, f'the value of "a" has .*{pattern}', define(body=body).sandbox().propose, {"op": "run"})
+
+    def test_a_machine_only_warns(self) -> None:
+        for body, expected in ((lambda state: state.setdefault("a", (1,)), ["type tuple"]), (lambda _: uuid4().hex, ["two runs"]),
+                               (lambda state: state.setdefault("a", []).append(uuid4().hex), ["two runs"]),
+                               (lambda state: state.setdefault("a", []).append([state.random(), state.now]), [])):
+            with warnings.catch_warnings(record=True) as caught:
+                warnings.simplefilter("error")
+                define(body=body, kind=Machine).sandbox().propose({"op": "run"})
+            for warning, text in zip(caught, expected, strict=True):
+                self.assertIn(text, str(warning.message))
+
+    @unittest.skipUnless(validate_call, "needs pydantic 2")
+    def test_pydantic_converts_and_validates(self) -> None:
+        class Item(BaseModel):
+            price: Decimal
+        service = Service("shop")
+
+        @service.command
+        @validate_call
+        def buy(state: State, item: Item, count: int) -> str:
+            state["item"] = item.model_dump(mode="json") if count else item
+            return str(item.price * count)
+        with redirect_stderr(io.StringIO()):
+            good, invalid, stored = FakeNode(service).prepare([{"op": "buy", "item": {"price": price}, "count": count}
+                                                               for price, count in (("1.10", "3"), ("secret", 1), ("1", 0))])
+        self.assertEqual(good, {"result": "3.30", "put": {"item": {"price": "1.10"}}})
+        self.assertEqual(invalid, {"refused": "ValidationError: item.price: Input should be a valid decimal"})
+        self.assertIn('type Item, which JSON does not keep; use its .model_dump(mode="json")', stored["refused"])
