@@ -32,14 +32,8 @@ static void done(void *context, const struct node_log_answer *answer) {
     node_brief(node, &brief);
     const raft_index last = !node_knows_users(node) ? UINT64_MAX : node_is_new(node) ? 0 : brief.applied_index;
     for (size_t i = 0; i < answer->count && answer->entries[i].id.index <= last; i++) {
-        struct raft_entry entry = answer->entries[i];
         struct json_writer scratch = {0};
-        if (entry.type == RAFT_COMMAND) {
-            const struct json_span command =
-                secrets_hide(request->api, (struct json_span){entry.data, entry.size}, &scratch);
-            entry.data = command.data;
-            entry.size = (uint32_t)command.size;
-        }
+        const struct raft_entry entry = secrets_hide_entry(request->api, &answer->entries[i], &scratch);
         message_entry_write(&entry, &writer);
         json_writer_discard(&scratch);
     }

@@ -6,8 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-static bool on_command(void *context, const struct raft_entry *entry) {
-    struct event_stream *stream = context;
+static bool send_command(struct event_stream *stream, const struct raft_entry *entry) {
     if (!event_stream_reserve(stream, entry->size)) {
         return false;
     }
@@ -19,14 +18,20 @@ static bool on_command(void *context, const struct raft_entry *entry) {
     json_write_member_uint64(out, "index", entry->id.index);
     json_write_member_uint64(out, "term", entry->id.term);
     json_write_name(out, "command");
-    struct json_writer scratch = {0};
-    json_write_value_one_line(out,
-                              secrets_hide(stream->request->api, (struct json_span){entry->data, entry->size}, &scratch));
-    json_writer_discard(&scratch);
+    json_write_value_one_line(out, (struct json_span){entry->data, entry->size});
     struct origin origin = origin_of_entry(entry);
     origin_write_members(&origin, out);
     json_write_object_end(out);
     return event_stream_send(stream);
+}
+
+static bool on_command(void *context, const struct raft_entry *entry) {
+    struct event_stream *stream = context;
+    struct json_writer scratch = {0};
+    const struct raft_entry shown = secrets_hide_entry(stream->request->api, entry, &scratch);
+    const bool has_space = shown.type != RAFT_COMMAND || send_command(stream, &shown);
+    json_writer_discard(&scratch);
+    return has_space;
 }
 
 /* Opens the stream with an initial event id. Without it, a browser that reconnects before its first event would start at

@@ -66,9 +66,14 @@ void effects_write(const struct effects *effects, struct json_writer *writer) {
 }
 
 struct json_span effects_find_command(struct json_span data) {
-    struct effects effects;
-    (void)effects_parse(data, &effects);
-    return effects.command;
+    if (json_type(data) != JSON_OBJECT) {
+        return (struct json_span){0};
+    }
+    /* The command is the first member, so each watch of the log skips the changes. */
+    struct json_cursor cursor = json_open(data);
+    struct json_span name;
+    struct json_span value;
+    return json_next_member(&cursor, &name, &value) && json_string_is(name, "command") ? value : (struct json_span){0};
 }
 
 bool effects_decode_key(struct json_span literal, struct operation_text *out_key) {
