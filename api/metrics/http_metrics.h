@@ -27,7 +27,7 @@ const char *route_class_name(enum route_class class);
 
 /* The outcome of a command or query, as reported to the client. */
 enum http_metrics_outcome {
-    HTTP_METRICS_DONE,      /* The command was applied, or the query returned a result. */
+    HTTP_METRICS_DONE,      /* The request got a result, or a service's deliberate refusal. */
     HTTP_METRICS_DUPLICATE, /* A retry that got the first attempt's response. Commands only. */
     HTTP_METRICS_INVALID,   /* Rejected for its content; the client must correct it. */
     HTTP_METRICS_REJECTED,  /* Rejected for the state of the node or cluster; it never takes effect. */
