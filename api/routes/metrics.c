@@ -9,6 +9,7 @@
 #include "api/metrics/process.h"
 #include "api/routes/query.h"
 #include "api/routes/status.h"
+#include "server/machine/registry.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -29,7 +30,7 @@ static void write_identity(struct exposition *text, const struct api *api, const
                      "Always 1; the labels identify the node, its cluster and its state machine. cluster is empty while "
                      "the node belongs to none.");
     snprintf(labels, sizeof labels, "node=\"%" PRIu64 "\",cluster=\"%s\",machine=\"%s\"", status->id, status->cluster_id,
-             exposition_value(api->options.machine->name, value));
+             exposition_value(machine_skip_service_prefix(api->options.machine->name), value));
     exposition_number(text, labels, 1);
 }
 

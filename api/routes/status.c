@@ -216,6 +216,7 @@ static void write_state(const struct node_status *status, struct json_writer *wr
 
 static void write_machine_failures(const struct node_machine_status *machine, struct json_writer *writer) {
     json_write_optional_bool(writer, "rebuilding", machine->is_rebuilding);
+    json_write_optional_bool(writer, "service_down", machine->is_service_down);
     json_write_optional_bool(writer, "halted", machine->is_halted);
     json_write_optional_uint64(writer, "halted_at", machine->halted_at);
     json_write_optional_uint64(writer, "machine_failures", machine->failures);

@@ -100,6 +100,8 @@ static const struct finding_kind finding_idempotency_keys_dropped = {"idempotenc
 
 /* The [state machine keeps failing](troubleshooting.md#when-your-state-machine-fails), so a node applies nothing. */
 static const struct finding_kind finding_halted = {"halted", CHECKUP_PROBLEM};
+/* A node [cannot start the program of its service](troubleshooting.md#when-your-service-fails), and is not ready. */
+static const struct finding_kind finding_service_down = {"service_down", CHECKUP_PROBLEM};
 /* The state machine has failed since the node started. */
 static const struct finding_kind finding_machine_failed = {"machine_failed", CHECKUP_WARNING};
 /* A replay gave other results: the state machine is not deterministic, or [was

@@ -72,6 +72,7 @@ struct node_machine_status {
     char version[NODE_VERSION_SIZE]; /* The running version; empty if it has none. */
     bool is_rebuilding;              /* The program has lost its state, and the node is restoring it. */
     bool is_halted;                  /* The state machine has failed repeatedly, so the node applies nothing. */
+    bool is_service_down;            /* The program of a service cannot be started. */
     raft_index halted_at;            /* The entry at which it fails; 0 if it fails to start or to restore a snapshot. */
     uint64_t failures;               /* The number of failures since the node started. */
     char failure[NODE_FAILURE_SIZE]; /* The last error, as one line of UTF-8; empty if there was none. */

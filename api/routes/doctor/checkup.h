@@ -128,6 +128,8 @@ struct checkup_node {
     char upgrade_adds[96]; /* What `raftctl upgrade` would add; empty: nothing. */
 
     bool is_rebuilding;
+    bool is_service;
+    bool is_service_down; /* The node cannot start the program. */
     bool is_halted;
     raft_index halted_at; /* 0 if the state machine fails to start or to restore a snapshot. */
     uint64_t machine_failures;

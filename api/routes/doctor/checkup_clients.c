@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-static const char *find_advice(const struct checkup_failure *failure, bool has_token_file) {
+static const char *find_advice(const struct checkup_failure *failure, bool has_token_file, bool is_service) {
     switch (failure->status) {
     case 401:
         return has_token_file ? "give the clients a token of the token file, which must be the same on all nodes"
@@ -20,7 +20,9 @@ static const char *find_advice(const struct checkup_failure *failure, bool has_t
     case 421:
         return "correct the clients' URL, or allow its host name; the response names the option";
     case 422:
-        return "if the application does not expect these errors, correct its commands; the response has the details";
+        return is_service
+                   ? "fix the handler or the request: the response has the error; to reject on purpose, use Refused"
+                   : "if the application does not expect these errors, correct its commands; the response has the details";
     case 429:
         return "send fewer requests at once, or raise the limit that the nodes have hit";
     case 499:
@@ -103,7 +105,7 @@ void checkup_clients(const struct checkup *checkup, struct checkup_findings *fin
         cause = find_cause(all, count, false);
     }
     /* The finding about the node has the cure. */
-    if (((longest->is_halted || longest->contradicted_at != 0) && follows_from_halt(cause)) ||
+    if (((longest->is_halted || longest->is_service_down || longest->contradicted_at != 0) && follows_from_halt(cause)) ||
         (are_files_lost && cause->status == 507)) {
         return;
     }
@@ -122,6 +124,6 @@ void checkup_clients(const struct checkup *checkup, struct checkup_findings *fin
     checkup_say(found->problem, "%s, for %" PRIu64 " s", found->summary, longest->clients.failing_ms / 1000);
     checkup_say(found->evidence, "%.2f of %.2f requests a second fail; it began on node %s", failed, total,
                 longest->label.text);
-    checkup_advise_text(found, "%s%s", find_advice(cause, checkup->has_token_file),
+    checkup_advise_text(found, "%s%s", find_advice(cause, checkup->has_token_file, longest->is_service),
                         cause->status == 401 && checkup->has_audit_log ? "; the audit log has their addresses" : "");
 }

@@ -105,9 +105,28 @@ static void check_halt(const struct checkup *checkup, const struct checkup_node 
     }
 }
 
+static bool is_down_alike(const struct checkup_node *node, const struct checkup_node *other) {
+    (void)node; /* The error may contain a node's own path. */
+    return other->is_service_down;
+}
+
+static void check_service_start(const struct checkup *checkup, const struct checkup_node *node,
+                                struct checkup_findings *findings) {
+    struct group group;
+    if (!collect_group(checkup, node, is_down_alike, &group)) {
+        return;
+    }
+    struct checkup_finding *found = checkup_add(findings, &finding_service_down, group.only_id);
+    found->is_evident = true;
+    checkup_say(found->problem, "%s cannot start the service's program", group.names);
+    checkup_say(found->evidence, "node %s: %s", node->label.text, node->machine_error);
+    checkup_advise(found, checkup_command(checkup, found, SERVICE_LOG));
+    checkup_remark(found, "shows the error; fix the program's files: a node keeps trying, and has lost no data");
+}
+
 static bool has_failed_alike(const struct checkup_node *node, const struct checkup_node *other) {
-    return !other->is_halted && other->machine_failures > 0 && other->is_rebuilding == node->is_rebuilding &&
-           strcmp(other->machine_error, node->machine_error) == 0;
+    return !other->is_halted && !other->is_service_down && other->machine_failures > 0 &&
+           other->is_rebuilding == node->is_rebuilding && strcmp(other->machine_error, node->machine_error) == 0;
 }
 
 static void check_failures(const struct checkup *checkup, const struct checkup_node *node,
@@ -117,15 +136,25 @@ static void check_failures(const struct checkup *checkup, const struct checkup_n
         return;
     }
     struct checkup_finding *found = checkup_add(findings, &finding_machine_failed, group.only_id);
-    checkup_say(found->problem, "the state machine has failed on %s, and its state %s", group.names,
-                node->is_rebuilding ? "is being rebuilt" : "was rebuilt");
     checkup_say(found->evidence, "failure %" PRIu64 " since node %s started: %s", node->machine_failures, node->label.text,
                 node->machine_error);
     checkup_advise(found, checkup_command(checkup, found, SERVICE_LOG));
-    checkup_remark(found, "shows the error; install the fix on one stopped node at a time");
+    if (node->is_service) {
+        checkup_say(found->problem, "the service's program has failed on %s, and was started again", group.names);
+        checkup_remark(found, "shows the error; no data was lost, and a restart of the node clears this warning");
+    } else {
+        checkup_say(found->problem, "the state machine has failed on %s, and its state %s", group.names,
+                    node->is_rebuilding ? "is being rebuilt" : "was rebuilt");
+        checkup_remark(found, "shows the error; install the fix on one stopped node at a time");
+    }
 }
 
 /* -- States that differ -- */
+
+/* Returns advice with its separator. The code of a service cannot make states differ. */
+static const char *advise_on_code(const struct checkup_node *node) {
+    return node->is_service ? "" : DIVERGENCE_ADVICE "; ";
+}
 
 static bool has_replayed_alike(const struct checkup_node *node, const struct checkup_node *other) {
     (void)node; /* The index depends on when each node stopped. */
@@ -152,14 +181,14 @@ static void check_divergence(const struct checkup_node *node, struct checkup_fin
         checkup_say(found->problem, "the state of node %s differs from the majority's; it serves no queries",
                     node->label.text);
         checkup_say(found->evidence, "it differs since index %" PRIu64 " or before", node->diverged_since);
-        checkup_advise_text(found, "wait: a snapshot repairs it; " DIVERGENCE_ADVICE "; " MEMORY_ADVICE);
+        checkup_advise_text(found, "wait: a snapshot repairs it; %s" MEMORY_ADVICE, advise_on_code(node));
     } else if (node->repairs > 0) {
         struct checkup_finding *found = checkup_add(findings, &finding_repaired, node->id);
         checkup_say(found->problem, "the state of node %s differed from the majority's, and was repaired",
                     node->label.text);
         checkup_say(found->evidence, "repair %" PRIu64 " since it started; it differed since index %" PRIu64 " or before",
                     node->repairs, node->repaired_since);
-        checkup_advise_text(found, DIVERGENCE_ADVICE "; " MEMORY_ADVICE "; a restart of the node clears this warning");
+        checkup_advise_text(found, "%s" MEMORY_ADVICE "; a restart of the node clears this warning", advise_on_code(node));
     }
 }
 
@@ -170,8 +199,10 @@ static void check_alarm(const struct checkup *checkup, const struct checkup_node
         checkup_say(found->evidence,
                     "the leader, node %s, reports this; state_hash in %s/v1/cluster shows which nodes agree",
                     node->label.text, checkup->client_url);
-        checkup_advise_text(found, "stop writing; " DIVERGENCE_ADVICE "; then choose a state "
-                                   "(docs/troubleshooting.md, \"When a node's state differs\")");
+        checkup_advise_text(found,
+                            "stop writing; %sthen choose a state "
+                            "(docs/troubleshooting.md, \"When a node's state differs\")",
+                            advise_on_code(node));
     }
 }
 
@@ -279,6 +310,7 @@ void checkup_machine(const struct checkup *checkup, struct checkup_findings *fin
     for (const struct checkup_node *node = checkup->nodes; node < checkup->nodes + checkup->count; node++) {
         if (has_status(checkup, node)) {
             check_halt(checkup, node, findings);
+            check_service_start(checkup, node, findings);
             check_failures(checkup, node, findings);
             check_replay(checkup, node, findings);
             check_preferred_checkpoint(checkup, node, findings);

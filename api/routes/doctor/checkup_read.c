@@ -54,6 +54,8 @@ static void read_machine(const cJSON *status, struct checkup_node *node) {
     node->contradicted_at = response_json_uint64(status, "contradicted_at");
     node->is_suspended = response_json_is_true(status, "suspended");
     node->is_rebuilding = response_json_is_true(status, "rebuilding");
+    node->is_service = response_json_is_true(status, "service");
+    node->is_service_down = response_json_is_true(status, "service_down");
     node->is_halted = response_json_is_true(status, "halted");
     node->halted_at = response_json_uint64(status, "halted_at");
     node->applied_index = response_json_uint64(status, "applied_index");
