@@ -40,7 +40,8 @@ export class Machine {
   query<Arguments = any>(op: string, handler: Handler<Arguments>): void;
 
   /**
-   * Serves the node until it stops, and then ends the process. It blocks, so timers and promises never run.
+   * Serves the node until it stops, and then ends the process. It blocks, so timers and promises never run. The exception is a
+   * program that has a worker thread or a pending file operation, as with a logger's transport: it runs as a `Service` does.
    * Does nothing in a file that is only imported, for example by a test.
    */
   run(): void;

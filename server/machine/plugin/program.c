@@ -3,6 +3,7 @@
 #include "server/base/fail.h"
 #include "server/base/memory.h"
 #include "server/base/now.h"
+#include "server/machine/plugin/response_pipe.h"
 
 #include <assert.h>
 #include <ctype.h>
@@ -15,6 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -22,14 +24,16 @@
 enum {
     SLICE_MS = 100,    /* Waited for at once; more than that is never counted between two looks at the clock. */
     FAREWELL_MS = 100, /* For a program that closed its output to have ended, so that its end can be told. */
+    CLAIM_MS = 10000,  /* Time from a stray line at the start to the claim of the response pipe. */
     READ_SIZE = 64 * 1024,
     KEPT_SIZE = 1024 * 1024 /* Memory that is kept from one question to the next; a snapshot's is not. */
 };
 
 struct program {
     pid_t process;
-    int to;   /* Its standard input, */
-    int from; /* its standard output. Both do not block. */
+    int to;      /* Its standard input, */
+    int from;    /* its standard output. Both do not block. */
+    int offered; /* The response pipe while the program may claim it, or -1. A claim makes it `from`. */
     struct json_writer question;
     size_t written;  /* Bytes of `question` that were sent. */
     size_t pending;  /* Requests without a response. */
@@ -66,7 +70,7 @@ static bool split_words(char *text, char **out_words) {
     return quote == '\0';
 }
 
-static int spawn(char *const *words, int input, int output, pid_t *out_process) {
+static int spawn(char *const *words, int input, int output, int responses, pid_t *out_process) {
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attributes;
     sigset_t none, all;
@@ -76,49 +80,61 @@ static int spawn(char *const *words, int input, int output, pid_t *out_process) 
     posix_spawnattr_init(&attributes);
     posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
     posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
+    posix_spawn_file_actions_adddup2(&actions, responses, RESPONSE_PIPE_FD);
 #if defined(__GLIBC__) /* Others have no such thing. What raftd itself opens closes anyway. */
-    posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
+    posix_spawn_file_actions_addclosefrom_np(&actions, RESPONSE_PIPE_FD + 1);
 #endif
     posix_spawnattr_setsigmask(&attributes, &none);
     posix_spawnattr_setsigdefault(&attributes, &all);
     posix_spawnattr_setpgroup(&attributes, 0);
     posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP);
-    int error = posix_spawnp(out_process, words[0], &actions, &attributes, words, environ);
+    char **environment = response_pipe_make_environment(output, responses);
+    int error = posix_spawnp(out_process, words[0], &actions, &attributes, words, environment);
+    free(environment);
     posix_spawnattr_destroy(&attributes);
     posix_spawn_file_actions_destroy(&actions);
     return error;
 }
 
-static struct program *start_words(char *const *words, struct program_message *out_message) {
-    int to[2], from[2];
-    if (pipe2(to, O_CLOEXEC) != 0) {
-        fail(out_message, "cannot create a pipe: %s", strerror(errno));
-        return NULL;
+static void close_if_open(int *fd) {
+    if (*fd >= 0) {
+        close(*fd);
+        *fd = -1;
     }
-    if (pipe2(from, O_CLOEXEC) != 0) {
+}
+
+static struct program *start_words(char *const *words, struct program_message *out_message) {
+    int to[2] = {-1, -1}, from[2] = {-1, -1}, offered[2];
+    if (pipe2(to, O_CLOEXEC) != 0 || pipe2(from, O_CLOEXEC) != 0 || pipe2(offered, O_CLOEXEC) != 0) {
         fail(out_message, "cannot create a pipe: %s", strerror(errno));
-        close(to[0]);
-        close(to[1]);
+        for (size_t end = 0; end < 2; end++) {
+            close_if_open(&to[end]);
+            close_if_open(&from[end]);
+        }
         return NULL;
     }
     pid_t process;
-    int error = spawn(words, to[0], from[1], &process);
+    int error = spawn(words, to[0], from[1], offered[1], &process);
     close(to[0]);
     close(from[1]);
+    close(offered[1]);
     if (error != 0) {
         bool is_not_in_path = error == ENOENT && strchr(words[0], '/') == NULL;
         fail(out_message, "cannot be started: %s",
              is_not_in_path ? "the program is not in PATH; give its path, as in exec:./mine" : strerror(error));
         close(to[1]);
         close(from[0]);
+        close(offered[0]);
         return NULL;
     }
     fcntl(to[1], F_SETFL, O_NONBLOCK);
     fcntl(from[0], F_SETFL, O_NONBLOCK);
+    fcntl(offered[0], F_SETFL, O_NONBLOCK);
     struct program *program = memory_zalloc(sizeof *program);
     program->process = process;
     program->to = to[1];
     program->from = from[0];
+    program->offered = offered[0];
     return program;
 }
 
@@ -152,6 +168,7 @@ void program_end(struct program *program) {
     }
     close(program->to);
     close(program->from);
+    close_if_open(&program->offered);
     program_kill(program);
     /* Ended already when its end was told: then there is nothing left to wait for. */
     while (waitpid(program->process, NULL, 0) < 0 && errno == EINTR) {
@@ -197,9 +214,12 @@ static bool has_time(struct patience *patience) {
 /* Waits for output, or with `to_write` for space in the input, for at most SLICE_MS.
  * Returns true if there is something to read. */
 static bool wait_for(const struct program *program, bool to_write, const struct patience *patience) {
-    struct pollfd both[2] = {{.fd = program->from, .events = POLLIN}, {.fd = program->to, .events = POLLOUT}};
+    struct pollfd pipes[] = {{.fd = program->from, .events = POLLIN},
+                             {.fd = program->offered, .events = POLLIN},
+                             {.fd = program->to, .events = POLLOUT}};
     uint32_t left = patience->deadline_ms - patience->passed_ms;
-    return poll(both, to_write ? 2 : 1, left < SLICE_MS ? (int)left : SLICE_MS) > 0 && both[0].revents != 0;
+    return poll(pipes, to_write ? 3 : 2, left < SLICE_MS ? (int)left : SLICE_MS) > 0 &&
+           (pipes[0].revents != 0 || pipes[1].revents != 0);
 }
 
 /* Writes what the pipe takes. False: nobody reads it. */
@@ -211,9 +231,45 @@ static bool write_some(struct program *program) {
     return size >= 0 || errno == EAGAIN || errno == EINTR;
 }
 
+/* Switches to the response pipe if the program has just claimed it. Returns true in that case. */
+static bool accept_claim(struct program *program) {
+    char byte = '\0';
+    if (program->offered < 0 || read(program->offered, &byte, 1) < 0) {
+        return false;
+    }
+    if (byte != '\n' || !response_pipe_forward_output(program->from, program->bytes, program->size)) {
+        close_if_open(&program->offered);
+        return false;
+    }
+    program->from = program->offered;
+    program->offered = -1;
+    program->size = 0;
+    return true;
+}
+
+/* Waits for a claim after stray output, because a program may log before it loads its library. Returns false if the program
+ * reads its input or ends without one. */
+static bool await_claim(struct program *program, struct patience *timeout) {
+    const uint32_t end_ms = timeout->passed_ms + CLAIM_MS;
+    while (program->offered >= 0 && has_time(timeout) && timeout->passed_ms < end_ms) {
+        int unread = 0;
+        ioctl(program->to, FIONREAD, &unread);
+        if (accept_claim(program)) {
+            return true;
+        }
+        if ((size_t)unread < program->written) {
+            break;
+        }
+        poll(&(struct pollfd){.fd = program->offered, .events = POLLIN}, 1, SLICE_MS);
+    }
+    close_if_open(&program->offered);
+    return false;
+}
+
 enum reading { READING_MORE, READING_NOTHING, READING_END };
 
 static enum reading read_some(struct program *program) {
+    accept_claim(program);
     if (program->consumed > 0) {
         program->size -= program->consumed;
         memmove(program->bytes, program->bytes + program->consumed, program->size);
@@ -235,6 +291,7 @@ static struct json_span get_unread(const struct program *program) {
 /* Describes unread output that responds to no request. Returns false. */
 static bool fail_stray(struct program *program, struct program_message *out_message) {
     struct patience timeout = {.deadline_ms = FAREWELL_MS, .looked_ms = now_us(CLOCK_MONOTONIC) / 1000};
+    close_if_open(&program->offered);
     /* An unbuffered print arrives word by word. */
     while (program->bytes[program->size - 1] != '\n' && get_unread(program).size < READ_SIZE && has_time(&timeout) &&
            wait_for(program, false, &timeout) && read_some(program) == READING_MORE) {
@@ -257,7 +314,16 @@ bool program_check_idle(struct program *program, struct program_message *out_mes
     if (reading == READING_END) {
         return tell_end(program, out_message);
     }
-    return reading == READING_NOTHING || fail_stray(program, out_message);
+    if (reading == READING_NOTHING) {
+        return true;
+    }
+    struct frame frame;
+    if (program->offered >= 0 && program->pending > 0 &&
+        frame_parse(get_unread(program), &frame, out_message) == FRAME_STRAY) {
+        write_some(program); /* program_receive waits for a claim. */
+        return true;
+    }
+    return fail_stray(program, out_message);
 }
 
 void program_enqueue(struct program *program, const struct json_span *parts, size_t count) {
@@ -277,6 +343,7 @@ void program_enqueue(struct program *program, const struct json_span *parts, siz
 
 /* Consumes a response. Returns false with a message if it is the last one, but input or output is left over. */
 static bool consume_frame(struct program *program, const struct frame *frame, struct program_message *out_message) {
+    close_if_open(&program->offered);
     program->consumed += frame->size;
     if (--program->pending > 0) {
         return true;
@@ -306,6 +373,9 @@ bool program_receive(struct program *program, uint32_t deadline_ms, struct json_
             *out_response = frame.object;
             return consume_frame(program, &frame, out_message);
         case FRAME_STRAY:
+            if (await_claim(program, &patience)) {
+                break;
+            }
             return fail_stray(program, out_message);
         case FRAME_INVALID:
             return false;

@@ -4,7 +4,7 @@
  * writes nothing else. It ends when its input does.
  *
  * The program runs with raftd's rights, environment and standard error, in a process group of its own (so that a Ctrl-C
- * meant for raftd leaves it alone), and with no other descriptor of raftd's.
+ * meant for raftd leaves it alone), and with no other descriptor of raftd's but that of response_pipe.h.
  *
  * Bounds. Each question has its deadline for the whole answer, however it comes; the time in which this process stood still
  * does not count (a machine that was suspended is not a program that hangs). What an answer holds is taken as it comes, up

@@ -27,6 +27,7 @@ declare const process: {
   stdout: StandardStream;
   exit(code: number): never;
   emitWarning(text: string, type: string): void;
+  getActiveResourcesInfo(): string[];
   nextTick(callback: Function, ...args: unknown[]): void;
   on(event: string, listener: (cause: unknown) => void): void;
 };
@@ -36,7 +37,7 @@ interface Immediate {
   _onImmediate?: Function | null;
   _argv?: unknown[];
 }
-declare function setImmediate(callback: () => void): Immediate;
+declare function setImmediate(callback: Function, ...args: unknown[]): Immediate;
 declare function clearImmediate(immediate: Immediate): void;
 
 interface ErrorConstructor {

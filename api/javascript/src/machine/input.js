@@ -9,8 +9,12 @@ export class Input {
   #start = 0;
   #end = 0;
 
+  get isEmpty() {
+    return this.#start === this.#end;
+  }
+
   /**
-   * Takes bytes that the event loop has read. All earlier bytes must have been consumed.
+   * Takes bytes that the event loop has read. The input must be empty.
    * @param {Uint8Array} bytes At most BUFFER_BYTES.
    */
   refill(bytes) {

@@ -9,6 +9,7 @@ const { fstatSync, writeSync } = fs; // `redirectOutput` replaces the module's f
 
 /** Time after which the buffered responses are sent although more requests are waiting. */
 const FLUSH_MS = 2;
+const RESPONSE_PIPE_FD = 3;
 
 const input = new Input();
 let responseFd = 1;
@@ -32,25 +33,32 @@ export function redirectOutput() {
 
 /** Redirects writes to descriptor 1 through `node:fs`, such as those of pino. It cannot reach other threads. */
 function redirectDescriptor() {
-  for (const name of ["write", "writeSync", "writev", "writevSync", "writeFileSync"]) {
-    /** @type {ProxyHandler<Function>} */
-    const redirection = { apply: (write, self, [fd, ...rest]) => write.call(self, fd === 1 ? 2 : fd, ...rest) };
-    Reflect.set(fs, name, new Proxy(Reflect.get(fs, name), redirection));
+  for (const name of ["writeSync", "writevSync", "writeFileSync"]) {
+    interceptCalls(name, (write, [fd, ...rest]) => write(fd === 1 ? 2 : fd, ...rest));
   }
+  // Without the event loop, an asynchronous write would never complete, and the logger would keep all later lines.
+  interceptCalls("write", (write, [fd, data, ...rest]) => {
+    if ((fd !== 1 && fd !== 2) || typeof data !== "string") return write(fd === 1 ? 2 : fd, data, ...rest);
+    writeLog(data);
+    return void setImmediate(rest.at(-1), null, Buffer.byteLength(data), data);
+  });
   syncBuiltinESMExports();
 }
 
-/** Switches to the node's separate pipe for responses. An older node has none, and a wrapper may have closed it. */
+/** @param {string} name A function of `node:fs`. @param {(original: Function, args: any[]) => unknown} replacement */
+function interceptCalls(name, replacement) {
+  Reflect.set(fs, name, new Proxy(Reflect.get(fs, name), { apply: (original, _, args) => replacement(original, args) }));
+}
+
+/** Switches to the node's separate pipe for responses. An older node has none, and a wrapper may have replaced either pipe. */
 function claimResponsePipe() {
-  const [fd, inode] = (process.env.RAFTD_RESPONSE_PIPE ?? "").split(":").map(Number);
   try {
-    const status = fstatSync(fd);
-    if (!status.isFIFO() || status.ino !== inode) return;
+    if (process.env.RAFTD_RESPONSE_PIPE !== `${fstatSync(1).ino}:${fstatSync(RESPONSE_PIPE_FD).ino}`) return;
   } catch {
     return;
   }
-  responseFd = fd;
-  writeAll(fd, "\n");
+  responseFd = RESPONSE_PIPE_FD;
+  writeAll(responseFd, "\n");
 }
 
 /**
@@ -77,41 +85,48 @@ export function writeLog(data) {
 }
 
 /**
- * Responds to each message until standard input ends. It blocks, so the event loop never runs.
+ * Responds to each message, and ends the process with standard input. It blocks, so the event loop never runs.
  * @param {(request: string) => string} respond @param {() => void} [onIdle] Runs before each wait for input.
  */
 export function serveMessages(respond, onIdle) {
   openStreams();
   while (input.readMore()) {
-    let output = "";
-    let flushAt = performance.now() + FLUSH_MS;
-    for (let request; (request = input.takeMessage()) !== undefined; ) {
-      output += frameMessage(respond(request));
-      if (performance.now() >= flushAt) {
-        writeAll(responseFd, output);
-        output = "";
-        flushAt = performance.now() + FLUSH_MS;
-      }
-    }
-    writeAll(responseFd, output);
+    respondToInput(respond);
     onIdle?.();
   }
+  process.exit(0);
 }
 
 /**
- * Responds to each message from the event loop, and ends the process with standard input. Requests and responses must alternate.
+ * Responds to the complete messages that have been read.
+ * @param {(request: string) => string} respond
+ */
+function respondToInput(respond) {
+  let output = "";
+  let flushAt = performance.now() + FLUSH_MS;
+  for (let request; (request = input.takeMessage()) !== undefined; ) {
+    output += frameMessage(respond(request));
+    if (performance.now() >= flushAt) {
+      writeAll(responseFd, output);
+      output = "";
+      flushAt = performance.now() + FLUSH_MS;
+    }
+  }
+  writeAll(responseFd, output);
+}
+
+/**
+ * Responds to each message from the event loop, and ends the process with standard input.
  * @param {(request: string) => string} respond
  */
 export function listenForMessages(respond) {
-  if (!process.stdin._handle) { // The event loop cannot wait for a file.
-    serveMessages(respond);
-    process.exit(0);
-  }
+  if (!process.stdin._handle) serveMessages(respond); // The event loop cannot wait for a file.
   const buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES);
   const onRead = (/** @type {number} */ count) => {
     try {
       input.refill(buffer.subarray(0, count));
-      writeAll(responseFd, frameMessage(respond(receiveMessage())));
+      do respondToInput(respond);
+      while (!input.isEmpty && input.readMore());
     } catch (error) {
       writeLog(`${inspect(error)}\n`);
       process.exit(1);
@@ -127,10 +142,6 @@ export function listenForMessages(respond) {
  */
 export function exchangeMessages(response) {
   writeAll(responseFd, frameMessage(response));
-  return receiveMessage();
-}
-
-function receiveMessage() {
   let message;
   while ((message = input.takeMessage()) === undefined) {
     if (!input.readMore()) process.exit(0);

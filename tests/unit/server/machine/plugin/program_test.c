@@ -245,6 +245,27 @@ START_TEST(pipelined_requests_may_exceed_both_pipes) {
 }
 END_TEST
 
+static const char *const claims[] = {"echo >&3; echo early; echo late; exec cat >&3",
+                                     "echo early; sleep 0.1; echo >&3; echo late; exec cat >&3"};
+
+START_TEST(output_is_logged_after_a_claim_of_the_response_pipe) {
+    int log[2];
+    const int errors = dup(STDERR_FILENO);
+    ck_assert_int_eq(pipe(log), 0);
+    dup2(log[1], STDERR_FILENO);
+    struct program *program = started(claims[_i]);
+    answered(program, "{}");
+    answered(program, "{\"a\":1}");
+    char text[sizeof "early\nlate\n"] = "";
+    for (size_t i = 0; i < sizeof text - 1; i++) {
+        ck_assert_int_eq(read(log[0], &text[i], 1), 1);
+    }
+    dup2(errors, STDERR_FILENO);
+    ck_assert_str_eq(text, "early\nlate\n");
+    program_end(program);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, ignore_pipes, remove_script);
     tcase_add_test(tcase, a_program_is_asked_one_question_after_the_other);
@@ -259,6 +280,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, that_it_has_ended_is_seen_unasked);
     tcase_add_test(tcase, print_while_idle_is_quoted);
     tcase_add_test(tcase, pipelined_requests_may_exceed_both_pipes);
+    tcase_add_loop_test(tcase, output_is_logged_after_a_claim_of_the_response_pipe, 0, 2);
 }
 
 CHECK_MAIN(add_tests)

@@ -1,0 +1,21 @@
+// A `Service` or `Machine`, as the variable CLASS selects, whose handlers use Node's runtime.
+import { LOGGERS } from "./logger.mjs";
+import * as library from "raftd-client/machine";
+
+const program = new library[process.env.CLASS]("runtime");
+
+program.command("log", (state, { logger }) => void LOGGERS[logger](`logged by ${logger}\n`));
+program.command("put", (state, { key }) => state.set(key, key.repeat(2)));
+program.command("leak", (state) => {
+  setTimeout(() => state.get("timer"));
+  Promise.resolve().then(() => state.get("promise"));
+});
+program.command("spin", (state) => {
+  for (;;) state.set("spin", 1);
+});
+program.query("list", (state) => [...state]);
+program.query("after", (state, { key }) => [state.has(key), ...state.keys("", key)]);
+program.query("pid", () => process.pid);
+
+program.run();
+console.log("run has returned");

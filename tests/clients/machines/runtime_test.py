@@ -1,0 +1,60 @@
+"""Loggers, timers and endless loops in JavaScript programs, under real nodes."""
+
+import itertools
+import json
+
+from harness import Node, wait_for
+from support import JAVASCRIPT, MachineTest, Pipe
+
+
+class JavaScriptTest(MachineTest):
+    language = JAVASCRIPT
+
+    def start_program(self, kind: str, early_logger: str = "") -> Node:
+        cluster = self.make_cluster(1, program="runtime")
+        cluster.nodes[0].environment.update(CLASS=kind, EARLY_LOGGER=early_logger)
+        return cluster.start().nodes[0]
+
+    def get_pid(self, node: Node) -> int:
+        return self.get_result(node.query({"op": "pid"}))
+
+    def test_all_loggers_reach_the_log(self) -> None:
+        for kind, early_logger, blocks in (("Service", "descriptor", False), ("Machine", "descriptor", True), ("Machine", "queue", False)):
+            node = self.start_program(kind, early_logger)
+            pid = self.get_pid(node)
+            for logger, count in itertools.product(("descriptor", "stream", "thread", "queue"), (1, 2)):
+                self.get_result(node.propose({"op": "log", "logger": logger}))
+                wait_for(lambda: node.log().count(f"logged by {logger}") == count, f"the {logger} of a {kind} has logged")
+            self.assertIn("logged before the import", node.log())
+            self.assertEqual("run has returned" not in node.log(), blocks)
+            self.assertEqual(self.get_pid(node), pid)
+
+    def test_descriptor_1_is_redirected_without_the_response_pipe(self) -> None:
+        pipe = Pipe(self.get_command("runtime"), self.folder / "log", {"CLASS": "Machine", "RAFTD_RESPONSE_PIPE": "1:2"})
+        self.addCleanup(pipe.close)
+        self.assertIsNone(pipe.apply({"op": "log", "logger": "descriptor"})["result"])
+        self.assertIn("logged by descriptor", (self.folder / "log").read_text())
+
+    def test_a_leaked_state_is_reported_and_harms_nothing(self) -> None:
+        node = self.start_program("Service")
+        pid = self.get_pid(node)
+        self.get_result(node.propose({"op": "leak"}))
+        wait_for(lambda: node.log().count("only until its handler returns") == 2, "both uses are logged")
+        self.assertEqual(self.get_pid(node), pid)
+
+    def test_an_endless_loop_in_a_batch_fails_alone(self) -> None:
+        node = self.start_program("Service")
+        batch = [{"op": "put", "key": "a"}, {"op": "spin"}, {"op": "put", "key": "b"}]
+        response = node.ask("POST", "/v1/propose", "\n".join(map(json.dumps, batch)), {"Content-Type": "application/x-ndjson"})
+        self.assertEqual([json.loads(line).get("code") for line in response.body.splitlines()], [None, "invalid_command", None])
+        self.assertEqual(self.get_result(node.query({"op": "list"})), [["a", "aa"], ["b", "bb"]])
+
+    def test_the_node_and_the_library_agree_on_unusual_keys(self) -> None:
+        node = self.start_program("Service")
+        keys = ["", "\0", '"', "__proto__", "a", "a\0", "x" * 4096, "\uffff", "😀", "\U0010ffff"]
+        for key in keys:
+            self.get_result(node.propose({"op": "put", "key": key}))
+        for start in reversed(range(len(keys))):
+            self.get_result(node.propose({"op": "put", "key": ""}))  # This clears the cache of the queries.
+            self.assertEqual(self.get_result(node.query({"op": "after", "key": keys[start]})), [True, *keys[start:]])
+        self.assertEqual(self.get_result(node.query({"op": "list"})), [[key, key * 2] for key in keys])
