@@ -92,7 +92,7 @@ export interface State extends Iterable<[string, any]> {
   readonly now: number;
   /** The log index of this command. Throws in a query. */
   readonly index: number;
-  /** Returns a number from 0 up to, but excluding, 1. It is no secret. Throws in a query of a `Machine`. */
+  /** Returns a number from 0 up to, but excluding, 1. It is no secret. Throws in a query. */
   random(): number;
 }
 

@@ -110,7 +110,8 @@ export class ServiceState {
   }
 
   random() {
-    return this.#call.stamp?.seed ? this.#transaction.random() : Math.random();
+    const { stamp } = this.#call; // Only the sandbox has a seed.
+    return stamp && !stamp.seed ? Math.random() : this.#transaction.random();
   }
 
   #getTransaction() {
