@@ -4,6 +4,7 @@
 #include "copies.h"
 #include "retries.h"
 #include "server/sessions/stamp.h"
+#include "service/service.h"
 #include "simulation.h"
 
 enum { LINEAR_STEPS_MAX = 20000000 /* Then it is undecided: the other checks must do. */ };
@@ -45,15 +46,18 @@ static void look(struct replay *replay, struct moment *moment) {
         char query[64];
         watchers_write_query(replay->simulation, key, query);
         struct json_writer writer = {0};
-        replay->machine->query(replay->state, query, strlen(query), applier_output(&writer));
+        if (replay->simulation->service != NULL) {
+            service_model_query(replay->simulation->service, key, &writer);
+        } else {
+            replay->machine->query(replay->state, query, strlen(query), applier_output(&writer));
+        }
         moment->contents[key] = keep(replay, &writer);
     }
 }
 
-static uint64_t number_of(const struct raft_entry *entry) {
+static uint64_t number_of(struct json_span command) {
     struct json_span value;
     uint64_t number = 0;
-    const struct json_span command = {entry->data, entry->size};
     ck_assert(json_member(command, "value", &value) || json_member(command, "number", &value)); /* A delete has no value. */
     ck_assert(json_number_uint64(value, UINT64_MAX, &number));
     return number;
@@ -114,7 +118,10 @@ static void apply(struct replay *replay, const struct raft_entry *entry) {
     *moment = moment[-1];
     moment->entry = entry;
     moment->result = NULL;
-    uint64_t number = entry->type == RAFT_COMMAND ? number_of(entry) : 0;
+    struct service *service = replay->simulation->service;
+    const struct json_span command =
+        entry->type == RAFT_COMMAND ? service_find_command(replay->simulation, entry) : json_span_of("");
+    uint64_t number = command.size > 0 ? number_of(command) : 0;
     replay->now_ms = entry->time_ms > replay->now_ms ? entry->time_ms : replay->now_ms;
     replay->used_ms[entry->id.index] = replay->now_ms; /* Of the session that it opens, if so. */
     ck_assert_uint_lt(number, replay->simulation->next_value);
@@ -126,7 +133,15 @@ static void apply(struct replay *replay, const struct raft_entry *entry) {
     } else {
         tell_time(replay);
     }
-    if (entry->type != RAFT_COMMAND || is_again(replay, entry, number)) {
+    if (entry->type != RAFT_COMMAND) {
+        return;
+    }
+    if (service != NULL && command.size == 0) {
+        service_model_expire(service, entry, replay->now_ms);
+        return;
+    }
+    const bool is_retry = is_again(replay, entry, number);
+    if (service != NULL ? !service_model_check_origin(service, entry, is_retry) : is_retry) {
         return;
     }
     ck_assert_msg(replay->where[number] == 0 || number < VALUE_FIRST, "command %" PRIu64 " was applied twice", number);
@@ -138,9 +153,13 @@ static void apply(struct replay *replay, const struct raft_entry *entry) {
         replay->machine->stamp(replay->state, &stamp);
     }
     struct json_writer result = {0};
-    ck_assert_int_eq(
-        replay->machine->apply(replay->state, entry->id.index, entry->data, entry->size, applier_output(&result)),
-        MACHINE_DONE);
+    if (service != NULL) {
+        service_model_apply(service, entry, replay->now_ms, &result);
+    } else {
+        ck_assert_int_eq(
+            replay->machine->apply(replay->state, entry->id.index, entry->data, entry->size, applier_output(&result)),
+            MACHINE_DONE);
+    }
     moment->result = keep(replay, &result);
     if (number == RETRIES_NUMBER && stamp_key_of_entry(entry).size > 0) {
         retries_model_add(replay->retries, entry, moment->result, replay->now_ms);
@@ -153,22 +172,30 @@ static void apply(struct replay *replay, const struct raft_entry *entry) {
     look(replay, moment);
 }
 
+static void check_state(const struct replay *replay, raft_index index) {
+    if (replay->simulation->service != NULL) {
+        service_model_check_reads(replay->simulation->service, index);
+    } else {
+        copies_check_hashmap(replay->simulation, index, replay->state);
+    }
+}
+
 static void replay_all(struct replay *replay) {
     struct truth *truth = replay->simulation->truth;
     look(replay, &replay->moments[replay->count++]);
-    copies_check_hashmap(replay->simulation, 0, replay->state);
+    check_state(replay, 0);
     for (raft_index index = 1; index <= truth->committed; index++) {
         const struct truth_entry *entry = truth_find(truth, index, truth->at[index].committed);
         ck_assert_ptr_nonnull(entry);
         ck_assert_uint_eq(entry->before, truth->at[index - 1].committed);
         apply(replay, &entry->entry);
-        copies_check_hashmap(replay->simulation, index, replay->state);
+        check_state(replay, index);
     }
 }
 
 /* -- Answers -- */
 
-static void check_command(const struct replay *replay, const struct operation *operation) {
+static void check_command(const struct replay *replay, const struct actor_operation *operation) {
     raft_index at = replay->where[operation->number];
     ck_assert_msg(!operation->rejected || at == 0, "command %" PRIu64 " was rejected and took effect at %" PRIu64,
                   operation->number, at);
@@ -186,7 +213,7 @@ static void check_command(const struct replay *replay, const struct operation *o
                   "command %" PRIu64 " at %" PRIu64 " goes before what others had been told", operation->number, at);
 }
 
-static void check_read(const struct replay *replay, const struct operation *operation) {
+static void check_read(const struct replay *replay, const struct actor_operation *operation) {
     raft_index at = operation->id.index;
     if (operation->result == NULL) {
         return;
@@ -237,9 +264,9 @@ static void check_linear(const struct simulation *simulation) {
     struct linear_operation *history = memory_zalloc((simulation->operation_count + 1) * sizeof *history);
     size_t count = 0;
     for (size_t i = 0; i < simulation->operation_count; i++) {
-        const struct operation *operation = &simulation->operations[i];
+        const struct actor_operation *operation = &simulation->operations[i];
         bool reads = operation->linear.kind == LINEAR_READ;
-        if (reads ? operation->result != NULL && !operation->stale : !operation->rejected) {
+        if (reads ? operation->result != NULL && !operation->stale : !operation->rejected && !operation->refused) {
             history[count++] = operation->linear;
         }
     }
@@ -267,7 +294,7 @@ void answers_check(struct simulation *simulation) {
     replay_all(&replay);
     retries_model_finish(replay.retries, simulation);
     for (size_t i = 0; i < simulation->operation_count; i++) {
-        const struct operation *operation = &simulation->operations[i];
+        const struct actor_operation *operation = &simulation->operations[i];
         (operation->linear.kind == LINEAR_READ ? check_read : check_command)(&replay, operation);
     }
     for (size_t i = 0; i < simulation->sighting_count; i++) {

@@ -25,11 +25,12 @@ static bool run_long_call(void *context, struct member *member) {
         simulation_step(simulation);
     }
     TELL(simulation, "node %zu is idle again", member->at + 1);
+    simulation->cluster->acting = member->at;
     return true;
 }
 
 void busy_draw(struct simulation *simulation) {
-    if (simulation->plan.rate[FAULT_BUSY] > 0 && simulation->etcd == NULL) {
+    if ((simulation->plan.rate[FAULT_BUSY] > 0 && simulation->etcd == NULL) || simulation->service != NULL) {
         simulation->cluster->on_call = run_long_call;
         simulation->cluster->on_call_context = simulation;
     }

@@ -2,6 +2,8 @@
  * answered; a plain proposal whose end is not known stays so. */
 #include "simulation.h"
 
+#include "service/service.h"
+
 enum {
     EXPIRES_AFTER_MS = 55 * 60 * 1000, /* By any clock: the cluster's hour may be shorter than the simulation's. */
     AGAIN_MS = 40 * 60 * 1000
@@ -17,12 +19,13 @@ static bool is_register(const struct simulation *simulation) {
 
 /* -- Operations -- */
 
-static struct operation *operation_add(struct simulation *simulation, const struct actor *actor, enum linear_kind kind) {
+static struct actor_operation *operation_add(struct simulation *simulation, const struct actor *actor,
+                                             enum linear_kind kind) {
     simulation->operations = memory_grow(simulation->operations, &simulation->operation_capacity,
                                          simulation->operation_count + 1, sizeof *simulation->operations);
-    struct operation *operation = &simulation->operations[simulation->operation_count++];
+    struct actor_operation *operation = &simulation->operations[simulation->operation_count++];
     raft_index committed = simulation->truth->committed; /* Be it that nobody has been told of it yet. */
-    *operation = (struct operation){.floor = simulation->floor > committed ? simulation->floor : committed};
+    *operation = (struct actor_operation){.floor = simulation->floor > committed ? simulation->floor : committed};
     operation->linear = (struct linear_operation){
         .invoked = simulation->cluster->moments + 1, /* That is when it is asked, next. */
         .returned = LINEAR_NEVER,
@@ -41,7 +44,7 @@ static uint64_t some_value(struct simulation *simulation) {
 
 /* Writes some commands of `hashmap` in the forms of feature level 3, with the same effect on the key. A put then also adds
  * to a counter below the key, and a removal takes the counter with it. Returns 0 for the other commands. */
-static size_t write_with_counter(const struct simulation *simulation, const struct operation *operation, char *text,
+static size_t write_with_counter(const struct simulation *simulation, const struct actor_operation *operation, char *text,
                                  size_t size) {
     const struct linear_operation *linear = &operation->linear;
     if (simulation->cluster->members[0].options.machine != machine_hashmap() || linear->kind != LINEAR_WRITE ||
@@ -61,7 +64,7 @@ static size_t write_with_counter(const struct simulation *simulation, const stru
 
 /* Draws a command and writes its text. Removals carry their number too, so that it is found in the log. */
 static size_t add_command(struct simulation *simulation, const struct actor *actor, char *text, size_t size) {
-    struct operation *operation = operation_add(simulation, actor, LINEAR_WRITE);
+    struct actor_operation *operation = operation_add(simulation, actor, LINEAR_WRITE);
     uint64_t kind = pick(simulation, 6);
     uint64_t expected = some_value(simulation);
     uint64_t value = simulation->next_value++;
@@ -104,7 +107,7 @@ static uint32_t some_timeout(struct simulation *simulation) {
 }
 
 static void read_something(struct simulation *simulation, struct actor *actor, size_t at) {
-    struct operation *operation = operation_add(simulation, actor, LINEAR_READ);
+    struct actor_operation *operation = operation_add(simulation, actor, LINEAR_READ);
     enum node_consistency consistency = (enum node_consistency)pick(simulation, 3);
     bool own = pick(simulation, 2) == 0;
     operation->stale = consistency == NODE_STALE;
@@ -149,7 +152,7 @@ static void write_plain(struct simulation *simulation, struct actor *actor, size
 /* The command under way, once more or for the first time. */
 static void send_once(struct simulation *simulation, struct actor *actor, size_t at) {
     char key[40];
-    const struct operation *operation = &simulation->operations[actor->operation];
+    const struct actor_operation *operation = &simulation->operations[actor->operation];
     snprintf(key, sizeof key, "\"key\" %" PRIu64, operation->number);
     bool keys = actor->kind == ACTOR_KEYS;
     actor->attempt = actor->owner != NULL ? cluster_propose_as(simulation->cluster, at, actor->owner, actor->session,
@@ -202,7 +205,7 @@ static uint64_t value_in(struct json_span result, const char *name) {
 }
 
 /* What the machine said, as the checker wants it. */
-static void note_result(struct operation *operation) {
+static void note_result(struct actor_operation *operation) {
     struct json_span result;
     size_t offset;
     struct json_span swapped;
@@ -240,12 +243,18 @@ static void record_served(struct simulation *simulation, const struct client *cl
 }
 
 /* True: it is over. */
-static bool hear_line(struct simulation *simulation, struct actor *actor, struct operation *operation,
+static bool hear_line(struct simulation *simulation, struct actor *actor, struct actor_operation *operation,
                       const struct client *client, size_t line_number) {
     const struct client_line *line = &client->lines[line_number];
-    if (line->problem.code != PROBLEM_NONE) {
+    operation->refused = line->problem.is_recorded;
+    if (operation->refused) {
+        service_convert_refusal(&client->lines[line_number]);
+    } else if (line->problem.code != PROBLEM_NONE) {
+        const bool has_failed_query = operation->linear.kind == LINEAR_READ && simulation->service != NULL &&
+                                      strstr(line->problem.detail, "the program ") != NULL;
         ck_assert_msg(line->problem.code != PROBLEM_STALE_SEQUENCE && line->problem.code != PROBLEM_KEY_REUSED &&
-                          line->problem.code != PROBLEM_INVALID_COMMAND && line->problem.code != PROBLEM_WRONG_CLUSTER,
+                          (line->problem.code != PROBLEM_INVALID_COMMAND || has_failed_query) &&
+                          line->problem.code != PROBLEM_WRONG_CLUSTER,
                       "%s", line->problem.detail);
         quota_check_rejection(simulation, actor, operation, line_number);
         operation->rejected = !line->problem.outcome_unknown && !operation->again;
@@ -264,7 +273,7 @@ static bool hear_line(struct simulation *simulation, struct actor *actor, struct
     if (line->omitted) {
         ck_assert(simulation->plan.has_budgets);   /* It is no duplicate if a follower has resent it. */
         operation->linear.returned = LINEAR_NEVER; /* The checker needs the result of a finished operation. */
-    } else {
+    } else if (!operation->refused) {
         note_result(operation);
     }
     record_served(simulation, client, line->id.index);
@@ -363,7 +372,7 @@ static void act(struct simulation *simulation, struct actor *actor, bool more) {
         return;
     }
     if (actor->operations > 0) {
-        struct operation *operation = &simulation->operations[actor->operation];
+        struct actor_operation *operation = &simulation->operations[actor->operation];
         operation->again = true;
         operation->rejected = false; /* That was said of the attempt before. */
         send_once(simulation, actor, at);

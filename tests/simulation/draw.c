@@ -6,6 +6,7 @@
 #include "copies.h"
 #include "etcd/etcd.h"
 #include "retries.h"
+#include "service/service.h"
 
 enum { LONG_LOG_ENTRIES = 1000 };
 
@@ -49,6 +50,7 @@ static const char *const names[FAULT_COUNT] = {
     [FAULT_BUSY] = "busy",
     [FAULT_STAMPS] = "stamps",
     [FAULT_VERSIONS] = "versions",
+    [FAULT_PROGRAM] = "program",
 };
 
 static const char *const streams[STREAM_COUNT - FAULT_COUNT] = {
@@ -80,7 +82,7 @@ static void draw_rates(struct simulation *simulation) {
         [FAULT_RESTORE] = 4000,   [FAULT_COLD] = 8000,        [FAULT_EXTREMES] = 10000,    [FAULT_WATCH] = 8000,
         [FAULT_LEVELS] = 10000,   [FAULT_QUOTA] = 1000,       [FAULT_RESERVATIONS] = 3000, [FAULT_STREAM] = 10000,
         [FAULT_BUSY] = 1000,      [FAULT_STAMPS] = 10000,     [FAULT_RETRIES] = 1000,      [FAULT_FIREWALL] = 100,
-        [FAULT_NO_CONNECT] = 100, [FAULT_WRONG_URL] = 100,    [FAULT_VERSIONS] = 10000,
+        [FAULT_NO_CONNECT] = 100, [FAULT_WRONG_URL] = 100,    [FAULT_VERSIONS] = 10000,    [FAULT_PROGRAM] = 1000,
     };
     for (enum fault fault = 0; fault < FAULT_COUNT; fault++) {
         simulation->plan.rate[fault] = draw_rate(simulation, fault, most[fault]);
@@ -246,6 +248,8 @@ struct simulation *simulation_create(const struct simulation_options *options) {
     if (simulation_runs_etcd(options)) {
         simulation->plan.keys = 1 + (size_t)pick(simulation, KEYS_MAX);
         world_create(simulation);
+    } else if (simulation_runs_service(options)) {
+        service_create(simulation);
     }
     holders_draw(simulation);
     versions_draw(simulation);
@@ -270,6 +274,7 @@ void simulation_destroy(struct simulation *simulation) {
         world_destroy(simulation->etcd);
     }
     cluster_destroy(simulation->cluster);
+    service_destroy(simulation->service);
     truth_free(simulation->truth);
     for (size_t i = 0; i < simulation->operation_count; i++) {
         free(simulation->operations[i].result);

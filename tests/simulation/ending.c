@@ -6,6 +6,7 @@
 #include "etcd/etcd.h"
 #include "retries.h"
 #include "server/node/membership/formation.h"
+#include "service/service.h"
 
 enum { CALM_MS = 120000, CALM_ELECTIONS = 20, WRITE_MS = 30000 };
 
@@ -46,6 +47,9 @@ static const char *unrest(struct simulation *simulation) {
         }
         if (member->node->applier.applied.index != raft_last_index(leading->core)) {
             return "a member has not applied all";
+        }
+        if (service_program_is_down(member->node)) {
+            return "a member has not started its program";
         }
         if (member->node->snapshots->holds > 0 || member->node->snapshot_receipt->installing.length != 0) {
             return "a member holds on to a snapshot";
@@ -203,6 +207,9 @@ void ending_run(struct simulation *simulation) {
     struct cluster *cluster = simulation->cluster;
     TELL(simulation, "all faults end");
     faults_end(simulation);
+    if (simulation->service != NULL) {
+        service_end_faults(simulation->service);
+    }
     simulation->keeps_versions = true;
     cluster_run(cluster, 15 * (uint64_t)simulation->plan.election_ms);
     reservations_follow(simulation);
@@ -246,6 +253,10 @@ void ending_run(struct simulation *simulation) {
     }
     if (why == NULL) {
         drills_run(simulation);
+        why = await_rest(simulation);
+    }
+    if (why == NULL && simulation->service != NULL) {
+        service_finish(simulation->service, get_command(cluster));
         why = await_rest(simulation);
     }
     if (why != NULL) {

@@ -2,7 +2,9 @@
  * other checks then show that the nodes' states stay equal, and that a rejected command never takes effect. */
 #include "simulation.h"
 
-enum { HASHMAP_QUOTA_MAX = 300, REGISTER_QUOTA_MAX = 4, ETCD_QUOTA_SCALE = 2000 };
+#include "service/service.h"
+
+enum { HASHMAP_QUOTA_MAX = 300, REGISTER_QUOTA_MAX = 4, SERVICE_QUOTA_MAX = 700, ETCD_QUOTA_SCALE = 2000 };
 
 /* Also changes a running node, as if it had been restarted with another option. */
 static void set_quota(struct member *member, uint64_t bytes) {
@@ -21,6 +23,8 @@ void quota_step(struct simulation *simulation) {
     uint64_t limit = cluster->members[0].options.machine == machine_register() ? REGISTER_QUOTA_MAX : HASHMAP_QUOTA_MAX;
     if (simulation->etcd != NULL) { /* Watches need a history, so most quotas leave space for one. */
         limit = (uint64_t)ETCD_QUOTA_SCALE << draw(simulation, FAULT_QUOTA, 8);
+    } else if (simulation->service != NULL) {
+        limit = SERVICE_QUOTA_MAX;
     }
     for (size_t i = 0; i < cluster->count; i++) {
         uint64_t bytes = 1 + draw(simulation, FAULT_QUOTA, limit);
@@ -36,11 +40,11 @@ void quota_end(struct simulation *simulation) {
     }
 }
 
-static bool is_committed_by(struct truth *truth, const char *command, raft_index last) {
+static bool is_committed_by(const struct simulation *simulation, const char *command, raft_index last) {
+    struct truth *truth = simulation->truth;
     for (raft_index index = last; index > 0; index--) {
         const struct raft_entry *entry = &truth_find(truth, index, truth->at[index].committed)->entry;
-        if (entry->type == RAFT_COMMAND && entry->size == strlen(command) &&
-            memcmp(entry->data, command, entry->size) == 0) {
+        if (entry->type == RAFT_COMMAND && json_span_is(service_find_command(simulation, entry), command)) {
             return true;
         }
     }
@@ -51,8 +55,8 @@ static bool is_rejected_by_quota(const struct client_line *line) {
     return line->problem.code == PROBLEM_STORAGE_FULL && strstr(line->problem.detail, "--max-state-bytes") != NULL;
 }
 
-void quota_check_rejection(struct simulation *simulation, const struct actor *actor, const struct operation *operation,
-                           size_t line) {
+void quota_check_rejection(struct simulation *simulation, const struct actor *actor,
+                           const struct actor_operation *operation, size_t line) {
     const struct client *client = actor->attempt;
     if (!is_rejected_by_quota(&client->lines[line])) {
         return;
@@ -64,7 +68,7 @@ void quota_check_rejection(struct simulation *simulation, const struct actor *ac
                   "a batch continued after the quota had rejected command %" PRIu64, operation->number);
     /* With long timeouts, the idempotency key may have expired. */
     if (actor->kind != ACTOR_PLAIN && !simulation->plan.slow) {
-        ck_assert_msg(!is_committed_by(simulation->truth, actor->command, client->floor),
+        ck_assert_msg(!is_committed_by(simulation, actor->command, client->floor),
                       "the quota rejected a retry of the committed command %" PRIu64, operation->number);
     }
 }

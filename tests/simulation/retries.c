@@ -1,5 +1,7 @@
 #include "retries.h"
 
+#include "service/service.h"
+
 /* The client repeats the keys below KEY_COUNT, and sends each of the others only once. */
 enum { KEY_COUNT = 24, KEY_SIZE = 6, SHORT_BYTES = 160, BUDGET_MAX = 12000, TINY_BUDGET_MAX = 600 };
 
@@ -36,7 +38,9 @@ static void resize_member(struct simulation *simulation, struct member *member) 
 }
 
 void retries_draw(struct simulation *simulation) {
-    if (simulation->cluster->members[0].options.machine != machine_hashmap() || draw_below(simulation, 2) == 0) {
+    const bool has_txn =
+        simulation->cluster->members[0].options.machine == machine_hashmap() || simulation->service != NULL;
+    if (!has_txn || draw_below(simulation, 2) == 0) {
         simulation->plan.rate[FAULT_RETRIES] = 0;
     }
     simulation->plan.has_budgets = simulation->plan.rate[FAULT_RETRIES] > 0;
@@ -191,7 +195,10 @@ void retries_model_finish(struct retries_model *model, const struct simulation *
             continue;
         }
         ck_assert(client->lines->problem.code != PROBLEM_KEY_REUSED);
-        ck_assert_msg(client->lines->problem.code != PROBLEM_NONE ||
+        if (client->lines->problem.is_recorded) {
+            service_convert_refusal(client->lines);
+        }
+        ck_assert_msg((client->lines->problem.code != PROBLEM_NONE && !client->lines->problem.is_recorded) ||
                           is_predicted(model, client, simulation->truth->committed) || is_stored(model, client),
                       "the response with index %" PRIu64 " for the idempotency key %" PRIu64 " differs from the model's",
                       client->lines->id.index, client->number);

@@ -84,6 +84,7 @@ enum fault {
     FAULT_BUSY,         /* Calls of the state machine take several steps (busy.c). */
     FAULT_STAMPS,       /* The state machine of FAULT_LEVELS uses stamps. */
     FAULT_VERSIONS,     /* It has a version, which changes at restarts (versions.c). */
+    FAULT_PROGRAM,      /* A service's program exits, hangs, breaks the protocol or cannot start (service/program.c). */
     FAULT_COUNT
 };
 
@@ -96,9 +97,10 @@ enum stream { STREAM_CONFIGURATION = FAULT_COUNT, STREAM_TIME, STREAM_NETWORK, S
 enum machines {
     MACHINES_CORE, /* `hashmap`, `register`, or the tests' state machine with leases; the seed chooses. */
     MACHINES_ETCD,
-    MACHINES_USERS,  /* etcd with users and roles. */
-    MACHINES_CUSTOM, /* A program or a library that fails, and whose code changes (custom/custom.h). */
-    MACHINES_ALL     /* Of eight seeds, three each are MACHINES_CORE and MACHINES_ETCD, and one each is of the others. */
+    MACHINES_USERS,   /* etcd with users and roles. */
+    MACHINES_CUSTOM,  /* A program or a library that fails, and whose code changes (custom/custom.h). */
+    MACHINES_SERVICE, /* A service with random outcomes, and new code at every start (service/service.h). */
+    MACHINES_ALL      /* Of eight seeds, two are MACHINES_CORE, three are MACHINES_ETCD, and one each is of the others. */
 };
 
 struct simulation_options {
@@ -117,6 +119,10 @@ static inline bool simulation_has_users(const struct simulation_options *options
 
 static inline bool simulation_runs_custom(const struct simulation_options *options) {
     return options->machines == MACHINES_CUSTOM || (options->machines == MACHINES_ALL && options->seed % 8 == 6);
+}
+
+static inline bool simulation_runs_service(const struct simulation_options *options) {
+    return options->machines == MACHINES_SERVICE || (options->machines == MACHINES_ALL && options->seed % 8 == 4);
 }
 
 static inline bool simulation_runs_etcd(const struct simulation_options *options) {
@@ -159,12 +165,13 @@ struct actor {
 };
 
 /* What one command or query came to, however often it was sent. */
-struct operation {
+struct actor_operation {
     uint64_t number;                /* Of commands: it stands in their text. */
     struct linear_operation linear; /* `invoked` and `returned` are the harness's moments; LINEAR_NEVER until done. */
     bool stale;                     /* A read that need not be linearizable. */
     bool again;                     /* It was sent more than once. */
     bool rejected;                  /* It has not taken effect: so it was said. */
+    bool refused;                   /* The log has a service's refusal, which is the result. */
     bool duplicate;                 /* The answer said that it is an earlier one's. */
     raft_index floor;               /* A read must not be older, a write not go before it. */
     struct raft_entry_id id;        /* As answered. */
@@ -233,9 +240,10 @@ struct simulation {
     struct world *etcd;    /* Owned; NULL unless the nodes run `etcd`. It then replaces all other clients (etcd/etcd.h). */
     struct copies *copies; /* Owned; NULL if the seed has no streams of keys. */
     uint64_t step;
-    bool keeps_versions; /* FAULT_VERSIONS has ended. */
-    uint64_t busy_steps; /* The steps that have run inside calls of the state machine. */
-    bool had_quota;      /* A node has had a quota, so leaders may have proposed compactions. */
+    struct service *service; /* Owned; NULL unless the nodes run a service. */
+    bool keeps_versions;     /* FAULT_VERSIONS has ended. */
+    uint64_t busy_steps;     /* The steps that have run inside calls of the state machine. */
+    bool had_quota;          /* A node has had a quota, so leaders may have proposed compactions. */
 
     struct trouble troubles[TROUBLES_MAX];
     size_t trouble_count;
@@ -256,8 +264,8 @@ struct simulation {
     struct actor actors[CLIENTS_MAX];
     struct holder holders[HOLDERS];
     uint64_t next_value;
-    raft_index floor;             /* The highest index that anybody has been told of. */
-    struct operation *operations; /* Owned; what the actors did, by operation. */
+    raft_index floor;                   /* The highest index that anybody has been told of. */
+    struct actor_operation *operations; /* Owned; what the actors did, by operation. */
     size_t operation_count;
     size_t operation_capacity;
 
@@ -368,8 +376,8 @@ void quota_step(struct simulation *simulation);
 /* Removes all quotas. */
 void quota_end(struct simulation *simulation);
 /* Checks a failed line of the actor's response, if the quota has rejected it. */
-void quota_check_rejection(struct simulation *simulation, const struct actor *actor, const struct operation *operation,
-                           size_t line);
+void quota_check_rejection(struct simulation *simulation, const struct actor *actor,
+                           const struct actor_operation *operation, size_t line);
 
 /* -- reservations.c -- */
 void reservations_draw(struct simulation *simulation);

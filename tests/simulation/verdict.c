@@ -3,6 +3,7 @@
 #include "copies.h"
 #include "etcd/etcd.h"
 #include "retries.h"
+#include "service/service.h"
 
 #include <assert.h>
 #include <ftw.h>
@@ -110,6 +111,9 @@ void simulation_step(struct simulation *simulation) {
     } else {
         clients_step(simulation);
         watchers_step(simulation);
+    }
+    if (simulation->service != NULL) {
+        service_step(simulation->service);
     }
     holders_step(simulation);
     copies_step(simulation);

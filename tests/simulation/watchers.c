@@ -3,6 +3,8 @@
  * results against the committed history. */
 #include "simulation.h"
 
+#include "service/service.h"
+
 enum {
     QUIET_MS = 60000, /* The time that each watcher has at the end to receive the last result. */
     CHANGES = 10      /* The number of writes right before that. */
@@ -152,6 +154,9 @@ static bool is_up_to_date(const struct simulation *simulation, const struct watc
     char query[64];
     watchers_write_query(simulation, watcher->key, query);
     leading->options.machine->query(leading->applier.state, query, strlen(query), applier_output(&writer));
+    if (simulation->service != NULL) {
+        service_convert_result(&writer);
+    }
     struct sessions_hash hash = sessions_hash_of_result((struct json_span){writer.data, writer.size});
     json_writer_discard(&writer);
     return watcher->has_result && sessions_hash_equal(hash, watcher->hash);

@@ -69,7 +69,7 @@ static inline void client_proposed(void *context, const struct message_outcome *
         client->lines[i].id = outcomes[i].id;
         client->lines[i].duplicate = outcomes[i].duplicate;
         client->lines[i].omitted = outcomes[i].omitted;
-        if (outcomes[i].problem.code == PROBLEM_NONE) {
+        if (outcomes[i].problem.code == PROBLEM_NONE || outcomes[i].problem.is_deliberate) {
             client->lines[i].text = memory_text(outcomes[i].result.data, outcomes[i].result.size);
         }
     }

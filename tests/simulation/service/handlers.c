@@ -1,0 +1,184 @@
+/* The handlers. They treat the clients' keys as `hashmap` does, unless they refuse, and change other keys at random. */
+#include "parts.h"
+
+const struct service_key service_keys[SERVICE_KEYS] = {
+    {"a/0", "\"a/0\""},       {"a/1", "\"a/1\""}, {"a/10", "\"a/10\""}, {"b", "\"b\""},   {"b/\"", "\"b/\\\"\""},
+    {"b/é", "\"b/\\u00e9\""}, {"k0", "\"k0\""},   {"k1", "\"k1\""},     {"k2", "\"k2\""}, {"k3", "\"k3\""},
+};
+
+size_t handlers_find_key(struct json_span literal) {
+    size_t key = 0;
+    while (key < SERVICE_KEYS && !json_string_is(literal, service_keys[key].name)) {
+        key++;
+    }
+    return key;
+}
+
+size_t handlers_find_target(struct json_span request) {
+    struct json_span literal;
+    return json_member(request, "key", &literal) ? handlers_find_key(literal) : SERVICE_KEYS;
+}
+
+static bool has_operation(struct json_span command, const char *name) {
+    struct json_span operation;
+    return json_member(command, "op", &operation) && json_string_is(operation, name);
+}
+
+static uint64_t get_number(struct json_span command, const char *name) {
+    uint64_t number;
+    return json_member_uint64(command, name, UINT64_MAX, &number) ? number : 0;
+}
+
+static struct handler_run *add_run(struct service *service, struct json_span request, raft_index index,
+                                   const struct view *view) {
+    service->runs = memory_grow(service->runs, &service->run_capacity, service->run_count + 1, sizeof *service->runs);
+    struct handler_run *run = &service->runs[service->run_count++];
+    *run = (struct handler_run){.index = index, .request_hash = truth_hash(0, request.data, request.size), .seen = *view};
+    return run;
+}
+
+/* -- Queries -- */
+
+void handlers_write_value(uint64_t value, struct json_writer *writer) {
+    json_write_object_begin(writer);
+    json_write_optional_uint64(writer, "value", value);
+    json_write_object_end(writer);
+}
+
+void handlers_run_query(struct service *service, struct json_span query, raft_index index, const struct view *view,
+                        struct json_writer *writer) {
+    const size_t key = handlers_find_target(query);
+    add_run(service, query, index, view)->is_query = true;
+    json_write_object_begin(writer);
+    json_write_name(writer, "result");
+    handlers_write_value(key < SERVICE_KEYS ? view->values[key] : 0, writer);
+    json_write_object_end(writer);
+}
+
+/* -- Commands -- */
+
+static struct key_effect draw_effect(const struct service *service, bool may_grow) {
+    struct key_effect effect = {.deletes = service_draw(service, 3) == 0};
+    effect.value = may_grow && service_draw(service, 2) == 0 ? 1 + service_draw(service, 100000) : 0;
+    const uint64_t kind = service_draw(service, 4);
+    effect.ttl = kind == 0 && !service->is_calm ? TTL_SET : kind == 1 ? TTL_CANCEL : TTL_KEEP;
+    effect.ttl_ms = service_draw(service, 8 * service->simulation->plan.step_ms);
+    return effect;
+}
+
+/* Returns the command's effect on its own key, which has the value `current`. Writes members of the result. */
+static struct key_effect run_operation(struct json_span command, uint64_t current, struct json_writer *result) {
+    if (has_operation(command, "cas")) {
+        const bool swaps = get_number(command, "expected") == current;
+        json_write_member_bool(result, "swapped", swaps);
+        json_write_optional_uint64(result, "current", current);
+        return (struct key_effect){.value = swaps ? get_number(command, "value") : 0};
+    }
+    const uint64_t ttl_ms = get_number(command, "ttl_ms");
+    json_write_optional_uint64(result, "previous", current);
+    return (struct key_effect){.deletes = has_operation(command, "delete"),
+                               .value = get_number(command, "value"),
+                               .ttl = ttl_ms > 0 ? TTL_SET : TTL_KEEP,
+                               .ttl_ms = ttl_ms};
+}
+
+static void write_result(const struct service *service, const struct code *code, struct json_span command,
+                         struct handler_run *run, struct json_writer *result) {
+    char padding[512];
+    memset(padding, '.', sizeof padding);
+    json_write_member_uint64(result, "run", (uint64_t)(run - service->runs));
+    json_write_member_string(result, "padding", padding, service_draw(service, code->padding_max + 1) % sizeof padding);
+    for (size_t key = 0; key < RANDOM_KEYS; key++) {
+        if (service_draw(service, 100) < code->change_percent) {
+            run->effects[key] = draw_effect(service, !has_operation(command, "delete"));
+        }
+    }
+    const size_t target = handlers_find_target(command);
+    if (target < SERVICE_KEYS) {
+        run->effects[target] = run_operation(command, run->seen.values[target], result);
+    }
+}
+
+static void write_refusal(const struct service *service, const struct code *code, struct json_writer *reason) {
+    char text[512];
+    snprintf(text, sizeof text, "run %zu", service->run_count - 1);
+    json_write_member_text(reason, "refused", text);
+    if (service_draw(service, 3) > 0) {
+        snprintf(text, sizeof text, "%0*zu", (int)service_draw(service, code->padding_max + 1), service->run_count);
+        json_write_member_object_begin(reason, "refusal");
+        json_write_member_text(reason, "data", text);
+        json_write_object_end(reason);
+    }
+}
+
+/* Adds a key to the text of an array, or with its `value` to the text of an object. */
+static void add_change(struct json_writer *list, size_t key, const char *value) {
+    json_write_value(list, json_span_of(service_keys[key].literal));
+    if (value != NULL) {
+        json_write_raw(list, ":");
+        json_write_raw(list, value);
+    }
+    list->need_comma = true;
+}
+
+/* Writes the list as a member unless it is empty, and frees it. */
+static void write_list(struct json_writer *writer, const char *head, struct json_writer *list, const char *tail) {
+    if (list->size > 0) {
+        json_write_raw(writer, head);
+        json_write_bytes(writer, list->data, list->size);
+        json_write_raw(writer, tail);
+    }
+    json_writer_discard(list);
+}
+
+static void write_changes(const struct handler_run *run, struct view *view, struct json_writer *writer) {
+    struct json_writer deletes = {0};
+    struct json_writer puts = {0};
+    struct json_writer expiries = {0};
+    char number[24];
+    for (size_t key = 0; key < SERVICE_KEYS; key++) {
+        const struct key_effect *effect = &run->effects[key];
+        if (effect->deletes) {
+            add_change(&deletes, key, NULL);
+            view->values[key] = 0;
+        }
+        if (effect->value != 0) {
+            snprintf(number, sizeof number, "%" PRIu64, effect->value);
+            add_change(&puts, key, number);
+            view->values[key] = effect->value;
+        }
+        if (effect->ttl != TTL_KEEP) {
+            snprintf(number, sizeof number, "%" PRIu64, effect->ttl_ms);
+            add_change(&expiries, key, effect->ttl == TTL_SET ? number : "null");
+        }
+    }
+    view->count = deletes.size + puts.size > 0 ? UNSEEN : view->count;
+    /* The node applies them in the opposite order. */
+    write_list(writer, ",\"expire\":{", &expiries, "}");
+    write_list(writer, ",\"put\":{", &puts, "}");
+    write_list(writer, ",\"delete\":[", &deletes, "]");
+}
+
+void handlers_run_command(struct service *service, const struct code *code, struct json_span command, raft_index index,
+                          struct view *view, struct json_writer *writer) {
+    struct handler_run *run = add_run(service, command, index, view);
+    const bool refuses = !service->is_calm && service_draw(service, 100) < code->refusal_percent;
+    struct json_writer outcome = {0};
+    size_t size;
+    json_write_object_begin(&outcome);
+    if (refuses) {
+        write_refusal(service, code, &outcome);
+    } else {
+        write_result(service, code, command, run, &outcome);
+    }
+    json_write_object_end(&outcome);
+    run->outcome = json_writer_take(&outcome, &size);
+    if (refuses) {
+        json_write_value(writer, json_span_of(run->outcome));
+        return;
+    }
+    json_write_object_begin(writer);
+    json_write_member_value(writer, "result", json_span_of(run->outcome));
+    write_changes(run, view, writer);
+    json_write_object_end(writer);
+}
