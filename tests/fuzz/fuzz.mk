@@ -13,6 +13,7 @@ fuzz_helpers_calls := $(BUILD)/tests/unit/api/fake_node.o
 fuzz_uses_wire := $(uses_api)
 fuzz_uses_protobuf := $(uses_machine)
 fuzz_uses_program := $(uses_machine)
+fuzz_uses_service := $(uses_machine)
 fuzz_uses_node := $(uses_server)
 fuzz_uses_tokens := $(uses_server)
 fuzz_uses_options := $(uses_server)

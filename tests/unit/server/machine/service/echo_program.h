@@ -1,0 +1,133 @@
+/* A service's program in memory. The outcome of a command or query is its own text, unless it has one of these members:
+ *
+ *     "get", "scan"    it makes this read, and has the node's "continue" as its result
+ *     "exit":true      the process ends
+ *     "respond":R      R is the whole response
+ *
+ * With "ms":N, the handler first takes that long by `echo.now_ms`. */
+#ifndef RAFTD_TESTS_ECHO_PROGRAM_H
+#define RAFTD_TESTS_ECHO_PROGRAM_H
+
+#include "server/base/fail.h"
+#include "server/base/memory.h"
+#include "server/machine/service/driver.h"
+
+#include <check.h>
+#include <stdlib.h>
+
+/* Shared by all processes. */
+static struct echo {
+    uint64_t now_ms;
+    unsigned starts;
+    unsigned handlers; /* The number that have begun. */
+    bool cannot_start;
+    bool is_killed;           /* The next call or poll fails. */
+    void (*in_handler)(void); /* Called once, during the next handler. */
+    char request[256];        /* The beginning of the last `prepare` or `query`. */
+} echo;
+
+struct echo_process {
+    struct json_writer requests; /* An array. */
+    struct json_cursor remaining;
+    struct json_writer response;
+};
+
+static inline void *echo_start(struct program_message *out_message) {
+    if (echo.cannot_start) {
+        fail(out_message, "has a syntax error");
+        return NULL;
+    }
+    echo.starts++;
+    return memory_zalloc(sizeof(struct echo_process));
+}
+
+static inline bool echo_poll(void *process, struct program_message *out_message) {
+    const bool is_killed = echo.is_killed;
+    (void)process;
+    echo.is_killed = false;
+    return !is_killed || fail(out_message, "was killed");
+}
+
+static inline void echo_end(void *opaque) {
+    struct echo_process *process = opaque;
+    json_writer_discard(&process->requests);
+    json_writer_discard(&process->response);
+    free(process);
+}
+
+/* Begins an exchange, or finishes the handler that has made a read. */
+static inline void echo_receive(struct echo_process *process, struct json_span request) {
+    struct json_span value;
+    ck_assert(json_scan_message(request.data, request.size, &request, NULL));
+    if (json_member(request, "count", &value)) {
+        json_write_object_begin(&process->response);
+        json_write_member_value(&process->response, "result", request);
+        json_write_object_end(&process->response);
+        return;
+    }
+    snprintf(echo.request, sizeof echo.request, "%.*s", (int)request.size, request.data);
+    json_writer_discard(&process->requests);
+    if (json_member(request, "commands", &value)) {
+        json_write_value(&process->requests, value);
+    } else {
+        ck_assert(json_member(request, "query", &value));
+        json_write_array_begin(&process->requests);
+        json_write_value(&process->requests, value);
+        json_write_array_end(&process->requests);
+    }
+    process->remaining = json_open((struct json_span){process->requests.data, process->requests.size});
+}
+
+/* Returns false if the process ends or is too slow. */
+static inline bool echo_begin_handler(struct json_span request, uint32_t deadline_ms) {
+    void (*const in_handler)(void) = echo.in_handler;
+    uint64_t ms;
+    echo.handlers++;
+    echo.in_handler = NULL;
+    if (in_handler != NULL) {
+        in_handler();
+    }
+    ms = json_member_uint64(request, "ms", UINT64_MAX, &ms) ? ms : 0;
+    echo.now_ms += ms < deadline_ms ? ms : deadline_ms;
+    return ms < deadline_ms && !json_member_true(request, "exit");
+}
+
+static inline bool echo_call(void *opaque, struct json_span request, uint32_t deadline_ms, struct json_span *out_response,
+                             struct program_message *out_message) {
+    struct echo_process *process = opaque;
+    struct json_writer *writer = &process->response;
+    struct json_span argument = {0};
+    const char *read = NULL;
+    json_writer_discard(writer);
+    json_write_object_begin(writer);
+    json_write_member_array_begin(writer, "outcomes");
+    echo_receive(process, request);
+    while (read == NULL && json_next_element(&process->remaining, &request)) {
+        if (!echo_begin_handler(request, deadline_ms)) {
+            return fail(out_message, "has exited");
+        }
+        if (json_member(request, "respond", out_response)) {
+            return true;
+        }
+        read = json_member(request, "get", &argument) ? "get" : json_member(request, "scan", &argument) ? "scan" : NULL;
+        if (read == NULL) {
+            json_write_value(writer, request);
+        }
+    }
+    json_write_array_end(writer);
+    if (read != NULL) {
+        json_write_member_value(writer, read, argument);
+    }
+    json_write_object_end(writer);
+    *out_response = (struct json_span){writer->data, writer->size};
+    return echo_poll(process, out_message);
+}
+
+/* Resets `echo`, and returns the driver. */
+static inline const struct service_driver *echo_open(void) {
+    static const struct service_driver driver = {echo_start, echo_call, echo_poll, echo_end};
+    echo = (struct echo){0};
+    return &driver;
+}
+
+#endif

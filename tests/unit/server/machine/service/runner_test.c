@@ -1,0 +1,214 @@
+#include "server/machine/service/runner.h"
+
+#include "echo_program.h"
+#include "server/machine/service/service_state.h"
+#include "tests/support/check_main.h"
+#include "texts.h"
+
+#define DONE "{\"result\":1}"
+#define EXIT "{\"exit\":true}"
+
+static const struct machine *machine;
+static void *state;
+static struct draft draft;
+static struct runner runner;
+static struct json_writer outcomes; /* The results and errors of the last run, separated by commas. */
+static uint64_t next_index;
+
+static uint64_t read_clock_ms(void *context) {
+    (void)context;
+    return echo.now_ms;
+}
+
+static void set_up(void) {
+    runner = (struct runner){.driver = echo_open(), .read_clock_ms = read_clock_ms};
+    machine = service_state_open("shop", NULL, (struct json_span){0});
+    state = machine->create();
+    draft = draft_of(state);
+    next_index = 1;
+}
+
+static void tear_down(void) {
+    runner_clear(&runner);
+    draft_clear(&draft);
+    machine->destroy(state);
+    json_writer_discard(&outcomes);
+}
+
+static void on_outcome(void *context, struct effects *outcome) {
+    const struct json_span text = outcome->result.size > 0 ? outcome->result : outcome->refused;
+    (void)context;
+    draft_add(&draft, outcome, next_index++, 0);
+    json_write_raw(&outcomes, outcomes.size > 0 ? "," : "");
+    json_write_bytes(&outcomes, text.data, text.size);
+}
+
+static const struct runner_client client = {&draft, on_outcome, NULL};
+
+/* Runs an array of commands to its end, and returns `outcomes`. */
+static const char *run_commands(const char *array) {
+    struct json_span commands[8];
+    size_t count = 0;
+    for (struct json_cursor cursor = json_open(json_span_of(array)); json_next_element(&cursor, &commands[count]);) {
+        count++;
+    }
+    outcomes.size = 0;
+    for (const uint64_t first = next_index; next_index < first + count;) {
+        ck_assert(runner_start(&runner));
+        runner_prepare(&runner, commands + (next_index - first), first + count - next_index, next_index, &client);
+    }
+    json_write_bytes(&outcomes, "", 1);
+    return outcomes.data;
+}
+
+static const char *run_query(const char *query) {
+    outcomes.size = 0;
+    ck_assert(runner_query(&runner, json_span_of(query), &client));
+    json_write_bytes(&outcomes, "", 1);
+    return outcomes.data;
+}
+
+static void assert_contains(const char *text, const char *part) {
+    ck_assert_msg(strstr(text, part) != NULL, "%.300s lacks %s", text, part);
+}
+
+/* -- Reads and caches -- */
+
+START_TEST(a_read_sees_the_outcomes_that_come_with_it) {
+    ck_assert_str_eq(run_commands("[{\"result\":1,\"put\":{\"a\":\"x\"}},{\"get\":[\"a\",\"b\"]}]"),
+                     "1,{\"do\":\"continue\",\"count\":1,\"values\":[\"\\\"x\\\"\",null]}");
+}
+END_TEST
+
+START_TEST(a_scan_keeps_to_its_range_and_omits_large_values) {
+    run_commands(expand_text("[{\"result\":1,\"put\":{\"a\":0,\"b1\":1,\"b2\":\"*\",\"b3\":3,\"c\":4}}]", 4095));
+    assert_contains(run_query("{\"scan\":{\"prefix\":\"b\",\"start\":\"\",\"limit\":2}}"),
+                    "\"entries\":[[\"b1\",\"1\"],[\"b2\",null]],\"more\":true");
+    assert_contains(run_query("{\"scan\":{\"prefix\":\"b\",\"start\":\"b2\\u0000\",\"limit\":1}}"),
+                    "\"entries\":[[\"b3\",\"3\"]],\"more\":false");
+}
+END_TEST
+
+START_TEST(a_list_of_values_ends_after_a_mebibyte) {
+    run_commands(expand_text("[{\"result\":1,\"put\":{\"a\":\"*\",\"b\":1}}]", 1 << 20));
+    assert_contains(run_query("{\"get\":[\"a\",\"b\"]}"), "x\\\"\"]}");
+}
+END_TEST
+
+START_TEST(the_cache_for_commands_gets_each_expired_key_once) {
+    run_commands("[" DONE "]");
+    ck_assert_str_eq(echo.request, "{\"do\":\"prepare\",\"cached\":false,\"index\":1,\"commands\":[" DONE "]}");
+    runner_record_expired(&runner, json_span_of("[\"a\"]"));
+    runner_record_expired(&runner, json_span_of("[\"b\",\"c\"]"));
+    run_commands("[" DONE "]");
+    assert_contains(echo.request, "\"cached\":true,\"index\":2,\"commands\":[" DONE "],\"expired\":[\"a\",\"b\",\"c\"]}");
+    run_commands("[" DONE "]");
+    assert_contains(echo.request, "\"cached\":true,\"index\":3,\"commands\":[" DONE "]}");
+    runner_record_expired(&runner, json_span_of(expand_text("[\"*\"]", 1 << 20)));
+    run_commands("[" DONE "]");
+    assert_contains(echo.request, "\"cached\":false,\"index\":4,\"commands\":[" DONE "]}");
+}
+END_TEST
+
+START_TEST(the_cache_for_queries_ends_with_a_change_or_the_process) {
+    run_query(DONE);
+    run_query(DONE);
+    ck_assert_str_eq(echo.request, "{\"do\":\"query\",\"cached\":true,\"query\":" DONE "}");
+    run_commands(_i == 0 ? "[{\"result\":1,\"put\":{\"a\":1}}]" : "[" EXIT "]");
+    run_query(DONE);
+    assert_contains(echo.request, "\"cached\":false");
+}
+END_TEST
+
+/* -- Failures -- */
+
+START_TEST(only_the_command_that_ends_the_process_fails) {
+    ck_assert_str_eq(run_commands("[" DONE "," EXIT "," DONE "]"), "1,\"the program has exited\",1");
+    ck_assert_uint_eq(echo.starts, 3);
+    run_commands("[" DONE "," DONE "]");
+    assert_contains(echo.request, DONE "," DONE);
+}
+END_TEST
+
+START_TEST(a_kill_from_outside_fails_no_request) {
+    echo.is_killed = true;
+    ck_assert_str_eq(run_commands("[" DONE "]"), "1");
+    echo.is_killed = true;
+    ck_assert_str_eq(run_query(DONE), "1");
+    echo.is_killed = true;
+    runner_poll(&runner);
+    ck_assert_ptr_null(runner.process);
+    ck_assert_uint_eq(runner.failures, 3);
+}
+END_TEST
+
+START_TEST(a_suspect_in_quarantine_leaves_no_suspicion_on_later_commands) {
+    run_commands("[{\"exit\":true,\"ms\":1},{\"exit\":true,\"ms\":1}]");
+    echo.is_killed = true;
+    ck_assert_str_eq(run_commands("[" DONE "]"), "1");
+}
+END_TEST
+
+START_TEST(a_query_fails_at_its_second_exit_and_has_no_outcome_without_a_process) {
+    ck_assert_str_eq(run_query(EXIT), "\"the program has exited\"");
+    ck_assert_uint_eq(echo.handlers, 2);
+    echo.cannot_start = true;
+    ck_assert(!runner_query(&runner, json_span_of(DONE), &client));
+    ck_assert_str_eq(runner.failure.text, "has a syntax error");
+}
+END_TEST
+
+START_TEST(a_command_that_has_used_its_time_does_not_run_again_soon) {
+    const char *slow = _i == 0 ? "[{\"ms\":9000}]" : "[{\"ms\":3000,\"refused\":\"not done within 3 s\"}]";
+    assert_contains(run_commands(slow), "within 3 s");
+    assert_contains(run_commands(slow), "not run again so soon");
+    ck_assert_uint_eq(echo.handlers, 1);
+    echo.now_ms += 60000;
+    run_commands(slow);
+    ck_assert_uint_eq(echo.handlers, 2);
+}
+END_TEST
+
+static const struct {
+    const char *commands;
+    const char *error;
+} violations[] = {
+    {"[{\"respond\":{}}]", "neither an outcome nor a read"},
+    {"[{\"respond\":{\"outcomes\":[1]}}]", "the wrong form"},
+    {"[{\"get\":\"a\"}]", "an invalid read"},
+    {"[{\"scan\":1}]", "an invalid read"},
+    {"[{\"refused\":\"\",\"put\":{\"a\":1}}]", "a refusal that has changes"},
+    {"[{\"result\":1,\"put\":{\"a\":\"*\"}}]", "the limit is 8388608"},
+};
+
+START_TEST(an_invalid_response_fails_its_command_and_changes_nothing) {
+    assert_contains(run_commands(expand_text(violations[_i].commands, EFFECTS_BYTES_MAX)), violations[_i].error);
+    ck_assert_ptr_null(runner.process);
+    ck_assert_uint_eq(draft.count, 0);
+}
+END_TEST
+
+START_TEST(a_surplus_outcome_ends_the_process) {
+    ck_assert_str_eq(run_commands("[{\"respond\":{\"outcomes\":[" DONE "," DONE "]}}]"), "1");
+    ck_assert_ptr_null(runner.process);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_checked_fixture(tcase, set_up, tear_down);
+    tcase_add_test(tcase, a_read_sees_the_outcomes_that_come_with_it);
+    tcase_add_test(tcase, a_scan_keeps_to_its_range_and_omits_large_values);
+    tcase_add_test(tcase, a_list_of_values_ends_after_a_mebibyte);
+    tcase_add_test(tcase, the_cache_for_commands_gets_each_expired_key_once);
+    tcase_add_loop_test(tcase, the_cache_for_queries_ends_with_a_change_or_the_process, 0, 2);
+    tcase_add_test(tcase, only_the_command_that_ends_the_process_fails);
+    tcase_add_test(tcase, a_kill_from_outside_fails_no_request);
+    tcase_add_test(tcase, a_suspect_in_quarantine_leaves_no_suspicion_on_later_commands);
+    tcase_add_test(tcase, a_query_fails_at_its_second_exit_and_has_no_outcome_without_a_process);
+    tcase_add_loop_test(tcase, a_command_that_has_used_its_time_does_not_run_again_soon, 0, 2);
+    tcase_add_loop_test(tcase, an_invalid_response_fails_its_command_and_changes_nothing, 0,
+                        sizeof violations / sizeof *violations);
+    tcase_add_test(tcase, a_surplus_outcome_ends_the_process);
+}
+
+CHECK_MAIN(add_tests)

@@ -1,0 +1,290 @@
+/* The leader of a service, in a cluster of three. The simulator combines these cases with all faults. */
+#include "server/machine/service/service_state.h"
+#include "tests/support/check_main.h"
+#include "tests/unit/server/cluster.h"
+#include "tests/unit/server/machine/service/echo_program.h"
+#include "tests/unit/server/machine/service/texts.h"
+
+#define STORE(key, value) "{\"result\":1,\"put\":{\"" key "\":" value "}}"
+#define LEASE(ms)         "{\"result\":1,\"put\":{\"a\":1},\"expire\":{\"a\":" ms "}}"
+#define DELETE            "{\"result\":1,\"delete\":[\"a\"]}"
+#define REFUSE            "{\"refused\":\"taken\",\"refusal\":{\"code\":\"seat\"}}"
+#define READ              "{\"get\":[\"a\"]}"
+/* The results of READ, if there is no other key. */
+#define FOUND(value) "{\"do\":\"continue\",\"count\":1,\"values\":[\"" value "\"]}"
+#define MISSING      "{\"do\":\"continue\",\"count\":0,\"values\":[null]}"
+
+static struct cluster *cluster;
+static size_t leader;
+static size_t follower;
+static struct client *pending; /* A request that a handler's callback uses or makes. */
+
+static bool on_call(void *context, struct member *member) {
+    (void)context;
+    (void)member;
+    return echo.in_handler != NULL;
+}
+
+static uint64_t read_clock_us(void *member) {
+    return (member_now_ms(member) + echo.now_ms) * 1000;
+}
+
+static void set_up(void) {
+    const struct machine *machine = service_state_open("shop", echo_open(), (struct json_span){0});
+    cluster = cluster_create(3, 1);
+    cluster->on_call = on_call;
+    for (size_t i = 0; i < cluster->count; i++) {
+        cluster->members[i].options.machine = machine;
+        cluster->members[i].clock_us = read_clock_us;
+    }
+    leader = cluster_form(cluster);
+    follower = cluster_other(cluster, leader);
+}
+
+static void tear_down(void) {
+    cluster_destroy(cluster);
+}
+
+/* Sends commands to the leader, and lets it do all that takes no time. `key` may be NULL. */
+static struct client *send_commands(const char *commands, const char *key) {
+    struct client *client = key != NULL ? cluster_propose_once(cluster, leader, commands, key, 0, 0)
+                                        : cluster_propose(cluster, leader, commands);
+    cluster_settle(cluster);
+    return client;
+}
+
+static void assert_state(const char *result) {
+    assert_result(client_await(QUERY(cluster, leader, .text = READ)), result);
+}
+
+static void hold_commits(bool holds) {
+    for (size_t i = 0; i < cluster->count; i++) {
+        cluster->members[i].hold_writes = holds && i != leader;
+    }
+    cluster_settle(cluster);
+}
+
+/* -- The draft -- */
+
+START_TEST(handlers_see_uncommitted_changes_and_queries_do_not) {
+    hold_commits(true);
+    send_commands(STORE("a", "1"), NULL);
+    struct client *reader = send_commands(READ, NULL);
+    ck_assert_uint_eq(echo.handlers, 2);
+    assert_result(client_await(QUERY(cluster, leader, .text = READ, .consistency = NODE_STALE)), MISSING);
+    hold_commits(false);
+    assert_result(client_await(reader), FOUND("1"));
+}
+END_TEST
+
+START_TEST(a_new_leader_applies_its_log_before_it_runs_a_handler) {
+    send_commands(STORE("a", "1"), NULL);
+    for (size_t i = 0; i < cluster->count; i++) {
+        cluster->members[i].options.cache_bytes = 0;
+        cluster_restart_after_power_loss(cluster, i);
+        cluster->members[i].hold_reads = true;
+    }
+    leader = cluster_await_leader(cluster);
+    struct client *reader = send_commands(READ, NULL);
+    ck_assert_uint_eq(echo.handlers, 1);
+    cluster->members[leader].hold_reads = false;
+    assert_result(client_await(reader), FOUND("1"));
+}
+END_TEST
+
+START_TEST(an_entry_with_a_wrong_base_changes_nothing_and_uses_no_key) {
+    send_commands(STORE("a", "1"), NULL);
+    cluster_node(cluster, leader)->preparer->draft.changed_index--;
+    hold_commits(true);
+    struct client *wrong = send_commands(STORE("a", "2"), "key");
+    struct client *dependent = send_commands(READ, NULL);
+    hold_commits(false);
+    assert_problem(client_await(wrong), PROBLEM_NOT_READY, false);
+    assert_problem(client_await(dependent), PROBLEM_NOT_READY, false);
+    assert_result(send_commands(READ, NULL), FOUND("1"));
+    assert_result(send_commands(STORE("a", "2"), "key"), "1");
+    assert_state(FOUND("2"));
+}
+END_TEST
+
+START_TEST(the_deepest_command_and_outcome_pass_through_peers_and_the_disk) {
+    assert_problem(client_await(cluster_propose(cluster, follower, expand_text("{\"result\":@}", 511))), PROBLEM_NONE,
+                   false);
+    assert_problem(
+        client_await(cluster_propose(cluster, follower, expand_text("{\"refused\":\"\",\"refusal\":{\"data\":@}}", 510))),
+        PROBLEM_INVALID_COMMAND, false);
+    send_commands(STORE("a", "1"), NULL);
+    cluster_restart(cluster, follower);
+    assert_result(client_await(QUERY(cluster, follower, .text = READ)), FOUND("1"));
+}
+END_TEST
+
+/* -- Events during a handler -- */
+
+static void replace_leader(void) {
+    cluster_set_around(cluster, cluster->refused, leader, true);
+    cluster_run(cluster, 2500);
+    assert_result(client_await(cluster_propose(cluster, follower, STORE("a", "2"))), "1");
+    cluster_set_around(cluster, cluster->refused, leader, false);
+}
+
+START_TEST(a_command_runs_again_on_the_next_leader) {
+    echo.in_handler = replace_leader;
+    assert_result(client_await(send_commands(READ, NULL)), FOUND("2"));
+    ck_assert_uint_eq(echo.handlers, 3);
+}
+END_TEST
+
+START_TEST(a_command_that_must_not_be_forwarded_is_rejected_after_a_loss_of_leadership) {
+    echo.in_handler = replace_leader;
+    const struct client *client = client_await(cluster_propose_with(cluster, leader, STORE("a", "1"), 10000, false));
+    ck_assert(client->lines[0].problem.code != PROBLEM_NONE && !client->lines[0].problem.outcome_unknown);
+    assert_state(FOUND("2"));
+}
+END_TEST
+
+static void append_time(void) {
+    cluster_time_append(cluster_node(cluster, leader), &(struct cluster_entry){.kind = CLUSTER_ENTRY_TIME});
+}
+
+START_TEST(a_batch_is_prepared_again_if_another_entry_takes_its_index) {
+    echo.in_handler = append_time;
+    const struct client *client = client_await(send_commands(READ "\n" STORE("a", "1"), NULL));
+    assert_line(client, 0, MISSING);
+    ck_assert_uint_eq(echo.handlers, 4);
+    assert_state(FOUND("1"));
+}
+END_TEST
+
+static void withdraw_pending(void) {
+    pending->cancelled = true;
+    ck_assert(!node_withdraw(cluster_node(cluster, leader), pending->ticket));
+    cluster_run(cluster, HEARTBEAT_MS);
+}
+
+START_TEST(a_command_that_is_withdrawn_during_its_handler_still_counts_for_the_next) {
+    echo.in_handler = withdraw_pending;
+    pending = cluster_propose(cluster, leader, STORE("a", "1"));
+    assert_result(client_await(send_commands(READ, NULL)), FOUND("1"));
+    assert_state(FOUND("1"));
+}
+END_TEST
+
+/* -- Retries and refusals -- */
+
+START_TEST(a_retry_reaches_no_handler_while_its_origin_is_pending_or_known) {
+    const uint64_t session = _i == 0 ? 0 : client_await(cluster_change_session(cluster, leader, 0))->lines[0].id.index;
+    struct client *attempts[4]; /* Two in one batch, one before the commit, and one after it. */
+    hold_commits(true);
+    for (size_t i = 0; i < 4; i++) {
+        attempts[i] =
+            cluster_propose_once(cluster, i < 3 ? leader : follower, REFUSE, _i == 0 ? "key" : NULL, session, (uint64_t)_i);
+        if (i > 0) {
+            cluster_settle(cluster);
+            hold_commits(i < 2);
+        }
+    }
+    for (size_t i = 0; i < 4; i++) {
+        assert_problem(client_await(attempts[i]), PROBLEM_INVALID_COMMAND, false);
+        ck_assert(attempts[i]->lines[0].problem.is_recorded && attempts[i]->lines[0].duplicate == (i > 0));
+        ck_assert_str_eq(attempts[i]->lines[0].text, "{\"code\":\"seat\"}");
+    }
+    ck_assert_uint_eq(echo.handlers, 1);
+}
+END_TEST
+
+START_TEST(a_refusal_or_an_exit_fails_only_its_line) {
+    const struct client *client = client_await(send_commands(STORE("a", "1") "\n" REFUSE "\n{\"exit\":true}\n" READ, NULL));
+    ck_assert_str_eq(client->lines[1].problem.detail, "taken");
+    ck_assert_str_eq(client->lines[2].problem.detail, "the program has exited");
+    assert_line(client, 3, FOUND("1"));
+}
+END_TEST
+
+/* -- Expiry -- */
+
+static void renew_and_linger(void) {
+    pending = cluster_propose(cluster, leader, READ "\n" LEASE("1000"));
+    cluster_run(cluster, 200);
+}
+
+START_TEST(a_key_expires_only_after_the_commands_that_arrived_in_time) {
+    send_commands(LEASE("100"), NULL);
+    echo.in_handler = renew_and_linger;
+    send_commands(READ, NULL);
+    assert_line(client_await(pending), 0, FOUND("1"));
+    cluster_run(cluster, 999);
+    assert_state(FOUND("1"));
+    cluster_run(cluster, 1);
+    assert_state(MISSING);
+}
+END_TEST
+
+static void linger_and_read(void) {
+    cluster_run(cluster, 200);
+    pending = cluster_propose(cluster, leader, READ);
+}
+
+START_TEST(an_expiry_waits_for_no_later_command) {
+    send_commands(LEASE("100"), NULL);
+    echo.in_handler = linger_and_read;
+    send_commands(READ, NULL);
+    assert_result(client_await(pending), MISSING);
+}
+END_TEST
+
+START_TEST(an_uncommitted_renewal_prevents_the_expiry) {
+    send_commands(LEASE("100"), NULL);
+    hold_commits(true);
+    send_commands(LEASE("1000"), NULL);
+    cluster_run(cluster, 200);
+    hold_commits(false);
+    assert_state(FOUND("1"));
+}
+END_TEST
+
+/* -- The quota -- */
+
+START_TEST(a_full_state_rejects_only_growth_and_no_handler_sees_it) {
+    cluster_node(cluster, leader)->options.limits.state_bytes_max = 1;
+    struct client *first = cluster_propose_once(cluster, leader, STORE("a", "1"), "first", 0, 0);
+    struct client *second = cluster_propose_once(cluster, leader, STORE("a", "22"), "second", 0, 0);
+    assert_result(client_await(send_commands(READ, NULL)), FOUND("1"));
+    assert_result(first, "1");
+    assert_problem(client_await(second), PROBLEM_STORAGE_FULL, false);
+    ck_assert(send_commands(STORE("a", "1"), "first")->lines[0].duplicate);
+    assert_result(send_commands(STORE("a", "3"), NULL), "1");
+    assert_result(send_commands(DELETE, NULL), "1");
+    assert_result(send_commands(STORE("a", "22"), "second"), "1");
+    assert_state(FOUND("22"));
+}
+END_TEST
+
+START_TEST(an_isolated_leader_rejects_no_possible_retry_for_the_quota) {
+    cluster_node(cluster, leader)->options.limits.state_bytes_max = 1;
+    send_commands(STORE("a", "1"), NULL);
+    cluster_set_around(cluster, cluster->lost, leader, true);
+    ck_assert_int_ne(client_await(send_commands(STORE("b", "1"), "key"))->lines[0].problem.code, PROBLEM_STORAGE_FULL);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_checked_fixture(tcase, set_up, tear_down);
+    tcase_add_test(tcase, handlers_see_uncommitted_changes_and_queries_do_not);
+    tcase_add_test(tcase, a_new_leader_applies_its_log_before_it_runs_a_handler);
+    tcase_add_test(tcase, an_entry_with_a_wrong_base_changes_nothing_and_uses_no_key);
+    tcase_add_test(tcase, the_deepest_command_and_outcome_pass_through_peers_and_the_disk);
+    tcase_add_test(tcase, a_command_runs_again_on_the_next_leader);
+    tcase_add_test(tcase, a_command_that_must_not_be_forwarded_is_rejected_after_a_loss_of_leadership);
+    tcase_add_test(tcase, a_batch_is_prepared_again_if_another_entry_takes_its_index);
+    tcase_add_test(tcase, a_command_that_is_withdrawn_during_its_handler_still_counts_for_the_next);
+    tcase_add_loop_test(tcase, a_retry_reaches_no_handler_while_its_origin_is_pending_or_known, 0, 2);
+    tcase_add_test(tcase, a_refusal_or_an_exit_fails_only_its_line);
+    tcase_add_test(tcase, a_key_expires_only_after_the_commands_that_arrived_in_time);
+    tcase_add_test(tcase, an_expiry_waits_for_no_later_command);
+    tcase_add_test(tcase, an_uncommitted_renewal_prevents_the_expiry);
+    tcase_add_test(tcase, a_full_state_rejects_only_growth_and_no_handler_sees_it);
+    tcase_add_test(tcase, an_isolated_leader_rejects_no_possible_retry_for_the_quota);
+}
+
+CHECK_MAIN(add_tests)
