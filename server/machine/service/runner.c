@@ -247,16 +247,16 @@ static size_t write_prepare(struct runner *runner, const struct json_span *comma
 void runner_prepare(struct runner *runner, const struct json_span *commands, size_t count, uint64_t index,
                     const struct runner_client *client) {
     assert(runner->process != NULL && count > 0);
+    const bool is_suspect = runner->suspects > 0;
+    runner->suspects -= is_suspect ? 1 : 0;
     if (reject_quarantined(runner, commands[0], client)) {
         return;
     }
-    const bool is_suspect = runner->suspects > 0;
     struct exchange exchange = {.client = client,
                                 .requests = commands,
                                 .count = write_prepare(runner, commands, is_suspect ? 1 : count, index),
                                 .outcome_bytes_max = EFFECTS_BYTES_MAX};
-    const size_t unfinished = run_exchange(runner, &exchange, is_suspect);
-    runner->suspects = is_suspect ? runner->suspects - 1 : unfinished;
+    runner->suspects += run_exchange(runner, &exchange, is_suspect);
 }
 
 /* -- Queries -- */
