@@ -36,7 +36,8 @@ COPY server/package/container-token.sh /usr/local/bin/raftd
 COPY server/package/image/etcd.sh /usr/local/bin/etcd
 COPY server/package/image/root-password.sh /usr/libexec/raftd/root-password
 COPY --from=build --chown=root:raftd /build/claim-directory /usr/libexec/raftd/
-RUN chmod 4750 /usr/libexec/raftd/claim-directory
+RUN chmod 4750 /usr/libexec/raftd/claim-directory \
+    && mkdir -p /usr/lib/python3/dist-packages && echo /usr/share/raftd/python >/usr/lib/python3/dist-packages/raftd.pth
 USER raftd
 # The data of a node: each container needs a volume of its own, and a volume belongs to one node id for good.
 ENV RAFTD_DATA_DIR=/var/lib/raftd

@@ -14,6 +14,9 @@ COMPLETION_DIR := $(DESTDIR)$(PREFIX)/share/bash-completion/completions
 MACHINE_DIR := $(DESTDIR)$(PREFIX)/lib/raftd/machines
 DATA_DIR := $(DESTDIR)$(PREFIX)/share/raftd
 UNIT_DIR := $(DESTDIR)$(PREFIX)/lib/systemd/system
+# The directory below PREFIX in which the system's Python looks for packages, or else the one that Debian would use.
+PYTHON_SITE ?= $(firstword $(filter $(PREFIX)/lib%,$(shell /usr/bin/python3 -c 'import site; print(*site.getsitepackages())' 2>/dev/null)) \
+    $(PREFIX)/lib/python3/dist-packages)
 
 # The timestamp of generated files: that of the last commit, or of the file VERSION without git.
 SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null || stat -c %Y VERSION)
@@ -28,7 +31,15 @@ $(BUILD)/raftctl.1: server/package/man/raftctl.1.in server/package/man/man.sh $(
 
 include server/make/libraries.mk
 
-install: all $(BUILD)/raftd.8 $(BUILD)/raftctl.1 install-libraries ## install programs, libraries, headers and manuals below PREFIX (/usr/local) and DESTDIR
+# Python searches the directory in a .pth file after the packages beside that file, so a version that pip has installed takes precedence.
+.PHONY: install-python
+install-python:
+	rm -rf $(DATA_DIR)/python
+	install -D -m 644 -t $(DATA_DIR)/python/raftd api/python/raftd/*.py api/python/raftd/py.typed
+	install -D -m 644 -t $(DATA_DIR)/python/raftd/machine api/python/raftd/machine/*.py
+	echo $(PREFIX)/share/raftd/python | install -D -m 644 /dev/stdin $(DESTDIR)$(PYTHON_SITE)/raftd.pth
+
+install: all $(BUILD)/raftd.8 $(BUILD)/raftctl.1 install-libraries install-python ## install programs, libraries, headers and manuals below PREFIX (/usr/local) and DESTDIR
 	install -d $(BIN_DIR) $(INCLUDE_DIR) $(DOC_DIR) $(MAN_DIR)/man8 $(MAN_DIR)/man1 $(COMPLETION_DIR) $(UNIT_DIR)
 	install -m 755 $(BUILD)/raftd $(BIN_DIR)/raftd
 	install -m 755 $(BUILD)/raftctl $(BIN_DIR)/raftctl
@@ -40,7 +51,7 @@ install: all $(BUILD)/raftd.8 $(BUILD)/raftctl.1 install-libraries ## install pr
 	install -m 644 $(wildcard server/machine/skeleton/*) $(DATA_DIR)/skeleton
 	install -m 644 $(wildcard server/machine/examples/*.c) $(DATA_DIR)/examples
 	install -m 755 $(wildcard server/machine/examples/*.py) $(DATA_DIR)/examples
-	install -D -m 644 -t $(DATA_DIR)/examples/jobs $(addprefix server/machine/examples/jobs/,*.py Dockerfile .dockerignore docker-compose.yml)
+	install -D -m 644 -t $(DATA_DIR)/examples/jobs $(addprefix server/machine/examples/jobs/,*.py requirements.txt Dockerfile .dockerignore docker-compose.yml)
 	install -m 644 LICENSE api/openapi.json $(DOC_DIR)
 	server/make/install-manual $(DOC_DIR) $(wildcard README.md CHANGELOG.md SECURITY.md docs/*.md)
 	install -d $(DOC_DIR)/examples
@@ -57,7 +68,7 @@ install: all $(BUILD)/raftd.8 $(BUILD)/raftctl.1 install-libraries ## install pr
 
 uninstall: uninstall-libraries ## remove what install installed
 	rm -f $(BIN_DIR)/raftd $(MAN_DIR)/man8/raftd.8 $(COMPLETION_DIR)/raftd $(UNIT_DIR)/raftd.service
-	rm -f $(BIN_DIR)/raftctl $(MAN_DIR)/man1/raftctl.1 $(COMPLETION_DIR)/raftctl
+	rm -f $(BIN_DIR)/raftctl $(MAN_DIR)/man1/raftctl.1 $(COMPLETION_DIR)/raftctl $(DESTDIR)$(PYTHON_SITE)/raftd.pth
 	rm -rf $(INCLUDE_DIR) $(DOC_DIR) $(DATA_DIR) $(dir $(MACHINE_DIR))
 
 # The package has its own build directory, so that it leaves other builds unchanged. DEB_BUILD=build reuses the objects of `make`.

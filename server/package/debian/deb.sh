@@ -56,6 +56,7 @@ Architecture: $architecture
 Maintainer: $maintainer
 Installed-Size: $(du -sk --apparent-size "$root/usr" "$root/etc" | awk '{ kilobytes += $1 } END { print kilobytes }')
 Depends: $depends, adduser, init-system-helpers (>= 1.54~)
+Suggests: python3
 Conflicts: libraft-dev
 Section: database
 Priority: optional
@@ -63,7 +64,8 @@ Description: replicated state machines over HTTP
  A node of a Raft cluster: commands are proposed and state is queried with HTTP
  and JSON, on any node, by curl or a browser. Commands are on the disks of a
  majority before they are answered. Ships with the state machines hashmap (keys
- and values), etcd, sqlite and register, and a skeleton for your own.
+ and values), etcd, sqlite and register, and a Python library and a skeleton in
+ C for your own.
  .
  With raftctl, a command line for clusters, and the libraries libraft (the
  consensus module by itself), libraftclient and libraftd (a whole node) for

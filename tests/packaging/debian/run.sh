@@ -35,6 +35,8 @@ tar -xf "$work/here/build/${package%.deb}.tar.gz" -C "$work"
 # The second option ends the program once it has loaded the state machine.
 error=$("$work/${package%.deb}/bin/raftd" --machine sqlite --data-dir /dev/null/data 2>&1 || true)
 [[ $error == */dev/null/data* ]] || fail "the tarball's raftd does not run: $error"
+PYTHONPATH=$work/${package%.deb}/share/raftd/python python3 -m unittest discover -q "$work/${package%.deb}/share/raftd/examples/jobs" ||
+    fail "the tarball's example does not run with its Python library"
 check "the package and the tarball have checksums, and the tarball works in any directory"
 
 # -- What is in it --
