@@ -56,9 +56,12 @@ export class Handlers {
     this.#byOp.set(op, { handler, required });
   }
 
-  /** Returns a request for each handler, for the console of the web page. */
-  listExamples() {
-    return Array.from(this.#byOp, ([op, { required }]) => ({ op, ...Object.fromEntries(required.map((name) => [name, null])) }));
+  /**
+   * Returns a request for each handler, for the console of the web page.
+   * @param {?string} sample The value of each required argument.
+   */
+  listExamples(sample = null) {
+    return Array.from(this.#byOp, ([op, { required }]) => ({ op, ...Object.fromEntries(required.map((name) => [name, sample])) }));
   }
 
   /**

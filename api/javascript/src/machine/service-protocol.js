@@ -51,7 +51,7 @@ export class ServiceProtocol {
   respond(request) {
     const message = this.#decodeMessage(request);
     if (message.do === "hello") {
-      const operations = { commands: this.#handlers.commands.listExamples(), queries: this.#handlers.queries.listExamples() };
+      const operations = { commands: this.#handlers.commands.listExamples("example"), queries: this.#handlers.queries.listExamples("example") };
       return JSON.stringify({ name: this.#name, version: 2, operations });
     }
     this.#outcomes = [];

@@ -57,8 +57,9 @@ class Handler:
     def enforce_annotations(self) -> None:
         self._types = self.resolve_annotations()
 
-    def make_example(self) -> dict[str, object]:
-        return {"op": self.op} | {name: self._types[name][0]() for name in self._required}
+    def make_example(self, samples: dict[type, object]) -> dict[str, object]:
+        kinds = {name: self._types[name][0] for name in self._required}
+        return {"op": self.op} | {name: samples.get(kind, kind()) for name, kind in kinds.items()}
 
     def check_arguments(self, arguments: dict[str, object]) -> None:
         for name in self._required:
@@ -90,8 +91,9 @@ class Handlers:
             raise ValueError(f'there already is a {self.kind} "{handler.op}"')
         self.by_op[handler.op] = handler
 
-    def make_examples(self) -> list[dict[str, object]]:
-        return [handler.make_example() for handler in self.by_op.values()]
+    def make_examples(self, samples: dict[type, object] | None = None) -> list[dict[str, object]]:
+        """Returns a request for each handler. An argument has the sample of its type, or else that type's empty value."""
+        return [handler.make_example(samples or {}) for handler in self.by_op.values()]
 
     def bind(self, arguments: Any) -> tuple[Handler, dict[str, object]]:
         """Returns the handler of a request, and its checked arguments. Consumes the request."""

@@ -56,7 +56,8 @@ class ServiceProtocol:
                     self._applied.clear()
                 return b'{"outcomes":[%b]}' % self._run(self._queries, self._applied, message["query"], {"do": "query", "time_ms": 0})
             case "hello":
-                operations = {"commands": self._commands.make_examples(), "queries": self._queries.make_examples()}
+                samples: dict[type, object] = {str: "example", int: 1, float: 1}  # Many handlers reject "" and 0.
+                operations = {"commands": self._commands.make_examples(samples), "queries": self._queries.make_examples(samples)}
                 return encode({"name": self._name, "version": 2, "operations": operations}).encode()
         return encode_error(f"unknown request {encode(message['do'])}")
 
