@@ -47,7 +47,7 @@ x-environment: &environment
 services:
   node1:
     <<: *node
-    build: . # Once, for all nodes.
+    build: ${RAFTD_APP:-.} # Once, for all nodes. server/package/deploy.sh sets the variable to the folder of your own code.
     environment:
       <<: *environment
       RAFTD_ID: 1

@@ -1,4 +1,4 @@
-# What resize.sh, replace.sh, restore.sh and recover.sh share. It must also work with the bash 3.2 of macOS, and with Git Bash.
+# What deploy.sh, resize.sh, replace.sh, restore.sh and recover.sh share. It must also work with the bash 3.2 of macOS, and with Git Bash.
 # shellcheck shell=bash
 # shellcheck source=server/package/env-file.sh
 . "$(dirname "${BASH_SOURCE[0]}")/env-file.sh"
@@ -142,14 +142,14 @@ move_data() { # OLD_DATA SERVICE...: empties the data directories of stopped nod
     done
 }
 
-wait_until_ready() { # OLD_DATA SERVICE...
+wait_until_ready() { # OLD_DATA SERVICE...: OLD_DATA is empty if none was moved.
     local container containers
     containers=$("${compose[@]}" ps -a -q "${@:2}")
     for container in $containers; do
         until is_ready "$container"; do
             if xargs docker inspect -f '{{.State.Status}} {{.RestartCount}}' <<<"$containers" | grep -vx 'running 0' >/dev/null; then
                 "${compose[@]}" logs --tail 5 >&2
-                fail "a node has stopped. The earlier data is in the volume backups, in ${1##*/}"
+                fail "a node has stopped${1:+. The earlier data is in the volume backups, in ${1##*/}}"
             fi
             sleep 0.5
         done

@@ -1,32 +1,87 @@
 #!/usr/bin/env bash
-# A copy of the example folder runs its Python program on three nodes, and keeps its data through an edit. single.sh builds the base image.
+# deploy.sh runs the example under the main compose file: with tokens, through an edit and a replacement, and on the data of its last release
+# as a Machine. The test works in a copy of the tree, because the script writes .env.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 # shellcheck disable=SC2034
 compose_file=docker-compose.yml
 # shellcheck source=tests/packaging/docker/common.sh
 . tests/packaging/docker/common.sh
+require_free_ports 8701 8702 8703
+top=$PWD
+page=$top/docs/own-state-machine.md
+example=server/machine/examples/jobs
 copy=$(mktemp -d)
-cp -a server/machine/examples/jobs/. "$copy"
-cd "$copy"
-trap '"${compose[@]}" down --volumes --rmi local >/dev/null 2>&1; rm -rf "$log" "$copy"' EXIT
-sed -i 's/127.0.0.1:800[123]:/127.0.0.1::/' docker-compose.yml # Other tests use those ports meanwhile.
+app="$copy/my code/$project"
+mkdir -p "$copy/clone" "$app"
+cp -a Dockerfile .dockerignore docker-compose.yml Makefile VERSION .ci admin-ui api server storage "$copy/clone"
+cd "$copy/clone"
+trap 'cd "$copy/clone"; finish; docker rmi "raftd-$project" "$project"{_,-}node{1,2,3} >/dev/null 2>&1 || true; rm -rf "$log" "$copy"' EXIT
+export RAFTCTL_TOKEN=admin-0123456789abcdef
 
 post() { # NODE PATH BODY
-    curl -sf -d "$3" "http://$(docker port "$(containers | sed -n "$1p")" 8001/tcp)/v1/$2"
+    curl -sf -H "Authorization: Bearer $RAFTCTL_TOKEN" -d "$3" "http://127.0.0.1:870$1/v1/$2"
 }
 
-docker run --rm raftd sh -c '! command -v python3 && ! command -v node' || fail "the base image has no interpreter"
-check "the base image has no interpreter"
-run_compose up --build -d
-until_true 60 "three nodes are healthy" healthy 3
-post 1 propose '{"op":"add","task":"dishes"}' >/dev/null || fail "a job is added"
+has_tasks() { # NODE PATTERN
+    [[ $(post "$1" 'query?consistency=stale' '{"op":"show"}') =~ $2 ]]
+}
 
-run_compose stop
-sed -i 's/"task": task/"task": task.upper()/' jobs.py
-run_compose up --build -d
-until_true 60 "they are healthy after an edit" healthy 3
+run() { # COMMAND...
+    "$@" >"$log" 2>&1 </dev/null || fail "$*: $(tail -n 30 "$log")"
+}
+
+rejects() { # WHAT MESSAGE COMMAND...
+    if "${@:3}" >"$log" 2>&1 || ! grep -qF "$2" "$log"; then
+        fail "$1: $(tail -n 30 "$log")"
+    fi
+    check "$1"
+}
+
+# -- A new cluster --
+cp -a $example/. "$app"
+mkdir -m 755 secrets
+printf '%s\n' "admin $RAFTCTL_TOKEN" "peer peer-0123456789abcdef" | install -m 644 /dev/stdin secrets/tokens
+cp -R secrets secrets/tokens "$app"
+printf '%s\n' RAFTD_PORT_PREFIX=870 SECRETS_MOUNT=./secrets RAFTD_TOKEN_FILE=/secrets/tokens >"$app/.env"
+rejects "options in the wrong .env are not dropped silently" "would have no effect" server/package/deploy.sh "$app"
+mv "$app/.env" .
+run server/package/deploy.sh "$app"
+post 1 propose '{"op":"add","task":"dishes"}' >/dev/null || fail "a job is added"
+rejects "a request needs a token" 401 curl -fsS -d '{"op":"show"}' http://127.0.0.1:8701/v1/query
+run docker run --rm "raftd-$project" sh -c "test -f /app/jobs.py && ! grep -r $RAFTCTL_TOKEN /app"
+run docker run --rm raftd sh -c '! command -v python3 && ! command -v node'
+check "the image has no token, and the base image no interpreter"
+rejects "another folder does not take over the cluster" "belongs to another cluster" server/package/deploy.sh $example
+
+run_compose kill
+sed -i 's/"task": task/"task": task.upper()/' "$app/jobs.py"
+run server/package/deploy.sh "$app"
 post 2 propose '{"op":"add","task":"windows"}' >/dev/null || fail "another job is added"
-[[ $(post 3 query '{"op":"show"}') == *dishes*WINDOWS* ]] || fail "the data stays, and the edit affects only new commands"
-check "the data stays, and the edit affects only new commands"
+until_true 60 "the data survives a crash, and an edit affects only new commands" has_tasks 3 'dishes.*WINDOWS'
+run server/package/replace.sh node2
+until_true 60 "a replaced node has the data" has_tasks 2 'dishes.*WINDOWS'
+run_compose down --volumes
+
+# -- The data of 0.6.0, from its own compose file --
+echo RAFTD_PORT_PREFIX=870 >.env
+cd "$app"
+git -C "$top" archive 8f5df06b:$example | tar -x
+sed -i 's/127.0.0.1:800/127.0.0.1:870/' docker-compose.yml
+run_compose up --build -d
+until_true 60 "the released example takes a job" post 1 propose '{"op":"add","task":"laundry"}'
+run_compose kill
+cp -R "$top/$example/." .
+rejects "after a pull, compose prints the step" "$(grep '^sed .*jobs.py' "$page")" "${compose[@]}" up --build -d
+cd "$copy/clone"
+rejects "without the step, the nodes point to it" "Move from a Machine" server/package/deploy.sh "$app"
+(cd "$app" && from_page s/Service/Machine/)
+run server/package/deploy.sh "$app"
+until_true 60 "after the step, the data opens" has_tasks 2 laundry
+
+page=$top/docs/containers.md from_page 'snapshot save'
+cp $example/jobs.py "$app"
+from_page restore.sh
+[[ $(curl -sf http://127.0.0.1:8701/v1/status) == *'"service":true'* ]] || fail "the restored cluster runs the service"
+until_true 60 "its backup restores into the service" has_tasks 3 laundry
 echo "the job queue: $checks checks passed"

@@ -1,9 +1,11 @@
-# Adds Python and this folder to raftd's image. Build that first, in a clone of raftd: docker build -t raftd .
+# Adds Python and this folder's code to raftd's image. In a clone of raftd, server/package/deploy.sh FOLDER builds and starts both.
 FROM raftd
 USER root
-ENV PYTHONPATH=/usr/share/raftd/python
-RUN apt-get update && apt-get install -y --no-install-recommends python3 && rm -rf /var/lib/apt/lists/* \
-    && python3 -m compileall -q "$PYTHONPATH"
+RUN apt-get update && apt-get install -y --no-install-recommends python3-venv && rm -rf /var/lib/apt/lists/* \
+    && python3 -m venv --system-site-packages /opt/venv && python3 -m compileall -q /usr/share/raftd/python
+ENV PATH=/opt/venv/bin:$PATH
+COPY requirements.txt /app/
+RUN pip install --no-cache-dir --disable-pip-version-check -r /app/requirements.txt
 COPY --chown=raftd . /app
 USER raftd
 ENV RAFTD_MACHINE="exec:python3 /app/jobs.py"

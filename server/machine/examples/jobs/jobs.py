@@ -11,7 +11,7 @@ import json
 from itertools import islice
 from typing import Any
 
-from raftd.machine import Machine, Refused, State
+from raftd.machine import Service, Refused, State
 
 MAX_ATTEMPTS = 5
 MAX_LEASE_SECONDS = 3600
@@ -19,7 +19,7 @@ MAX_TASK_BYTES = 8192
 MAX_MOVES = 100  # Failed jobs that one `take` sets aside.
 PAGE_SIZE = 100
 
-jobs = Machine("jobs")
+jobs = Service("jobs")
 
 
 @jobs.command

@@ -1,0 +1,55 @@
+#!/usr/bin/env bash
+# Runs your own code under docker-compose.yml: server/package/deploy.sh FOLDER. The folder has a Dockerfile that builds on the image raftd and
+# sets RAFTD_MACHINE, as in server/machine/examples/jobs. The choice is saved in .env, so that compose and the other scripts act on that cluster.
+set -euo pipefail
+scripts=$(dirname "$(realpath "$0")")
+# shellcheck source=server/package/compose.sh
+. "$scripts/compose.sh"
+
+[[ $# = 1 && $1 != -* ]] || fail "usage: server/package/deploy.sh FOLDER"
+[ -f "$1/Dockerfile" ] || fail "$1 has no Dockerfile; copy that of server/machine/examples/jobs"
+app=$(cd "$1" && { pwd -W 2>/dev/null || pwd -P; }) # Git Bash has -W, for the path that Windows uses.
+open_project "$scripts"
+
+# Fails if the new .env would hide another cluster from compose, or if settings of the user would have no effect.
+check_settings() {
+    local name advice="run \`${compose[*]} down\`, which keeps its data"
+    for name in RAFTD_APP RAFTD_IMAGE RAFTD_MACHINE; do
+        ! printenv $name >/dev/null || fail "your environment has $name, which compose prefers to .env: unset it"
+    done
+    ! grep -qsE '^(export +)?(RAFTD_[A-Z_]+|COMPOSE_PROJECT_NAME|(SECRETS|BACKUPS)_MOUNT) *=' "$app/.env" ||
+        fail "the options in $app/.env would have no effect: move them to $PWD/.env"
+    [ "$(find_assignment RAFTD_APP)" != "$app" ] || return 0
+    [ -z "$(find_assignment RAFTD_MACHINE)" ] ||
+        fail "$PWD/.env belongs to another cluster: $advice, and move that file away. If only the folder has moved, correct RAFTD_APP there"
+    [ -z "$("${compose[@]}" ps -q)" ] || fail "this clone has another cluster: first $advice"
+}
+
+# Prints the project's name. The default is the one that compose would choose in the folder.
+choose_project() {
+    find_variable COMPOSE_PROJECT_NAME | grep . || basename "$app" | tr '[:upper:]' '[:lower:]' | tr -cd 'a-z0-9_-' | sed 's/^[_-]*//' | grep .
+}
+
+quote() { # VALUE: prints it in the syntax of .env.
+    [[ $1 != *\'* ]] || fail "cannot save a value with an apostrophe in .env: $1"
+    echo "'$1'"
+}
+
+check_settings
+project=$(choose_project) || fail "set COMPOSE_PROJECT_NAME in $PWD/.env"
+quoted_app=$(quote "$app")
+image=raftd-$project
+docker build ${DEBIAN:+--build-arg "DEBIAN=$DEBIAN"} -t raftd .
+docker build -t "$image" "$app"
+# Compose removes the image's value of an option that .env lacks.
+machine=$(docker run --rm "$image" printenv RAFTD_MACHINE) || fail "$app/Dockerfile must set RAFTD_MACHINE with ENV"
+quoted_machine=$(quote "$machine")
+
+: >>.env || fail "cannot write $PWD/.env"
+save_variable RAFTD_IMAGE "$image" # Before RAFTD_APP, so that compose never builds the folder as the image raftd.
+save_variable RAFTD_APP "$quoted_app"
+save_variable COMPOSE_PROJECT_NAME "$project"
+save_variable RAFTD_MACHINE "$quoted_machine"
+"${compose[@]}" up -d --force-recreate "${nodes[@]}"
+wait_until_ready "" "${nodes[@]}"
+echo "$project runs at http://$("${compose[@]}" port node1 8001)/. To stop it, run this in $PWD: ${compose[*]} down"
