@@ -60,12 +60,15 @@ class InstallTest(ClusterTest):
         self.assertRegex(output, r"\A\{ ?'?workers'?: 8, '?debug'?: [Tt]rue ?\} 1\n0 (\d+)\n1 \1\n2 \1\n\Z")
 
     def check_bank(self, interpreter, language, suffix):
-        bank, [test] = examples(language, TUTORIAL)
+        bank, [test, *_] = examples(language, TUTORIAL)
         self.assertLessEqual(len(bank.splitlines()), 15)
         program = self.folder / self.write("bank" + suffix, bank)
         self.call(interpreter, self.write("bank_test" + suffix, test))
         cluster = self.cluster(extra=["--machine", f"exec:{interpreter} {program}"], environment={"PYTHONPATH": ""}).start()
         manual.check(self, manual.page(TUTORIAL, "A bank in fifteen lines"), cluster.nodes, 2)
+        node = cluster.nodes[0]
+        suggested = node.status()["accepts"]["operations"]
+        self.assertEqual((node.propose(suggested["commands"][0]).status, node.query(suggested["queries"][0]).status), (200, 200))
 
     def install_python(self, source):
         """Installs into a virtual environment that uses the system's pip and setuptools. Returns its interpreter."""

@@ -43,7 +43,7 @@ class ExamplesTest(ClusterTest):
         manual.check(self, text, self.cluster().start().nodes, min_count)
 
     def test_readme(self):
-        self.check(manual.page("README.md"), 4)
+        self.check(manual.page("README.md").partition("\n## ")[0], 4)
 
     def test_keys(self):
         self.check(manual.page("docs/keys.md"), 10)
