@@ -1,0 +1,115 @@
+"""No request and no edit of a service halts its cluster, and the doctor names each cause."""
+
+import glob
+import json
+import os
+import pathlib
+import signal
+import unittest
+from typing import Any
+
+from harness import Answer, Node, Writer, wait_for
+from seats import SeatsTest, propose, propose_lines, query, write_program
+from shop import read_findings
+
+
+class Booker(Writer):
+    def command(self, key: str, number: int) -> Any:
+        return {"op": "book", "seat": key}
+
+
+class Repeater(Writer):
+    """Repeats a faulty command. With `varies`, no two are the same."""
+
+    def __init__(self, node: Node, how: str, varies: bool) -> None:
+        super().__init__(node, how)
+        self.how, self.varies = how, varies
+        self.problems: list[Any] = []
+
+    def command(self, key: str, number: int) -> Any:
+        return {"op": "fail", "how": self.how, "size": number * self.varies}
+
+    def note(self, key: str, answer: Answer) -> None:
+        if answer.json()["code"] != "timeout":
+            self.problems.append(answer.json())
+
+
+def break_program(node: Node) -> None:
+    write_program(node, "import a_missing_module")
+    for path in glob.glob(f"/proc/{node.process.pid}/task/*/children"):
+        for child in pathlib.Path(path).read_text("ascii").split():
+            os.kill(int(child), signal.SIGKILL)
+    wait_for(lambda: node.status().get("service_down"), f"node {node.number} cannot start its program")
+
+
+class FailureTest(SeatsTest):
+    def check_repetition(self, how: str, detail: str, varies: bool = False) -> None:
+        cluster = self.start_seats()
+        leader, follower = cluster.leader(), cluster.followers()[0]
+        term = leader.status()["term"]
+        repeaters = [Repeater(node, how, varies) for node in (leader, follower)]
+        bookers = [Booker(node, f"seat-{node.number}") for node in (leader, follower)]
+        for client in bookers + repeaters:
+            client.start()
+            self.addCleanup(client.stop)
+        wait_for(lambda: all(len(repeater.problems) >= 2 for repeater in repeaters), "the commands fail repeatedly")
+        goal = 20 + max(len(booker.acknowledged) for booker in bookers)
+        wait_for(lambda: all(len(booker.acknowledged) >= goal for booker in bookers), "other clients are served")
+        for client in bookers + repeaters:
+            client.stop()
+        for problem in repeaters[0].problems + repeaters[1].problems:
+            self.assert_rejected(problem, detail, recorded=True)
+        self.assert_rejected(query(follower, "fail_query", how=how).json(), detail)
+        booked = self.result_of(query(follower, "sizes")).keys()
+        self.assertNotIn("failed", booked)
+        for booker in bookers:
+            self.assertLessEqual(booker.acknowledged.keys(), booked)
+            self.assertEqual(len(booker.rejected | booker.unknown), booker.timed_out)
+        self.assertEqual(leader.status()["term"], term)
+
+    def test_endless_loop(self) -> None:
+        self.check_repetition("loop", "3 s")
+
+    def test_handler_that_the_library_cannot_end(self) -> None:
+        self.check_repetition("hang", "3 s")
+
+    def test_exit(self) -> None:
+        self.check_repetition("exit", "7", varies=True)
+
+    def assert_finding(self, node: Node, code: str, problem: str) -> None:
+        findings = read_findings(node)
+        self.assertIn(problem, findings[code]["problem"])
+        self.assertEqual(findings.keys() & {"halted", "not_ready", "machine_failed", "service_down"}, {code})
+        self.assertNotRegex(json.dumps(findings[code]), "rebuil|version|determin")
+
+    def test_exit_fails_one_line_of_a_batch(self) -> None:
+        follower = self.start_seats().followers()[0]
+        lines = propose_lines(follower, {"op": "book", "seat": "a"}, {"op": "fail", "how": "exit"}, {"op": "book", "seat": "b"})
+        self.assert_rejected(lines[1], "7", recorded=True)
+        self.assertEqual([self.result_of(query(follower, "ticket", seat=seat)) for seat in "ab"], [line["result"] for line in lines[::2]])
+        self.assert_finding(follower, "machine_failed", "was started again")
+
+    def test_faulty_edit_on_one_node_after_another(self) -> None:
+        cluster = self.start_seats()
+        tickets = {}
+        for seat in "ab":
+            broken = cluster.leader()
+            break_program(broken)
+            tickets[seat] = self.result_of(propose(broken, "book", key=seat, seat=seat))
+            self.assertFalse(broken.ready())
+            self.assertEqual(query(broken, "sizes").json()["code"], "not_ready")
+            self.assert_finding(broken, "service_down", str(broken.number))
+        break_program(cluster.leader())
+        self.assert_finding(broken, "service_down", "all 3 nodes cannot start")
+        fixed = cluster.followers()[0]
+        write_program(fixed)
+        tickets["c"] = self.result_of(propose(fixed, "book", key="c", seat="c"))
+        for node in cluster.nodes:
+            write_program(node)
+        cluster.wait_ready()
+        for node in cluster.nodes:
+            self.assertEqual({seat: self.result_of(query(node, "ticket", seat=seat)) for seat in tickets}, tickets)
+
+
+if __name__ == "__main__":
+    unittest.main()
