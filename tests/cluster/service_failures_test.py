@@ -21,13 +21,13 @@ class Booker(Writer):
 class Repeater(Writer):
     """Repeats a faulty command. With `varies`, no two are the same."""
 
-    def __init__(self, node: Node, how: str, varies: bool) -> None:
+    def __init__(self, node: Node, op: str, how: str, varies: bool) -> None:
         super().__init__(node, how)
-        self.how, self.varies = how, varies
+        self.op, self.how, self.varies = op, how, varies
         self.problems: list[Any] = []
 
     def command(self, key: str, number: int) -> Any:
-        return {"op": "fail", "how": self.how, "size": number * self.varies}
+        return {"op": self.op, "how": self.how, "size": number * self.varies}
 
     def note(self, key: str, answer: Answer) -> None:
         if answer.json()["code"] != "timeout":
@@ -47,7 +47,7 @@ class FailureTest(SeatsTest):
         cluster = self.start_seats()
         leader, follower = cluster.leader(), cluster.followers()[0]
         term = leader.status()["term"]
-        repeaters = [Repeater(node, how, varies) for node in (leader, follower)]
+        repeaters = [Repeater(leader, "fail", how, varies), Repeater(follower, "fail", how, varies)]
         bookers = [Booker(node, f"seat-{node.number}") for node in (leader, follower)]
         for client in bookers + repeaters:
             client.start()
@@ -75,6 +75,19 @@ class FailureTest(SeatsTest):
 
     def test_exit(self) -> None:
         self.check_repetition("exit", "7", varies=True)
+
+    def test_two_operations_that_loop_do_not_take_turns_forever(self) -> None:
+        node = self.start_seats(count=1).nodes[0]
+        repeaters = [Repeater(node, op, "loop", varies=True) for op in ("fail", "fail_too") * 2]
+        for repeater in repeaters:
+            repeater.start()
+            self.addCleanup(repeater.stop)
+        self.addCleanup(node.kill)
+        wait_for(lambda: any(repeater.problems for repeater in repeaters), "a command fails")
+        booker = Booker(node, "seat")
+        booker.start()
+        self.addCleanup(booker.stopping.set)
+        wait_for(lambda: len(booker.acknowledged) >= 30, "another client is served")
 
     def assert_finding(self, node: Node, code: str, problem: str) -> None:
         findings = read_findings(node)

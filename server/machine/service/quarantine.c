@@ -29,9 +29,9 @@ void quarantine_add(struct quarantine *quarantine, struct json_span request, con
     const size_t size = text_without_partial_character(error, strnlen(error, sizeof slot->error - sizeof ERROR_PREFIX));
     snprintf(slot->error, sizeof slot->error, ERROR_PREFIX "%.*s", (int)size, error);
     slot->request_hash = hash_text(request);
+    slot->operation_hash = hash_operation(request);
     slot->until_ms = now_ms + (REJECTION_FACTOR * cost_ms);
     quarantine->until_ms = MAX(quarantine->until_ms, slot->until_ms);
-    quarantine->operation_hash = hash_operation(request);
     quarantine->delay_until_ms = now_ms + MIN(DELAY_FACTOR * cost_ms, DELAY_MS_MAX);
 }
 
@@ -48,7 +48,20 @@ const char *quarantine_find_error(const struct quarantine *quarantine, struct js
     return NULL;
 }
 
+bool quarantine_has_operation(const struct quarantine *quarantine, struct json_span request, uint64_t now_ms) {
+    if (now_ms >= quarantine->until_ms) {
+        return false;
+    }
+    const uint64_t hash = hash_operation(request);
+    for (size_t i = 0; i < QUARANTINE_REQUESTS; i++) {
+        if (quarantine->requests[i].operation_hash == hash && now_ms < quarantine->requests[i].until_ms) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool quarantine_delays(const struct quarantine *quarantine, struct json_span request, uint64_t now_ms) {
-    return now_ms < quarantine->delay_until_ms && hash_operation(request) == quarantine->operation_hash &&
+    return now_ms < quarantine->delay_until_ms && quarantine_has_operation(quarantine, request, now_ms) &&
            quarantine_find_error(quarantine, request, now_ms) == NULL;
 }

@@ -2,7 +2,8 @@
  * one runs, so it must not run again and again:
  *
  * - The same request is rejected without running, for several times as long as it has cost.
- * - Other requests with the same "op" wait for a moment, which lets those of other operations pass. */
+ * - For that time, its "op" is suspect. After each failure, the requests of all suspect operations wait for a moment, which
+ *   lets the others pass. */
 #ifndef RAFTD_MACHINE_QUARANTINE_H
 #define RAFTD_MACHINE_QUARANTINE_H
 
@@ -12,6 +13,7 @@ enum { QUARANTINE_REQUESTS = 32, QUARANTINE_ERROR_SIZE = 256 };
 
 struct quarantined {
     uint64_t request_hash;
+    uint64_t operation_hash;
     uint64_t until_ms;
     char error[QUARANTINE_ERROR_SIZE];
 };
@@ -21,7 +23,6 @@ struct quarantine {
     struct quarantined requests[QUARANTINE_REQUESTS]; /* A ring. */
     size_t next;
     uint64_t until_ms; /* The latest `until_ms` in the ring. */
-    uint64_t operation_hash;
     uint64_t delay_until_ms;
 };
 
@@ -30,6 +31,8 @@ void quarantine_add(struct quarantine *quarantine, struct json_span request, con
                     uint64_t cost_ms);
 /* Returns the error for a request that must not run, or NULL. */
 const char *quarantine_find_error(const struct quarantine *quarantine, struct json_span request, uint64_t now_ms);
+/* Returns true if a request with the same "op" is in quarantine. */
+bool quarantine_has_operation(const struct quarantine *quarantine, struct json_span request, uint64_t now_ms);
 /* Returns true if the request must wait until `delay_until_ms`. */
 bool quarantine_delays(const struct quarantine *quarantine, struct json_span request, uint64_t now_ms);
 

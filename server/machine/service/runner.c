@@ -56,6 +56,9 @@ bool runner_start(struct runner *runner) {
         runner->process = runner->driver->start(&runner->failure);
         runner->start_ms = read_clock_ms(runner) - begun_ms;
         runner->failures += runner->process == NULL ? 1 : 0;
+        if (begun_ms < runner->quarantine.delay_until_ms) { /* No other request could pass during the start. */
+            runner->quarantine.delay_until_ms += runner->start_ms;
+        }
     }
     return runner->process != NULL;
 }
@@ -227,11 +230,13 @@ static size_t write_prepare(struct runner *runner, const struct json_span *comma
     struct json_writer *writer = begin_request(runner, "prepare", runner->has_command_cache);
     json_write_member_uint64(writer, "index", index);
     json_write_member_array_begin(writer, "commands");
+    /* A command of a suspect operation goes alone, so that it need not hang twice to be identified. */
+    const bool is_alone = quarantine_has_operation(&runner->quarantine, commands[0], now_ms);
     size_t written = 0;
     do {
         json_write_value(writer, commands[written++]);
-    } while (written < count && writer->size < PREPARE_BYTES &&
-             quarantine_find_error(&runner->quarantine, commands[written], now_ms) == NULL);
+    } while (!is_alone && written < count && writer->size < PREPARE_BYTES &&
+             !quarantine_has_operation(&runner->quarantine, commands[written], now_ms));
     json_write_array_end(writer);
     if (runner->expired.size > 0) {
         json_write_member_array_begin(writer, "expired");

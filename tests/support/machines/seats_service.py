@@ -39,6 +39,11 @@ def fail(state: State, how: str, size: int = 0) -> None:
     misbehave(how, size)
 
 
+@seats.command
+def fail_too(state: State, how: str, size: int = 0) -> None:
+    misbehave(how, size)
+
+
 @seats.query
 def ticket(state: State, seat: str) -> Any:
     if seat not in state:
