@@ -260,7 +260,9 @@ static void apply_effects(struct applier *applier, const struct raft_entry *entr
     if (verdict != SESSIONS_APPLY) {
         skip_command(entry, verdict, &first, outcome);
     } else if (!is_valid || !service_state_apply(applier->state, entry->id.index, &effects)) {
-        problem_set(&outcome->problem, PROBLEM_NOT_READY, false,
+        /* As for an overwritten entry. After a code such as not_ready, a follower would also resend the commands behind
+         * this one in its request, which may have taken effect (pending_may_retry). */
+        problem_set(&outcome->problem, PROBLEM_LEADERSHIP_LOST, false,
                     "the command was prepared for another state, so it had no effect; send it again");
     } else {
         outcomes_record(applier->sessions, &origin, &effects, outcome);
@@ -285,7 +287,7 @@ static void add_to_hash(struct applier *applier, const struct raft_entry *entry,
         verdict = STATE_HASH_KEY_REUSED;
         break;
     default:
-        assert(outcome->problem.code == PROBLEM_INVALID_COMMAND || outcome->problem.code == PROBLEM_NOT_READY);
+        assert(outcome->problem.code == PROBLEM_INVALID_COMMAND || outcome->problem.code == PROBLEM_LEADERSHIP_LOST);
         verdict = STATE_HASH_REFUSED;
         break;
     }

@@ -52,7 +52,7 @@ void preparer_applied(struct node *node, const struct raft_entry *entry, const s
     struct preparer *preparer = node->preparer;
     const struct service_state *state = node->applier.state;
     preparer->unapplied_bytes -= MIN(preparer->unapplied_bytes, (uint64_t)entry->size + entry->key_size);
-    if (outcome->problem.code == PROBLEM_NOT_READY ||
+    if (outcome->problem.code == PROBLEM_LEADERSHIP_LOST ||
         (entry->id.index == preparer->draft.changed_index && entry->id.index != state->changed_index)) {
         preparer_clear(preparer); /* The draft has effects that were not applied. */
     }

@@ -8,11 +8,11 @@
 #ifndef RAFTD_TESTS_ECHO_PROGRAM_H
 #define RAFTD_TESTS_ECHO_PROGRAM_H
 
-#include "server/base/fail.h"
 #include "server/base/memory.h"
 #include "server/machine/service/driver.h"
 
 #include <check.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 /* Shared by all processes. */
@@ -32,9 +32,15 @@ struct echo_process {
     struct json_writer response;
 };
 
+/* Sets the message, and returns false. */
+static inline bool echo_fail(struct program_message *out_message, const char *text) {
+    snprintf(out_message->text, sizeof out_message->text, "%s", text);
+    return false;
+}
+
 static inline void *echo_start(struct program_message *out_message) {
     if (echo.cannot_start) {
-        fail(out_message, "has a syntax error");
+        echo_fail(out_message, "has a syntax error");
         return NULL;
     }
     echo.starts++;
@@ -45,7 +51,7 @@ static inline bool echo_poll(void *process, struct program_message *out_message)
     const bool is_killed = echo.is_killed;
     (void)process;
     echo.is_killed = false;
-    return !is_killed || fail(out_message, "was killed");
+    return !is_killed || echo_fail(out_message, "was killed");
 }
 
 static inline void echo_end(void *opaque) {
@@ -104,7 +110,7 @@ static inline bool echo_call(void *opaque, struct json_span request, uint32_t de
     echo_receive(process, request);
     while (read == NULL && json_next_element(&process->remaining, &request)) {
         if (!echo_begin_handler(request, deadline_ms)) {
-            return fail(out_message, "has exited");
+            return echo_fail(out_message, "has exited");
         }
         if (json_member(request, "respond", out_response)) {
             return true;

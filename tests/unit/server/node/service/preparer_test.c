@@ -99,8 +99,8 @@ START_TEST(an_entry_with_a_wrong_base_changes_nothing_and_uses_no_key) {
     struct client *wrong = send_commands(STORE("a", "2"), "key");
     struct client *dependent = send_commands(READ, NULL);
     hold_commits(false);
-    assert_problem(client_await(wrong), PROBLEM_NOT_READY, false);
-    assert_problem(client_await(dependent), PROBLEM_NOT_READY, false);
+    assert_problem(client_await(wrong), PROBLEM_LEADERSHIP_LOST, false);
+    assert_problem(client_await(dependent), PROBLEM_LEADERSHIP_LOST, false);
     assert_result(send_commands(READ, NULL), FOUND("1"));
     assert_result(send_commands(STORE("a", "2"), "key"), "1");
     assert_state(FOUND("2"));
@@ -193,6 +193,22 @@ START_TEST(a_retry_reaches_no_handler_while_its_origin_is_pending_or_known) {
 }
 END_TEST
 
+START_TEST(a_retry_whose_key_is_displaced_repeats_no_command_that_was_forwarded_with_it) {
+    cluster_node(cluster, leader)->options.limits.retry_bytes = 300; /* One key. */
+    cluster_run(cluster, 10 * (uint64_t)ELECTION_MS);
+    send_commands(DELETE, "old");
+    hold_commits(true);
+    send_commands(DELETE, "new");
+    struct client *retry = cluster_propose_once(cluster, follower, DELETE, "old", 0, 0);
+    struct client *other = cluster_propose(cluster, follower, READ "\n" STORE("a", "1"));
+    cluster_settle(cluster);
+    hold_commits(false);
+    assert_line(client_await(other), 0, MISSING);
+    assert_result(client_await(retry), "1");
+    ck_assert_uint_eq(echo.handlers, 5);
+}
+END_TEST
+
 START_TEST(a_refusal_or_an_exit_fails_only_its_line) {
     const struct client *client = client_await(send_commands(STORE("a", "1") "\n" REFUSE "\n{\"exit\":true}\n" READ, NULL));
     ck_assert_str_eq(client->lines[1].problem.detail, "taken");
@@ -279,6 +295,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_batch_is_prepared_again_if_another_entry_takes_its_index);
     tcase_add_test(tcase, a_command_that_is_withdrawn_during_its_handler_still_counts_for_the_next);
     tcase_add_loop_test(tcase, a_retry_reaches_no_handler_while_its_origin_is_pending_or_known, 0, 2);
+    tcase_add_test(tcase, a_retry_whose_key_is_displaced_repeats_no_command_that_was_forwarded_with_it);
     tcase_add_test(tcase, a_refusal_or_an_exit_fails_only_its_line);
     tcase_add_test(tcase, a_key_expires_only_after_the_commands_that_arrived_in_time);
     tcase_add_test(tcase, an_expiry_waits_for_no_later_command);
