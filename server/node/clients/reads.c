@@ -100,6 +100,7 @@ bool reads_cancel(struct reads *reads, uint64_t ticket) {
         query->done = NULL;
         buffer_release(query->body);
         query->body = NULL;
+        query->query = (struct json_span){0};
         reads->parked.cancelled += query < reads->list + reads->parked.count ? 1 : 0;
     }
     return query != NULL;

@@ -170,6 +170,19 @@ START_TEST(a_command_that_is_withdrawn_during_its_handler_still_counts_for_the_n
 }
 END_TEST
 
+START_TEST(the_quarantine_does_not_read_the_body_of_a_cancelled_query) {
+    struct node *node = cluster_node(cluster, leader);
+    struct buffer *body = buffer_copy(READ, strlen(READ));
+    const struct node_query query = {
+        .body = body, .query = {body->data, body->size}, .consistency = NODE_STALE, .wait = CLIENT_WAIT};
+    send_commands("{\"ms\":9000}", NULL);
+    node_cancel(node, node_query(node, &query, client_queried, NULL));
+    memset(body->data, '?', body->size); /* As if the memory were reused. */
+    assert_state(MISSING);
+    buffer_release(body);
+}
+END_TEST
+
 /* -- Retries and refusals -- */
 
 START_TEST(a_retry_reaches_no_handler_while_its_origin_is_pending_or_known) {
@@ -296,6 +309,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_command_that_is_withdrawn_during_its_handler_still_counts_for_the_next);
     tcase_add_loop_test(tcase, a_retry_reaches_no_handler_while_its_origin_is_pending_or_known, 0, 2);
     tcase_add_test(tcase, a_retry_whose_key_is_displaced_repeats_no_command_that_was_forwarded_with_it);
+    tcase_add_test(tcase, the_quarantine_does_not_read_the_body_of_a_cancelled_query);
     tcase_add_test(tcase, a_refusal_or_an_exit_fails_only_its_line);
     tcase_add_test(tcase, a_key_expires_only_after_the_commands_that_arrived_in_time);
     tcase_add_test(tcase, an_expiry_waits_for_no_later_command);
