@@ -18,6 +18,7 @@
 #include "server/base/now.h"
 #include "server/common/heap.h"
 #include "server/members/urls.h"
+#include "server/machine/traits.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -225,7 +226,7 @@ struct api *api_create(const struct api_options *options, const struct api_host 
         .node = node, .account = &api->account, .capacity = node_queued_bytes_max(node) / THROTTLE_QUEUE_PART};
     api->now_ms = options->started_ms;
     api->started_wall_ms = now_us(CLOCK_REALTIME) / 1000;
-    api->find_route = route_find;
+    api->find_route = machine_traits_of(options->machine)->is_service ? route_find_for_service : route_find;
     if (!start(api, out_message)) {
         free(api);
         return NULL;

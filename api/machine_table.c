@@ -15,6 +15,9 @@ void api_select_machine(struct api_options *options, const struct machine *machi
     options->machine = machine;
     options->users = traits->users;
     options->key_source = traits->key_source;
+    if (traits->is_service) {
+        options->kv_dialect = &kv_dialect_hashmap;
+    }
     for (size_t i = 0; i < sizeof interfaces / sizeof interfaces[0]; i++) {
         if (interfaces[i].traits == traits) {
             options->kv_dialect = interfaces[i].kv_dialect;

@@ -17,6 +17,7 @@
 
 #define WAITING  (PARAMETER_TIMEOUT | PARAMETER_FORWARD)
 #define QUERYING (WAITING | PARAMETER_CONSISTENCY | PARAMETER_MIN_INDEX)
+#define LISTING  (QUERYING | PARAMETER_WAIT | PARAMETER_LIMIT | PARAMETER_KEYS)
 #define WRITING  (WAITING | PARAMETER_SESSION | PARAMETER_TRACE)
 #define PATIENT  (WAITING | PARAMETER_PATIENT)
 
@@ -46,7 +47,7 @@ const struct route route_table[] = {
     CHANGE("POST", "/v1/propose", propose_handle, PROPOSE, LIMITED_WRITE, WRITING, COMMAND),
     ROW("POST", "/v1/query", query_handle_post, QUERY, LIMITED_READ, QUERYING, QUERY, false),
     GET("/v1/query", query_handle_get, QUERY, LIMITED_READ, QUERYING | PARAMETER_QUERY | PARAMETER_WAIT),
-    GET(ROUTE_KEY, kv_handle_get, QUERY, LIMITED_READ, QUERYING | PARAMETER_WAIT | PARAMETER_LIMIT | PARAMETER_KEYS),
+    GET(ROUTE_KEY, kv_handle_get, QUERY, LIMITED_READ, LISTING),
     CHANGE("PUT", ROUTE_KEY, kv_handle_put, PROPOSE, LIMITED_WRITE, WRITING | PARAMETER_KEYS, MESSAGE),
     CHANGE("DELETE", ROUTE_KEY, kv_handle_delete, PROPOSE, LIMITED_WRITE, WRITING | PARAMETER_KEYS, NO_BODY),
     GET("/v1/query/watch", query_watch_handle, WATCH, LIMITED_READ,
@@ -102,4 +103,19 @@ const size_t route_count = sizeof route_table / sizeof route_table[0];
 
 const struct route *route_find(const char *method, const char *path, size_t size, char out_allow[ROUTE_ALLOW_SIZE]) {
     return route_search(route_table, route_count, method, path, size, out_allow);
+}
+
+/* The keys show what the author's queries may hide, so they need the role of a backup. */
+const struct route route_service_keys = {.method = "GET",
+                                         .path = ROUTE_KEY,
+                                         .handle = kv_handle_get,
+                                         .class = ROUTE_CLASS_QUERY,
+                                         .role = TOKENS_ADMIN,
+                                         .parameters = LISTING | PARAMETER_QUERY,
+                                         .reads_keys = true};
+
+const struct route *route_find_for_service(const char *method, const char *path, size_t size,
+                                           char out_allow[ROUTE_ALLOW_SIZE]) {
+    return route_has_key(path, size) ? route_search(&route_service_keys, 1, method, path, size, out_allow)
+                                     : route_find(method, path, size, out_allow);
 }

@@ -10,4 +10,11 @@ extern const size_t route_count;
 /* Looks up a route in route_table; see route_search. */
 const struct route *route_find(const char *method, const char *path, size_t size, char out_allow[ROUTE_ALLOW_SIZE]);
 
+/* The row that replaces all those for ROUTE_KEY if the node runs a service. */
+extern const struct route route_service_keys;
+
+/* Returns the route for a request to a service; see route_search. */
+const struct route *route_find_for_service(const char *method, const char *path, size_t size,
+                                           char out_allow[ROUTE_ALLOW_SIZE]);
+
 #endif

@@ -275,7 +275,9 @@ static bool is_unauthorized(const struct answer *answer) {
 
 static bool should_audit(const struct request *request, const struct answer *answer) {
     bool denied = answer->status == 401 || answer->status == 403 || answer->status == 421 || is_unauthorized(answer);
-    return denied || (request->route != NULL && request->route->role == TOKENS_ADMIN);
+    /* The page polls a service's keys each second. */
+    return denied ||
+           (request->route != NULL && request->route->role == TOKENS_ADMIN && answer->status != MHD_HTTP_NOT_MODIFIED);
 }
 
 void access_read_address(int descriptor, char *out_text, size_t size) {

@@ -48,7 +48,7 @@ struct api_options {
     bool audit_writes;                   /* --audit-writes. */
     const struct machine *machine;       /* api_select_machine sets it, and the four members below. */
     const struct user_source *users;     /* The users of a built-in state machine; NULL: it has none. */
-    const struct key_source *key_source; /* The keys of a built-in state machine; NULL: it has none. */
+    const struct key_source *key_source; /* The keys of a built-in state machine or a service, or NULL. */
     const struct kv_dialect *kv_dialect; /* The translation for /v1/kv (api/kv/dialect.h); NULL: none. */
     const struct extension_api *extension_api; /* The state machine's own routes (api/http/extension_api.h); NULL: none. */
     uint64_t started_ms;

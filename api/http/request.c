@@ -14,6 +14,7 @@
 
 #include "server/base/memory.h"
 #include "server/base/text_encoding.h"
+#include "server/machine/traits.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -232,6 +233,15 @@ static bool read_path_id(struct request *request) {
     return !request->refused;
 }
 
+static const char *explain_wrong_method(const struct request *request) {
+    if (!route_has_key(request->target.path, request->target.path_size)) {
+        return "this path does not support this method; the header Allow lists those that it does";
+    }
+    return machine_traits_of(request->api->options.machine)->is_service
+               ? "only a service's own commands change its keys; send one to /v1/propose, or with raftctl propose"
+               : "this path does not support this method; to write, use PUT: curl -X PUT -d VALUE, or curl -T FILE";
+}
+
 static void judge_route(struct request *request) {
     request->preflight = !request->refused && request->route == NULL && request->allow[0] != '\0' &&
                          request->listed_origin && request->head.preflight_method.count > 0 &&
@@ -241,10 +251,7 @@ static void judge_route(struct request *request) {
     }
     if (request->route == NULL) {
         if (request->allow[0] != '\0') {
-            refuse(request, PROBLEM_METHOD_NOT_ALLOWED,
-                   route_has_key(request->target.path, request->target.path_size)
-                       ? "this path does not support this method; to write, use PUT: curl -X PUT -d VALUE, or curl -T FILE"
-                       : "this path does not support this method; the header Allow lists those that it does");
+            refuse(request, PROBLEM_METHOD_NOT_ALLOWED, explain_wrong_method(request));
         } else {
             refuse(request, PROBLEM_NOT_FOUND, misdirected_explain_unknown_path(request));
         }

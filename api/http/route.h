@@ -44,6 +44,7 @@ struct route {
     bool plain_token;       /* The Authorization field may hold the token alone. */
     bool ends_with_client;  /* Who closes its side has gone, and does not read on. */
     bool is_monitoring;     /* Its requests are not counted as those of clients, whatever its class. */
+    bool reads_keys;        /* Its queries read a service's keys, without the author's handlers. */
     enum message_kind kind; /* Below /raft/v1/. */
 };
 

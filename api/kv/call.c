@@ -163,6 +163,13 @@ static bool read_parameters(enum kv_method method, const struct target *target, 
 /* Returns the reason why the parts of the request do not fit together, or NULL. */
 static const char *find_conflict(enum kv_method method, const struct target *target, const struct kv_call *call) {
     bool pages = call->has_after || target_has(target, "limit");
+    if (target_has(target, "q")) { /* Only the route of a service knows this parameter. */
+        bool is_alone = call->key.size == 0 && !call->prefix && !call->watch && !call->meta && !pages &&
+                        call->condition.kind == KV_ALWAYS;
+        return is_alone
+                   ? NULL
+                   : "the parameter q is a whole query, so it takes no key, prefix, limit, after, watch, meta or If-Match";
+    }
     if (call->key.size == 0 && !call->prefix) {
         return method == KV_GET ? "the key is empty; to list all keys, use /v1/kv/?prefix"
                                 : "the key is empty; it is the rest of the path: /v1/kv/KEY";

@@ -403,8 +403,14 @@ static void handle_request(struct request *request, enum kv_method method,
     answer_problem(request, &problem);
 }
 
+static void run_query(struct request *request, const struct kv_dialect *dialect, const struct kv_call *call) {
+    (void)dialect;
+    (void)call;
+    query_handle_get(request);
+}
+
 void kv_handle_get(struct request *request) {
-    handle_request(request, KV_GET, read_keys);
+    handle_request(request, KV_GET, request->parameters.has_query ? run_query : read_keys);
 }
 
 void kv_handle_put(struct request *request) {

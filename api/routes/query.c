@@ -154,8 +154,11 @@ static bool parse_query(struct request *request, struct buffer *body, const char
 
 static struct node_query make_query(const struct request *request, struct buffer *body, struct json_span query) {
     const struct parameters *parameters = &request->parameters;
-    return (struct node_query){
-        .body = body, .query = query, .consistency = parameters->consistency, .min_index = parameters->min_index};
+    return (struct node_query){.body = body,
+                               .query = query,
+                               .reads_keys = request->route->reads_keys,
+                               .consistency = parameters->consistency,
+                               .min_index = parameters->min_index};
 }
 
 /* Passes the query to the node, and releases the caller's reference to `body`. */
@@ -170,6 +173,8 @@ static void start_query(struct request *request, struct buffer *body, struct jso
                                   .context = request};
     if (api_read(api_prepare_submission(request), read, &problem)) {
         request_wait(request, api_cancel_submission, NULL);
+        /* With min_index, a client that has lost its role could otherwise read later values. */
+        request->revoke = request->route->reads_keys ? revocation_abort : NULL;
     } else {
         answer_problem(request, &problem);
     }

@@ -352,6 +352,7 @@ struct node_query {
     uint64_t owner; /* The owner of that session (origin_owner); 0: none. */
     enum node_consistency consistency;
     enum node_catch_up catch_up;
+    bool reads_keys;      /* The query is one of `hashmap`, for a service's keys. The program does not see it. */
     raft_index min_index; /* Nothing older is told. */
     struct node_wait wait;
 };

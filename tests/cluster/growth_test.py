@@ -78,6 +78,13 @@ class HashmapTest(KeyChecks, ClusterTest):
         self.check_expiry(lambda key: {"op": "set", "key": key, "value": 1, "ttl_ms": 2000}, lambda: self.subject.query({"op": "count"})["count"])
 
 
+class ServiceTest(Checks, ClusterTest):
+    machine = "service"
+    test_cost_of_open_calls = long_form(Checks.test_cost_of_open_calls)
+    test_memory_of_unread_responses = long_form(Checks.test_memory_of_unread_responses)
+    test_quota = None  # Its rows only read.
+
+
 class RegisterTest(Checks, ClusterTest):
     machine = "register"
     test_memory_of_unread_responses = long_form(Checks.test_memory_of_unread_responses)

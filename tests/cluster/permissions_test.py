@@ -16,7 +16,8 @@ from permissions.client import INCLUDES, Client, Principal, contains, presentati
 from permissions.fixture import ROLES, Fixture
 from permissions.limited import LimitedChecks
 from permissions.listeners import ListenersTest  # noqa: F401 (unittest runs it)
-from permissions.machines import Etcd, Hashmap, Register, Sqlite
+from permissions.machines import Etcd, Hashmap, Register, Service, Sqlite
+from permissions.service import ServiceChecks
 from permissions.users import MACHINE_CALLS, NEEDS, UsersChecks, UsersFixture
 
 SEED = int(os.environ.get("PERMISSIONS_SEED", "1"))
@@ -33,7 +34,8 @@ class TablesTest(unittest.TestCase):
         for path in glob.glob(os.path.join(ROOT, "api", "**", "*.c"), recursive=True):
             with open(path, encoding="utf-8") as file:
                 found.update(re.findall(r"^(?:static )?(?:const )?struct (?:route|grpc_method|gateway_method) (\w+)\S* =", file.read(), re.M))
-        self.assertEqual(found, {"route_table", "root_routes", "methods", "health"}, "add the new table to permissions/tables.c")
+        self.assertEqual(found, {"route_table", "route_service_keys", "root_routes", "methods", "health"},
+                         "add the new table to permissions/tables.c")
 
     def test_every_row_has_its_documented_role_and_a_generator(self):
         machine = Etcd("key")
@@ -52,7 +54,7 @@ class TablesTest(unittest.TestCase):
                          "update the samples in permissions/machines.py, or MACHINE_CALLS in permissions/users.py")
 
 
-class PermissionsTest(AuditChecks, LimitedChecks, UsersChecks, ClusterTest):
+class PermissionsTest(AuditChecks, LimitedChecks, ServiceChecks, UsersChecks, ClusterTest):
     def start(self, machine, fixture=Fixture, **options):
         self.random = random.Random(f"{SEED} {self.id()}")
         self.fixture = fixture(self, machine, self.random, **options)
@@ -99,7 +101,7 @@ class PermissionsTest(AuditChecks, LimitedChecks, UsersChecks, ClusterTest):
                 self.assertIsNone(request.denial(), request)
         self.assert_unchanged("a client with " + " or ".join(principal.name for principal in principals))
         for client, sent in requests.items():
-            secrets = [*fixture.tokens.values(), *([] if client.may("read") else fixture.secrets)]
+            secrets = [*fixture.tokens.values(), *([] if client.may(fixture.machine.reader) else fixture.secrets)]
             for request in sent:
                 self.assertFalse(request.reveals(secrets), request)
             client.connections.close()
@@ -126,7 +128,7 @@ class PermissionsTest(AuditChecks, LimitedChecks, UsersChecks, ClusterTest):
                     continue
                 sent.wait_for_response()
                 self.assertIsNone(sent.denial(), sent)
-                if use.reveals and spelling[0] != "HEAD":
+                if use.reveals and spelling[0] != "HEAD" and client.may(fixture.machine.reader):
                     sent.wait(lambda: any(contains(sent.exchange.body, secret) for secret in fixture.secrets))
                     self.assertTrue(any(contains(sent.exchange.body, secret) for secret in fixture.secrets), f"no secret: {sent}")
         return requests
@@ -215,11 +217,11 @@ class PermissionsTest(AuditChecks, LimitedChecks, UsersChecks, ClusterTest):
                         streams.append((use, sent))
         return withheld, streams
 
-    def check_downgrades(self, downgrades, create, calls):
+    def check_downgrades(self, downgrades, create, calls, kept_role="write"):
         """Opens requests and streams, changes the token file, and continues them. `create(name)` returns a principal without a role, and
         the format of its line in the file."""
         fixture, withheld, streams = self.fixture, [], []
-        holders = [(*create(f"holder{number}"), *roles) for number, roles in enumerate([*downgrades, ("write", "write")])]
+        holders = [(*create(f"holder{number}"), *roles) for number, roles in enumerate([*downgrades, (kept_role, kept_role)])]
         fixture.reload_tokens([line.format(before) for _, line, before, _ in holders])
         for principal, _, before, after in holders[:-1]:
             client = self.connect(with_role(f"{principal.name} that goes from {before} to {after}", after, principal.tokens, principal.certificate))
@@ -355,6 +357,10 @@ class PermissionsTest(AuditChecks, LimitedChecks, UsersChecks, ClusterTest):
         self.check_hidden_hash()
         self.check_writer(self.by_token["write"])
         self.check_effects(self.by_token.get, [call for call in self.calls if not call.is_machine_route])
+
+    def test_service(self):
+        self.start(Service)
+        self.check_service()
 
     def test_register(self):
         self.start(Register)

@@ -86,7 +86,7 @@ class RecipeTest(ReplayTest):
         self.assertEqual(self.run_script(restored, "raftctl get --prefix app/").split(), ["app/a", "1", "app/b", "2"])
 
     def test_undo_with_etcd_users(self) -> None:
-        find, save, bring_back, start_side = RECIPE_BLOCKS
+        find, save, bring_back, start_side = RECIPE_BLOCKS[:4]
         node = self.start_as_etcd()
         for path, body in (("user/add", {"name": "root", "password": "secret"}), ("user/grant", {"user": "root", "role": "root"}), ("enable", {})):
             self.assertEqual(node.ask("POST", f"/v3/auth/{path}", json.dumps(body)).status, 200)

@@ -11,12 +11,12 @@ from growth.subject import PEAK_HEAP, TURN_NS, TURN_WORK, WORK, Subject, encode,
 from growth.table import IS_LONG, LARGE_BYTES, LIMITS, METHODS, SHORT, TENFOLD, USUAL, Burst, Held, Point, Scan, Wipe, list_routes
 from growth.wire import Client
 from permissions.calls import list_calls
-from permissions.machines import Etcd, Hashmap, Register
+from permissions.machines import Etcd, Hashmap, Register, Service
 
 ONLY = re.compile(os.environ.get("GROWTH_ROWS", ""))
 LEVELS = [USUAL, TENFOLD, *LIMITS * IS_LONG]
 CALLS = [USUAL.calls, TENFOLD.calls, *[10 * TENFOLD.calls, LIMITS[0].calls] * IS_LONG]  # A stream has ten times as many messages.
-MACHINES = {"etcd": Etcd("key"), "hashmap": Hashmap("key"), "register": Register("key")}
+MACHINES = {"etcd": Etcd("key"), "hashmap": Hashmap("key"), "register": Register("key"), "service": Service("key")}
 MIB = 1 << 20
 MEMORY_BYTES, SMALL_MEMORY_BYTES, QUOTA_BYTES = 1024 * MIB, (192 if IS_LONG else 64) * MIB, 2 * MIB
 TURN_WORK_MAX = 200_000_000 if IS_LONG else 50_000_000  # About 100 ms. The short form counts no basic blocks.

@@ -10,6 +10,7 @@ import time
 import urllib.parse
 from collections import namedtuple
 
+import key_service
 from growth.table import LARGE_BYTES, LARGE_KEYS, LEASE, NDJSON, TTL_S, as_batch, copy_large_values, wrap, write
 from growth.wire import Client, Grpc, Http1
 from harness import DEADLINE, LIBRARIES, wait_for
@@ -59,6 +60,8 @@ def encode_large_values(machine, value):
 @functools.lru_cache(maxsize=None)
 def encode_keys(machine, first, end, value):
     """Returns the lines that write these keys. The first keys of etcd have a lease, and there is a further lease for every tenth key."""
+    if machine == "service":
+        return as_batch({"op": "fill", "first": i, "end": min(i + 1000, end), "value": value.decode()} for i in range(first, end, 1000))["body"]
     if machine == "hashmap":
         return b"".join(b'{"op":"put","key":"k/%07d","value":"%s"}\n' % (i, value) for i in range(first, end))
     line = b'{"put":{"key":"%%s","value":"%s","lease":%%d}}\n' % base64.b64encode(value)
@@ -72,7 +75,7 @@ class Subject:
         if as_etcd:
             cluster = test.cluster(1, heartbeat=None, election=None, extra=options, etcd=True)
         else:
-            cluster = test.cluster(1, extra=["--machine", machine, *OPTIONS, *options])
+            cluster = test.cluster(1, extra=["--machine", key_service.ARGUMENT if machine == "service" else machine, *OPTIONS, *options])
         path = os.path.join(cluster.directory, "meter")
         with open(path, "w+b") as file:
             file.truncate(mmap.PAGESIZE)
@@ -109,7 +112,7 @@ class Subject:
 
     def write_small_value(self):
         """Returns the revision of etcd."""
-        return int(self.propose(write(self.machine, "small", "1")).get("header", {}).get("revision", 0))
+        return int((self.propose(write(self.machine, "small", "1")) or {}).get("header", {}).get("revision", 0))
 
     def write_large_values(self, size=LARGE_BYTES):
         """The node may reject them while its account is used up."""

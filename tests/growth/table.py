@@ -222,6 +222,9 @@ def list_routes(machine):
     def watch_keys(prefix):
         return {"{key}": prefix, "?": {"prefix": "", "watch": ""}}
 
+    if machine == "service":  # Only the route that runs no handler.
+        in_path = [row._replace(request=lambda s, row=row: in_url(row.request(s))) for row in list_machine_rows(QUERIES, "hashmap")]
+        return {"GET /v1/kv/{key}": list_routes("hashmap")["GET /v1/kv/{key}"] + in_path}
     queries = list_machine_rows(QUERIES, machine)
     waiting = {"headers": {"if-none-match": "*"}}
     return {

@@ -51,6 +51,9 @@ static int target_fetch(const struct ctl *ctl, struct target *out_target) {
         json_member_text(status, "machine", machine, sizeof machine) == 0) {
         return ctl_error(CTL_UNAVAILABLE, "the response of %s is not a raftd response", response->node_url);
     }
+    if (json_member(status, "service", &member) && json_type(member) == JSON_TRUE) {
+        return ctl_fail("only a service's own commands change its keys; send them with propose --file");
+    }
     out_target->is_etcd = strcmp(machine, "etcd") == 0;
     if (!out_target->is_etcd && strcmp(machine, "hashmap") != 0) {
         return ctl_fail("import needs the state machine hashmap or etcd, but the cluster runs %s; use propose --file",

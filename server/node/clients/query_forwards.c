@@ -9,7 +9,7 @@
 bool query_forwards_accepts(const struct reads_query *query) {
     /* Before a backup, clients read the session RAFT_NUMBER_MAX to check that this node's own state is current. */
     const bool reads_session = query->session != 0 && query->session < RAFT_NUMBER_MAX;
-    return query->forward && !query->is_stale && (query->query.size > 0 || reads_session);
+    return query->forward && !query->is_stale && !query->reads_keys && (query->query.size > 0 || reads_session);
 }
 
 void query_forwards_send(struct node *node, struct reads_query *query) {

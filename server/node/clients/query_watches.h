@@ -46,6 +46,7 @@ struct query_watches_watch {
 struct query_watches_topic {
     struct buffer *body; /* One reference. */
     struct json_span query;
+    bool reads_keys;                   /* As in struct node_query. The same text is then another topic. */
     size_t at;                         /* The position in `list` of struct query_watches. */
     struct query_watches_watch *first; /* Owned; a queue. */
     struct query_watches_watch *last;

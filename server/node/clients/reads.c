@@ -48,6 +48,7 @@ static struct reads_query *add(struct node *node, const struct node_query *query
         .state = query->consistency == NODE_STALE ? READS_WAITING : READS_NEW,
         .lease = query->consistency == NODE_LEASE,
         .is_stale = query->consistency == NODE_STALE,
+        .reads_keys = query->reads_keys,
         .forward = query->wait.forward,
         .index = query->min_index,
         .deadline_ms = node->now_ms + (node->shutting_down ? 0 : query->wait.timeout_ms),
@@ -360,9 +361,9 @@ static void query_session(struct node *node, const struct reads_query *query) {
     json_writer_discard(&result);
 }
 
-bool reads_ask_machine(struct node *node, struct json_span query, struct json_writer *out_result,
+bool reads_ask_machine(struct node *node, struct json_span query, bool reads_keys, struct json_writer *out_result,
                        struct problem *out_problem) {
-    if (node->is_service) {
+    if (node->is_service && !reads_keys) {
         const bool is_done = service_program_query(node, query, out_result, out_problem);
         work_count(1, query.size + out_result->size);
         return is_done;
@@ -396,8 +397,8 @@ static void query_machine(struct node *node, size_t at) {
     const struct raft_entry_id applied = node->applier.applied;
     struct node_query_answer answer = {.index = applied.index, .term = applied.term};
     query->state = READS_RUNNING;
-    if (query->query.size > 0 &&
-        (reads_ask_machine(node, query->query, &result, &answer.problem) || answer.problem.is_deliberate)) {
+    if (query->query.size > 0 && (reads_ask_machine(node, query->query, query->reads_keys, &result, &answer.problem) ||
+                                  answer.problem.is_deliberate)) {
         answer.result = (struct json_span){result.data, result.size};
     }
     query = &node->reads->list[at];
@@ -491,7 +492,7 @@ static bool is_ready(struct node *node, const struct reads_query *query) {
            query->index <= node->applier.applied.index &&
            (query->served <= node->applier.applied.index || give_up_on_served(node, query)) &&
            (!node->has_custom_machine || machine_failures_admits_query(node, query->query)) &&
-           (!node->is_service || !service_program_delays(node, query->query));
+           (!node->is_service || query->reads_keys || !service_program_delays(node, query->query));
 }
 
 bool reads_awaits_memory(const struct node *node, struct account_client *client, size_t bytes) {

@@ -34,6 +34,7 @@ struct reads_query {
     bool mark;      /* There is no query, and no callback. */
     bool is_urgent; /* Is delivered even after the slice is over. */
     bool is_stale;
+    bool reads_keys;    /* As in struct node_query. */
     bool is_for_leader; /* The leader is to run it, so this node's state does not matter. */
     uint64_t question;
     raft_index index;    /* The larger of read index and min_index. */
@@ -98,7 +99,7 @@ void reads_clear(struct reads *reads);
 
 /* Runs a query at once; the caller has checked that the state is recent enough. The node is busy during it (see
  * applier_begin_call). Returns false if the query is rejected. */
-bool reads_ask_machine(struct node *node, struct json_span query, struct json_writer *out_result,
+bool reads_ask_machine(struct node *node, struct json_span query, bool reads_keys, struct json_writer *out_result,
                        struct problem *out_problem);
 /* Who begins with "now" waits for a mark: it is there until all that was committed when it was set is applied here, but for
  * READS_MARK_MS at most. */

@@ -7,7 +7,7 @@ import urllib.parse
 from collections import namedtuple
 
 from permissions.bodies import TABLES, count_fields, draw_message, list_pairs, splice
-from permissions.machines import LEASE, TTL_S
+from permissions.machines import LEASE, TTL_S, Service
 
 ANYBODY = ""
 
@@ -85,6 +85,9 @@ ROUTES = {
 
     **{f"GET {path}": [Use(ANYBODY)] for path in ("/healthz", "/readyz", "/openapi.json", "/", "/{file}", "/version", "/health", "/livez")},
 }
+
+SERVICE_KEYS = [*(use._replace(role="admin") for use in ROUTES["GET /v1/kv/{key}"]),
+                Use("admin", None, lambda f, node: {"{key}": "", "?": {"q": '{"op":"list"}'}}, reveals=True)]
 
 
 def put(f, node):
@@ -183,14 +186,14 @@ class Call:
 
     def fill_path(self, random, fixture, path, in_url):
         path = path.replace("{id}", str(in_url.get("{id}", fixture.index))).replace("/{file}", random.choice(TABLES["assets"]))
-        path = path.replace("{key}", fixture.secrets[0])
+        path = path.replace("{key}", in_url.get("{key}", fixture.secrets[0]))
         return path + ("?" + urllib.parse.urlencode(in_url["?"]) if in_url.get("?") else "")
 
 
-def route_call(api, row, machine):
+def route_call(api, row, machine, routes=ROUTES):
     name = f"{row['method']} {row['path']}"
     spellings = [(row["method"], row["path"])] + [("HEAD", row["path"])] * (row["method"] == "GET")
-    return Call(api, name, row, spellings, machine_uses(row, machine) if row["body"] in ("command", "query", "q") else ROUTES.get(name))
+    return Call(api, name, row, spellings, machine_uses(row, machine) if row["body"] in ("command", "query", "q") else routes.get(name))
 
 
 def method_calls(row):
@@ -208,6 +211,8 @@ def list_calls(machine):
     """Returns all calls of a node with that state machine."""
     has_keys = machine.argument in ("hashmap", "etcd")
     calls = [route_call("raftd", row, machine) for row in TABLES["route_table"] if has_keys or "{key}" not in row["path"]]
+    if isinstance(machine, Service):
+        calls += [route_call("raftd", row, machine, {"GET /v1/kv/{key}": SERVICE_KEYS}) for row in TABLES["route_service_keys"]]
     if machine.argument == "etcd":
         calls += [route_call("etcd", row, machine) for row in TABLES["root_routes"]]
         calls += [call for row in TABLES["methods"] + TABLES["health"] for call in method_calls(row)]

@@ -113,7 +113,7 @@ class Client:
 
     def encode(self, call, message, odd=False):
         """Returns the body, and the members that belong into the URL."""
-        in_url = {name: value for name, value in message.items() if name in ("{id}", "?")}
+        in_url = {name: value for name, value in message.items() if name in ("{id}", "{key}", "?")}
         message = Members(member for member in message.items() if member[0] not in in_url)
         if call.kind == "grpc":
             return to_protobuf(message, call.schema), in_url

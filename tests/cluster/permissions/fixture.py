@@ -184,6 +184,7 @@ class Fixture:
         download = self.exchange(node, "GET", "/v1/snapshot")
         assert download.status() == 200, download.received()
         _, sessions, state = snapshot_sections(download.body)
+        state = state[self.machine.head_bytes:]
         status = self.status(node)
         return {"state": without_time(state) if self.machine.has_time else state, "sessions": without_time(sessions[LEVEL_RECORD_BYTES:]),
                 "members": status["configuration"], "leader": (status["term"], status["voted_for"], status["leader"], status["role"]),

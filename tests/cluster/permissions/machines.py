@@ -4,6 +4,7 @@ Each sample command changes the planted state. The first sample query returns a 
 
 import os
 
+import key_service
 from harness import RAFTD
 from permissions.bodies import TABLES, Members, count_fields, draw_message, list_pairs, splice
 
@@ -17,6 +18,8 @@ class Machine:
 
     argument = None
     has_time = False  # The state in a snapshot starts with the cluster's time.
+    head_bytes = 0  # They precede that state.
+    reader = "read"  # The least role that may see the secrets.
     bodies = 100  # Odd bodies for a route that takes queries.
 
     def __init__(self, key):
@@ -54,6 +57,23 @@ class Hashmap(Machine):
     def queries(self):
         return [{"op": "get", "key": self.key, "meta": True}, {"op": "list", "prefix": "", "limit": 5, "folders": "/"}, {"op": "count"},
                 {"op": "count", "prefix": self.key}]
+
+
+class Service(Hashmap):
+    """Its queries are those that would reveal a secret if they bypassed the handlers."""
+
+    argument = key_service.ARGUMENT
+    head_bytes = 20
+    reader = "admin"
+
+    def plant(self):
+        return [{"op": "put_reversed", "key": self.key[::-1], "value": self.value[::-1]}]
+
+    def commands(self):
+        return [{"op": "put", "key": "other", "value": 1}]
+
+    def queries(self):
+        return [{"op": "list", "prefix": ""}, {"op": "list", "prefix": "", "reads_keys": True}]
 
 
 class Register(Machine):

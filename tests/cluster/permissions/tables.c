@@ -76,7 +76,7 @@ static void write_route(const struct route *route, struct json_writer *writer) {
         body = "command";
     } else if (route->body == ROUTE_QUERY) {
         body = "query";
-    } else if ((route->parameters & PARAMETER_QUERY) != 0) {
+    } else if ((route->parameters & PARAMETER_QUERY) != 0 && !route->reads_keys) {
         body = "q";
     }
     json_write_member_text(writer, "method", route->method);
@@ -163,6 +163,7 @@ int main(void) {
     struct json_writer writer = {0};
     json_write_object_begin(&writer);
     write_routes("route_table", route_table, route_count, &writer);
+    write_routes("route_service_keys", &route_service_keys, 1, &writer);
     write_routes("root_routes", root_routes, ROOT_ROUTES, &writer);
     write_methods(&writer);
     write_health(&writer);

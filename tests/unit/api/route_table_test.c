@@ -144,7 +144,9 @@ START_TEST(each_routes_parameters_are_described_and_no_others) {
             ck_assert_uint_ne(bit, 0);
             described |= bit;
         }
-        ck_assert_msg(described == (route_table[i].parameters & ~(unsigned)PARAMETER_PATIENT), "%s", route_table[i].path);
+        const struct route *route =
+            route_table[i].handle == route_service_keys.handle ? &route_service_keys : &route_table[i];
+        ck_assert_msg(described == (route->parameters & ~(unsigned)PARAMETER_PATIENT), "%s", route_table[i].path);
     }
     cJSON_Delete(root);
 }
