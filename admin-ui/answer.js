@@ -5,10 +5,11 @@ import { element, setText } from "./dom.js";
 import { latency, number, prose, shorten } from "./format.js";
 import { markSent } from "./leave.js";
 import { makeCommand } from "./parts.js";
-import { isJson, layOut, parseJson } from "./raw.js";
+import { isJson, layOut, members, parseJson, reveal } from "./raw.js";
 import { fetchApi, hasToken } from "./token.js";
 
 const longestShown = 256 * 1024;
+const longestRefusal = 1000;
 
 const outcomeWords = {
     rejected: "It was not applied.",
@@ -27,6 +28,7 @@ export class AnswerView {
         this.hint = parent.querySelector(".curl + .hint");
         this.result = parent.querySelector(".result");
         this.busy = false;
+        this.isRecorded = false; // The last response is a service's error, which the cluster remembers under the idempotency key.
         this.decode = null; // Takes the body of a successful response, and returns {text, words, isError} to show.
         this.another = parent.querySelector(".another");
     }
@@ -81,6 +83,7 @@ export class AnswerView {
         if (told("Raft-Node")) facts.push(`from node ${told("Raft-Node")}`);
         for (const name of ["index", "term"]) if (response.ok && told(`Raft-${name}`)) facts.push(`${name} ${number(Number(told(`Raft-${name}`)))}`);
         if (told("Raft-Consistency")) facts.push(told("Raft-Consistency"));
+        this.isRecorded = !response.ok && parseJson(text)?.recorded === true;
         const decoded = (response.ok && isJson(text) && this.decode?.(text)) || {};
         const words = response.ok ? decoded.words || duplicateWords(text) : problemWords(text, changes);
         this.show(response.ok && !decoded.isError ? "fine" : "bad", facts.join(" · "), words, decoded.text ?? text);
@@ -115,6 +118,13 @@ function duplicateWords(text) {
     return parseJson(text)?.duplicate === true ? "Applied once: this is the response to the first attempt with this idempotency key." : "";
 }
 
+// Returns the code and data of a service's refusal. They stay JSON text, which keeps large numbers exact.
+function describeRefusal(text) {
+    const { code, data } = members(members(text).refusal);
+    const parts = Object.entries({ Code: code, Data: data }).filter(([, json]) => json !== undefined);
+    return parts.map(([name, json]) => ` ${name}: ${shorten(reveal(json), longestRefusal, "see the response")}.`).join("");
+}
+
 // application/problem+json in words; whatever else came is shown below as it is.
 export function problemWords(text, changes) {
     const problem = parseJson(text);
@@ -124,5 +134,5 @@ export function problemWords(text, changes) {
     const detail = problem.detail ? ` ${prose(problem.detail).replace(/^(?!raft|etcd)[a-z](?=[a-z]* )/, (letter) => letter.toUpperCase()).replace(/\.?$/, ".")}` : "";
     const outcome = changes && outcomeWords[problem.outcome] ? ` ${outcomeWords[problem.outcome]}` : "";
     const cure = problem.code === "unauthorized" || (problem.code === "forbidden" && hasToken()) ? tokenCure : "";
-    return `${problem.title}${code}.${detail}${outcome}${cure}`;
+    return `${problem.title}${code}.${detail}${problem.refusal ? describeRefusal(text) : ""}${outcome}${cure}`;
 }

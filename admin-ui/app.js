@@ -241,7 +241,7 @@ class Page {
         this.menus.see(cluster, selfId);
         this.console.motion.cluster = cluster;
         this.data.update(cluster.leader > 0, own?.first_index, this.time.lostMs(selfId));
-        if (own?.machine) for (const tab of [this.console, this.data]) tab.useMachine(own.machine);
+        if (own?.machine) for (const tab of [this.console, this.data]) tab.useMachine(own.service ? `service:${own.machine}` : own.machine);
         this.failover.update(cluster.leader, cluster.term);
         yield;
         drawRing(cluster);

@@ -60,7 +60,7 @@ export class Console {
         this.wanted = "propose"; // A token that may not write gets "query" regardless.
         this.offered = ""; // The example in the text area. Any other text is the user's, and is kept.
         /** @type {{key: string, body?: string, doneMs?: number}} */
-        this.attempt = { key: makeKey() }; // Also the `body` that was sent with that key, and `doneMs` once it succeeded.
+        this.attempt = { key: makeKey() }; // Also the `body` that was sent with that key, and `doneMs` once it has an outcome.
         this.listen();
         this.update();
     }
@@ -222,7 +222,7 @@ export class Console {
     }
 
     /**
-     * A key belongs to one command, and stays until that has succeeded: a retry after a timeout is applied once.
+     * A key belongs to one command, and stays until that has an outcome in the log: a retry after a timeout is applied once.
      * @param {string} body
      */
     useKeyFor(body) {
@@ -267,8 +267,8 @@ export class Console {
         /** @param {Response} response */
         const read = async (response) => (result = await response.text());
         const response = await this.view.send(request, isCommand, read, () => clearTimeout(slow));
+        if (isCommand && response && (response.ok || this.view.isRecorded)) this.attempt.doneMs ??= performance.now();
         if (!response?.ok) return;
-        if (isCommand) this.attempt.doneMs ??= performance.now();
         if (this.examples.isSql) showResult(members(result).result);
         if (isCommand && isTraced) this.motion.follow(Number(response.headers.get("Raft-Index")));
     }

@@ -66,9 +66,20 @@ function takeResult(text) {
     return result;
 }
 
-/** @param {string} query */
-export async function runQuery(query) {
-    return takeResult((await send({ method: "POST", path: readPath("v1/query"), body: query })).text);
+/**
+ * @param {string} query
+ * @param {string} [path]
+ */
+const makeQueryUrl = (query, path = "v1/query") => `${readPath(path)}&q=${encodeURIComponent(query)}`;
+
+/**
+ * `path` replaces /v1/query, and takes the query in its URL.
+ * @param {string} query
+ * @param {string} [path]
+ */
+export async function runQuery(query, path) {
+    const request = path ? { path: makeQueryUrl(query, path) } : { method: "POST", path: readPath("v1/query"), body: query };
+    return takeResult((await send(request)).text);
 }
 
 /**
@@ -122,14 +133,15 @@ export async function runWrite(request) {
  * @param {AbortSignal} signal
  * @param {(text: string) => void} onResult
  * @param {(error: Error) => void} onError
+ * @param {string} [path]
  */
-export async function poll(query, signal, onResult, onError) {
+export async function poll(query, signal, onResult, onError, path) {
     /** @type {?string} */
     let seen = null;
     while (!signal.aborted) {
         let waitMs = pauseMs;
         try {
-            const { headers, text } = await send({ path: `${readPath("v1/query")}&q=${encodeURIComponent(query)}`, headers: seen ? { "If-None-Match": seen } : {} }, signal);
+            const { headers, text } = await send({ path: makeQueryUrl(query, path), headers: seen ? { "If-None-Match": seen } : {} }, signal);
             seen = headers.get("ETag");
             if (!signal.aborted) onResult(text);
         } catch (error) {

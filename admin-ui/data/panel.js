@@ -10,9 +10,10 @@ import { KeysView } from "./keys.js";
 import { PromptView } from "./prompt.js";
 import { takeSubmitKey } from "./review.js";
 import { TablesView } from "./sql.js";
-import { isPrefix, stores } from "./store.js";
+import { isPrefix, ServiceStore, stores } from "./store.js";
 
 const tickMs = 1000;
+const barredWords = "They show what the service's queries may hide, as a backup does. Log in with that role, or use Live query.";
 const examples = new Map([["hashmap", '{"op":"count"}'], ["etcd", '{"range":{"key":"AA==","range_end":"AA==","count_only":true}}'], ["register", '{"op":"read"}']]);
 
 export class DataPanel {
@@ -44,14 +45,22 @@ export class DataPanel {
         this.onPrincipal();
     }
 
+    get isService() {
+        return this.machine.startsWith("service:");
+    }
+
     onPrincipal() {
         if (!this.machine) return;
         if (!principal()) return this.restart();
         this.views ??= this.makeViews();
-        const names = Object.keys(this.views).filter((name) => may("all") || (name === "Keys" && this.views.Keys.store.prefixes()?.length !== 0));
+        const isBarred = this.isService && !may("admin");
+        /** @type {Record<string, PanelView>} */
+        const views = { ...this.views, ...(isBarred && { Keys: { node: makeEmpty("A service's keys need the role admin", barredWords) } }) };
+        const names = Object.keys(views).filter((name) => may("all") || (name === "Keys" && !isBarred && this.views.Keys.store.prefixes()?.length !== 0));
         const others = principal().prefixes?.filter((one) => !isPrefix(one)).map(describeGrant).join(", ");
-        setPlain(element("data-others"), others ? `Use the Console to ${others}.` : "");
-        const buttons = names.map((name) => makeButton(name, (event) => this.show(this.views[name], event.target)));
+        const hint = this.isService ? "Only the service's own commands change its keys." : others ? `Use the Console to ${others}.` : "";
+        setPlain(element("data-others"), isBarred ? "" : hint);
+        const buttons = names.map((name) => makeButton(name, (event) => this.show(views[name], event.target)));
         element("data-views").replaceChildren(...buttons);
         element("data-views").hidden = buttons.length < 2;
         this.views.Keys?.onPrincipal();
@@ -64,8 +73,9 @@ export class DataPanel {
     /** @returns {{Keys?: KeysView} & Record<string, PanelView>} */
     makeViews() {
         const { machine } = this;
+        const store = this.isService ? new ServiceStore() : stores.get(machine);
         return {
-            ...(stores.has(machine) && { Keys: new KeysView(stores.get(machine), this) }),
+            ...(store && { Keys: new KeysView(store, this) }),
             ...(machine.startsWith("sqlite") && { Tables: new TablesView(this) }),
             "Live query": new PromptView(this, "Query, any JSON value", examples.get(machine) ?? ""),
         };
@@ -126,7 +136,7 @@ export class DataPanel {
         for (const query of queries) {
             const stop = new AbortController();
             this.polls.set(query, stop);
-            poll(query, stop.signal, (text) => this.take(text, query), (error) => setPlain(element("data-words"), error.message));
+            poll(query, stop.signal, (text) => this.take(text, query), (error) => setPlain(element("data-words"), error.message), this.view.store?.queryPath);
         }
     }
 

@@ -17,6 +17,9 @@ const quote = (id) => reveal(JSON.stringify(id));
 
 // Each subclass adds the members of a KeyCodec.
 export class Store {
+    /** @type {string | undefined} */
+    queryPath; // Replaces /v1/query.
+
     /**
      * Returns the key for display, with invisible characters and bytes that are not UTF-8 as escapes.
      * @this {KeyStore}
@@ -66,7 +69,7 @@ export class Store {
      * @param {KeyFilter} filter
      */
     async list(filter) {
-        return this.parseList(await runQuery(this.listQuery(filter)));
+        return this.parseList(await runQuery(this.listQuery(filter), this.queryPath));
     }
 
     /**
@@ -93,7 +96,7 @@ export class Store {
      * @returns {Promise<Entry | undefined>}
      */
     async read(id) {
-        const entry = this.parseEntry(id, await runQuery(this.entryQuery(id)));
+        const entry = this.parseEntry(id, await runQuery(this.entryQuery(id), this.queryPath));
         if (!entry) return undefined;
         const path = entry.version && this.pathOf(id);
         const response = path && (await send({ path: readPath(path), headers: { Accept: "application/json" } }).catch(() => null));
@@ -203,7 +206,7 @@ class HashmapStore extends Store {
 
     /** @param {string} id */
     async readAtomically(id) {
-        const result = members(await runQuery(JSON.stringify({ op: "get", key: id, meta: true })));
+        const result = members(await runQuery(JSON.stringify({ op: "get", key: id, meta: true }), this.queryPath));
         return result.found === "true" ? this.makeEntry(id, result, result.now_ms) : undefined;
     }
 
@@ -245,6 +248,16 @@ class HashmapStore extends Store {
     deleteCommand = (id, seen) => `{"op":"txn","if":[{"key":${quote(id)},${condition(seen)}}],"then":[{"op":"delete","key":${quote(id)}}]}`;
     /** @param {string} prefix */
     deleteFolderCommand = (prefix) => `{"op":"delete","prefix":${quote(prefix)}}`;
+}
+
+// A service's keys are those of a `hashmap`, but its handlers get all commands, and all queries to /v1/query.
+export class ServiceStore extends HashmapStore {
+    queryPath = "v1/kv/";
+
+    /** @param {"read" | "write"} access */
+    allows(access) {
+        return access === "read";
+    }
 }
 
 /**

@@ -114,6 +114,7 @@ type DataPanel = import("../data/panel.js").DataPanel;
 interface PanelView {
     node: HTMLElement;
     queries?: string[];
+    store?: KeyStore;
     choose?(): void;
     tick?(): void;
     /** Shows a result. Returns a notice, or undefined to keep the current one. */

@@ -41,6 +41,7 @@ import places  # noqa: E402
 import programs  # noqa: E402
 import ring  # noqa: E402
 import rows  # noqa: E402
+import services  # noqa: E402
 import states  # noqa: E402
 import verdicts  # noqa: E402
 from cluster import Cluster  # noqa: E402
@@ -53,7 +54,7 @@ STATES += [advice.Findings, advice.UnderCompose, verdicts.Verdicts, verdicts.Adv
 CLUSTERS = [drawing.Drawing, faults.FaultyCluster, past.PastOfCluster, failover.FailoverOfCluster, motion.SlowMotionOfCluster,
             console.ConsoleOfMachines, etcd_members.EtcdMembers,
             access.TokenCluster, foreign.ForeignPages]
-CLUSTERS += [*data.CASES, failing.FailingClients, login.Login, programs.Programs]
+CLUSTERS += [*data.CASES, failing.FailingClients, login.Login, programs.Programs, services.Services]
 
 
 def make_suite(browser, url, nodes, pictures):
