@@ -60,7 +60,7 @@ static bool import_value(struct import *import, struct json_span text) {
 static bool import_deadline(struct import *import, struct json_span digits) {
     const struct pair *pair = cow_tree_get(&import->state->map.now.tree, import->key.bytes, import->key.size);
     uint64_t deadline_ms;
-    if (pair == NULL || digits.size == 0 || !json_number_uint64(digits, DEADLINE_MS_MAX, &deadline_ms)) {
+    if (pair == NULL || !json_number_uint64(digits, DEADLINE_MS_MAX, &deadline_ms)) {
         return reject_foreign(import);
     }
     put_key(import, pair_value(pair), MAX(deadline_ms, 1)); /* In a pair, 0 means never. */
