@@ -1,8 +1,10 @@
 #include "server/raftd.h"
 
 #include "server/backup/backups.h"
+#include "server/bootstrap/unmarked_data.h"
 #include "server/machine/library_level.h"
 #include "server/machine/plugin/machine_library.h"
+#include "server/machine/registry.h"
 #include "server/subcommands/local_node.h"
 #include "server/base/memory.h"
 #include "server/base/plain_locale.h"
@@ -226,6 +228,7 @@ static enum raftd_end check_marks(struct raftd *node) {
     const char *directory = storage_directory(node->storage);
     bool fits =
         marks_verify(directory, log_repair, &node->diagnostics, &message) &&
+        unmarked_data_check(node->storage, node->options.machine->name, &message) &&
         marks_check_machine(directory, state.last.index > 0, node->options.machine->name, &node->diagnostics, &message);
     return fits ? RAFTD_ENDED : unusable(node, "raftd", message.text);
 }
@@ -332,7 +335,7 @@ static enum raftd_end build(struct raftd *node, const sigset_t *signals) {
                       "version %s, node %llu%s%s, listening on %s port %u as %s, data in %s, machine %s", RAFTD_VERSION,
                       (unsigned long long)options->id, how, whom, client != NULL ? client->host : options->listen.host,
                       client != NULL ? client->port : options->listen.port, options->advertise_url, options->data_dir,
-                      options->machine->name);
+                      machine_skip_service_prefix(options->machine->name));
     if (client != NULL) {
         local_node_record_listeners(options->data_dir, client, reactor_find_listener(node->reactor, LISTENER_METRICS));
     } else {

@@ -5,6 +5,8 @@
 #include "server/base/shell_word.h"
 #include "server/etcd_backup/import.h"
 #include "server/machine/registry.h"
+#include "server/machine/service/service_state.h"
+#include "server/machine/service_name.h"
 #include "storage/bytes.h"
 #include "storage/crc32c.h"
 #include "storage/snapshot/shell_damage.h"
@@ -141,7 +143,10 @@ static const char *check_contents(const char *path, struct backup *backup) {
         snprintf(error, sizeof error, "cannot be restored: %s", message.text);
         return error;
     }
-    const struct machine *machine = machine_by_name(backup->head.machine);
+    const char *name = backup->head.machine;
+    const struct machine *machine = service_name_has_prefix(name)
+                                        ? service_state_open(machine_skip_service_prefix(name), NULL, (struct json_span){0})
+                                        : machine_by_name(name);
     const char *failure = machine != NULL ? load_state(file, machine, &backup->has_auth) : NULL;
     backup->state_loaded = machine != NULL && failure == NULL;
     snapshot_file_close(file);
@@ -176,8 +181,11 @@ static void print_json(const struct backup *backup) {
     const struct etcd_import *import = backup->import;
     printf("{\"index\":%" PRIu64 ",\"term\":%" PRIu64 ",\"machine\":\"%s\",\"cluster_id\":\"%s\",\"size_bytes\":%" PRIu64
            ",\"state_loaded\":%s",
-           head->id.index, head->id.term, head->machine, head->cluster_id, backup->bytes,
+           head->id.index, head->id.term, machine_skip_service_prefix(head->machine), head->cluster_id, backup->bytes,
            backup->state_loaded ? "true" : "false");
+    if (service_name_has_prefix(head->machine)) {
+        printf(",\"service\":true");
+    }
     if (import != NULL) {
         printf(",\"revision\":%" PRId64 ",\"keys\":%" PRIu64 ",\"leases\":%" PRIu64
                ",\"auth_enabled\":%s,\"users\":%" PRIu64,
@@ -192,8 +200,9 @@ static void print_contents(const struct backup *backup, const char *path) {
     const struct etcd_import *import = backup->import;
     printf("%s is complete: %" PRIu64 " bytes", path, backup->bytes);
     if (import == NULL || import->is_from_raftd) {
-        printf(", everything up to index %" PRIu64 " of the state machine %s, from cluster %s", head->id.index,
-               head->machine, head->cluster_id);
+        printf(", everything up to index %" PRIu64 " of the %s %s, from cluster %s", head->id.index,
+               service_name_has_prefix(head->machine) ? "Service" : "state machine",
+               machine_skip_service_prefix(head->machine), head->cluster_id);
     }
     if (import != NULL) {
         printf(".\nIt has etcd's format, with %" PRIu64 " keys and %" PRIu64 " leases at revision %" PRId64,

@@ -19,7 +19,8 @@ enum mark {
     MARK_CHECKPOINT,   /* `raftd-checkpoint`: struct node_checkpoint. */
     MARK_APPLIED,      /* `raftd-applied`: an applied index and its state hash. */
     MARK_CONTRADICTED, /* `raftd-contradicted`: struct fitness_contradiction. */
-    MARK_TAKEOVER /* `raftd-takeover`: identifies the database of etcd that was taken over (server/bootstrap/takeover.h). */
+    MARK_TAKEOVER,     /* `raftd-takeover`: identifies the database of etcd that was taken over (takeover.h). */
+    MARK_SERVICE,      /* `raftd-service`: the name of a service. It counts only if MARK_MACHINE names a service. */
 };
 
 /* Returns false with a message if a marker that guards data is damaged or unreadable. Calls `warn` instead if that only
@@ -69,8 +70,11 @@ enum node_founding marks_founding(const char *directory);
  * true if `cluster` was given, and is no default. */
 void marks_load(const char *directory, struct storage *storage, bool has_list, struct node_options *options);
 
-/* Reads the name in MARK_MACHINE, which is empty if the marker is missing. */
+/* Reads the name in MARK_MACHINE and MARK_SERVICE, which is empty if a marker is missing. */
 void marks_read_machine(const char *directory, char *out_name, size_t capacity);
+/* Returns false with a message if the node's state machine `machine` is not the `owner` of the data. */
+bool marks_compare_machines(const char *directory, const char *owner, const char *machine,
+                            struct storage_message *out_message);
 /* Checks that the log belongs to the state machine `machine`, by the name in the file `machine`. Another state machine
  * would apply commands that are not its own, and the nodes could diverge. Snapshots also name their state machine, but a
  * new log has no snapshot.

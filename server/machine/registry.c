@@ -72,6 +72,9 @@ const char *machine_find_option(const char *name) {
             return options[i][1];
         }
     }
+    if (machine_skip_service_prefix(name) != name) {
+        return " --machine exec:PROGRAM";
+    }
     return name[0] == '\0' || machine_by_name(name) != NULL ? "" : " --machine FILE";
 }
 

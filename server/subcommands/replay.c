@@ -6,8 +6,11 @@
 #include "server/base/memory.h"
 #include "server/bootstrap/library_crash.h"
 #include "server/bootstrap/marks.h"
+#include "server/bootstrap/unmarked_data.h"
 #include "server/machine/plugin/machine_exec.h"
 #include "server/machine/plugin/machine_library.h"
+#include "server/machine/service/service_state.h"
+#include "server/machine/service_name.h"
 #include "server/node/node_state.h"
 #include "server/subcommands/inspect_copy.h"
 #include "server/subcommands/replay_output.h"
@@ -92,11 +95,17 @@ static bool load_machine(const char *name, const struct machine **out_machine, s
     return true;
 }
 
-/* Loads the state machine that the log belongs to. A user's own code runs only if --machine names it. */
-static bool open_machine(struct replay *replay, const char *directory) {
+/* Loads the state machine that the log belongs to. A user's own code runs only if --machine names it. A service
+ * needs no program, so that its replay also works while RAFTD_MACHINE names a broken one. */
+static bool open_machine(struct replay *replay, struct storage *storage) {
+    const char *directory = storage_directory(storage);
     const struct machine **machine = &replay->node.options.machine;
     char marked[MACHINE_NAME_SIZE_MAX + 1];
     marks_read_machine(directory, marked, sizeof marked);
+    if (service_name_has_prefix(marked)) {
+        *machine = service_state_open(machine_skip_service_prefix(marked), NULL, (struct json_span){0});
+        return true;
+    }
     const char *name = replay->request->machine;
     if (name == NULL && is_shipped(machine_find_argument(marked))) {
         name = machine_find_argument(marked);
@@ -105,7 +114,12 @@ static bool open_machine(struct replay *replay, const char *directory) {
         return false;
     }
     if (!machine_name_valid(marked)) {
-        return name != NULL || fail(&replay->message, "%.300s does not name its state machine: add --machine", directory);
+        return name != NULL ? unmarked_data_check(storage, (*machine)->name, &replay->message)
+                            : fail(&replay->message, "%.300s does not name its state machine: add --machine", directory);
+    }
+    struct service_name_text mismatch;
+    if (name != NULL && service_name_explain_mismatch(marked, "this replay", (*machine)->name, &mismatch)) {
+        return fail(&replay->message, "the data in %.200s belongs to %s", directory, mismatch.text);
     }
     return (name != NULL && strcmp((*machine)->name, marked) == 0) ||
            fail(&replay->message, "the data in %.300s belongs to the state machine %s: use the node's value of --machine",
@@ -162,6 +176,9 @@ static bool replay_store(struct replay *replay, const struct store_copy *copy) {
     const bool is_listing = replay->request->output == NULL;
     replay->listing.machine = node->options.machine;
     node->is_service = machine_traits_of(node->options.machine)->is_service;
+    if (node->is_service) {
+        fputs("raftd: the log of a Service holds its outcomes, so this replay tries no new code\n", stderr);
+    }
     members_history_init(&node->members_history);
     applier_init(&node->applier, node->options.machine, is_listing ? on_applied : NULL);
 
@@ -183,7 +200,7 @@ static void on_warning(void *context, const char *line) {
 
 static bool replay_copy(struct replay *replay) {
     const char *data_dir = replay->request->data_dir;
-    const char *const marks[] = {marks_get_name(MARK_MACHINE), marks_get_name(MARK_LINEAGE),
+    const char *const marks[] = {marks_get_name(MARK_MACHINE), marks_get_name(MARK_SERVICE), marks_get_name(MARK_LINEAGE),
                                  marks_get_name(MARK_CHECKPOINT), NULL};
     struct scratch scratch;
     struct store_copy copy;
@@ -191,7 +208,7 @@ static bool replay_copy(struct replay *replay) {
         return fail(&replay->message, "cannot create a temporary directory in $TMPDIR or /dev/shm: %s", strerror(errno));
     }
     const bool is_done = store_copy_open(data_dir, scratch.path, marks, &copy, &replay->message) &&
-                         marks_verify(data_dir, on_warning, NULL, &replay->message) && open_machine(replay, scratch.path) &&
+                         marks_verify(data_dir, on_warning, NULL, &replay->message) && open_machine(replay, copy.storage) &&
                          replay_store(replay, &copy);
     scratch_name_original(&scratch, data_dir, replay->message.text, sizeof replay->message.text);
     store_copy_close(&copy);

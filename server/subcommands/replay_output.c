@@ -3,6 +3,7 @@
 #include "server/base/fail.h"
 #include "server/base/now.h"
 #include "server/machine/registry.h"
+#include "server/machine/service/effects.h"
 #include "server/machine/user_source.h"
 #include "server/node/node_state.h"
 #include "server/node/snapshots/snapshot_taking.h"
@@ -73,6 +74,11 @@ static void write_outcome(const struct message_outcome *outcome, struct json_wri
         json_write_member_text(writer, "outcome", "rejected");
         json_write_member_text(writer, "code", problem_name(outcome->problem.code));
         json_write_member_text(writer, "detail", outcome->problem.detail);
+        json_write_optional_uint64(writer, "duplicate_of", outcome->duplicate ? outcome->id.index : 0);
+        if (outcome->problem.is_deliberate) {
+            json_write_name(writer, "refusal");
+            json_write_value_one_line(writer, outcome->result);
+        }
     } else {
         json_write_optional_uint64(writer, "duplicate_of", outcome->duplicate ? outcome->id.index : 0);
         if (!outcome->omitted) {
@@ -90,6 +96,13 @@ void replay_listing_add(struct replay_listing *listing, const struct raft_entry 
     struct json_writer *writer = &listing->lines;
     struct json_writer hidden = {0};
     struct json_span command = {entry->data, entry->size};
+    const bool is_service = machine_traits_of(listing->machine)->is_service;
+    if (is_service) {
+        command = effects_find_command(command);
+        if (command.size == 0) { /* The entry only expires keys. */
+            return;
+        }
+    }
     const struct user_source *users = machine_traits_of(listing->machine)->users;
     if (users != NULL && users->is_auth_command(command)) {
         command = users->hide_secrets(command, &hidden);
@@ -103,7 +116,7 @@ void replay_listing_add(struct replay_listing *listing, const struct raft_entry 
     json_write_raw(writer, "\n");
     json_writer_discard(&hidden);
     /* A library or a program may hang or crash in the next command. */
-    if (writer->size >= LISTING_FLUSH_BYTES || machine_may_block(listing->machine)) {
+    if (writer->size >= LISTING_FLUSH_BYTES || (!is_service && machine_may_block(listing->machine))) {
         (void)replay_listing_flush(listing);
     }
 }

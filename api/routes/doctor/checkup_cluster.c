@@ -230,7 +230,7 @@ static bool parse_url(const char *url, struct options_address *address) {
 static const char *machine_option(const struct checkup *checkup) {
     const struct checkup_node *self = checkup_find(checkup, checkup->self);
     /* A service may have the name of a built-in state machine. */
-    return self == NULL ? "" : self->is_service ? " --machine FILE" : machine_find_option(self->machine);
+    return self == NULL ? "" : machine_find_option(self->is_service ? MACHINE_SERVICE_PREFIX : self->machine);
 }
 
 /* Returns the command that starts a new node. Only this machine can reach a cluster on loopback, so there the node gets a

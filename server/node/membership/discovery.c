@@ -2,6 +2,7 @@
 
 #include "server/base/min_max.h"
 #include "server/machine/registry.h"
+#include "server/machine/service_name.h"
 #include "server/node/contacts.h"
 #include "server/node/membership/formation.h"
 #include "server/node/node_state.h"
@@ -29,14 +30,17 @@ static bool is_searching(const struct node *node) {
     return is_used(node) && !node->shutting_down && is_wanted;
 }
 
-/* Returns the peer at address `at` if it responded recently, is not this node, and runs the same state machine. Otherwise
- * returns NULL. */
-static const struct peer *find_fresh(const struct node *node, size_t at) {
+/* Returns the peer at address `at` if it responded recently, and is not this node. Otherwise returns NULL. */
+static const struct peer *find_responding(const struct node *node, size_t at) {
     const struct peer *peer = peer_table_find(node, node->discovery->urls[at]);
     bool is_fresh = peer != NULL && peer->response_number != 0 && node->now_ms - peer->response_ms <= DISCOVERY_FRESH_MS;
-    return is_fresh && peer->id != node->options.id && strcmp(peer->response.machine, node->options.machine->name) == 0
-               ? peer
-               : NULL;
+    return is_fresh && peer->id != node->options.id ? peer : NULL;
+}
+
+/* Like find_responding, but only for a node that runs the same state machine. */
+static const struct peer *find_fresh(const struct node *node, size_t at) {
+    const struct peer *peer = find_responding(node, at);
+    return peer != NULL && strcmp(peer->response.machine, node->options.machine->name) == 0 ? peer : NULL;
 }
 
 /* Like find_fresh, but only for a blank node that waits to found a cluster. */
@@ -204,6 +208,17 @@ static bool is_first_of_its_node(const struct node *node, size_t at) {
     return true;
 }
 
+static bool find_service_mismatch(const struct node *node, struct service_name_text *out_mismatch) {
+    for (size_t i = 0; i < node->discovery->count; i++) {
+        const struct peer *peer = find_responding(node, i);
+        if (peer != NULL &&
+            service_name_explain_mismatch(peer->response.machine, "this node", node->options.machine->name, out_mismatch)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void discovery_waiting(const struct node *node, struct node_status *status) {
     const struct discovery *discovery = node->discovery;
     if (!is_used(node) || !is_blank(node)) {
@@ -213,15 +228,20 @@ void discovery_waiting(const struct node *node, struct node_status *status) {
     for (size_t i = 0; i < discovery->count; i++) {
         blank += find_candidate(node, i) != NULL && is_first_of_its_node(node, i) ? 1 : 0;
     }
+    const char *name = node->options.machine->name;
+    struct service_name_text mismatch;
     char why[sizeof status->waiting->why];
     if (sees_two_clusters(node)) {
         snprintf(why, sizeof why, "nodes of two clusters answer there: empty the data directories of one cluster");
     } else if (discovery->why[0] != '\0') {
         snprintf(why, sizeof why, "cannot be looked up: %.200s", discovery->why);
+    } else if (find_service_mismatch(node, &mismatch)) {
+        snprintf(why, sizeof why, "a node runs %s", mismatch.text);
     } else {
         snprintf(why, sizeof why,
-                 "%zu addresses, %zu empty nodes with --machine %.64s (this one included); %" PRIu32 " are expected",
-                 discovery->count, blank, machine_find_argument(node->options.machine->name), node->options.expect);
+                 "%zu addresses, %zu empty nodes with %s %.64s (this one included); %" PRIu32 " are expected",
+                 discovery->count, blank, service_name_has_prefix(name) ? "the Service" : "--machine",
+                 machine_skip_service_prefix(machine_find_argument(name)), node->options.expect);
     }
     node_add_waiting(status, 0, node->options.discover, why);
 }

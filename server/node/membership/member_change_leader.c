@@ -3,6 +3,7 @@
 
 #include "server/base/text.h"
 #include "server/machine/registry.h"
+#include "server/machine/service_name.h"
 #include "server/node/contacts.h"
 #include "server/node/disk_space.h"
 #include "server/node/membership/leaderless.h"
@@ -401,9 +402,12 @@ static bool is_suitable(const struct node *node, const struct members_member *me
                         struct problem *out_problem) {
     const struct message_probe_answer *probe = &peer->response;
     char text[160];
+    struct service_name_text mismatch;
     if (peer->id != member->id) {
         snprintf(text, sizeof text, "node %" PRIu64 " answers there, not node %" PRIu64 "%s", peer->id, member->id,
                  url_advice(node));
+    } else if (service_name_explain_mismatch(node->options.machine->name, "that node", probe->machine, &mismatch)) {
+        return problem_reject(out_problem, PROBLEM_CONFLICT, "%.128s: this cluster runs %s", member->url, mismatch.text);
     } else if (strcmp(probe->machine, node->options.machine->name) != 0) {
         snprintf(text, sizeof text, "it runs --machine %.40s, this cluster %.40s", machine_find_argument(probe->machine),
                  machine_find_argument(node->options.machine->name));

@@ -3,6 +3,7 @@
 #include "server/base/min_max.h"
 #include "server/base/text.h"
 #include "server/machine/registry.h"
+#include "server/machine/service_name.h"
 #include "server/node/cluster_level.h"
 
 #include <inttypes.h>
@@ -140,6 +141,16 @@ static enum rules_founder classify_founder(const struct rules_own *own, const st
     return RULES_BLOCKS;
 }
 
+static void explain_other_machine(const char *other, const char *own, char out_why[PROBLEM_DETAIL_SIZE]) {
+    struct service_name_text mismatch;
+    if (service_name_explain_mismatch(other, "this node", own, &mismatch)) {
+        snprintf(out_why, PROBLEM_DETAIL_SIZE, "runs %s", mismatch.text);
+    } else {
+        snprintf(out_why, PROBLEM_DETAIL_SIZE, "runs --machine %.64s, this node %s", machine_find_argument(other),
+                 machine_find_argument(own));
+    }
+}
+
 enum rules_founder rules_founder(const struct rules_own *own, const struct members_member *listed, const struct peer *peer,
                                  char out_why[PROBLEM_DETAIL_SIZE], char out_own_why[PROBLEM_DETAIL_SIZE]) {
     const struct message_probe_answer *response = &peer->response;
@@ -154,8 +165,7 @@ enum rules_founder rules_founder(const struct rules_own *own, const struct membe
         snprintf(out_why, PROBLEM_DETAIL_SIZE, "node %" PRIu64 " answers at %.150s%s", peer->id, listed->url,
                  own->is_named ? ": compare the cluster tokens and the initial clusters" : "");
     } else if (strcmp(response->machine, own->machine) != 0) {
-        snprintf(out_why, PROBLEM_DETAIL_SIZE, "runs --machine %.64s, this node %s",
-                 machine_find_argument(response->machine), machine_find_argument(own->machine));
+        explain_other_machine(response->machine, own->machine, out_why);
     } else if (own->founding != NULL) {
         return classify_founder(own, peer, out_why);
     } else if (response->state != MESSAGE_FORMED && (own->backup_version != 0 || response->backup_version != 0)) {
@@ -253,8 +263,7 @@ enum rules_join rules_joining(const struct rules_own *own, const struct peer *pe
                                 ? "is this node itself: give --join the URL of another one"
                                 : "there is another node with this id");
     } else if (strcmp(peer->response.machine, own->machine) != 0) {
-        snprintf(out_why, PROBLEM_DETAIL_SIZE, "runs --machine %.64s, this node %s",
-                 machine_find_argument(peer->response.machine), machine_find_argument(own->machine));
+        explain_other_machine(peer->response.machine, own->machine, out_why);
     } else if (peer->response.state != MESSAGE_FORMED || peer->response.members.count == 0) {
         set_reason(out_why, own->discovers
                                 ? "is in no cluster itself; if the one that was there is gone for good, restart this node"

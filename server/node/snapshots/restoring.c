@@ -6,6 +6,7 @@
 #include "server/common/heap.h"
 #include "server/machine/library_level.h"
 #include "server/machine/registry.h"
+#include "server/machine/service_name.h"
 #include "server/node/node_state.h"
 #include "server/node/snapshots/replay_check.h"
 #include "server/node/snapshots/snapshots.h"
@@ -75,6 +76,10 @@ static bool load_section(struct section *section, struct restored *restored, con
 
 static bool judge_head(const struct restored *restored, const char *cluster_id, struct storage_message *out_message) {
     const struct snapshot_head *head = &restored->head;
+    struct service_name_text mismatch;
+    if (service_name_explain_mismatch(head->machine, "this node", restored->machine->name, &mismatch)) {
+        return fail(out_message, SNAPSHOT " belongs to %s", head->id.index, mismatch.text);
+    }
     if (strcmp(head->machine, restored->machine->name) != 0) {
         return fail(out_message, SNAPSHOT " belongs to the state machine %s, but this node runs --machine %.64s",
                     head->id.index, machine_find_argument(head->machine), machine_find_argument(restored->machine->name));

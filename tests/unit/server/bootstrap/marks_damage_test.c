@@ -18,7 +18,7 @@ enum outcome { STARTS, WARNS, STOPS };
 static const enum outcome on_damage[] = {
     [MARK_RENUMBER] = STARTS, [MARK_RECOVERED] = STARTS,   [MARK_RESTORING] = STARTS, [MARK_PROVISIONAL] = STOPS,
     [MARK_AWAITED] = STOPS,   [MARK_MACHINE] = STOPS,      [MARK_LINEAGE] = WARNS,    [MARK_CHECKPOINT] = STOPS,
-    [MARK_APPLIED] = STARTS,  [MARK_CONTRADICTED] = STOPS, [MARK_TAKEOVER] = STARTS};
+    [MARK_APPLIED] = STARTS,  [MARK_CONTRADICTED] = STOPS, [MARK_TAKEOVER] = STARTS,  [MARK_SERVICE] = STOPS};
 
 static char directory[64];
 static char path[128]; /* The marker under test. */
@@ -42,6 +42,7 @@ static void create_store(enum mark mark) {
     ck_assert(marks_set_provisional(directory, &(struct node_provisional){31, ID}, &members, &message));
     ck_assert(marks_set_members(directory, MARK_AWAITED, &members, &message));
     ck_assert(marks_set_text(directory, MARK_TAKEOVER, json_span_of("1700000000\n"), &message));
+    ck_assert(marks_check_machine(directory, false, "service:shop", NULL, &message));
     ck_assert(marks_check_machine(directory, false, "bank", NULL, &message));
     marks_store_lineage(storage, &lineage);
     marks_store_checkpoint(storage, state.identity.incarnation, &checkpoint);
@@ -153,6 +154,7 @@ START_TEST(invalid_field_is_damage) {
                  {MARK_CHECKPOINT, ID " 1 2 3 4 18446744073709551616\n"},
                  {MARK_CHECKPOINT, ID "0 1 2 3 4 5\n"},
                  {MARK_LINEAGE, "18446744073709551615 2 v1\n"},
+                 {MARK_LINEAGE, "1 2 service:v1\n"},
                  {MARK_LINEAGE, "0 2 (unknown)\n"}}; /* A node writes this while damage suspends it. */
     create_store(cases[_i].mark);
     write_marker(cases[_i].text, strlen(cases[_i].text));
@@ -197,7 +199,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, each_field_is_read_back);
     tcase_add_loop_test(tcase, damaged_marker_is_not_missing, 0, sizeof on_damage / sizeof *on_damage);
-    tcase_add_loop_test(tcase, invalid_field_is_damage, 0, 5);
+    tcase_add_loop_test(tcase, invalid_field_is_damage, 0, 6);
     tcase_add_test(tcase, leftovers_of_a_restore_or_another_store_are_ignored);
     tcase_add_test(tcase, foreign_record_is_ignored_if_its_file_cannot_be_a_checkpoint);
 }

@@ -193,6 +193,27 @@ START_TEST(another_machine_does_not_count) {
 }
 END_TEST
 
+START_TEST(mix_of_machine_and_service_is_explained) {
+    struct cluster *cluster = begin(3, 5);
+    struct machine service = *machine_hashmap();
+    service.name = "service:hashmap";
+    cluster->members[2].options.machine = &service;
+    cluster_start(cluster, 2);
+    cluster_run_until(cluster, not_yet, 2000);
+    struct node_status status = cluster_status(cluster, 2);
+    ck_assert_ptr_nonnull(strstr(status.waiting[0].why, "1 empty nodes with the Service hashmap"));
+    cluster_start(cluster, 0);
+    cluster_start(cluster, 1);
+    cluster_run_until(cluster, not_yet, 5000);
+    for (size_t i = 0; i < 3; i++) {
+        status = cluster_status(cluster, i);
+        ck_assert_ptr_null(cluster_node(cluster, i)->core);
+        ck_assert_ptr_nonnull(strstr(status.waiting[0].why, "Move from a Machine"));
+    }
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(a_lost_volume_comes_back_as_another_node) {
     struct cluster *cluster = begin(4, 6);
     for (size_t i = 0; i < 3; i++) {
@@ -439,6 +460,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_later_one_that_dies_on_its_way_in_gets_in_when_it_is_back);
     tcase_add_test(tcase, too_few_wait_and_say_for_what);
     tcase_add_test(tcase, another_machine_does_not_count);
+    tcase_add_test(tcase, mix_of_machine_and_service_is_explained);
     tcase_add_test(tcase, a_lost_volume_comes_back_as_another_node);
     tcase_add_test(tcase, all_addresses_may_be_new);
     tcase_add_loop_test(tcase, who_has_the_leader_at_its_old_address_is_found, 0, 5);
