@@ -62,7 +62,7 @@ static struct key_effect draw_effect(const struct service *service, bool may_gro
     effect.value = may_grow && service_draw(service, 2) == 0 ? 1 + service_draw(service, 100000) : 0;
     const uint64_t kind = service_draw(service, 4);
     effect.ttl = kind == 0 && !service->is_calm ? TTL_SET : kind == 1 ? TTL_CANCEL : TTL_KEEP;
-    effect.ttl_ms = service_draw(service, 8 * service->simulation->plan.step_ms);
+    effect.ttl_ms = service_draw_ttl_ms(service);
     return effect;
 }
 

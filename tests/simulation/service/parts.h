@@ -77,6 +77,12 @@ static inline uint64_t service_draw(const struct service *service, uint64_t boun
     return draw(service->simulation, FAULT_PROGRAM, bound);
 }
 
+/* Returns a TTL of a few steps. It is limited, because the leader records the time at short intervals while one runs. */
+static inline uint64_t service_draw_ttl_ms(const struct service *service) {
+    const struct plan *plan = &service->simulation->plan;
+    return service_draw(service, plan->slow ? CLUSTER_TIME_LOG_MS : 8 * plan->step_ms);
+}
+
 /* -- program.c -- */
 const struct service_driver *program_create_driver(struct service *service);
 

@@ -74,7 +74,7 @@ void service_step(struct service *service) {
     snprintf(command, sizeof command,
              "{\"op\":\"renew\",\"key\":%s,\"value\":1,\"ttl_ms\":%" PRIu64 ",\"term\":%" PRIu64 ",\"arrived_ms\":%" PRIu64
              "}",
-             key, 1 + service_draw(service, 8 * simulation->plan.step_ms), node->clock.term, arrived_ms);
+             key, 1 + service_draw_ttl_ms(service), node->clock.term, arrived_ms);
     TELL(simulation, "node %zu gets %s", leader + 1, command);
     cluster_propose_with(simulation->cluster, leader, command, NODE_TIMEOUT_DEFAULT_MS, false);
 }

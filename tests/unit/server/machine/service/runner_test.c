@@ -11,7 +11,7 @@
 static const struct machine *machine;
 static void *state;
 static struct draft draft;
-static struct runner runner;
+static struct runner tested;
 static struct json_writer outcomes; /* The results and errors of the last run, separated by commas. */
 static uint64_t next_index;
 
@@ -21,7 +21,7 @@ static uint64_t read_clock_ms(void *context) {
 }
 
 static void set_up(void) {
-    runner = (struct runner){.driver = echo_open(), .read_clock_ms = read_clock_ms};
+    tested = (struct runner){.driver = echo_open(), .read_clock_ms = read_clock_ms};
     machine = service_state_open("shop", NULL, (struct json_span){0});
     state = machine->create();
     draft = draft_of(state);
@@ -29,7 +29,7 @@ static void set_up(void) {
 }
 
 static void tear_down(void) {
-    runner_clear(&runner);
+    runner_clear(&tested);
     draft_clear(&draft);
     machine->destroy(state);
     json_writer_discard(&outcomes);
@@ -54,8 +54,8 @@ static const char *run_commands(const char *array) {
     }
     outcomes.size = 0;
     for (const uint64_t first = next_index; next_index < first + count;) {
-        ck_assert(runner_start(&runner));
-        runner_prepare(&runner, commands + (next_index - first), first + count - next_index, next_index, &client);
+        ck_assert(runner_start(&tested));
+        runner_prepare(&tested, commands + (next_index - first), first + count - next_index, next_index, &client);
     }
     json_write_bytes(&outcomes, "", 1);
     return outcomes.data;
@@ -63,7 +63,7 @@ static const char *run_commands(const char *array) {
 
 static const char *run_query(const char *query) {
     outcomes.size = 0;
-    ck_assert(runner_query(&runner, json_span_of(query), &client));
+    ck_assert(runner_query(&tested, json_span_of(query), &client));
     json_write_bytes(&outcomes, "", 1);
     return outcomes.data;
 }
@@ -98,13 +98,13 @@ END_TEST
 START_TEST(the_cache_for_commands_gets_each_expired_key_once) {
     run_commands("[" DONE "]");
     ck_assert_str_eq(echo.request, "{\"do\":\"prepare\",\"cached\":false,\"index\":1,\"commands\":[" DONE "]}");
-    runner_record_expired(&runner, json_span_of("[\"a\"]"));
-    runner_record_expired(&runner, json_span_of("[\"b\",\"c\"]"));
+    runner_record_expired(&tested, json_span_of("[\"a\"]"));
+    runner_record_expired(&tested, json_span_of("[\"b\",\"c\"]"));
     run_commands("[" DONE "]");
     assert_contains(echo.request, "\"cached\":true,\"index\":2,\"commands\":[" DONE "],\"expired\":[\"a\",\"b\",\"c\"]}");
     run_commands("[" DONE "]");
     assert_contains(echo.request, "\"cached\":true,\"index\":3,\"commands\":[" DONE "]}");
-    runner_record_expired(&runner, json_span_of(expand_text("[\"*\"]", 1 << 20)));
+    runner_record_expired(&tested, json_span_of(expand_text("[\"*\"]", 1 << 20)));
     run_commands("[" DONE "]");
     assert_contains(echo.request, "\"cached\":false,\"index\":4,\"commands\":[" DONE "]}");
 }
@@ -136,9 +136,9 @@ START_TEST(a_kill_from_outside_fails_no_request) {
     echo.is_killed = true;
     ck_assert_str_eq(run_query(DONE), "1");
     echo.is_killed = true;
-    runner_poll(&runner);
-    ck_assert_ptr_null(runner.process);
-    ck_assert_uint_eq(runner.failures, 3);
+    runner_poll(&tested);
+    ck_assert_ptr_null(tested.process);
+    ck_assert_uint_eq(tested.failures, 3);
 }
 END_TEST
 
@@ -153,8 +153,8 @@ START_TEST(a_query_fails_at_its_second_exit_and_has_no_outcome_without_a_process
     ck_assert_str_eq(run_query(EXIT), "\"the program has exited\"");
     ck_assert_uint_eq(echo.handlers, 2);
     echo.cannot_start = true;
-    ck_assert(!runner_query(&runner, json_span_of(DONE), &client));
-    ck_assert_str_eq(runner.failure.text, "has a syntax error");
+    ck_assert(!runner_query(&tested, json_span_of(DONE), &client));
+    ck_assert_str_eq(tested.failure.text, "has a syntax error");
 }
 END_TEST
 
@@ -183,14 +183,14 @@ static const struct {
 
 START_TEST(an_invalid_response_fails_its_command_and_changes_nothing) {
     assert_contains(run_commands(expand_text(violations[_i].commands, EFFECTS_BYTES_MAX)), violations[_i].error);
-    ck_assert_ptr_null(runner.process);
+    ck_assert_ptr_null(tested.process);
     ck_assert_uint_eq(draft.count, 0);
 }
 END_TEST
 
 START_TEST(a_surplus_outcome_ends_the_process) {
     ck_assert_str_eq(run_commands("[{\"respond\":{\"outcomes\":[" DONE "," DONE "]}}]"), "1");
-    ck_assert_ptr_null(runner.process);
+    ck_assert_ptr_null(tested.process);
 }
 END_TEST
 
