@@ -10,6 +10,7 @@ import sqlite3
 import subprocess
 import unittest
 
+import key_service
 import manual
 from harness import DEADLINE, RAFTD, Node, Writer, free_ports, wait_for
 from replays import commit, list_commands, replay_state, run_replay, save_backup
@@ -96,6 +97,28 @@ class RecipeTest(ReplayTest):
         index = json.loads(self.run_script(node, find))["index"]
         self.run_script(node, login + save.replace("811", str(index - 1)) + start_side + bring_back.partition("\n")[2])
         self.assertEqual(self.run_script(node, login + "raftctl get --prefix app/").split(), ["app/a", "1", "app/later", "3"])
+
+    def test_undo_with_a_service(self) -> None:
+        find, save, bring_back, _, propose = RECIPE_BLOCKS
+        handler, = re.findall(r"^```python\n(.*?)^```$", RECIPE, re.MULTILINE | re.DOTALL)
+        node = self.start_node("--machine", key_service.ARGUMENT)
+        put(node, "app/a", {"guest": "Zoë"})
+        commit(node, {"op": "put", "key": "app/b", "value": None, "seconds": 1000})
+        put(node, "app/c", "old")
+        commit(node, {"op": "delete", "prefix": "app/"})
+        put(node, "app/c", "new")
+
+        index = json.loads(self.run_script(node, find))["index"]
+        export = bring_back.partition("raftctl import")[0].replace(" &", f" --machine '{key_service.ARGUMENT}' &", 1)
+        self.run_script(node, save.replace("811", str(index - 1)) + export)
+        program = pathlib.Path(node.directory).with_name("deployed.py")
+        program.write_text(f"import runpy\nservice = runpy.run_path('{key_service.FILE}')['service']\n{handler}service.run()\n")
+        node.stop()
+        node.arguments = [argument.replace(str(key_service.FILE), str(program)) for argument in node.arguments]
+        wait_for(node.start().ready, "the node runs the new command")
+        self.run_script(node, propose)
+        lines = map(json.loads, self.run_script(node, "raftctl export app/").splitlines())
+        self.assertEqual([(line["value"], "ttl_ms" in line) for line in lines], [({"guest": "Zoë"}, False), (None, True), ("new", False)])
 
     def test_undo_with_sqlite(self) -> None:
         node = self.start_node("--machine", "sqlite")
