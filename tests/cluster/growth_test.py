@@ -82,7 +82,6 @@ class ServiceTest(Checks, ClusterTest):
     machine = "service"
     test_cost_of_open_calls = long_form(Checks.test_cost_of_open_calls)
     test_memory_of_unread_responses = long_form(Checks.test_memory_of_unread_responses)
-    test_quota = None  # Its rows only read.
 
 
 class RegisterTest(Checks, ClusterTest):

@@ -5,6 +5,7 @@ import functools
 import json
 import mmap
 import os
+import pathlib
 import re
 import time
 import urllib.parse
@@ -141,9 +142,11 @@ class Subject:
         return sizes._replace(first_revision=first_revision, revision=self.write_small_value())
 
     def is_busy(self):
-        """Returns false if all threads of the node were waiting at one time. The others wake the event loop, so it is also checked last."""
+        """Returns false if all threads and programs were waiting at one time. The others wake the event loop, so it is also checked last."""
         pid, work = self.node.process.pid, self.figures[WORK]
-        return any(is_working(pid, thread) for thread in [*os.listdir(f"/proc/{pid}/task"), pid]) or self.figures[WORK] != work
+        programs = pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().split() if self.machine == "service" else []
+        threads = [(pid, thread) for thread in os.listdir(f"/proc/{pid}/task")] + [(process, process) for process in [*programs, pid]]
+        return any(is_working(*thread) for thread in threads) or self.figures[WORK] != work
 
     def settle(self, client=None):
         """Waits until the node has nothing left to do, and the client nothing to send or receive."""

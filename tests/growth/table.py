@@ -168,6 +168,9 @@ COMMANDS = {
                 Wipe("deletions", lambda s: {"then": [{"op": "delete", "prefix": "k/"}] * s.operations}),
                 Burst("", lambda s: {"then": [put_entry(s)]})],
     },
+    "service": {"put": [Point("", put_entry), Burst("", put_entry)],
+                "fill": [Scan("", lambda s: {"first": 0, "end": 100 * s.operations, "value": "v"})],
+                "delete": [Point("one key", lambda s: {"prefix": s.planted()}), Wipe("many keys", lambda s: {"prefix": "k/000"})]},
     "etcd": {"put": "KV/Put", "deleterange": "KV/DeleteRange", "txn": "KV/Txn", "compaction": "KV/Compact", "grant": "Lease/LeaseGrant",
              "revoke": "Lease/LeaseRevoke", "keepalive": [Point("", lambda s: {"ID": LEASE})],
              "adopt": [], "tokenkey": [],  # Only a node proposes them.
@@ -181,6 +184,7 @@ QUERIES = {
                 "count": [Scan("", lambda s: {"prefix": "k/"})],
                 "list": [Point("a page", lambda s: {"prefix": "k/", "limit": 500}), Scan("large values", lambda s: {"prefix": "large/"}),
                          Scan("folders", lambda s: {"folders": "0"}), Scan("a search", lambda s: {"contains": s.text()})]},
+    "service": {"get": [Point("", lambda s: {"key": s.text("k/")}), Scan("large", lambda s: {"key": LARGE_KEYS[0]})]},
     "etcd": {"range": "KV/Range", "timetolive": "Lease/LeaseTimeToLive", "leases": "Lease/LeaseLeases",
              "watch": [Scan("", lambda s: watch(s, key=s.key("k/"), start_revision=s.first_revision))],
              "browse": [Scan("folders", lambda s: {"folders": b"0"}), Scan("a search", lambda s: {"contains": s.key()})]},
@@ -211,7 +215,7 @@ def write(machine, key, value):
 def list_routes(machine):
     """Returns the rows of each route of raftd's own API, and of etcd's routes without a method."""
     def read(key):
-        return {"register": {"op": "read", "comment": key}, "hashmap": {"op": "get", "key": key}, "etcd": {"range": {"key": key.encode()}}}[machine]
+        return {"register": {"op": "read", "comment": key}, "etcd": {"range": {"key": key.encode()}}}.get(machine, {"op": "get", "key": key})
 
     def in_url(query, **parameters):
         return {"?": {"q": to_json(query), **parameters}}
@@ -222,9 +226,7 @@ def list_routes(machine):
     def watch_keys(prefix):
         return {"{key}": prefix, "?": {"prefix": "", "watch": ""}}
 
-    if machine == "service":  # Only the route that runs no handler.
-        in_path = [row._replace(request=lambda s, row=row: in_url(row.request(s))) for row in list_machine_rows(QUERIES, "hashmap")]
-        return {"GET /v1/kv/{key}": list_routes("hashmap")["GET /v1/kv/{key}"] + in_path}
+    in_path = [row._replace(request=lambda s, row=row: in_url(row.request(s))) for row in list_machine_rows(QUERIES, "hashmap")]
     queries = list_machine_rows(QUERIES, machine)
     waiting = {"headers": {"if-none-match": "*"}}
     return {
@@ -237,7 +239,8 @@ def list_routes(machine):
         "GET /v1/kv/{key}": [Point("one key", lambda s: {"{key}": "k/0000500"}),
                              Scan("large values", lambda s: {"{key}": "large/", "?": {"prefix": ""}}),
                              Held("waiting", lambda s: {"{key}": s.text(), "?": {"wait": "60s"}, "headers": {"if-none-match": '"0"'}}),
-                             Held("other keys", lambda s: watch_keys(s.text())), Held("one range", lambda s: watch_keys("large/"))],
+                             Held("other keys", lambda s: watch_keys(s.text())), Held("one range", lambda s: watch_keys("large/")),
+                             *in_path * (machine == "service")],
         "PUT /v1/kv/{key}": [kind("", lambda s: {"{key}": s.text(), "?": {"ttl": f"{TTL_S}s"}, "body": s.value().encode()})
                              for kind in (Point, Burst)],
         "DELETE /v1/kv/{key}": [Point("one key", lambda s: {"{key}": s.planted()}),
@@ -254,7 +257,7 @@ def list_routes(machine):
 
 # The short form has time to keep calls open, or to send a burst, only for the rows that match.
 SHORT = "|".join(["Watch/Watch one range", "KV/Range large", "KV/Txn ignore_value", "hashmap: POST /v1/query list large",
-                  "hashmap: GET /v1/kv/.* one range", "hashmap: PUT"])
+                  "hashmap: GET /v1/kv/.* one range", "hashmap: PUT", "service: POST /v1/propose put"])
 
 # The calls without rows, by the reason.
 EXEMPT = {

@@ -21,6 +21,8 @@ class ServiceChecks:
         self.check_downgrade_of_a_wait("wait=60s")
         self.check_downgrade_of_a_wait("min_index=1000000&timeout=20s")
         self.check_audit_of_keys()
+        self.check_machine_without_keys()
+        self.check_machine()
 
     def check_downgrade_of_a_wait(self, parameters: str) -> None:
         fixture, token = self.fixture, self.fixture.draw_secret()
