@@ -381,9 +381,18 @@ static bool must_not_be_forwarded(const struct node *node, const struct proposal
     return !proposal->forward;
 }
 
+/* Returns true if the proposal must not return to the queue, because the leadership of `term` has ended. That holds even
+ * if this node leads again: a follower relies on it that no forwarded command is appended in a later term. */
+static bool has_outlived_term(const struct node *node, const struct proposal *proposal, raft_term term) {
+    return !proposal->forward && (!node_is_leader(node) || raft_current_term(node->core) != term);
+}
+
 static void reject_unforwardable(struct node *node, struct proposal *proposal) {
     struct problem problem;
-    if (node_leader(node) != 0) {
+    if (node_is_leader(node)) {
+        problem_set(&problem, PROBLEM_NOT_LEADER, false, "node %" PRIu64 " was not the leader throughout the request",
+                    node->options.id);
+    } else if (node_leader(node) != 0) {
         waiting_not_leader_problem(node, &problem);
     } else {
         proposals_time_out_problem(node, proposal, false, &problem);
@@ -402,7 +411,6 @@ static void reject_queued(struct node *node) {
 void proposals_put_back(struct node *node, struct proposal_list *taken, raft_term term) {
     struct proposal_list *queued = &node->proposals->queued;
     struct proposal_list later = *queued;
-    const bool is_leading = node_is_leader(node) && raft_current_term(node->core) == term;
     *queued = (struct proposal_list){0};
     struct proposal *proposal;
     while ((proposal = proposal_list_pop(taken)) != NULL) {
@@ -412,7 +420,7 @@ void proposals_put_back(struct node *node, struct proposal_list *taken, raft_ter
             drop_proposal(node, proposal);
         } else if (node->shutting_down && is_fresh(node, proposal)) {
             reject_shutting_down(node, proposal);
-        } else if (!is_leading && must_not_be_forwarded(node, proposal)) {
+        } else if (has_outlived_term(node, proposal, term)) {
             reject_unforwardable(node, proposal);
         } else {
             proposal_list_push(queued, proposal);
@@ -498,7 +506,11 @@ static void continue_proposal(struct node *node, struct proposal *proposal) {
         proposal->lost = false;
         proposal->deadline_ms = proposal->until_ms;
         proposal->moved_ms = 0;
-        proposals_requeue(node, proposal);
+        if (has_outlived_term(node, proposal, proposal->term)) {
+            reject_unforwardable(node, proposal);
+        } else {
+            proposals_requeue(node, proposal);
+        }
     }
 }
 

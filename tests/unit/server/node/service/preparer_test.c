@@ -143,6 +143,22 @@ START_TEST(a_command_that_must_not_be_forwarded_is_rejected_after_a_loss_of_lead
 }
 END_TEST
 
+/* A follower takes the end of a term as proof that the rest of its request will never be appended. */
+START_TEST(the_rest_of_a_request_that_must_not_be_forwarded_enters_no_later_term) {
+    cluster_set_around(cluster, cluster->refused, leader, true);
+    struct client *client = cluster_propose_with(
+        cluster, leader, "{\"ms\":30,\"respond\":{\"outcomes\":[" DELETE "]}}\n" STORE("a", "1"), 10000, false);
+    cluster_kill(cluster, cluster_other(cluster, follower)); /* Only the longer log can win the election. */
+    while (node_is_leader(cluster_node(cluster, leader))) {
+        cluster_run(cluster, 1);
+    }
+    cluster_set_around(cluster, cluster->refused, leader, false);
+    assert_line(client_await(client), 0, "1");
+    ck_assert(client->lines[1].problem.code == PROBLEM_NOT_LEADER && !client->lines[1].problem.outcome_unknown);
+    assert_state(MISSING);
+}
+END_TEST
+
 static void append_time(void) {
     cluster_time_append(cluster_node(cluster, leader), &(struct cluster_entry){.kind = CLUSTER_ENTRY_TIME});
 }
@@ -305,6 +321,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, the_deepest_command_and_outcome_pass_through_peers_and_the_disk);
     tcase_add_test(tcase, a_command_runs_again_on_the_next_leader);
     tcase_add_test(tcase, a_command_that_must_not_be_forwarded_is_rejected_after_a_loss_of_leadership);
+    tcase_add_test(tcase, the_rest_of_a_request_that_must_not_be_forwarded_enters_no_later_term);
     tcase_add_test(tcase, a_batch_is_prepared_again_if_another_entry_takes_its_index);
     tcase_add_test(tcase, a_command_that_is_withdrawn_during_its_handler_still_counts_for_the_next);
     tcase_add_loop_test(tcase, a_retry_reaches_no_handler_while_its_origin_is_pending_or_known, 0, 2);
