@@ -27,6 +27,10 @@ has_tasks() { # NODE PATTERN
     [[ $(post "$1" 'query?consistency=stale' '{"op":"show"}') =~ $2 ]]
 }
 
+doctor_advises() { # SERVICE TEXT
+    [[ $("${compose[@]}" exec -T -e RAFTCTL_TOKEN "$1" raftctl doctor </dev/null) == *"$2"* ]]
+}
+
 run() { # COMMAND...
     "$@" >"$log" 2>&1 </dev/null || fail "$*: $(tail -n 30 "$log")"
 }
@@ -61,6 +65,10 @@ post 2 propose '{"op":"add","task":"windows"}' >/dev/null || fail "another job i
 until_true 60 "the data survives a crash, and an edit affects only new commands" has_tasks 3 'dishes.*WINDOWS'
 run server/package/replace.sh node2
 until_true 60 "a replaced node has the data" has_tasks 2 'dishes.*WINDOWS'
+run_compose kill node1
+until_true 60 "without node 1, the doctor on another node has the command to start it" doctor_advises node2 "-p $project up -d --no-recreate node1"
+run_compose up -d --no-recreate node1
+until_true 60 "that command works" has_tasks 1 'dishes.*WINDOWS'
 run_compose down --volumes
 
 # -- The data of 0.6.0, from its own compose file --

@@ -1,0 +1,132 @@
+"""Follows the README and docs/own-state-machine.md in a clone, with `make cluster` and the Python library."""
+
+import importlib.util
+import itertools
+import json
+import os
+import re
+import shutil
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+from typing import Any
+
+import manual
+from harness import ROOT, Client
+from node_logs import LoggedTest
+from raftctl import ctl
+from three_nodes_test import SCRIPT, three_free_ports
+
+TUTORIAL = "docs/own-state-machine.md"
+JOBS = "server/machine/examples/jobs/jobs.py"
+LAST_RELEASE_AS_MACHINE = "8f5df06b"
+
+
+def find_blocks(language: str, heading: str, page: str = TUTORIAL) -> list[str]:
+    return re.findall(rf"^```{language}\n(.*?)^```$", manual.page(page, heading), re.MULTILINE | re.DOTALL)
+
+
+class TutorialTest(LoggedTest):
+    def setUp(self) -> None:
+        self.folder = Path(tempfile.mkdtemp(prefix="raftd-test-"))
+        self.addCleanup(shutil.rmtree, self.folder)
+        self.find_logs_in(str(self.folder), "*/node?.log")
+        (self.folder / "api").symlink_to(Path(ROOT, "api"))
+        self.port = three_free_ports()
+        self.url = f"http://127.0.0.1:{self.port}"
+        self.environment = {**os.environ, "PYTHONPATH": "", "PYTHONDONTWRITEBYTECODE": "1"}
+
+    def write_bank(self, handlers: str = "") -> None:
+        [bank] = find_blocks("python", "A bank in fifteen lines")
+        (self.folder / "bank.py").write_text(bank.replace("if __name__", handlers + "if __name__"))
+
+    def run_shell(self, command: str) -> str:
+        return subprocess.check_output(["bash", "-ec", command], cwd=self.folder, env=self.environment, text=True, timeout=60)
+
+    def start_cluster(self, program: str, **variables: str) -> str:
+        """Returns the output of `make cluster`, once the nodes are ready or have exited."""
+        self.process = subprocess.Popen([SCRIPT, os.environ["RAFTD"], str(self.port), f"exec:python3 {program}"], cwd=self.folder,
+                                        env=self.environment | variables, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        self.addCleanup(self.stop_cluster)
+        assert self.process.stdout
+        return "".join(itertools.takewhile(lambda line: not line.startswith("Logs:"), self.process.stdout))
+
+    def stop_cluster(self) -> None:
+        if self.process.returncode is None:
+            self.process.terminate()
+            self.process.communicate(timeout=60)
+
+    def post(self, path: str, **request: object) -> Any:
+        client = Client(self.port)
+        self.addCleanup(client.close)
+        return client.ask("POST", f"/v1/{path}", json.dumps(request)).json()
+
+    def check_suggestions(self, output: str) -> None:
+        commands = re.findall(r"(?m)^  (curl -d .*)", output)
+        self.assertEqual(len(commands), 2, output)
+        for command in commands:
+            self.assertIn('"result":', self.run_shell(command + " -sS"))
+
+    def test_the_bank_of_the_readme_has_its_own_ports_and_accepts_the_suggested_requests(self) -> None:
+        section = manual.page("README.md", "Replicate your own code")
+        self.assertIn("make cluster PORT=9001 MACHINE='exec:python3 bank.py'", section)
+        self.write_bank()
+        self.check_suggestions(self.start_cluster("bank.py"))
+        manual.check(self, section.replace(":9001/", f":{self.port}/"), [], 1)
+
+    def test_the_unit_test_runs_in_a_clone(self) -> None:
+        self.write_bank()
+        (self.folder / "bank_test.py").write_text(find_blocks("python", "Test it")[0])
+        self.run_shell(find_blocks("sh", "Test it")[0].splitlines()[0])
+
+    def test_pydantic_checks_the_arguments(self) -> None:
+        if not importlib.util.find_spec("pydantic_core"):
+            self.skipTest("needs pydantic 2")
+        self.write_bank(find_blocks("python", "Write handlers")[0])
+        self.start_cluster("bank.py")
+        cheque = {"op": "deposit_cheque", "to": "ann"}
+        self.assertEqual(self.post("propose", **cheque, amount=5, issued="2001-02-03")["result"], 5)
+        self.assertIn("ValidationError", self.post("propose", **cheque, amount=5, issued="soon")["detail"])
+        self.assertEqual(self.post("propose", **cheque, amount=5, issued="9999-01-01")["refusal"]["code"], "postdated")
+
+    def test_the_migration_converts_every_key_once(self) -> None:
+        handler, loop = find_blocks("python", "Migrate in batches")
+        self.write_bank(handler + "@bank.command\ndef fill(state):\n    for n in range(2500): state[f'{n:04}'] = n\n"
+                        "@bank.query\ndef dump(state): return list(state.values())\n")
+        (self.folder / "loop.py").write_text(loop)
+        self.start_cluster("bank.py")
+        self.post("propose", op="fill")
+        for _ in range(2):
+            self.run_shell(f"PYTHONPATH=api/python RAFTD_URLS={self.url} python3 loop.py")
+            self.assertEqual(self.post("query", op="dump")["result"], [{"balance": n} for n in range(2500)])
+
+    def test_the_data_of_the_released_job_queue_opens_and_moves(self) -> None:
+        released = subprocess.run(["sh", "-c", f"git show {LAST_RELEASE_AS_MACHINE}:{JOBS}"], cwd=ROOT, capture_output=True, check=False)
+        if released.returncode != 0:
+            self.skipTest("needs a clone with the whole history")
+        program = self.folder / "jobs.py"
+        program.write_bytes(released.stdout)
+        self.start_cluster("jobs.py")
+        jobs = [{"job": self.post("propose", op="add", task="dishes")["result"], "task": "dishes", "attempts": 0}]
+        self.stop_cluster()
+
+        shutil.copy(Path(ROOT, JOBS), program)
+        self.assertIn("Move from a Machine", self.start_cluster("jobs.py"))
+        self.stop_cluster()
+        self.run_shell(find_blocks("sh", "Move from a Machine")[0])
+        self.assertEqual(program.read_bytes(), released.stdout, "after a crash, only the same source opens the data")
+        self.start_cluster("jobs.py")
+        self.assertEqual(self.post("query", op="show")["result"], jobs)
+
+        ctl("snapshot", "save", str(self.folder / "raftd.snapshot"), endpoints=self.url)
+        self.stop_cluster()
+        self.run_shell("mv cluster-data* old-data")
+        shutil.copy(Path(ROOT, JOBS), program)
+        output = self.start_cluster("jobs.py", RAFTD_RESTORE="raftd.snapshot")
+        self.assertEqual(self.post("query", op="show")["result"], jobs)
+        self.check_suggestions(output)
+
+
+if __name__ == "__main__":
+    unittest.main()
