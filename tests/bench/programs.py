@@ -1,126 +1,113 @@
 """Compares programs in Python and JavaScript with `hashmap` and PySyncObj, on three nodes. Prints the tables of docs/performance.md."""
 
-import json
 import os
-import shlex
+import re
 import statistics
-import subprocess
-import time
+import sys
 from collections import defaultdict
-from dataclasses import dataclass
-from pathlib import Path
-from typing import Any
+from collections.abc import Iterable, Iterator
+from contextlib import ExitStack
+from functools import partial
+from itertools import groupby
 
-from bench import free_ports, wait_for
 from large import running
 from peers.compare import ratio
-from servers import Raftd, load
+from program_maps import HERE, KEYS, PYTHON, RaftdMap, Setup, SyncObjMap, Workload
+from servers import fill
 
-HERE = Path(__file__).resolve().parent
-PYTHON = "/usr/bin/python3"  # Debian's interpreter has PySyncObj, and both sides use the same one.
-SECONDS = float(os.environ.get("BENCH_SECONDS") or 2)
+SECONDS = float(os.environ.get("BENCH_SECONDS") or 1)
 ROUNDS = int(os.environ.get("BENCH_ROUNDS") or 3)
+ONLY = re.compile(os.environ.get("BENCH_ONLY", ""))
+
+WARM_UP = Workload("warm-up", 64)
+WORKLOADS = (
+    Workload("1 client", 1),
+    Workload("64 clients", 64),
+    Workload("64 clients on one key", 64, keys=1),
+    Workload("batches", 4, batch=1000),
+    Workload("64 clients with idempotency keys", 64, Setup(is_keyed=True)),
+    Workload("64 clients, 50 ms between nodes", 64, Setup(delay_ms=50)),
+    Workload("64 clients, handler works for 1 ms", 64, Setup("work")),
+    Workload("64 clients, reads among 100,000 keys", 64, Setup("read", 100_000)),
+    Workload("batches, reads among 100,000 keys", 4, Setup("read", 100_000), batch=1000),
+    Workload("64 clients, reads among 1,000,000 keys", 64, Setup("read", 1_000_000)),
+    Workload("batches, reads among 1,000,000 keys", 4, Setup("read", 1_000_000), batch=1000),
+)
+RESTART_ROWS = ("restart, ms", "restart, peak MiB")
+RESTART_COMMANDS = 100_000
+
+LANGUAGES = {"Python": [PYTHON, f"{HERE}/maps/map.py"], "JavaScript": ["node", f"{HERE}/maps/map.mjs"]}
+PROGRAMS = {"`hashmap`": [], **{f"{language} `{kind}`": [*command, kind]
+                                for language, command in LANGUAGES.items() for kind in ("Service", "Machine")}}
+SYNCOBJ_SETTINGS = {"default PySyncObj": {}, "tuned PySyncObj": {"autoTickPeriod": 0.001, "appendEntriesPeriod": 0.002}}
+RATIOS = [(f"{language} `Service`", other) for language in LANGUAGES for other in ("`hashmap`", f"{language} `Machine`", "tuned PySyncObj")]
+
+Sample = tuple[str, str, float]  # A row, a system, and its figure in one round.
 
 
-@dataclass(frozen=True)
-class Workload:
-    title: str
-    clients: int
-    batch: int = 1
-    is_keyed: bool = False
+def measure_cluster(name: str, cluster: RaftdMap | SyncObjMap, workloads: list[Workload], seconds: float) -> Iterator[Sample]:
+    """Yields the successful commands a second. Prints them, with the number of failed ones."""
+    for workload in workloads:
+        result = cluster.measure(workload, seconds)
+        print(f"{workload.title}: {name}: {result['per_second']:,.0f} a second, {result['failed']} failed", flush=True)
+        yield workload.title, name, result["per_second"]
 
 
-# Batches come last, because the nodes' background work outlasts them.
-WORKLOADS = (Workload("1 client", 1), Workload("64 clients", 64), Workload("64 clients with idempotency keys", 64, is_keyed=True),
-             Workload("4 clients with batches of 1,000", 4, batch=1000))
-Rates = dict[tuple[str, Workload], list[float]]
+def measure_rates(workloads: list[Workload], rounds: int, seconds: float) -> Iterator[Sample]:
+    """Measures workloads of one setup, on each system that supports it."""
+    setup = workloads[0].setup
+    plain = [workload for workload in workloads if setup == Setup() and workload.keys == KEYS]
+    with ExitStack() as stack:
+        clusters = {name: stack.enter_context(running(partial(RaftdMap, program, setup)))
+                    for name, program in PROGRAMS.items() if program or setup.handler == "write"}
+        for cluster in clusters.values():
+            cluster.measure(WARM_UP, seconds / 2)
+        for _ in range(rounds):
+            for name, cluster in clusters.items():
+                yield from measure_cluster(name, cluster, workloads, seconds)
+            for name, settings in SYNCOBJ_SETTINGS.items() if plain else ():
+                with running(partial(SyncObjMap, **settings)) as cluster:  # It polls, so it must not run beside the others.
+                    cluster.measure(WARM_UP, seconds / 2)
+                    yield from measure_cluster(name, cluster, plain, seconds)
 
 
-class RaftdMap(Raftd):
-    has_idempotency_keys = True
-
-    def __init__(self, *program: str) -> None:
-        super().__init__(flags=["--machine", "exec:" + shlex.join(program) if program else "hashmap"])
-        for node in self.cluster.nodes:
-            node.environment["PYTHONPATH"] = str(HERE.parents[1] / "api/python")
-
-    def measure(self, workload: Workload, seconds: float) -> dict[str, float]:
-        options = ["--connections", workload.clients, "--batch", workload.batch, *(["--keyed"] if workload.is_keyed else [])]
-        leader = self.leader()
-        begin = time.monotonic()
-        result = load(self, [leader], *options, seconds=seconds)
-        # As with PySyncObj, the rate includes the requests that were in progress at the end, and the wait for them.
-        succeeded = result["all"]["count"] * workload.batch - result["refused"]
-        return {"per_second": succeeded / (time.monotonic() - begin), "failed": result["failed"] + result["refused"]}
-
-
-class SyncObjMap:
-    has_idempotency_keys = False
-
-    def __init__(self, **settings: float) -> None:
-        self.settings = {"connectionRetryTime": 0.1, **settings}  # This only shortens the start.
-        self.processes: list[subprocess.Popen[str]] = []
-
-    def start(self) -> "SyncObjMap":
-        addresses = {f"127.0.0.1:{port}" for port in free_ports(3)}
-        for address in addresses:
-            command = [PYTHON, f"{HERE}/maps/syncobj.py", json.dumps(self.settings), address, *(addresses - {address})]
-            self.processes.append(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
-        return self
-
-    def measure(self, workload: Workload, seconds: float) -> dict[str, float]:
-        leaders = wait_for(lambda: [process for process in self.processes if call_node(process, "is_leader")], "PySyncObj has a leader")
-        return call_node(leaders[0], "measure", workload.clients * workload.batch, seconds)
-
-    def stop(self) -> None:
-        for process in self.processes:
-            process.kill()
-            process.communicate()
-
-
-def call_node(process: subprocess.Popen[str], *request: Any) -> Any:
-    print(json.dumps(request), file=process.stdin, flush=True)
-    return json.loads(process.stdout.readline())
-
-
-SYSTEMS = {
-    "`hashmap`": RaftdMap,
-    "Python": lambda: RaftdMap(PYTHON, f"{HERE}/maps/map.py"),
-    "JavaScript": lambda: RaftdMap("node", f"{HERE}/maps/map.mjs"),
-    "default PySyncObj": SyncObjMap,
-    "tuned PySyncObj": lambda: SyncObjMap(autoTickPeriod=0.001, appendEntriesPeriod=0.002),
-}
-RATIOS = (("Python", "`hashmap`"), ("JavaScript", "`hashmap`"), ("Python", "tuned PySyncObj"))
-
-
-def measure_rates(rounds: int, seconds: float) -> Rates:
-    """Returns the successful commands a second in each round. Prints the number of failed ones."""
-    rates: Rates = defaultdict(list)
-    for number in range(rounds):
-        for name, make_cluster in SYSTEMS.items():
-            print(f"round {number + 1} of {rounds}: {name}", flush=True)
-            with running(make_cluster) as cluster:
-                cluster.measure(Workload("warm-up", 64), seconds / 2)
-                for workload in WORKLOADS:
-                    if workload.is_keyed and not cluster.has_idempotency_keys:
-                        continue
-                    result = cluster.measure(workload, seconds)
-                    rates[name, workload].append(result["per_second"])
-                    if result["failed"]:
-                        print(f"  {workload.title}: {result['failed']} commands failed", flush=True)
-    return rates
+def measure_restarts(commands: int, rounds: int) -> Iterator[Sample]:
+    with ExitStack() as stack:
+        nodes = {name: stack.enter_context(running(partial(RaftdMap, program, Setup(), count=1, keep_log=True)))
+                 for name, program in PROGRAMS.items()}
+        for node in nodes.values():
+            fill(node, commands, value=100)
+        for _ in range(rounds):
+            for name, node in nodes.items():
+                for row, figure in zip(RESTART_ROWS, node.measure_restart()):
+                    yield row, name, figure
 
 
 def format_table(titles: list[str], rows: list[list[str]]) -> str:
     return "".join(f"| {' | '.join(row)} |\n" for row in [titles, ["---"] * len(titles), *rows])
 
 
-def format_tables(rates: Rates) -> str:
-    medians = {cell: f"{statistics.median(values):,.0f}" for cell, values in rates.items() if values}
-    absolute = [[workload.title, *(medians.get((name, workload), "-") for name in SYSTEMS)] for workload in WORKLOADS]
-    relative = [[workload.title, *(ratio(rates[a, workload], rates[b, workload]) for a, b in RATIOS)] for workload in WORKLOADS]
-    return format_table(["commands/s", *SYSTEMS], absolute) + "\n" + format_table(["ratio", *map(" / ".join, RATIOS)], relative)
+def format_tables(samples: Iterable[Sample]) -> str:
+    rows: dict[str, dict[str, list[float]]] = defaultdict(lambda: defaultdict(list))
+    for title, name, figure in samples:
+        rows[title][name].append(figure)
+    names = [*PROGRAMS, *SYNCOBJ_SETTINGS]
+    absolute = [[title, *(f"{statistics.median(row[name]):,.0f}" if row[name] else "-" for name in names)] for title, row in rows.items()]
+    relative = [[title, *(ratio(row[a], row[b]) for a, b in RATIOS)] for title, row in rows.items()]
+    return format_table(["commands/s", *names], absolute) + "\n" + format_table(["ratio", *map(" / ".join, RATIOS)], relative)
+
+
+def main() -> None:
+    samples: list[Sample] = []
+    selected = [workload for workload in WORKLOADS if ONLY.search(workload.title)]
+    for _, workloads in groupby(selected, lambda workload: workload.setup):
+        samples += measure_rates(list(workloads), ROUNDS, SECONDS)
+    if any(map(ONLY.search, RESTART_ROWS)):
+        samples += measure_restarts(RESTART_COMMANDS, ROUNDS)
+    if not samples:
+        sys.exit("BENCH_ONLY matches no row of programs")
+    print("\n" + format_tables(samples), end="")
 
 
 if __name__ == "__main__":
-    print("\n" + format_tables(measure_rates(ROUNDS, SECONDS)), end="")
+    main()

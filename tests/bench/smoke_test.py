@@ -9,6 +9,7 @@ import tempfile
 import threading
 import unittest
 import xml.dom.minidom
+from functools import partial
 from pathlib import Path
 from unittest import mock
 
@@ -29,6 +30,7 @@ import releases
 import replay
 import tls
 from cost import ratios
+from program_maps import RaftdMap, Setup
 from servers import Raftd, fill, get, load
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -362,14 +364,28 @@ class LargeValues(unittest.TestCase):
 
 class Programs(unittest.TestCase):
     def test_every_system_applies_commands(self):
-        rates = programs.measure_rates(1, 0.05)
-        self.assertEqual(len(rates), 18)
-        for cell, [rate] in rates.items():
-            self.assertGreater(rate, 0, cell)
-        keyed = programs.WORKLOADS[2]
-        rates.update({("`hashmap`", keyed): [2000], ("Python", keyed): [1000], ("JavaScript", keyed): [1500]})
-        for row in ("2,000 | 1,000 | 1,500 | - | -", "0.50 | 0.75 | -"):
-            self.assertIn(f"| {keyed.title} | {row} |", programs.format_tables(rates))
+        samples = list(programs.measure_rates(list(programs.WORKLOADS[:4]), 1, 0.05))
+        self.assertEqual(len(samples), 26)
+        for title, name, rate in samples:
+            self.assertGreater(rate, 0, (title, name))
+
+    def test_every_handler_applies_commands(self):
+        for command in programs.LANGUAGES.values():
+            for setup in (Setup("read", stored_keys=10, is_keyed=True), Setup("work", delay_ms=1)):
+                with large.running(partial(RaftdMap, [*command, "Service"], setup, count=1)) as server:
+                    result = server.measure(programs.WARM_UP, 0.05)
+                self.assertGreater(result["per_second"], 0, setup)
+                self.assertEqual(result["failed"], 0, setup)
+
+    def test_restarts_are_measured(self):
+        figures = {(title, name): figure for title, name, figure in programs.measure_restarts(100, 1)}
+        self.assertEqual(len(figures), 10)
+        self.assertGreater(figures["restart, peak MiB", "JavaScript `Service`"], figures["restart, peak MiB", "`hashmap`"] + 10)
+
+    def test_tables_have_medians_and_ratios(self):
+        tables = programs.format_tables([("row", "`hashmap`", 2000), ("row", "Python `Service`", 1500), ("row", "Python `Machine`", 1000)])
+        for row in ("2,000 | 1,500 | 1,000 | - | - | - | -", "0.75 | 1.50 | - | - | - | -"):
+            self.assertIn(f"| row | {row} |", tables)
 
     def test_each_keyed_write_has_its_own_key(self):
         with large.running(lambda: Raftd(1)) as server:

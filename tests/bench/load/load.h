@@ -46,6 +46,7 @@ struct options {
     uint64_t keys;
     uint64_t first;  /* The first of these keys. */
     bool sequential; /* Each key once, in order; else drawn. */
+    bool scattered;  /* Each key of a batch is drawn. */
     bool timeline;   /* Tell how many requests succeeded in each millisecond. */
 };
 

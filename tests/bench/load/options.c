@@ -29,6 +29,7 @@ static const char USAGE[] =
     "  --keys N             1000; drawn from so many\n"
     "  --first N            0; the first of these keys\n"
     "  --sequential         one key after the other instead, each once\n"
+    "  --scattered          the keys of a batch are random (default: consecutive)\n"
     "  --pids P,P,P         processes whose CPU time per operation is told\n"
     "  --timeline           how many requests succeeded in each millisecond\n";
 
@@ -119,6 +120,9 @@ static void read_option(struct options *options, int letter, char *value) {
     case 'f':
         options->first = number("--first", value, 0, 99999999999);
         break;
+    case 'X':
+        options->scattered = true;
+        break;
     case 'q':
         options->sequential = true;
         break;
@@ -139,19 +143,15 @@ static void read_option(struct options *options, int letter, char *value) {
 
 void options_read(struct options *options, int argc, char **argv) {
     static const struct option known[] = {
-        {"etcd", 0, NULL, 'e'},     {"connections", 1, NULL, 'c'},
-        {"seconds", 1, NULL, 's'},  {"operations", 1, NULL, 'o'},
-        {"reads", 1, NULL, 'r'},    {"consistency", 1, NULL, 'y'},
-        {"value", 1, NULL, 'v'},    {"batch", 1, NULL, 'b'},
-        {"keys", 1, NULL, 'k'},     {"first", 1, NULL, 'f'},
-        {"pids", 1, NULL, 'p'},     {"sequential", 0, NULL, 'q'},
-        {"timeline", 0, NULL, 't'}, {"zookeeper", 0, NULL, 'z'},
-        {"grpc", 0, NULL, 'g'},     {"help", 0, NULL, 'h'},
-        {"paths", 0, NULL, 'P'},    {"wrapped", 0, NULL, 'W'},
-        {"compare", 0, NULL, 'C'},  {"binary", 0, NULL, 'B'},
-        {"text", 0, NULL, 'T'},     {"tls", 1, NULL, 'L'},
-        {"streams", 1, NULL, 'S'},  {"reconnect", 0, NULL, 'R'},
-        {"keyed", 0, NULL, 'K'},    {NULL, 0, NULL, 0},
+        {"etcd", 0, NULL, 'e'},       {"connections", 1, NULL, 'c'}, {"seconds", 1, NULL, 's'},
+        {"operations", 1, NULL, 'o'}, {"reads", 1, NULL, 'r'},       {"consistency", 1, NULL, 'y'},
+        {"value", 1, NULL, 'v'},      {"batch", 1, NULL, 'b'},       {"keys", 1, NULL, 'k'},
+        {"first", 1, NULL, 'f'},      {"pids", 1, NULL, 'p'},        {"sequential", 0, NULL, 'q'},
+        {"scattered", 0, NULL, 'X'},  {"timeline", 0, NULL, 't'},    {"zookeeper", 0, NULL, 'z'},
+        {"grpc", 0, NULL, 'g'},       {"help", 0, NULL, 'h'},        {"paths", 0, NULL, 'P'},
+        {"wrapped", 0, NULL, 'W'},    {"compare", 0, NULL, 'C'},     {"binary", 0, NULL, 'B'},
+        {"text", 0, NULL, 'T'},       {"tls", 1, NULL, 'L'},         {"streams", 1, NULL, 'S'},
+        {"reconnect", 0, NULL, 'R'},  {"keyed", 0, NULL, 'K'},       {NULL, 0, NULL, 0},
     };
     *options = (struct options){.connections = 1,
                                 .streams = 1,

@@ -36,9 +36,10 @@ static void key_of(char out[KEY_BYTES], uint64_t number) {
 }
 
 void request_set_keys(struct request *request, const struct options *options, uint64_t first) {
+    uint64_t random = (first + 1) * 0x9e3779b97f4a7c15u;
     for (size_t i = 0; i < request->keys; i++) {
         char key[KEY_BYTES];
-        uint64_t number = first + i;
+        uint64_t number = options->scattered && i > 0 ? random_next(&random) : first + i;
         if (!options->sequential)
             number %= options->keys;
         key_of(key, options->first + number);

@@ -1,14 +1,31 @@
-"""The `put` of hashmap as a program."""
+"""The `put` of hashmap as a program: map.py Machine|Service write|read|work."""
 
-from raftd.machine import Machine, State
+import sys
+import time
 
-machine = Machine("map")
+from raftd.machine import Machine, Service, State
+
+KIND, HANDLER = sys.argv[1:]
+program = Service("map") if KIND == "Service" else Machine("map")
 
 
-@machine.command
+@program.command
 def put(state: State, key: str, value: str) -> None:
+    if HANDLER == "read":
+        # A service would omit the write of an unchanged value.
+        value = state[key][1:] + value[state.index % len(value)]
+    elif HANDLER == "work":
+        end = time.thread_time() + 0.001
+        while time.thread_time() < end:
+            pass
     state[key] = value
 
 
+@program.command
+def fill(state: State, start: int, end: int, value: str) -> None:
+    for number in range(start, end):
+        state[f"k{number:011}"] = value
+
+
 if __name__ == "__main__":
-    machine.run()
+    program.run()
