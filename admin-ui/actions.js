@@ -187,7 +187,7 @@ export const isLoopback = (url) => /^https?:\/\/(127\.0\.0\.1|localhost)[:/]/.te
  */
 export function describeRisk(command) {
     if (command.startsWith("server/package/")) return hasToken() ? "Export an admin token as RAFTCTL_TOKEN first." : "";
-    const path = command.includes(" --machine ./") ? "Correct the path after --machine: nodes report only the name. " : "";
+    const path = / --machine (exec:)?\.\//.test(command) ? "Correct the path after --machine: nodes report only the name. " : "";
     return path + (command.includes(" --insecure") ? "With --insecure, anyone who can reach its port has full access. Outside a private network, use --token-file." : "");
 }
 
@@ -209,7 +209,8 @@ export function makeStartCommand(id, url, member, ...more) {
     const isLocal = isLoopback(url);
     const options = ["--id", id, "--listen", `${isLocal ? "127.0.0.1" : "0.0.0.0"}:${port}`, "--advertise", url, "--data-dir", isLocal ? `raftd-data-${id}` : "/var/lib/raftd", "--join", member.url];
     const machine = member.status?.machine ?? "hashmap";
-    if (machine !== "hashmap") options.push("--machine", machine.match(/^(register|etcd|sqlite)(-\d+)?$/)?.[1] ?? `./${machine}.so`);
+    if (member.status?.service) options.push("--machine", `exec:./${machine}`);
+    else if (machine !== "hashmap") options.push("--machine", machine.match(/^(register|etcd|sqlite)(-\d+)?$/)?.[1] ?? `./${machine}.so`);
     if (hasToken() || principal()?.credential === "certificate") options.push("--token-file", "/etc/raftd/tokens");
     else if (!isLocal) options.push("--insecure");
     return ["raftd", ...options, ...more].map((one) => shellQuote(String(one))).join(" ");

@@ -153,3 +153,9 @@ class Rows(PageCase):
         self.assertIn("Correct the path", self.browser.text("#join-risk"))
         self.choose_on_node(3, "Replace …")
         self.wait_for_words("dialog[open] code", "--machine ./queue.so --insecure --replace")
+
+    def test_the_command_for_a_new_node_of_a_service_names_a_program(self) -> None:
+        self.open_picture(make_picture(3, machine="shop", service=True), "#/operate")
+        self.browser.type_into("#member-url", "http://node4:8001")
+        self.assertIn(" --machine exec:./shop ", self.browser.text("#join-line"))
+        self.assertIn("Correct the path", self.browser.text("#join-risk"))
