@@ -6,6 +6,7 @@
 #include "server/bootstrap/marks.h"
 #include "server/machine/user_source.h"
 #include "server/machine/plugin/machine_exec.h"
+#include "server/machine/registry.h"
 #include "server/machine/traits.h"
 #include "server/reactor_parts.h"
 
@@ -474,10 +475,10 @@ static void on_standby_turn(void *context, uint64_t busy_ms) {
     if (busy_ms >= NODE_HUNG_MS && !reactor->is_hung) {
         struct node_brief brief;
         node_brief(reactor->node, &brief);
-        diagnostics_write(reactor->diagnostics, DIAGNOSTICS_ERROR, "machine",
-                          "%s has been in one call for %d s, after index %" PRIu64
-                          ": this node does not respond until the call returns",
-                          reactor->options->machine->name, NODE_HUNG_MS / 1000, brief.applied_index);
+        diagnostics_write(
+            reactor->diagnostics, DIAGNOSTICS_ERROR, "machine",
+            "%s has been in one call for %d s, after index %" PRIu64 ": this node does not respond until the call returns",
+            machine_skip_service_prefix(reactor->options->machine->name), NODE_HUNG_MS / 1000, brief.applied_index);
     }
     reactor->is_hung = busy_ms >= NODE_HUNG_MS;
     if (!reactor->is_hung && !finished(reactor, now_ms)) {

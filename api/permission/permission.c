@@ -5,6 +5,7 @@
 #include "server/base/memory.h"
 #include "server/machine/traits.h"
 #include "server/machine/operation.h"
+#include "server/machine/registry.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -89,7 +90,7 @@ bool permission_check_request(const struct api *api, const struct access_princip
     if (api->options.machine->keys == NULL) {
         problem_set(out_problem, PROBLEM_FORBIDDEN, false,
                     PREFIXES_DENIED "use the state machine %s, which does not report the keys of a request",
-                    api->options.machine->name);
+                    machine_skip_service_prefix(api->options.machine->name));
         out_problem->cause.by_prefix = true;
         return false;
     }

@@ -6,7 +6,6 @@
 #include "server/etcd_backup/import.h"
 #include "server/machine/registry.h"
 #include "server/machine/service/service_state.h"
-#include "server/machine/service_name.h"
 #include "storage/bytes.h"
 #include "storage/crc32c.h"
 #include "storage/snapshot/shell_damage.h"
@@ -126,7 +125,7 @@ static const char *load_state(struct snapshot_file *file, const struct machine *
         loaded = false;
     }
     snprintf(error, sizeof error, "has a correct checksum, but this version of the state machine %s cannot load it: %.*s",
-             machine->name, (int)reason.size, reason.size == 0 ? "" : reason.data);
+             machine_skip_service_prefix(machine->name), (int)reason.size, reason.size == 0 ? "" : reason.data);
     json_writer_discard(&reason);
     const struct user_source *users = machine_traits_of(machine)->users;
     *out_has_auth = loaded && users != NULL && users->read_status(state).enabled;
@@ -144,7 +143,7 @@ static const char *check_contents(const char *path, struct backup *backup) {
         return error;
     }
     const char *name = backup->head.machine;
-    const struct machine *machine = service_name_has_prefix(name)
+    const struct machine *machine = machine_has_service_prefix(name)
                                         ? service_state_open(machine_skip_service_prefix(name), NULL, (struct json_span){0})
                                         : machine_by_name(name);
     const char *failure = machine != NULL ? load_state(file, machine, &backup->has_auth) : NULL;
@@ -183,7 +182,7 @@ static void print_json(const struct backup *backup) {
            ",\"state_loaded\":%s",
            head->id.index, head->id.term, machine_skip_service_prefix(head->machine), head->cluster_id, backup->bytes,
            backup->state_loaded ? "true" : "false");
-    if (service_name_has_prefix(head->machine)) {
+    if (machine_has_service_prefix(head->machine)) {
         printf(",\"service\":true");
     }
     if (import != NULL) {
@@ -201,7 +200,7 @@ static void print_contents(const struct backup *backup, const char *path) {
     printf("%s is complete: %" PRIu64 " bytes", path, backup->bytes);
     if (import == NULL || import->is_from_raftd) {
         printf(", everything up to index %" PRIu64 " of the %s %s, from cluster %s", head->id.index,
-               service_name_has_prefix(head->machine) ? "Service" : "state machine",
+               machine_has_service_prefix(head->machine) ? "Service" : "state machine",
                machine_skip_service_prefix(head->machine), head->cluster_id);
     }
     if (import != NULL) {

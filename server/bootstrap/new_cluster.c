@@ -1,6 +1,7 @@
 #include "server/bootstrap/new_cluster.h"
 
 #include "server/base/fail.h"
+#include "server/machine/registry.h"
 #include "server/machine/traits.h"
 #include "server/node/applier.h"
 
@@ -65,7 +66,8 @@ bool new_cluster_write_state(const struct machine *machine, void *state, struct 
     bool is_written = machine->write(frozen, (struct machine_output){write_state, &output});
     machine->release(state, frozen);
     return is_written || output.has_failed ||
-           fail(out_message, "the state machine %s failed to write its snapshot", machine->name);
+           fail(out_message, "the state machine %s failed to write its snapshot",
+                machine_skip_service_prefix(machine->name));
 }
 
 /* Copies the state as adopted by `cluster_id`. Returns false with a message if the state is invalid. */

@@ -14,7 +14,6 @@
 #include "server/etcd_backup/import.h"
 #include "server/machine/library_level.h"
 #include "server/machine/registry.h"
-#include "server/machine/service_name.h"
 #include "server/node/applier.h"
 #include "server/node/snapshots/restoring.h"
 #include "server/options/memory_limit.h"
@@ -133,7 +132,7 @@ static struct etcd_import *read_import(const struct restore_request *request, co
         failure_tell(out_message, STORAGE_UNUSABLE,
                      "--restore %.200s is a %s of etcd, but this node runs %s %.64s. Start it with --machine etcd", file,
                      etcd_is_data_directory(file) ? "data directory" : "snapshot",
-                     service_name_has_prefix(name) ? "the Service" : "--machine", machine_skip_service_prefix(name));
+                     machine_has_service_prefix(name) ? "the Service" : "--machine", machine_skip_service_prefix(name));
         return NULL;
     }
     struct progress progress = {.file = file, .diagnostics = diagnostics};

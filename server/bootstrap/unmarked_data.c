@@ -4,7 +4,6 @@
 #include "server/bootstrap/marks.h"
 #include "server/machine/registry.h"
 #include "server/machine/service/effects.h"
-#include "server/machine/service_name.h"
 #include "storage/directory.h"
 #include "storage/snapshot/snapshot_directory.h"
 
@@ -62,7 +61,7 @@ bool unmarked_data_check(struct storage *storage, const char *machine, struct st
     } else {
         (void)storage_visit(storage, 0, on_entry, &owner, &ignored);
     }
-    if (machine_by_name(machine) != NULL && service_name_has_prefix(owner.name)) { /* The assumed name would mislead. */
+    if (machine_by_name(machine) != NULL && machine_has_service_prefix(owner.name)) { /* The assumed name would mislead. */
         return fail(out_message, "the data in %.200s belongs to a Service: give its program to --machine", directory);
     }
     return owner.name[0] == '\0' || marks_compare_machines(directory, owner.name, machine, out_message);

@@ -72,7 +72,7 @@ const char *machine_find_option(const char *name) {
             return options[i][1];
         }
     }
-    if (machine_skip_service_prefix(name) != name) {
+    if (machine_has_service_prefix(name)) {
         return " --machine exec:PROGRAM";
     }
     return name[0] == '\0' || machine_by_name(name) != NULL ? "" : " --machine FILE";
@@ -137,7 +137,10 @@ bool machine_name_valid(const char *name) {
     return size >= 1 && size <= MACHINE_NAME_SIZE_MAX && name[size] == '\0';
 }
 
+bool machine_has_service_prefix(const char *name) {
+    return strncmp(name, MACHINE_SERVICE_PREFIX, strlen(MACHINE_SERVICE_PREFIX)) == 0;
+}
+
 const char *machine_skip_service_prefix(const char *name) {
-    const size_t size = strlen(MACHINE_SERVICE_PREFIX);
-    return strncmp(name, MACHINE_SERVICE_PREFIX, size) == 0 ? name + size : name;
+    return machine_has_service_prefix(name) ? name + strlen(MACHINE_SERVICE_PREFIX) : name;
 }

@@ -65,6 +65,7 @@ bool machine_name_valid(const char *name);
 /* A service's name is stored and compared with this prefix, which no other state machine can have. */
 #define MACHINE_SERVICE_PREFIX "service:"
 enum { MACHINE_SERVICE_NAME_SIZE_MAX = MACHINE_NAME_SIZE_MAX - sizeof MACHINE_SERVICE_PREFIX };
+bool machine_has_service_prefix(const char *name);
 /* Returns the name that the author has chosen: `name` without that prefix. */
 const char *machine_skip_service_prefix(const char *name);
 

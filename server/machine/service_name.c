@@ -7,21 +7,17 @@
 
 #define MANUAL "(docs/own-state-machine.md: \"Move from a Machine\")"
 
-bool service_name_has_prefix(const char *name) {
-    return machine_skip_service_prefix(name) != name;
-}
-
 static struct service_name_text describe_machine(const char *name) {
     struct service_name_text description;
     snprintf(description.text, sizeof description.text, "the %s %.64s",
-             service_name_has_prefix(name) ? "Service" : "state machine",
+             machine_has_service_prefix(name) ? "Service" : "state machine",
              machine_skip_service_prefix(machine_find_argument(name)));
     return description;
 }
 
 bool service_name_explain_mismatch(const char *expected, const char *subject, const char *actual,
                                    struct service_name_text *out_text) {
-    if (strcmp(expected, actual) == 0 || (!service_name_has_prefix(expected) && !service_name_has_prefix(actual))) {
+    if (strcmp(expected, actual) == 0 || (!machine_has_service_prefix(expected) && !machine_has_service_prefix(actual))) {
         return false;
     }
     const char *name = machine_skip_service_prefix(expected);
@@ -29,7 +25,7 @@ bool service_name_explain_mismatch(const char *expected, const char *subject, co
         snprintf(out_text->text, sizeof out_text->text,
                  "%.82s, but %s runs %.82s: correct --machine, or the name in the program", describe_machine(expected).text,
                  subject, describe_machine(actual).text);
-    } else if (service_name_has_prefix(expected)) {
+    } else if (machine_has_service_prefix(expected)) {
         snprintf(out_text->text, sizeof out_text->text,
                  "the Service %.55s, but %s runs a Machine: use Service in its program " MANUAL, name, subject);
     } else {

@@ -8,8 +8,6 @@ struct service_name_text {
     char text[240];
 };
 
-bool service_name_has_prefix(const char *name);
-
 /* Explains that a node runs the state machine `actual` instead of `expected`, and gives the cure. The text follows "belongs
  * to" or "runs", and calls the node `subject`. Returns false if the names are equal, or if neither is a service. */
 bool service_name_explain_mismatch(const char *expected, const char *subject, const char *actual,

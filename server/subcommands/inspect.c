@@ -2,7 +2,6 @@
 
 #include "server/base/command_line.h"
 #include "server/machine/registry.h"
-#include "server/machine/service_name.h"
 #include "server/subcommands/inspect_report.h"
 
 #include <inttypes.h>
@@ -49,7 +48,7 @@ static void write_json(const struct inspect_report *report, struct json_writer *
         json_write_member_uint64(out, "term", state->snapshot.id.term);
         json_write_member_uint64(out, "size_bytes", state->snapshot.length);
         json_write_member_text(out, "machine", machine_skip_service_prefix(report->head.machine));
-        json_write_optional_bool(out, "service", service_name_has_prefix(report->head.machine));
+        json_write_optional_bool(out, "service", machine_has_service_prefix(report->head.machine));
         json_write_object_end(out);
     }
     json_write_member_uint64(out, "configuration_index", report->members_index);
@@ -116,7 +115,7 @@ static void print_text(const char *data_dir, const struct inspect_report *report
     } else {
         printf("snapshot       of index %" PRIu64 ", term %" PRIu64 ", %" PRIu64 " bytes, %s %s\n",
                state->snapshot.id.index, state->snapshot.id.term, state->snapshot.length,
-               service_name_has_prefix(report->head.machine) ? "service" : "machine",
+               machine_has_service_prefix(report->head.machine) ? "service" : "machine",
                machine_skip_service_prefix(report->head.machine));
     }
     print_members(report);

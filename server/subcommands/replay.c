@@ -102,7 +102,7 @@ static bool open_machine(struct replay *replay, struct storage *storage) {
     const struct machine **machine = &replay->node.options.machine;
     char marked[MACHINE_NAME_SIZE_MAX + 1];
     marks_read_machine(directory, marked, sizeof marked);
-    if (service_name_has_prefix(marked)) {
+    if (machine_has_service_prefix(marked)) {
         *machine = service_state_open(machine_skip_service_prefix(marked), NULL, (struct json_span){0});
         return true;
     }

@@ -1,6 +1,7 @@
 #include "server/node/clients/cluster_time.h"
 
 #include "server/base/min_max.h"
+#include "server/machine/registry.h"
 #include "server/node/disk_space.h"
 #include "server/node/handover.h"
 #include "server/node/membership/admission.h"
@@ -119,7 +120,7 @@ static void warn_if_expiry_stuck(struct node *node) {
         diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "machine",
                           "%s has reported the same overdue time for %d s: its expire function does not seem to remove "
                           "what is due",
-                          node->options.machine->name, CLUSTER_TIME_STUCK_MS / 1000);
+                          machine_skip_service_prefix(node->options.machine->name), CLUSTER_TIME_STUCK_MS / 1000);
     }
 }
 

@@ -240,7 +240,7 @@ void discovery_waiting(const struct node *node, struct node_status *status) {
     } else {
         snprintf(why, sizeof why,
                  "%zu addresses, %zu empty nodes with %s %.64s (this one included); %" PRIu32 " are expected",
-                 discovery->count, blank, service_name_has_prefix(name) ? "the Service" : "--machine",
+                 discovery->count, blank, machine_has_service_prefix(name) ? "the Service" : "--machine",
                  machine_skip_service_prefix(machine_find_argument(name)), node->options.expect);
     }
     node_add_waiting(status, 0, node->options.discover, why);

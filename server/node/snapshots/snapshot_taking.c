@@ -78,8 +78,9 @@ static void release_views(struct snapshot_taking *taking) {
     assert(!node_is_busy(taking->node));
     if (taking->taken.machine_failed) {
         const char *failure = machine_failure(taking->machine, taking->state);
-        fail(&taking->taken.why, "the state machine %s failed to write its snapshot%s%s", taking->machine->name,
-             failure != NULL ? ": " : "", failure != NULL ? failure : "");
+        fail(&taking->taken.why, "the state machine %s failed to write its snapshot%s%s",
+             machine_skip_service_prefix(taking->machine->name), failure != NULL ? ": " : "",
+             failure != NULL ? failure : "");
     }
     taking->machine->release(taking->state, taking->frozen_state);
     sessions_release(taking->sessions, taking->frozen_sessions);
