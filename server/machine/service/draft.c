@@ -1,5 +1,7 @@
 #include "server/machine/service/draft.h"
 
+#include "server/base/min_max.h"
+
 enum { EXPIRED_KEYS_MAX = 2000, EXPIRED_BYTES_MAX = 256 * 1024 };
 
 struct draft draft_of(const struct service_state *state) {
@@ -42,7 +44,19 @@ const struct pair *draft_get(const struct draft *draft, struct json_span key) {
     return NULL;
 }
 
-void draft_seek(const struct draft *draft, struct json_span start, struct draft_cursor *out_cursor) {
+static bool has_prefix(const struct pair *pair, struct json_span prefix) {
+    return pair != NULL && pair->key_size >= prefix.size && memcmp(pair->bytes, prefix.data, prefix.size) == 0;
+}
+
+static struct json_span find_later(struct json_span left, struct json_span right) {
+    const int order = memcmp(left.data, right.data, MIN(left.size, right.size));
+    return order > 0 || (order == 0 && left.size > right.size) ? left : right;
+}
+
+void draft_seek(const struct draft *draft, struct json_span prefix, struct json_span start,
+                struct draft_cursor *out_cursor) {
+    start = find_later(prefix, start);
+    out_cursor->prefix = prefix;
     for (size_t i = 0; i < DRAFT_LAYERS; i++) {
         out_cursor->layers[i] = cow_cursor_seek(get_layer(draft, i), start.data, start.size, false);
         out_cursor->heads[i] = cow_cursor_next(&out_cursor->layers[i]);
@@ -68,11 +82,12 @@ static const struct pair *take_lowest(struct draft_cursor *cursor) {
 }
 
 const struct pair *draft_next(struct draft_cursor *cursor) {
-    const struct pair *pair = take_lowest(cursor);
-    while (pair != NULL && pair->value_size == 0) {
-        pair = take_lowest(cursor);
+    for (const struct pair *pair = take_lowest(cursor); has_prefix(pair, cursor->prefix); pair = take_lowest(cursor)) {
+        if (pair->value_size > 0) {
+            return pair;
+        }
     }
-    return pair;
+    return NULL;
 }
 
 size_t draft_write_expired(const struct draft *draft, uint64_t time_ms, struct json_writer *writer) {

@@ -36,13 +36,15 @@ size_t draft_write_expired(const struct draft *draft, uint64_t time_ms, struct j
 enum { DRAFT_LAYERS = 3 };
 
 struct draft_cursor {
+    struct json_span prefix;                /* Borrowed. */
     struct cow_cursor layers[DRAFT_LAYERS]; /* Newest first. */
     const struct pair *heads[DRAFT_LAYERS];
 };
 
-/* Positions the cursor at the first key that is not below `start`. */
-void draft_seek(const struct draft *draft, struct json_span start, struct draft_cursor *out_cursor);
-/* Returns the next pair, or NULL at the end. */
+/* Positions the cursor at the first key with the prefix that is not below `start`. */
+void draft_seek(const struct draft *draft, struct json_span prefix, struct json_span start,
+                struct draft_cursor *out_cursor);
+/* Returns the next pair with the prefix, or NULL at the end. */
 const struct pair *draft_next(struct draft_cursor *cursor);
 
 #endif

@@ -1,7 +1,6 @@
 #include "server/machine/service/handler_reads.h"
 
 #include "server/base/memory.h"
-#include "server/base/min_max.h"
 
 #include <stdlib.h>
 
@@ -39,22 +38,13 @@ bool handler_reads_get(const struct draft *draft, struct json_span keys, struct 
     return true;
 }
 
-static bool has_prefix(const struct pair *pair, struct json_span prefix) {
-    return pair != NULL && pair->key_size >= prefix.size && memcmp(pair->bytes, prefix.data, prefix.size) == 0;
-}
-
-static struct json_span find_later(struct json_span left, struct json_span right) {
-    const int order = memcmp(left.data, right.data, MIN(left.size, right.size));
-    return order > 0 || (order == 0 && left.size > right.size) ? left : right;
-}
-
 static void write_range(const struct draft *draft, struct json_span prefix, struct json_span start, uint64_t limit,
                         struct json_writer *writer) {
     struct draft_cursor cursor;
-    draft_seek(draft, find_later(prefix, start), &cursor);
+    draft_seek(draft, prefix, start, &cursor);
     begin_page(draft, "entries", writer);
     const struct pair *pair = draft_next(&cursor);
-    for (uint64_t i = 0; i < limit && writer->size < PAGE_BYTES && has_prefix(pair, prefix); i++) {
+    for (uint64_t i = 0; i < limit && writer->size < PAGE_BYTES && pair != NULL; i++) {
         json_write_array_begin(writer);
         json_write_string(writer, pair->bytes, pair->key_size);
         write_text(pair->value_size <= SCANNED_VALUE_BYTES_MAX ? pair : NULL, writer);
@@ -62,7 +52,7 @@ static void write_range(const struct draft *draft, struct json_span prefix, stru
         pair = draft_next(&cursor);
     }
     json_write_array_end(writer);
-    json_write_member_bool(writer, "more", has_prefix(pair, prefix));
+    json_write_member_bool(writer, "more", pair != NULL);
     json_write_object_end(writer);
 }
 

@@ -53,7 +53,7 @@ static bool has_keys(const struct draft *checked, const struct plain_key *keys, 
     struct draft_cursor cursor;
     uint64_t count = 0;
     uint64_t bytes = 0;
-    draft_seek(checked, (struct json_span){&names[start], 1}, &cursor);
+    draft_seek(checked, json_span_of(""), (struct json_span){&names[start], 1}, &cursor);
     for (size_t i = 0; i < KEYS; i++) {
         const struct pair *pair = draft_get(checked, (struct json_span){&names[i], 1});
         uint64_t value = 0;
@@ -134,10 +134,22 @@ START_TEST(a_draft_that_is_always_ahead_stays_small_and_expires_keys_in_batches)
 }
 END_TEST
 
+/* Otherwise each scan after a large deletion would pass over all deleted keys. */
+START_TEST(a_cursor_skips_no_deletions_beyond_its_prefix) {
+    struct draft_cursor cursor;
+    draft_add(&draft, &(struct effects){.puts = json_span_of("{\"a\":1,\"b\":1,\"c\":1}")}, 1, 0);
+    draft_add(&draft, &(struct effects){.deletes = json_span_of("[\"a\",\"b\",\"c\"]")}, 2, 0);
+    draft_seek(&draft, json_span_of("a"), json_span_of(""), &cursor);
+    ck_assert_ptr_null(draft_next(&cursor));
+    ck_assert_ptr_nonnull(cursor.heads[0]);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_loop_test(tcase, a_draft_equals_a_plain_map_and_leaves_the_state_alone, 0, SEEDS);
     tcase_add_test(tcase, a_draft_that_is_always_ahead_stays_small_and_expires_keys_in_batches);
+    tcase_add_test(tcase, a_cursor_skips_no_deletions_beyond_its_prefix);
 }
 
 CHECK_MAIN(add_tests)
