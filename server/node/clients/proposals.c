@@ -573,6 +573,10 @@ void proposals_time_out_problem(const struct node *node, const struct proposal *
     } else if (node_is_busy(node) && node_is_leader(node)) {
         problem_set(out_problem, PROBLEM_TIMEOUT, entered_log,
                     "the state machine of the leader, node %" PRIu64 ", is busy with a long request", leader);
+    } else if (leader != 0 && service_program_is_down(node)) { /* The leader may have the same faulty code. */
+        struct problem cause;
+        service_program_set_problem(node, &cause);
+        problem_set(out_problem, PROBLEM_TIMEOUT, entered_log, "the command was not applied in time, and %s", cause.detail);
     } else if (entered_log || leader != 0) {
         problem_set(out_problem, PROBLEM_TIMEOUT, entered_log, "the command was not committed and applied in time");
     } else {

@@ -18,6 +18,7 @@
 /* Shared by all processes. */
 static struct echo {
     uint64_t now_ms;
+    uint64_t start_ms; /* The time that a start takes. */
     unsigned starts;
     unsigned handlers; /* The number that have begun. */
     bool cannot_start;
@@ -44,6 +45,7 @@ static inline void *echo_start(struct program_message *out_message) {
         return NULL;
     }
     echo.starts++;
+    echo.now_ms += echo.start_ms;
     return memory_zalloc(sizeof(struct echo_process));
 }
 

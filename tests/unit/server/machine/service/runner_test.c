@@ -149,6 +149,16 @@ START_TEST(a_suspect_in_quarantine_leaves_no_suspicion_on_later_commands) {
 }
 END_TEST
 
+START_TEST(a_slow_start_does_not_use_up_the_delay_of_a_suspect_operation) {
+    const struct json_span similar = json_span_of("{\"op\":\"slow\"}");
+    echo.start_ms = 2000;
+    run_commands("[{\"op\":\"slow\",\"ms\":9000}]");
+    ck_assert(runner_start(&tested));
+    ck_assert(quarantine_delays(&tested.quarantine, similar, echo.now_ms + 999));
+    ck_assert(!quarantine_delays(&tested.quarantine, similar, echo.now_ms + 1000));
+}
+END_TEST
+
 START_TEST(a_query_fails_at_its_second_exit_and_has_no_outcome_without_a_process) {
     ck_assert_str_eq(run_query(EXIT), "\"the program has exited\"");
     ck_assert_uint_eq(echo.handlers, 2);
@@ -204,6 +214,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, only_the_command_that_ends_the_process_fails);
     tcase_add_test(tcase, a_kill_from_outside_fails_no_request);
     tcase_add_test(tcase, a_suspect_in_quarantine_leaves_no_suspicion_on_later_commands);
+    tcase_add_test(tcase, a_slow_start_does_not_use_up_the_delay_of_a_suspect_operation);
     tcase_add_test(tcase, a_query_fails_at_its_second_exit_and_has_no_outcome_without_a_process);
     tcase_add_loop_test(tcase, a_command_that_has_used_its_time_does_not_run_again_soon, 0, 2);
     tcase_add_loop_test(tcase, an_invalid_response_fails_its_command_and_changes_nothing, 0,

@@ -186,6 +186,46 @@ START_TEST(a_command_that_is_withdrawn_during_its_handler_still_counts_for_the_n
 }
 END_TEST
 
+/* -- Failures of the program -- */
+
+static bool count_result(void *count, const struct node_query_result *result) {
+    (void)result;
+    ++*(unsigned *)count;
+    return true;
+}
+
+START_TEST(a_watched_query_of_a_suspect_operation_waits_and_then_runs) {
+    static const char text[] = "{\"op\":\"slow\",\"get\":[\"a\"]}";
+    struct node *node = cluster_node(cluster, leader);
+    struct buffer *body = buffer_copy(text, strlen(text));
+    const struct node_query query = {.body = body, .query = {body->data, body->size}, .wait = CLIENT_WAIT};
+    unsigned results = 0;
+    const uint64_t ticket =
+        node_watch_query(node, &query, NULL, &(struct node_query_watcher){.context = &results, .result = count_result});
+    cluster_run(cluster, HEARTBEAT_MS);
+    client_await(QUERY(cluster, leader, .text = "{\"op\":\"slow\",\"ms\":9000}"));
+    assert_result(send_commands(STORE("a", "1"), NULL), "1");
+    cluster_run(cluster, node->service_program->runner.quarantine.delay_until_ms - node->now_ms - 1);
+    ck_assert_uint_eq(results, 1);
+    cluster_run(cluster, NODE_QUERY_WATCH_PAUSE_MS + 1);
+    ck_assert_uint_eq(results, 2);
+    node_cancel(node, ticket);
+    buffer_release(body);
+}
+END_TEST
+
+START_TEST(every_node_names_the_cause_if_no_program_starts) {
+    echo.cannot_start = true;
+    for (size_t i = 0; i < cluster->count; i++) {
+        runner_clear(&cluster_node(cluster, i)->service_program->runner);
+    }
+    for (size_t i = 0; i < cluster->count; i++) {
+        const struct problem *problem = &client_await(cluster_propose(cluster, i, DELETE))->lines[0].problem;
+        ck_assert_msg(strstr(problem->detail, "has a syntax error") != NULL, "%zu: %s", i, problem->detail);
+    }
+}
+END_TEST
+
 START_TEST(the_quarantine_does_not_read_the_body_of_a_cancelled_query) {
     struct node *node = cluster_node(cluster, leader);
     struct buffer *body = buffer_copy(READ, strlen(READ));
@@ -326,6 +366,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_command_that_is_withdrawn_during_its_handler_still_counts_for_the_next);
     tcase_add_loop_test(tcase, a_retry_reaches_no_handler_while_its_origin_is_pending_or_known, 0, 2);
     tcase_add_test(tcase, a_retry_whose_key_is_displaced_repeats_no_command_that_was_forwarded_with_it);
+    tcase_add_test(tcase, a_watched_query_of_a_suspect_operation_waits_and_then_runs);
+    tcase_add_test(tcase, every_node_names_the_cause_if_no_program_starts);
     tcase_add_test(tcase, the_quarantine_does_not_read_the_body_of_a_cancelled_query);
     tcase_add_test(tcase, a_refusal_or_an_exit_fails_only_its_line);
     tcase_add_test(tcase, a_key_expires_only_after_the_commands_that_arrived_in_time);
