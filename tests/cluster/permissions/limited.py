@@ -296,3 +296,4 @@ class LimitedChecks:
             status, problem = self.call_as(team, "POST", path, message)
             self.assertEqual(status, 403)
             self.assertIn("does not report the keys", problem["detail"])
+            self.assertNotIn("service:", problem["detail"])
