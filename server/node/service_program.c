@@ -10,6 +10,7 @@
 
 enum {
     CHECK_MS = 1000,
+    STUCK_MS = RUNNER_DEADLINE_MS + 1500,
     BACKOFF_STARTS = 4 /* The pause after a failed start also lasts this many times as long as that start. */
 };
 
@@ -23,6 +24,10 @@ static uint64_t read_clock_ms(void *context) {
 void service_program_init(struct node *node) {
     node->service_program->runner = (struct runner){
         .driver = machine_traits_of(node->options.machine)->driver, .read_clock_ms = read_clock_ms, .clock_context = node};
+}
+
+bool service_program_is_stuck(const struct node *node) {
+    return node->is_service && node_is_busy(node) && node->now_ms >= node->service_program->call_ms + STUCK_MS;
 }
 
 bool service_program_is_down(const struct node *node) {

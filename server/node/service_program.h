@@ -30,6 +30,8 @@ bool service_program_delays(const struct node *node, struct json_span request);
 bool service_program_query(struct node *node, struct json_span query, struct json_writer *out_result,
                            struct problem *out_problem);
 
+/* Returns true if a call has outlasted any handler, as when a new process hangs in an import. Another node should lead. */
+bool service_program_is_stuck(const struct node *node);
 /* Returns true if the node runs a service whose program it cannot start. */
 bool service_program_is_down(const struct node *node);
 /* Sets the error of a request to such a node. */

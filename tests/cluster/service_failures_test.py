@@ -34,11 +34,15 @@ class Repeater(Writer):
             self.problems.append(answer.json())
 
 
-def break_program(node: Node) -> None:
-    write_program(node, "import a_missing_module")
+def replace_program(node: Node, code: str) -> None:
+    write_program(node, code)
     for path in glob.glob(f"/proc/{node.process.pid}/task/*/children"):
         for child in pathlib.Path(path).read_text("ascii").split():
             os.kill(int(child), signal.SIGKILL)
+
+
+def break_program(node: Node) -> None:
+    replace_program(node, "import a_missing_module")
     wait_for(lambda: node.status().get("service_down"), f"node {node.number} cannot start its program")
 
 
@@ -101,6 +105,15 @@ class FailureTest(SeatsTest):
         self.assert_rejected(lines[1], "7", recorded=True)
         self.assertEqual([self.result_of(query(follower, "ticket", seat=seat)) for seat in "ab"], [line["result"] for line in lines[::2]])
         self.assert_finding(follower, "machine_failed", "was started again")
+
+    def test_leader_whose_program_hangs_at_its_start_gives_way(self) -> None:
+        cluster = self.start_seats()
+        stuck, other = cluster.leader(), cluster.followers()[0]
+        self.addCleanup(stuck.kill)
+        replace_program(stuck, "import sys; sys.stdin.read(); sys.exit()")
+        wait_for(lambda: "to start" in stuck.status().get("not_ready", ""), "the node reports the wait")
+        wait_for(lambda: stuck.status()["role"] == "follower" and not stuck.status().get("service_down"), "it gives way")
+        self.result_of(propose(other, "book", key="a", seat="a"))
 
     def test_faulty_edit_on_one_node_after_another(self) -> None:
         cluster = self.start_seats()
