@@ -40,12 +40,11 @@ export class Machine {
   query<Arguments = any>(op: string, handler: Handler<Arguments>): void;
 
   /**
-   * Serves the node until it stops, and then ends the process. It blocks, so timers and promises never run. The exception is a
-   * program that has a worker thread or a pending file operation, as with a logger's transport: it runs as a `Service` does.
+   * Serves the node until it stops, and then ends the process. It blocks, so timers and promises never run.
    * Does nothing in a file that is only imported, for example by a test.
    */
   run(): void;
-  /** Returns an empty state for tests without a node. It runs each command twice, and warns if the runs differ. */
+  /** Returns an empty state for tests without a node. It warns about commands that use a clock or random numbers. */
   sandbox(): Sandbox;
 }
 

@@ -1,8 +1,8 @@
 // Tests raftd-client/machine without a node. ../machines has the tests that it shares with Python.
 import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
 import { test } from "node:test";
 import { Machine, Refused } from "../../../api/javascript/machine.js";
-import { makeHandlers } from "../../../api/javascript/src/machine/handlers.js";
 import { Store } from "../../../api/javascript/src/machine/store.js";
 import { Transaction } from "../../../api/javascript/src/machine/transaction.js";
 
@@ -95,9 +95,7 @@ test("the state is no plain object, also in sloppy mode", () => {
 test("a transaction behaves as a sorted map while it changes", () => {
   const draw = makeGenerator();
   const model = new Map();
-  const store = new Store();
-  const { commands } = makeHandlers();
-  commands.add("run", (state) => {
+  const box = makeSandbox((state) => {
     for (let step = 0; step < 60; step++) {
       const key = String(draw(60));
       const action = draw(3);
@@ -114,7 +112,7 @@ test("a transaction behaves as a sorted map while it changes", () => {
       assert.equal(state.size, model.size);
     }
   });
-  for (let round = 0; round < 100; round++) store.commit(commands.dispatch(store, { op: "run" }, { index: 1, time_ms: 0 }).changes);
+  for (let round = 0; round < 100; round++) box.propose({ op: "run" });
 });
 
 test("draining a queue from its head takes a linear number of seeks", (context) => {
@@ -162,8 +160,12 @@ test("the sandbox warns once about a type that changes, and about runs that diff
   const cases = [
     [(state, { list }) => state.set("key", [state.now, state.random(), list.pop()]), /^$/],
     [(state) => state.set("key", new Date(0)), /^run: a type changes.*"key".*Date.*$/],
-    [(state) => state.set("key", Date.now()), /^run: two runs differ.*$/],
-    [() => Math.random(), /^run: two runs differ.*$/],
+    [(state) => state.set("key", Date.now()), /^run: two runs may differ.*$/],
+    [() => randomUUID(), /^run: two runs may differ: with randomUUID.*$/],
+    [() => crypto.getRandomValues(new Uint8Array(1))[0], /^run: two runs may differ.*$/],
+    [() => new Date().toISOString(), /^run: two runs may differ.*$/],
+    [(state) => [new Date(state.now), "new Date()", BigInt(2 ** 60)], /^$/],
+    [() => Math.random(), /^run: two runs may differ.*$/],
   ];
   for (const [handler, expected] of cases) {
     const earlier = warnings.callCount();
@@ -171,4 +173,12 @@ test("the sandbox warns once about a type that changes, and about runs that diff
     for (let round = 0; round < 2; round++) box.propose({ op: "run", list: [1] });
     assert.match(warnings.calls.slice(earlier).map((call) => call.arguments[0]).join("\n"), expected);
   }
+});
+
+test("the sandbox calls a test's mock once, and leaves it in place", (context) => {
+  context.mock.method(process, "emitWarning", () => {});
+  const random = context.mock.method(Math, "random", () => 0.5);
+  assert.equal(makeSandbox(() => Math.random()).propose({ op: "run" }), 0.5);
+  assert.equal(random.mock.callCount(), 1);
+  assert.equal(Math.random, random);
 });

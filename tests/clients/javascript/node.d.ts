@@ -32,13 +32,8 @@ declare const process: {
   on(event: string, listener: (cause: unknown) => void): void;
 };
 
-interface Immediate {
-  _idlePrev?: Immediate | null;
-  _onImmediate?: Function | null;
-  _argv?: unknown[];
-}
-declare function setImmediate(callback: Function, ...args: unknown[]): Immediate;
-declare function clearImmediate(immediate: Immediate): void;
+declare function setImmediate(callback: Function): object;
+declare function clearImmediate(immediate: object): void;
 
 interface ErrorConstructor {
   prepareStackTrace?: (error: Error, sites: { getFileName(): string | null }[]) => unknown;

@@ -2,6 +2,9 @@
 
 import enum
 import io
+import logging
+import random
+import time
 import unittest
 import warnings
 from collections import Counter
@@ -10,6 +13,7 @@ from contextlib import redirect_stderr
 from datetime import datetime
 from decimal import Decimal
 from typing import Annotated, Any, Literal, NewType, Optional, TypedDict
+from unittest.mock import Mock
 from uuid import uuid4
 
 from fake_node import FakeNode
@@ -69,12 +73,19 @@ class PythonTest(unittest.TestCase):
     def test_a_machine_only_warns(self) -> None:
         for body, expected in ((lambda state: state.setdefault("a", (1,)), ["type tuple"]), (lambda _: uuid4().hex, ["two runs"]),
                                (lambda state: state.setdefault("a", []).append(uuid4().hex), ["two runs"]),
+                               (lambda _: time.time(), ["two runs"]), (lambda _: datetime.now().year, ["two runs"]),
+                               (lambda _: random.randrange(9), ["two runs"]), (lambda state: random.Random(state.index).random(), []),
+                               (lambda _: logging.makeLogRecord({}).msg, []),
                                (lambda state: state.setdefault("a", []).append([state.random(), state.now]), [])):
             with warnings.catch_warnings(record=True) as caught:
                 warnings.simplefilter("error")
                 define(body=body, kind=Machine).sandbox().propose({"op": "run"})
             for warning, text in zip(caught, expected, strict=True):
                 self.assertIn(text, str(warning.message))
+
+    def test_the_sandbox_of_a_machine_calls_a_mock_once(self) -> None:
+        box = define(body=Mock(side_effect=[1, 2]), kind=Machine).sandbox()
+        self.assertEqual([box.propose({"op": "run"}) for _ in range(2)], [1, 2])
 
     @unittest.skipUnless(validate_call, "needs pydantic 2")
     def test_pydantic_converts_and_validates(self) -> None:

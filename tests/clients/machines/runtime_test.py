@@ -19,15 +19,29 @@ class JavaScriptTest(MachineTest):
         return self.get_result(node.query({"op": "pid"}))
 
     def test_all_loggers_reach_the_log(self) -> None:
-        for kind, early_logger, blocks in (("Service", "descriptor", False), ("Machine", "descriptor", True), ("Machine", "queue", False)):
-            node = self.start_program(kind, early_logger)
+        for kind, loggers in (("Service", ("descriptor", "stream", "thread", "queue")), ("Machine", ("descriptor", "thread", "queue"))):
+            node = self.start_program(kind, "descriptor")
             pid = self.get_pid(node)
-            for logger, count in itertools.product(("descriptor", "stream", "thread", "queue"), (1, 2)):
+            for logger, count in itertools.product(loggers, (1, 2)):
                 self.get_result(node.propose({"op": "log", "logger": logger}))
                 wait_for(lambda: node.log().count(f"logged by {logger}") == count, f"the {logger} of a {kind} has logged")
             self.assertIn("logged before the import", node.log())
-            self.assertEqual("run has returned" not in node.log(), blocks)
+            self.assertEqual("return" in self.get_result(node.propose({"op": "schedule"})), kind == "Service")
             self.assertEqual(self.get_pid(node), pid)
+
+    def test_a_machine_runs_nothing_but_its_handlers(self) -> None:
+        for early_logger in ("", "queue"):
+            node = self.start_program("Machine", early_logger)
+            for _ in range(3):
+                self.assertEqual(self.get_result(node.propose({"op": "schedule"})), [])
+            self.assertEqual("waits for the event loop" in node.log(), bool(early_logger))
+
+    def test_callbacks_do_not_pile_up_in_a_machine(self) -> None:
+        node, *arguments = self.get_command("runtime")
+        pipe = Pipe([node, "--expose-gc", *arguments], self.folder / "log", {"CLASS": "Machine"})
+        self.addCleanup(pipe.close)
+        sizes = [pipe.apply({"op": "flood"})["result"] for _ in range(10)]
+        self.assertLess(sizes[-1] - sizes[0], 20_000_000)
 
     def test_descriptor_1_is_redirected_without_the_response_pipe(self) -> None:
         pipe = Pipe(self.get_command("runtime"), self.folder / "log", {"CLASS": "Machine", "RAFTD_RESPONSE_PIPE": "1:2"})

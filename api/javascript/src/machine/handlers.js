@@ -36,7 +36,7 @@ export class Handlers {
   #kind;
   #plural;
   #path;
-  /** @type {Map<string, { handler: Handler, required: string[] }>} */
+  /** @type {Map<string, { handler: Handler, code: string, required: string[] }>} */
   #byOp = new Map();
 
   /** @param {string} kind @param {string} plural @param {string} path */
@@ -51,9 +51,18 @@ export class Handlers {
     if (typeof op !== "string" || typeof handler !== "function") throw new TypeError(`a ${this.#kind} needs a name and a function`);
     if (Symbol.toStringTag in handler) throw new TypeError(`the ${this.#kind} "${op}" must not be async or a generator`);
     if (this.#byOp.has(op)) throw new TypeError(`the ${this.#kind} "${op}" is already defined`);
-    const required = listRequiredArguments(String(handler));
+    const code = stripStringsAndComments(String(handler));
+    const required = listRequiredArguments(code);
     if (required.includes("op")) throw new TypeError(`${op}: a request cannot set the parameter "op"`);
-    this.#byOp.set(op, { handler, required });
+    this.#byOp.set(op, { handler, code, required });
+  }
+
+  /**
+   * Returns a handler's text without strings and comments, or "" if there is no such handler.
+   * @param {string} op
+   */
+  getCode(op) {
+    return this.#byOp.get(op)?.code ?? "";
   }
 
   /**
@@ -115,10 +124,9 @@ function listChanges(drafts, op) {
 /**
  * Returns the names that a function destructures from its second parameter without a default. Stops at a slash or a template
  * literal, which only a full parser could skip.
- * @param {string} source
+ * @param {string} code
  */
-function listRequiredArguments(source) {
-  const code = source.replace(/"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|\/\/.*|\/\*[^]*?\*\//g, " ");
+function listRequiredArguments(code) {
   const pattern = /^[^(=]*\(\s*[\w$]+\s*,\s*\{([^/`]*)/.exec(code)?.[1] ?? "";
   const names = [];
   let level = 0;
@@ -134,4 +142,9 @@ function listRequiredArguments(source) {
     else if (level === 0) member += character;
   }
   return names;
+}
+
+/** @param {string} source */
+function stripStringsAndComments(source) {
+  return source.replace(/"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|\/\/.*|\/\*[^]*?\*\//g, " ");
 }

@@ -2,7 +2,7 @@
 import { relative } from "node:path";
 import { isatty } from "node:tty";
 import { freezeBuiltIns } from "./built-ins.js";
-import { captureCallbacks, needsEventLoop } from "./callbacks.js";
+import { discardCallbacks, warnOfPendingWork } from "./callbacks.js";
 import { makeHandlers } from "./handlers.js";
 import { Protocol } from "./protocol.js";
 import { logException } from "./refusal.js";
@@ -42,8 +42,9 @@ export class Machine {
     setUpProcess();
     const protocol = new Protocol(this.#name, this.#version ?? hashSources(), this.#handlers.commands, this.#handlers.queries);
     freezeBuiltIns();
-    if (needsEventLoop()) serveFromEventLoop(protocol);
-    else serveMessages((request) => protocol.respond(request), captureCallbacks());
+    warnOfPendingWork();
+    discardCallbacks();
+    serveMessages((request) => protocol.respond(request));
   }
 }
 
@@ -75,15 +76,10 @@ export class Service {
     setUpProcess();
     const protocol = new ServiceProtocol(this.#name, this.#handlers, exchangeMessages);
     freezeBuiltIns();
-    serveFromEventLoop(protocol);
+    listenForMessages((request) => protocol.respond(request));
+    // An exit would fail the next request, which is not to blame.
+    process.on("uncaughtException", (error) => logException(error, "a timer or promise"));
   }
-}
-
-/** @param {Protocol | ServiceProtocol} protocol */
-function serveFromEventLoop(protocol) {
-  listenForMessages((request) => protocol.respond(request));
-  // An exit would fail the next request, which is not to blame.
-  process.on("uncaughtException", (error) => logException(error, "a timer or promise"));
 }
 
 function setUpProcess() {

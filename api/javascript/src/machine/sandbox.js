@@ -22,7 +22,10 @@ export function makeMachineSandbox({ commands, queries }) {
   const store = new Store();
   const warnings = new Warnings();
   return new Sandbox(store, {
-    propose: (json, stamp) => warnings.checkCommand(JSON.parse(json)?.op, () => commands.dispatch(store, decodeRequest(json), stamp)),
+    propose(json, stamp) {
+      const command = decodeRequest(json);
+      return warnings.checkCommand(command?.op, commands.getCode(command?.op), () => commands.dispatch(store, command, stamp));
+    },
     query: (json) => queries.dispatch(store, decodeRequest(json)).result,
   });
 }

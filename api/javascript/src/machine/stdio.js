@@ -40,7 +40,7 @@ function redirectDescriptor() {
   interceptCalls("write", (write, [fd, data, ...rest]) => {
     if ((fd !== 1 && fd !== 2) || typeof data !== "string") return write(fd === 1 ? 2 : fd, data, ...rest);
     writeLog(data);
-    return void setImmediate(rest.at(-1), null, Buffer.byteLength(data), data);
+    return void rest.at(-1)(null, Buffer.byteLength(data), data);
   });
   syncBuiltinESMExports();
 }
@@ -86,14 +86,11 @@ export function writeLog(data) {
 
 /**
  * Responds to each message, and ends the process with standard input. It blocks, so the event loop never runs.
- * @param {(request: string) => string} respond @param {() => void} [onIdle] Runs before each wait for input.
+ * @param {(request: string) => string} respond
  */
-export function serveMessages(respond, onIdle) {
+export function serveMessages(respond) {
   openStreams();
-  while (input.readMore()) {
-    respondToInput(respond);
-    onIdle?.();
-  }
+  while (input.readMore()) respondToInput(respond);
   process.exit(0);
 }
 

@@ -1,32 +1,33 @@
 // The warnings of a `Machine`'s sandbox, about commands that would pass their test and go wrong on a cluster.
+// It watches a command's only run, since a test's mocks and counters would notice a second one.
+import { isOwnFile, parseStack } from "./sources.js";
 import { describeLoss } from "./values.js";
 
 /** @typedef {ReturnType<import("./handlers.js").Handlers["dispatch"]>} Outcome */
 
-/** Number of calls of each handler whose second run waits for the clock to change. */
-const DELAYED_CALLS = 5;
+/** Calls that only a handler's text shows: imported functions cannot be replaced, and another `Date` would break comparisons with it. */
+const VARYING_CALL = /\bnew Date\(\)|\b(?:randomUUID|randomBytes|uuidv4|nanoid)(?=\()/;
 
 export class Warnings {
-  /** @type {Map<string, number>} */
-  #callsByOp = new Map();
   /** @type {Set<string>} */
   #reported = new Set();
 
   /**
-   * Runs a command twice, and returns the first outcome.
-   * @param {string} op @param {() => Outcome} run
+   * Runs a command, and returns its outcome.
+   * @param {string} op @param {string} code The handler's text. @param {() => Outcome} run
    */
-  checkCommand(op, run) {
-    const outcome = run();
+  checkCommand(op, code, run) {
+    let varying = VARYING_CALL.exec(code)?.[0];
+    const outcome = watchVaryingCalls(run, (name) => {
+      // Loggers read the clock, too. The first two frames are this function and the spy.
+      if (!varying && isOwnFile(parseStack(new Error())[2]?.file ?? "")) varying = name;
+    });
     for (const [key, { exists, value }] of outcome.drafts) {
       const loss = exists && describeLoss(key, value);
       if (loss) this.#warnOnce(op, "a type changes", loss);
     }
-    const calls = this.#callsByOp.get(op) ?? 0;
-    this.#callsByOp.set(op, calls + 1);
-    if (calls < DELAYED_CALLS) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
-    if (!isRepeatable(outcome, run)) {
-      this.#warnOnce(op, "two runs differ", "the nodes would diverge; use state.now and state.random(), or a Service");
+    if (varying) {
+      this.#warnOnce(op, "two runs may differ", `with ${varying}, the nodes would diverge; use state.now and state.random(), or a Service`);
     }
     return outcome;
   }
@@ -40,19 +41,40 @@ export class Warnings {
 }
 
 /**
- * Runs a command again, without its output. Returns true if the outcome is the same.
- * @param {Outcome} first @param {() => Outcome} run
+ * Runs a command, and reports its calls of the global clock and random numbers.
+ * @param {() => Outcome} run @param {(name: string) => void} onCall
  */
-function isRepeatable(first, run) {
-  const { stdout, stderr } = process;
-  const writers = [stdout.write, stderr.write];
-  stdout.write = stderr.write = () => true;
+function watchVaryingCalls(run, onCall) {
+  const webCrypto = Object.getPrototypeOf(crypto);
+  const removers = [
+    addSpy(Date, "Date.now", onCall),
+    addSpy(Math, "Math.random", onCall),
+    addSpy(webCrypto, "crypto.randomUUID", onCall),
+    addSpy(webCrypto, "crypto.getRandomValues", onCall),
+  ];
   try {
-    const second = run();
-    return second.result === first.result && JSON.stringify(second.changes) === JSON.stringify(first.changes);
-  } catch {
-    return false;
+    return run();
   } finally {
-    [stdout.write, stderr.write] = writers;
+    for (const remove of removers) remove();
   }
+}
+
+/**
+ * Reports the calls of a method. Returns a function that ends this.
+ * @param {any} owner @param {string} name @param {(name: string) => void} onCall
+ */
+function addSpy(owner, name, onCall) {
+  const member = name.split(".")[1];
+  const original = owner?.[member];
+  if (typeof original !== "function") return () => {};
+  const spy = new Proxy(original, {
+    apply(target, receiver, args) {
+      onCall(name);
+      return Reflect.apply(target, receiver, args);
+    },
+  });
+  Reflect.set(owner, member, spy);
+  return () => {
+    if (owner[member] === spy) owner[member] = original;
+  };
 }

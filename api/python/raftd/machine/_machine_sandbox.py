@@ -1,8 +1,6 @@
 """The sandbox of a `Machine`, which warns about code that would go wrong unnoticed in a cluster."""
 
-import io
 import warnings
-from contextlib import redirect_stderr, redirect_stdout
 
 from ._handlers import Handlers
 from ._json import InvalidValue, decode
@@ -10,6 +8,7 @@ from ._sandbox import Sandbox
 from ._state import ABSENT, Message, State
 from ._store import Changes
 from ._values import check_types, describe_value
+from ._varying import watch_varying_calls
 
 
 class MachineSandbox(Sandbox):
@@ -25,25 +24,18 @@ class MachineSandbox(Sandbox):
         if handlers is self._queries:
             return super()._call(handlers, request, stamp)
         state = State(self._store.values, stamp)
-        outcome = handlers.call(self._store, {"command": decode(request)}, state)
+        with watch_varying_calls() as varying:
+            outcome = handlers.call(self._store, {"command": decode(request)}, state)
         op = decode(request)["op"]
         for key, value in state._touched.items():
             try:
                 check_types(None if value is ABSENT else value)
             except InvalidValue as error:
                 _warn(f"{op}: {describe_value(key, error)}")
-        if self._repeat_quietly(request, stamp) != outcome:
-            _warn(f"{op}: two runs gave different results or changes, so the nodes would diverge; "
+        if varying:
+            _warn(f"{op}: two runs may differ: with {min(varying)}(), the nodes would diverge; "
                   "use state.now, state.random and state.index, or a Service")
         return outcome
-
-    def _repeat_quietly(self, request: str, stamp: Message) -> tuple[str, Changes] | None:
-        discarded = io.TextIOWrapper(io.BytesIO(), errors="ignore")
-        try:
-            with redirect_stdout(discarded), redirect_stderr(discarded):
-                return super()._call(self._commands, request, stamp)
-        except (Exception, SystemExit):
-            return None
 
 
 def _warn(text: str) -> None:

@@ -17,5 +17,19 @@ program.query("list", (state) => [...state]);
 program.query("after", (state, { key }) => [state.has(key), ...state.keys("", key)]);
 program.query("pid", () => process.pid);
 
+const events = [];
+function scheduleEvents() {
+  for (const schedule of [process.nextTick, setImmediate, setTimeout, queueMicrotask]) schedule(() => events.push(schedule.name));
+  return events;
+}
+program.command("schedule", scheduleEvents);
+program.command("flood", () => {
+  const line = new Array(1_000_000).fill(0);
+  for (const schedule of [process.nextTick, setImmediate]) schedule(() => line);
+  globalThis.gc();
+  return process.memoryUsage().heapUsed;
+});
+
+scheduleEvents();
 program.run();
-console.log("run has returned");
+events.push("return");
