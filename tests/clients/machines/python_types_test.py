@@ -4,6 +4,8 @@ import enum
 import io
 import logging
 import random
+import shutil
+import subprocess
 import time
 import unittest
 import warnings
@@ -12,6 +14,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import redirect_stderr
 from datetime import datetime
 from decimal import Decimal
+from pathlib import Path
 from typing import Annotated, Any, Literal, NewType, Optional, TypedDict
 from unittest.mock import Mock
 from uuid import uuid4
@@ -87,8 +90,19 @@ class PythonTest(unittest.TestCase):
         box = define(body=Mock(side_effect=[1, 2]), kind=Machine).sandbox()
         self.assertEqual([box.propose({"op": "run"}) for _ in range(2)], [1, 2])
 
-    @unittest.skipUnless(validate_call, "needs pydantic 2")
+    def repeat_with_pydantic(self) -> None:
+        """Runs the current test in an interpreter from conda-forge, since Debian 12 has pydantic 1."""
+        here = Path(__file__).parent
+        programs = subprocess.check_output([here / "../../fetch", "pydantic", "python=3.13", "pydantic=2"], text=True).strip()
+        script = "from pydantic import validate_call; import unittest; unittest.main(None)"
+        child = subprocess.run([f"{programs}/python3", "-c", script, self.id()], cwd=here, capture_output=True, text=True)
+        self.assertEqual(child.returncode, 0, child.stderr)
+
+    @unittest.skipUnless(validate_call or shutil.which("micromamba"), "needs pydantic 2 or micromamba")
     def test_pydantic_converts_and_validates(self) -> None:
+        if not validate_call:
+            return self.repeat_with_pydantic()
+
         class Item(BaseModel):
             price: Decimal
         service = Service("shop")
