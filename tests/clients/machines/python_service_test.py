@@ -2,6 +2,7 @@
 
 import bdb
 import io
+import json
 import signal
 import time
 import tracemalloc
@@ -85,6 +86,19 @@ class PythonOutcomeTest(ServiceTest):
             self.check_error(lambda state: (state.setdefault("a"), throw(error)), rf"^{type(error).__name__} in throw, line \d+$")
         self.assertEqual(self.propose(list), {"result": []})
 
+    def test_reading_a_value_of_a_machine_changes_nothing(self) -> None:
+        keys = self.node.keys
+        keys.values = {"accent": ["Zoë"], "half": ["\ud83d"]}
+        keys.get_text = lambda key: json.dumps(keys.values[key])  # A Machine escapes all that is not ASCII.
+        for key, value in keys.values.items():
+            with self.subTest(key):
+                self.assertEqual(self.propose(lambda state: state[key]), {"result": value})
+
+    def test_surrogates_are_cached_as_the_node_stores_them(self) -> None:
+        self.propose(lambda state: state.setdefault("a", "\ud83d\ude00\\\ud83d"))
+        self.assertEqual(self.node.keys.values, {"a": "😀\\\ud83d"})
+        self.assertEqual(self.propose(lambda state: len(state["a"])), {"result": 3})
+
     def test_a_slow_handler_is_ended(self) -> None:
         def spin(state: State) -> None:
             while True:
@@ -124,7 +138,6 @@ class PythonOutcomeTest(ServiceTest):
         self.assertIn("put", self.propose(lambda state: state.setdefault("é" * 2048)))
         self.check_limit(lambda state: state.setdefault("é" * 2049), "at most 4096 bytes, not 4098")
         self.check_limit(lambda state: state.get("\ud800"), "valid Unicode")
-        self.check_limit(lambda _: "\ud800", "valid Unicode")
         self.check_limit(lambda state: state.setdefault("a", []).append(state["a"]), "more than 512 levels")
         self.check_limit(lambda state: state.setdefault("a", "é" * (2 << 20)), f"exceed 8 MiB; {MIGRATE}")
         self.body = lambda _: "x" * (16 << 20)

@@ -2,7 +2,7 @@
 
 from ._errors import MIGRATION_HINT, Refused, Rejected, format_reason
 from ._handlers import Handler
-from ._json import InvalidValue
+from ._json import InvalidValue, decode
 from ._service_state import ServiceState
 from ._state import ABSENT
 from ._store import Changes
@@ -58,7 +58,7 @@ def _format_changes(op: str, state: ServiceState) -> tuple[str, Changes]:
             text = encode_value(value)
         except InvalidValue as error:
             raise Rejected(f"{op}: {describe_value(key, error)}") from None
-        if text != state._stored.get(key):
+        if _has_changed(text, state._stored.get(key)):
             writes.append((key, text))
             puts.append(f"{quote(key)}:{text}")
             size += len(key) + len(text)
@@ -73,11 +73,15 @@ def _format_changes(op: str, state: ServiceState) -> tuple[str, Changes]:
     return members, (writes, deadlines)
 
 
+def _has_changed(text: str, stored: str | None) -> bool:
+    """Ignores that a value from a `Machine` is escaped to ASCII. Otherwise, reading it would count as a change."""
+    if stored and not text.isascii() and stored.isascii() and "\\u" in stored:
+        stored = encode_value(decode(stored))
+    return text != stored
+
+
 def _encode_outcome(op: str, text: str, is_query: bool) -> bytes:
-    try:
-        outcome = text.encode()
-    except UnicodeEncodeError:
-        raise Rejected(f"{op}: a string has a lone surrogate, which is not valid Unicode") from None
+    outcome = text.encode()
     if len(outcome) > MAX_COMMAND_BYTES and not is_query:
         raise _describe_excess(op)
     if len(outcome) > MAX_QUERY_BYTES:

@@ -68,13 +68,12 @@ def describe_value(key: str, error: InvalidValue) -> str:
 
 def encode_value(value: object) -> str:
     """Returns the JSON of a value, or raises InvalidValue. Only `check_types` rejects what JSON converts, such as a tuple."""
-    if type(value) is str:
-        return quote(value)
     try:
-        return "".join(_encode_chunks(value, 0))
+        text = quote(value) if type(value) is str else "".join(_encode_chunks(value, 0))
     except (TypeError, ValueError, RecursionError) as error:
         check_types(value)
         raise InvalidValue(f"has an integer of more than {MAX_DIGITS} digits") from error
+    return text if text.isascii() else text.encode(errors="backslashreplace").decode()  # UTF-8 has no lone surrogates.
 
 
 def encode_result(value: object) -> str:
