@@ -107,6 +107,26 @@ test("batches, caches, discards and expiry equal direct execution, and queries s
   }
 });
 
+test("commands share reads of keys that contain an argument", () => {
+  const cycle = (state, { user }) => {
+    const key = `😀/${user}/count`;
+    const count = state.get(key) ?? 0;
+    if (count < 2) state.set(key, count + 1);
+    else state.delete(key);
+    return count;
+  };
+  const { draw, pick } = makeGenerator(1);
+  const node = new FakeNode({ cycle }, { cacheBytes: 20000 });
+  for (let user = 0; user < 2000; user += 2) node.entries.set(`😀/${user}/count`, { json: "1", ttl: null });
+  const model = new Model(node.entries);
+  for (let round = 0; round < 10; round++) {
+    const commands = Array.from({ length: 100 }, () => ({ op: "cycle", user: draw(pick([20, 2000])) }));
+    const results = node.propose(...commands, null, { op: "cycle" }).map(({ result }) => result);
+    assert.deepEqual(results, [...commands.map((command) => cycle(model, command)), undefined, undefined]);
+  }
+  assert.ok(node.roundTrips < 150, `${node.roundTrips} round trips`);
+});
+
 test("the sandbox equals direct execution", () => {
   const { drawRequest } = makeGenerator(1);
   const box = makeSandbox(runSteps);

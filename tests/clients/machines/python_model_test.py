@@ -71,6 +71,16 @@ def run(state: Any, seed: float) -> Any:
     return results
 
 
+@service.command
+def cycle(state: Any, user: Any) -> Any:
+    """Counts from absent to 2, and then deletes the key."""
+    key = f"user/{user}/count"
+    count = state.pop(key, 0)
+    if count < 2:
+        state[key] = count + 1
+    return count
+
+
 def run_directly(keys: Keys, seed: float) -> dict[str, Any]:
     model = Model(keys)
     try:
@@ -116,6 +126,19 @@ class PythonTest(unittest.TestCase):
                 applied.apply(outcome)
             expired = [key for key in applied.delays if random.random() < 0.3]
             applied.apply({"delete": expired})
+
+    @patch.object(_cache, "MAX_BYTES", 40_000)
+    def test_commands_share_reads_of_keys_that_contain_an_argument(self) -> None:
+        random = Random(1)
+        node = FakeNode(service)
+        node.keys.values = {f"user/{user}/count": 1 for user in range(0, 2000, 2)}
+        expected = dict(node.keys.values)
+        users = [random.randrange(random.choice([20, 2000])) for _ in range(2000)]
+        invalid = [None, {"op": "cycle"}, {"op": "cycle", "user": "\ud800"}]
+        outcomes = node.prepare([{"op": "cycle", "user": user} for user in users] + invalid)
+        self.assertEqual([outcome.get("result") for outcome in outcomes], [cycle(expected, user) for user in users] + [None] * len(invalid))
+        self.assertEqual(node.keys.values, expected)
+        self.assertLess(node.reads, 300)
 
     def test_the_sandbox_equals_direct_execution(self) -> None:
         box, expected = service.sandbox(), Keys()

@@ -1,5 +1,6 @@
 // The node's keys, read through a cache of key ranges. A range has all keys between its bounds, so it also proves that a key is absent.
 import { fromSortable, toSortable } from "./service-keys.js";
+import { Lookahead } from "./service-lookahead.js";
 import { KEPT } from "./service-state.js";
 import { getSuccessor } from "./sorted-map.js";
 
@@ -24,13 +25,17 @@ const FIRST_ITERATION_KEYS = 16;
 const MISSES_PER_PRELOAD = 16;
 
 export class ServiceCache {
+  lookahead = new Lookahead([]);
   #read;
   #bytesMax;
   /** @type {Range[]} Sorted and disjoint. */
   #ranges = [];
+  /** @type {Map<string, string | undefined>} Keys that were fetched without a range, and their JSON if they exist. */
+  #singles = new Map();
   #bytes = 0;
   /** @type {number | undefined} Number of all keys. A write outside the ranges makes it unknown. */
   #count;
+  #lastCount = 0;
   #misses = 0;
   #hasOverflowed = false;
 
@@ -42,6 +47,7 @@ export class ServiceCache {
 
   clear() {
     this.#ranges = [];
+    this.#singles.clear();
     this.#bytes = this.#misses = 0;
     this.#count = undefined;
     this.#hasOverflowed = false;
@@ -54,6 +60,10 @@ export class ServiceCache {
 
   /** @param {string} key */
   get(key) {
+    if (this.#singles.has(key) || this.#fetchWithGuesses(key)) {
+      const json = this.#singles.get(key);
+      return json === undefined ? undefined : { json, deadline: KEPT };
+    }
     const { keys, values } = this.#loadRange(key, 1);
     const at = seekKey(keys, key);
     if (keys[at] !== key) return undefined;
@@ -102,6 +112,11 @@ export class ServiceCache {
    * @param {string} key @param {string | undefined} json
    */
   set(key, json) {
+    if (this.#singles.has(key)) {
+      this.#bytes += (json?.length ?? 0) - (this.#singles.get(key)?.length ?? 0);
+      this.#singles.set(key, json);
+      this.#evictIfFull();
+    }
     const range = this.#findRange(key);
     if (!range) {
       this.#count = undefined;
@@ -170,9 +185,30 @@ export class ServiceCache {
     return range;
   }
 
+  #mayFitAll() {
+    return !this.#hasOverflowed && this.#lastCount * ENTRY_BYTES <= this.#bytesMax;
+  }
+
+  /**
+   * Fetches a key with those that the next commands may read. Returns false if a range should serve it instead.
+   * @param {string} key
+   */
+  #fetchWithGuesses(key) {
+    if (this.#mayFitAll() || this.#findRange(key)) return false;
+    const guesses = this.lookahead.guessKeys(key).filter((guess) => !this.#singles.has(guess) && !this.#findRange(guess));
+    if (guesses.length === 0) return false;
+    this.#evictIfFull();
+    const keys = [...new Set([key, ...guesses])];
+    this.#fetchValues(keys).forEach((json, at) => {
+      this.#singles.set(keys[at], json ?? undefined);
+      this.#bytes += measureEntry(keys[at], json);
+    });
+    return true;
+  }
+
   /** Fetches a page in the first gap, if all keys may fit. So reads in random order soon stop missing. */
   #preloadPage() {
-    if (this.#hasOverflowed || this.size * ENTRY_BYTES > this.#bytesMax) return;
+    if (!this.#mayFitAll()) return;
     let gap = "";
     for (const { start, end } of this.#ranges) {
       if (start !== gap) break;
@@ -189,7 +225,7 @@ export class ServiceCache {
     /** @type {{ count: number, entries: [string, string | null][], more?: boolean }} */
     const { count, entries, more } = this.#read(`"scan":{"prefix":"","start":${JSON.stringify(fromSortable(start))},"limit":${limit}}`);
     this.#evictIfFull();
-    this.#count = count;
+    this.#count = this.#lastCount = count;
     const keys = entries.map((entry) => toSortable(entry[0]));
     const values = entries.map((entry) => entry[1]);
     const range = { start, end: more ? getSuccessor(keys[keys.length - 1]) : END, keys, values, uses: 0 };
@@ -211,7 +247,7 @@ export class ServiceCache {
    */
   #fetchValues(keys) {
     const { count, values } = this.#read(`"get":${JSON.stringify(keys.map(fromSortable))}`);
-    this.#count = count;
+    this.#count = this.#lastCount = count;
     return values;
   }
 

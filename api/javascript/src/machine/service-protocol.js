@@ -6,6 +6,7 @@ import { Invalid } from "./refusal.js";
 import { ServiceCache } from "./service-cache.js";
 import { encodeFailure, MIGRATION_HINT, runCommand, runQuery } from "./service-call.js";
 import { toSortable } from "./service-keys.js";
+import { Lookahead } from "./service-lookahead.js";
 
 const BATCH_MS = 20;
 const HANDLER_MS = 3000;
@@ -98,12 +99,14 @@ export class ServiceProtocol {
   #prepareBatch({ index, cached, expired = [], commands }) {
     if (!cached) this.#commandCache.clear();
     for (const key of expired) this.#commandCache.set(toSortable(key), undefined);
+    this.#commandCache.lookahead = new Lookahead(commands);
     let begun = 0;
     const runCommands = () => {
       let now = performance.now();
       for (const end = now + BATCH_MS; begun < commands.length && now < end; ) {
         this.#deadline = now + this.#handlerMs;
         const at = begun++;
+        this.#commandCache.lookahead.position = at;
         const outcome = this.#prepareCommand(commands[at], index + at);
         now = performance.now();
         if (now >= this.#deadline) return;

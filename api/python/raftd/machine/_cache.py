@@ -4,6 +4,7 @@ from bisect import bisect_left, bisect_right, insort
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 
+from ._lookahead import Lookahead
 from ._state import Message
 from ._values import encode_value, quote
 
@@ -32,6 +33,7 @@ class Cache:
 
     def __init__(self, read: Callable[[str], Message]) -> None:
         self.other = self  # The cache with which this one shares MAX_BYTES.
+        self.lookahead = Lookahead([])
         self._read = read
         self._hits = 0  # Since the last miss.
         self._misses = 0
@@ -59,6 +61,9 @@ class Cache:
         if text or (text is None and (key in self._texts or self._find_page(key) >= 0)):
             self._hits += 1
             return text
+        if text is None and not self._may_fit_all() and (guesses := self._list_unknown(self.lookahead.guess_keys(key))):
+            self._hits = -len(guesses)  # Their hits must not count in favour of a page.
+            return self._fetch_values([key, *guesses])[0]
         if text is None and self._fetch_neighbours(key):
             text = self._texts.get(key)
             if text != LARGE:
@@ -68,7 +73,7 @@ class Cache:
     def get_many(self, keys: list[str]) -> dict[str, str | None]:
         """Returns the text of each key, or LARGE if only its existence is cached."""
         texts = {key: self._texts.get(key) for key in keys}
-        missing = [key for key in keys if key not in self._texts and self._find_page(key) < 0]
+        missing = self._list_unknown(keys)
         done = 0
         while done < len(missing):
             requested = missing[done:done + MAX_GET_KEYS]
@@ -140,6 +145,12 @@ class Cache:
             return -1
         return number
 
+    def _list_unknown(self, keys: list[str]) -> list[str]:
+        return [key for key in dict.fromkeys(keys) if key not in self._texts and self._find_page(key) < 0]
+
+    def _may_fit_all(self) -> bool:
+        return self._last_count * self._entry_bytes < MAX_BYTES
+
     def _fetch_neighbours(self, key: str) -> bool:
         """Fetches a page for a miss, if that is likely to pay. Returns whether the key is in a page now."""
         previous, self._last_miss = self._last_miss, key
@@ -149,8 +160,7 @@ class Cache:
             gap_start = self._pages[number].end if number >= 0 else None
             self._fetch_page(max(key[:-2], gap_start or ""), 101)  # All values of two digits, and the end of the page.
             return self._find_page(key) >= 0
-        fits = self._last_count * self._entry_bytes < MAX_BYTES
-        if fits or self._hits >= MIN_SCAN_KEYS // 2 or self._misses % PROBE_INTERVAL == 0:
+        if self._may_fit_all() or self._hits >= MIN_SCAN_KEYS // 2 or self._misses % PROBE_INTERVAL == 0:
             self._fetch_page(key, self._choose_limit())
             return True
         self._hits = 0  # The keys seem random, so a page would be evicted before its next use.

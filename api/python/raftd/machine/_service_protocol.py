@@ -11,6 +11,7 @@ from ._channel import UNDECODABLE, decode_request
 from ._errors import Refused, Rejected, TracebackLog
 from ._handlers import Handlers
 from ._json import MAX_DIGITS, decode, encode, limit_digits
+from ._lookahead import Lookahead
 from ._outcome import encode_error, encode_refusal, run_handler
 from ._service_state import ServiceState
 from ._sources import Sources
@@ -68,9 +69,11 @@ class ServiceProtocol:
             self._prepared.commit([(key, None) for key in message["expired"]])
         end = monotonic() + BATCH_SECONDS
         size = 0
+        lookahead = self._prepared.lookahead = Lookahead(message["commands"])
         for index, command in enumerate(message["commands"], message["index"]):
             outcome = self._run(self._commands, self._prepared, command, {"do": "prepare", "time_ms": 0, "index": index})
             self._outcomes.append(outcome)
+            lookahead.position += 1
             size += len(outcome)
             if size > BATCH_BYTES or monotonic() > end:
                 break
