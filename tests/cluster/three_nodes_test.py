@@ -12,11 +12,11 @@ import tempfile
 import unittest
 from unittest import mock
 
-from harness import ROOT, Client, free_ports, wait_for
+from harness import ROOT, Client, wait_for
 from node_logs import LoggedTest
 from raftctl import ctl
+from three_nodes import SCRIPT, three_free_ports
 
-SCRIPT = os.path.join(ROOT, "server", "make", "three-nodes")
 FRAGILE = """
 import os
 from raftd.machine import Machine
@@ -28,12 +28,6 @@ def crash(state):
 
 machine.run()
 """
-
-
-def three_free_ports():
-    """Returns the first of three consecutive free ports."""
-    ports = free_ports(30)
-    return next(port for port in ports if {port + 1, port + 2} <= set(ports))
 
 
 class ThreeNodesTest(LoggedTest):

@@ -16,7 +16,7 @@ import manual
 from harness import ROOT, Client
 from node_logs import LoggedTest
 from raftctl import ctl
-from three_nodes_test import SCRIPT, three_free_ports
+from three_nodes import SCRIPT, three_free_ports
 
 TUTORIAL = "docs/own-state-machine.md"
 JOBS = "server/machine/examples/jobs/jobs.py"
