@@ -92,6 +92,10 @@ bool exec_hello_write_operations(struct json_span response, struct json_writer *
 
 bool exec_hello_check_compatible(const struct exec_hello *first, const struct exec_hello *later,
                                  struct program_message *out_message) {
+    if (strcmp(first->name, later->name) != 0 && first->is_service) {
+        return fail(out_message, "has changed its name to %s, but the data belongs to %s: undo that edit", later->name,
+                    first->name);
+    }
     if (strcmp(first->name, later->name) != 0) {
         return fail(out_message, CHANGED("its name to %s"), later->name);
     }

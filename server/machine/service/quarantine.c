@@ -9,8 +9,9 @@
 #define ERROR_PREFIX "not run again so soon after it failed: "
 
 enum {
-    REJECTION_FACTOR = 10,
+    DURATION_FACTOR = 10,
     DELAY_FACTOR = 2,
+    SHORT_DELAY_MS_MAX = 250,
     DELAY_MS_MAX = 1000 /* A delayed handler can still use all its time within a client's default timeout. */
 };
 
@@ -23,42 +24,67 @@ static uint64_t hash_operation(struct json_span request) {
     return json_member(request, "op", &operation) ? hash_text(operation) : 0;
 }
 
-void quarantine_add(struct quarantine *quarantine, struct json_span request, const char *error, uint64_t now_ms,
-                    uint64_t cost_ms) {
+/* The recent failures of a request's operation. */
+struct history {
+    bool has_operation;
+    bool has_request;
+    bool has_timeout;
+    bool shortens_deadline;
+    const char *rejection;
+};
+
+static struct history find_history(const struct quarantine *quarantine, struct json_span request, uint64_t now_ms) {
+    struct history history = {0};
+    if (now_ms >= quarantine->until_ms) {
+        return history;
+    }
+    const uint64_t operation_hash = hash_operation(request);
+    const uint64_t request_hash = hash_text(request);
+    for (size_t i = 0; i < QUARANTINE_REQUESTS; i++) {
+        const struct quarantined *slot = &quarantine->requests[i];
+        if (slot->operation_hash != operation_hash || now_ms >= slot->until_ms) {
+            continue;
+        }
+        history.has_operation = true;
+        history.has_request |= slot->request_hash == request_hash;
+        history.has_timeout |= slot->cause != QUARANTINE_EXIT;
+        history.shortens_deadline |= slot->shortens_deadline;
+        if (slot->request_hash == request_hash && slot->rejects_request) {
+            history.rejection = slot->error;
+        }
+    }
+    return history;
+}
+
+void quarantine_add(struct quarantine *quarantine, struct json_span request, enum quarantine_cause cause, const char *error,
+                    uint64_t now_ms, uint64_t cost_ms) {
+    const struct history history = find_history(quarantine, request, now_ms);
     struct quarantined *slot = &quarantine->requests[quarantine->next++ % QUARANTINE_REQUESTS];
+    *slot = (struct quarantined){
+        .request_hash = hash_text(request),
+        .operation_hash = hash_operation(request),
+        .until_ms = now_ms + (DURATION_FACTOR * cost_ms),
+        .cause = cause,
+        .rejects_request = history.has_request,
+        .shortens_deadline = cause == QUARANTINE_TIMEOUT && history.has_timeout && !history.has_request,
+    };
     const size_t size = text_without_partial_character(error, strnlen(error, sizeof slot->error - sizeof ERROR_PREFIX));
     snprintf(slot->error, sizeof slot->error, ERROR_PREFIX "%.*s", (int)size, error);
-    slot->request_hash = hash_text(request);
-    slot->operation_hash = hash_operation(request);
-    slot->until_ms = now_ms + (REJECTION_FACTOR * cost_ms);
+    const uint64_t delay_ms_max = history.shortens_deadline || slot->shortens_deadline ? SHORT_DELAY_MS_MAX : DELAY_MS_MAX;
     quarantine->until_ms = MAX(quarantine->until_ms, slot->until_ms);
-    quarantine->delay_until_ms = now_ms + MIN(DELAY_FACTOR * cost_ms, DELAY_MS_MAX);
+    quarantine->delay_until_ms = now_ms + MIN(DELAY_FACTOR * cost_ms, delay_ms_max);
 }
 
 const char *quarantine_find_error(const struct quarantine *quarantine, struct json_span request, uint64_t now_ms) {
-    if (now_ms >= quarantine->until_ms) {
-        return NULL;
-    }
-    const uint64_t hash = hash_text(request);
-    for (size_t i = 0; i < QUARANTINE_REQUESTS; i++) {
-        if (quarantine->requests[i].request_hash == hash && now_ms < quarantine->requests[i].until_ms) {
-            return quarantine->requests[i].error;
-        }
-    }
-    return NULL;
+    return find_history(quarantine, request, now_ms).rejection;
 }
 
 bool quarantine_has_operation(const struct quarantine *quarantine, struct json_span request, uint64_t now_ms) {
-    if (now_ms >= quarantine->until_ms) {
-        return false;
-    }
-    const uint64_t hash = hash_operation(request);
-    for (size_t i = 0; i < QUARANTINE_REQUESTS; i++) {
-        if (quarantine->requests[i].operation_hash == hash && now_ms < quarantine->requests[i].until_ms) {
-            return true;
-        }
-    }
-    return false;
+    return find_history(quarantine, request, now_ms).has_operation;
+}
+
+bool quarantine_shortens_deadline(const struct quarantine *quarantine, struct json_span request, uint64_t now_ms) {
+    return find_history(quarantine, request, now_ms).shortens_deadline;
 }
 
 bool quarantine_delays(const struct quarantine *quarantine, struct json_span request, uint64_t now_ms) {

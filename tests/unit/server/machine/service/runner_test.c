@@ -143,7 +143,7 @@ START_TEST(a_kill_from_outside_fails_no_request) {
 END_TEST
 
 START_TEST(a_suspect_in_quarantine_leaves_no_suspicion_on_later_commands) {
-    run_commands("[{\"exit\":true,\"ms\":1},{\"exit\":true,\"ms\":1}]");
+    run_commands("[{\"exit\":true,\"ms\":1},{\"exit\":true,\"ms\":1},{\"exit\":true,\"ms\":1}]");
     echo.is_killed = true;
     ck_assert_str_eq(run_commands("[" DONE "]"), "1");
 }
@@ -168,14 +168,28 @@ START_TEST(a_query_fails_at_its_second_exit_and_has_no_outcome_without_a_process
 }
 END_TEST
 
-START_TEST(a_command_that_has_used_its_time_does_not_run_again_soon) {
+START_TEST(a_command_that_has_used_its_time_twice_does_not_run_again_soon) {
     const char *slow = _i == 0 ? "[{\"ms\":9000}]" : "[{\"ms\":3000,\"refused\":\"not done within 3 s\"}]";
     assert_contains(run_commands(slow), "within 3 s");
+    run_commands(slow);
     assert_contains(run_commands(slow), "not run again so soon");
-    ck_assert_uint_eq(echo.handlers, 1);
+    ck_assert_uint_eq(echo.handlers, 2);
     echo.now_ms += 60000;
     run_commands(slow);
-    ck_assert_uint_eq(echo.handlers, 2);
+    ck_assert_uint_eq(echo.handlers, 3);
+}
+END_TEST
+
+START_TEST(an_operation_that_keeps_timing_out_has_a_short_deadline_for_a_while) {
+    const char *slow = "[{\"op\":\"a\",\"ms\":1000,\"result\":1}]";
+    run_commands("[{\"op\":\"a\",\"ms\":9000}]");
+    ck_assert_str_eq(run_commands(slow), "1");
+    run_commands("[{\"op\":\"a\",\"ms\":9001}]");
+    echo.now_ms += 33000;
+    ck_assert_str_eq(run_commands("[{\"op\":\"b\",\"ms\":1000,\"result\":1},{\"op\":\"a\",\"result\":2}]"), "1,2");
+    assert_contains(run_commands(slow), "within 500 ms");
+    echo.now_ms += 1000;
+    ck_assert_str_eq(run_commands(slow), "1");
 }
 END_TEST
 
@@ -216,9 +230,10 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_suspect_in_quarantine_leaves_no_suspicion_on_later_commands);
     tcase_add_test(tcase, a_slow_start_does_not_use_up_the_delay_of_a_suspect_operation);
     tcase_add_test(tcase, a_query_fails_at_its_second_exit_and_has_no_outcome_without_a_process);
-    tcase_add_loop_test(tcase, a_command_that_has_used_its_time_does_not_run_again_soon, 0, 2);
+    tcase_add_loop_test(tcase, a_command_that_has_used_its_time_twice_does_not_run_again_soon, 0, 2);
     tcase_add_loop_test(tcase, an_invalid_response_fails_its_command_and_changes_nothing, 0,
                         sizeof violations / sizeof *violations);
+    tcase_add_test(tcase, an_operation_that_keeps_timing_out_has_a_short_deadline_for_a_while);
     tcase_add_test(tcase, a_surplus_outcome_ends_the_process);
 }
 
