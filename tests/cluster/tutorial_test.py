@@ -82,7 +82,10 @@ class TutorialTest(LoggedTest):
 
     def test_pydantic_checks_the_arguments(self) -> None:
         if not importlib.util.find_spec("pydantic_core"):
-            self.skipTest("needs pydantic 2")
+            if not shutil.which("micromamba"):
+                self.skipTest("needs pydantic 2 or micromamba")
+            programs = subprocess.check_output([Path(ROOT, "tests/fetch"), "pydantic", "python=3.13", "pydantic=2"], text=True).strip()
+            self.environment["PATH"] = f"{programs}:{os.environ['PATH']}"
         self.write_bank(find_blocks("python", "Write handlers")[0])
         self.start_cluster("bank.py")
         cheque = {"op": "deposit_cheque", "to": "ann"}

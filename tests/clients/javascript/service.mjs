@@ -1,5 +1,6 @@
 // Tests `Service` against a fake node. ../machines has the tests with real ones.
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { runInNewContext } from "node:vm";
 import { Refused, Service } from "../../../api/javascript/machine.js";
@@ -213,6 +214,55 @@ test("a value that would change is rejected with its key, type and cure", () => 
   const box = makeSandbox((state) => state.get("key") ?? state.set("key", runInNewContext("[{ a: undefined }, 2n ** 64n, 1e20]")));
   box.propose(RUN);
   assert.deepEqual(box.query(RUN), [{}, 2n ** 64n, 1e20]);
+});
+
+test("a small bigint can be returned, but not stored", () => {
+  const message = /"key" has a bigint below 2\^53.*store String/;
+  assert.match(getOutcome((state) => state.set("key", 2n ** 53n - 1n)).refused, message);
+  assert.match(getOutcome((state) => (state.set("key", []), state.get("key").push(0n))).refused, message);
+  assert.deepEqual(getOutcome(() => 1n), { result: 1 });
+  const large = [2n ** 53n, -(2n ** 53n), 2 ** 53, -(2 ** 60)];
+  const box = makeSandbox((state) => state.get("key") ?? state.set("key", large));
+  box.propose(RUN);
+  assert.deepEqual(box.query(RUN), large);
+});
+
+test("a rejected result is named with its type and cure", () => {
+  class Wallet {}
+  const cases = [
+    [(state) => state.keys(), "the type Generator; return [...iterator]"],
+    [() => [new Date(), new Wallet(), 1n, new Set()], "the type Set; return [...set]"],
+    [() => Object.assign(new Wallet(), { coins: new Map() }), "the type Map; return Object.fromEntries(map)"],
+    [() => Promise.resolve(), "the type Promise; return a value that is computed synchronously"],
+    [() => NaN, "NaN; return null"],
+    [() => [undefined], "undefined; return null"],
+  ];
+  for (const [handler, text] of cases) assert.equal(getOutcome(handler).refused, `run: the result is not JSON: it has ${text} instead`);
+});
+
+test("an error of zod names its fields, and no values", () => {
+  const issues = [
+    { path: ["seats", 0], code: "invalid_type", message: "Required" },
+    { path: [], code: "invalid_enum_value", message: "received 'secret'" },
+  ];
+  const error = Object.assign(new Error("secret"), { name: "ZodError", issues });
+  assert.match(getOutcome(() => throwValue(error)).refused, /line \d+: seats.0: Required; value: invalid_enum_value$/);
+});
+
+test("a missing argument and a wrong code name their cures", () => {
+  assert.match(getOutcome((state, { seat }) => seat).refused, /missing argument "seat"; a default/);
+  for (const error of [new Refused("no", "taken"), new Refused("no", { code: 7 })]) {
+    assert.match(getOutcome(() => throwValue(error)).refused, /code as a string/);
+    assert.throws(() => makeSandbox(() => throwValue(error)).propose(RUN), /code as a string/);
+  }
+});
+
+test("a program warns if a wrapper has replaced the node's pipes", () => {
+  const library = new URL("../../../api/javascript/src/machine/stdio.js", import.meta.url);
+  const args = ["-e", `import("${library}").then(({ serveMessages }) => serveMessages(String))`];
+  const readLog = (pipes) => String(spawnSync(process.execPath, args, { env: { RAFTD_RESPONSE_PIPE: pipes } }).stderr);
+  assert.match(readLog("1:2"), /node --import tsx/);
+  assert.equal(readLog(undefined), "");
 });
 
 test("handlers have the time, an index and random numbers", (context) => {

@@ -62,24 +62,25 @@ class PythonOutcomeTest(ServiceTest):
         self.assertEqual(self.propose(lambda _: throw(Refused())), {"refused": "refused", "refusal": {}})
         self.assertEqual([list(outcome) for outcome in self.node.prepare([1, {"op": "other"}, RUN | {"a": 1}])], [["refused"]] * 3)
         self.check_limit(lambda _: throw(Refused("no", data={1})), r"the refusal has the type set.*sorted\(value\)")
+        self.check_limit(lambda _: throw(Refused("no", code=7)), "code has the type int; pass a str")
 
     def test_subclasses_of_refused_keep_their_members(self) -> None:
         @dataclass
         class Fields(Refused):
-            code: int
+            code: str
             seat: str
 
         class Base(Exception):
-            def __init__(self, *, code: int) -> None:
+            def __init__(self, *, code: str) -> None:
                 self.code = code
 
         class Mixed(Refused, Base):
             pass
 
         class Computed(Refused):
-            code = property(lambda _: 7)
-        for error in (Fields(7, "a"), Mixed(code=7), Computed("a", "b")):
-            self.assertEqual(self.propose(lambda _: throw(error))["refusal"], {"code": 7})
+            code = property(lambda _: "7")
+        for error in (Fields("7", "a"), Mixed(code="7"), Computed("a", "b")):
+            self.assertEqual(self.propose(lambda _: throw(error))["refusal"], {"code": "7"})
 
     def test_any_exception_is_an_outcome(self) -> None:
         for error in (SystemExit(1), MemoryError(), OSError(28, "full"), RecursionError(), KeyboardInterrupt(), ModuleNotFoundError()):
@@ -114,6 +115,12 @@ class PythonOutcomeTest(ServiceTest):
             with patch.object(_watchdog, "TIMEOUT", 0.2):
                 self.check_limit(body, rf"^run: timed out after 0.2 s in {body.__name__}, line \d+; {MIGRATE}")
             self.assertEqual(self.propose(list), {"result": []})
+
+    def test_a_slow_query_is_told_to_read_in_pages(self) -> None:
+        self.body = lambda _: time.sleep(1000)
+        with patch.object(_watchdog, "TIMEOUT", 0.2):
+            self.assertRegex(self.node.query(RUN)["refused"], "timed out .* in pages$")
+            self.assertRaisesRegex(Refused, "timed out .* in pages$", self.service.sandbox().query, RUN)
 
     def test_a_timeout_waits_for_the_end_of_a_message(self) -> None:
         completed = []

@@ -85,16 +85,16 @@ export class Handlers {
 
   /**
    * Calls the handler of a request, and returns its result.
-   * @param {import("../../machine.js").State} state @param {any} request
+   * @param {import("../../machine.js").State} state @param {any} request @param {string} hint Follows the name of a missing argument.
    */
-  callHandler(state, request) {
+  callHandler(state, request, hint = "") {
     if (typeof request?.op !== "string") throw new Invalid(`a ${this.#kind} must be an object with "op"; ${this.#describeOps()}`);
     const { op, ...args } = request;
     const found = this.#byOp.get(op);
     if (!found) throw new Invalid(this.#describeUnknown(op));
     const { handler, required } = found;
     for (const name of required) {
-      if (!Object.hasOwn(args, name)) throw new Invalid(`${op}: missing argument "${name}"`);
+      if (!Object.hasOwn(args, name)) throw new Invalid(`${op}: missing argument "${name}"${hint}`);
     }
     return handler(state, args) ?? null;
   }

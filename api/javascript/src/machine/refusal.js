@@ -10,6 +10,8 @@ const TRACE_PERIOD_MS = 10000;
 
 /** @type {WeakSet<Error>} */
 const explained = new WeakSet();
+/** @type {WeakSet<Refused>} Those whose options were no object. A `Machine` accepts them, so the constructor cannot throw. */
+const withInvalidOptions = new WeakSet();
 let periodEnd = 0;
 let tracesLeft = 0;
 
@@ -19,6 +21,7 @@ export class Refused extends Error {
   /** @param {string} [message] @param {{ code?: string, data?: any, cause?: any }} [options] */
   constructor(message, options) {
     super(message, options);
+    if (options !== undefined && typeof options !== "object") withInvalidOptions.add(this);
     if (options?.code !== undefined) this.code = options.code;
     if (options?.data !== undefined) this.data = options.data;
   }
@@ -26,6 +29,11 @@ export class Refused extends Error {
 
 /** A request or value that the library rejects. For a service, this is an error and no deliberate refusal. */
 export class Invalid extends Refused {}
+
+/** @param {Refused} refusal */
+export function hasInvalidCode(refusal) {
+  return withInvalidOptions.has(refusal) || typeof (refusal.code ?? "") !== "string";
+}
 
 /**
  * Marks a misuse of the library. The client gets its message, so that must quote no data.
@@ -38,11 +46,11 @@ export function explain(error) {
 
 /**
  * Returns the text for the client, and logs an unexpected exception.
- * @param {unknown} error @param {string} op
+ * @param {unknown} error @param {string} op @param {string} detail Follows the place of an exception.
  */
-export function formatRefusal(error, op) {
+export function formatRefusal(error, op, detail = "") {
   if (!(error instanceof Refused) || error.cause) logException(error, op);
-  const text = error instanceof Refused ? String(error.message) : describeException(error, op);
+  const text = error instanceof Refused ? String(error.message) : describeException(error, op) + detail;
   return truncateText(text.replace(/[\p{Cc}\p{Cs}\p{Zl}\p{Zp}]/gu, " "), REFUSAL_BYTES_MAX) || "refused";
 }
 

@@ -1,5 +1,5 @@
 // Runs one handler of a service, and encodes its outcome within the node's limits.
-import { formatRefusal, Invalid, Refused } from "./refusal.js";
+import { formatRefusal, hasInvalidCode, Invalid, Refused } from "./refusal.js";
 import { fromSortable } from "./service-keys.js";
 import { KEPT, ServiceState } from "./service-state.js";
 import { encodeStrictly } from "./values.js";
@@ -9,6 +9,8 @@ import { encodeStrictly } from "./values.js";
 /** @typedef {{ key: string, json: string | undefined, ttl: number | null }} Effect A sortable key after a command. `ttl` may be KEPT. */
 
 export const MIGRATION_HINT = 'see docs/own-state-machine.md: "Migrate in batches"';
+const ARGUMENT_HINT = "; a default in the handler makes it optional";
+const FIELDS_MAX = 8;
 const MIB = 1024 * 1024;
 const COMMAND_LIMIT = { bytes: 8 * MIB, text: `the result and the changes exceed 8 MiB; ${MIGRATION_HINT}` };
 const QUERY_LIMIT = { bytes: 16 * MIB, text: "the result exceeds 16 MiB; return it in pages" };
@@ -42,16 +44,32 @@ export function runQuery(handlers, keys, query, now) {
 export function encodeFailure(error, op) {
   try {
     const refusal = encodeRefusal(error, op);
-    return `{"refused":${JSON.stringify(formatRefusal(error, op))}${refusal ? `,"refusal":${refusal}` : ""}}`;
+    const text = formatRefusal(error, op, describeValidation(error));
+    return `{"refused":${JSON.stringify(text)}${refusal ? `,"refusal":${refusal}` : ""}}`;
   } catch {
     return JSON.stringify({ refused: `exception in ${op}` }); // A getter of the exception has thrown.
   }
 }
 
+/**
+ * Returns the fields and rules in an error of zod, or "" for other errors.
+ * @param {any} error
+ */
+function describeValidation(error) {
+  if (!["ZodError", "$ZodError"].includes(error?.name) || !Array.isArray(error.issues)) return "";
+  const fields = [];
+  for (const { path, code, message } of error.issues.slice(0, FIELDS_MAX)) {
+    // These two messages quote the input, which may be another client's data.
+    const rule = code === "invalid_enum_value" || code === "unrecognized_keys" ? code : message;
+    fields.push(`${path.join(".") || "value"}: ${rule}`);
+  }
+  return `: ${fields.join("; ")}`;
+}
+
 /** @param {Handlers} handlers @param {Keys} keys @param {any} request @param {import("./service-state.js").Call} call */
 function runHandler(handlers, keys, request, call) {
   try {
-    return encodeStrictly(handlers.callHandler(new ServiceState(keys, call), request), request.op);
+    return encodeStrictly(handlers.callHandler(new ServiceState(keys, call), request, ARGUMENT_HINT), request.op);
   } catch (error) {
     encodeRefusal(error, request?.op); // A refusal with invalid data becomes an error, also in the sandbox.
     throw error;
@@ -66,9 +84,10 @@ function runHandler(handlers, keys, request, call) {
  */
 function encodeRefusal(error, op) {
   if (!(error instanceof Refused) || error instanceof Invalid) return undefined;
+  if (hasInvalidCode(error)) throw new Invalid(`${op}: pass the refusal's code as a string, as in new Refused(text, { code: "taken" })`);
   let json;
   try {
-    json = encodeStrictly({ code: error.code, data: error.data }, op);
+    json = encodeStrictly({ code: error.code ?? undefined, data: error.data }, op);
   } catch (cause) {
     throw new Invalid(`${op}: the refusal is not JSON`, { cause });
   }

@@ -10,6 +10,9 @@ const { fstatSync, writeSync } = fs; // `redirectOutput` replaces the module's f
 /** Time after which the buffered responses are sent although more requests are waiting. */
 const FLUSH_MS = 2;
 const RESPONSE_PIPE_FD = 3;
+const WRAPPER_WARNING =
+  "warning: behind a wrapper such as npx or tsx, a logger can break the program's messages; " +
+  "start it with `node FILE` or `node --import tsx FILE`\n";
 
 const input = new Input();
 let responseFd = 1;
@@ -52,13 +55,20 @@ function interceptCalls(name, replacement) {
 
 /** Switches to the node's separate pipe for responses. An older node has none, and a wrapper may have replaced either pipe. */
 function claimResponsePipe() {
-  try {
-    if (process.env.RAFTD_RESPONSE_PIPE !== `${fstatSync(1).ino}:${fstatSync(RESPONSE_PIPE_FD).ino}`) return;
-  } catch {
-    return;
+  if (hasOriginalPipes()) {
+    responseFd = RESPONSE_PIPE_FD;
+    writeAll(responseFd, "\n");
+  } else if (process.env.RAFTD_RESPONSE_PIPE) {
+    writeLog(WRAPPER_WARNING);
   }
-  responseFd = RESPONSE_PIPE_FD;
-  writeAll(responseFd, "\n");
+}
+
+function hasOriginalPipes() {
+  try {
+    return process.env.RAFTD_RESPONSE_PIPE === `${fstatSync(1).ino}:${fstatSync(RESPONSE_PIPE_FD).ino}`;
+  } catch {
+    return false;
+  }
 }
 
 /**

@@ -4,10 +4,12 @@ import { Invalid, isStackOverflow } from "./refusal.js";
 
 const LEVELS_MAX = 512;
 const TOO_DEEP = `has more than ${LEVELS_MAX} levels`;
+const SMALL_BIGINT = "has a bigint below 2^53, which would come back as a number; store String(bigint) or Number(bigint) instead";
 const CURES = new Map([
   ["Date", "date.getTime() or date.toISOString()"],
   ["Map", "Object.fromEntries(map)"],
   ["Set", "[...set]"],
+  ["Promise", "a value that is computed synchronously"],
   ["Buffer", 'buffer.toString("base64")'],
 ]);
 
@@ -16,28 +18,33 @@ const CURES = new Map([
  * @param {string} key @param {unknown} value
  */
 export function describeLoss(key, value) {
-  const loss = findLoss(value, 0, true);
-  return loss && `the value of ${quoteName(key)} ${loss}`;
+  const loss = findLoss(value, 0, "store");
+  return loss && `${describeSubject(key)} ${loss}`;
 }
 
 /**
  * Returns the first part of a value that JSON cannot keep, as the end of a sentence.
- * @param {any} value @param {number} level @param {boolean} allowsLarge Whether integers from 2^53 on are kept, as by `encode`.
+ * @param {any} value @param {number} level
+ * @param {"stringify" | "store" | "return"} use `JSON.stringify` loses integers from 2^53 on. A returned value may change its type.
  * @returns {string | undefined}
  */
-function findLoss(value, level, allowsLarge) {
+function findLoss(value, level, use) {
   if (value === null || typeof value === "string" || typeof value === "boolean") return undefined;
-  if (typeof value === "number" && Math.abs(value) <= (allowsLarge ? Number.MAX_VALUE : Number.MAX_SAFE_INTEGER)) return undefined;
-  if (typeof value === "bigint" && allowsLarge) return undefined;
-  if (typeof value === "number" || value === undefined) return `is not JSON: it has ${value}; store null instead`;
-  if (typeof value !== "object" || !isPlain(value)) {
+  if (typeof value === "number" && Math.abs(value) <= (use === "stringify" ? Number.MAX_SAFE_INTEGER : Number.MAX_VALUE)) return undefined;
+  if (typeof value === "bigint" && use !== "stringify") {
+    return use === "store" && Number.isSafeInteger(Number(value)) ? SMALL_BIGINT : undefined;
+  }
+  if (typeof value === "number" || value === undefined) return `is not JSON: it has ${value}; ${use} null instead`;
+  if (use === "return" && typeof value.toJSON === "function" && !ArrayBuffer.isView(value)) return undefined;
+  if (typeof value !== "object" || !(use === "return" ? isOrdinary(value) : isPlain(value))) {
     const type = value[Symbol.toStringTag] && !ArrayBuffer.isView(value) ? value[Symbol.toStringTag] : value.constructor?.name;
-    return `is not JSON: it has the type ${type}; store ${CURES.get(type) ?? "a plain object, an array or a string"} instead`;
+    const cure = typeof value.next === "function" ? "[...iterator]" : CURES.get(type);
+    return `is not JSON: it has the type ${type}; ${use} ${cure ?? "a plain object, an array or a string"} instead`;
   }
   if (level === LEVELS_MAX) return TOO_DEEP;
   const isArray = Array.isArray(value);
   for (const member of isArray ? value : Object.values(value)) {
-    const loss = (isArray || member !== undefined) && findLoss(member, level + 1, allowsLarge);
+    const loss = (isArray || member !== undefined) && findLoss(member, level + 1, use);
     if (loss) return loss;
   }
   return undefined;
@@ -54,13 +61,21 @@ function isPlain(value) {
 }
 
 /**
- * Returns the same as `encodeValue`, but rejects a key's value that would come back as another type.
+ * Returns true for an array or object, also of a class, unless that is a built-in one such as `Set`.
+ * @param {object} value
+ */
+function isOrdinary(value) {
+  return Array.isArray(value) || Object.prototype.toString.call(value) === "[object Object]";
+}
+
+/**
+ * Returns the same as `encodeValue`, but names the cure, and rejects a key's value that would come back as another type.
  * @param {unknown} value @param {string} op @param {string} [key]
  */
 export function encodeStrictly(value, op, key) {
-  if (!findLoss(value, 0, false)) return JSON.stringify(value);
-  const loss = key !== undefined && describeLoss(key, value);
-  if (loss) throw new Invalid(`${op}: ${loss}`);
+  if (!findLoss(value, 0, "stringify")) return JSON.stringify(value);
+  const loss = findLoss(value, 0, key === undefined ? "return" : "store");
+  if (loss) throw new Invalid(`${op}: ${describeSubject(key)} ${loss}`);
   return encodeValue(value, op, key);
 }
 
@@ -79,7 +94,12 @@ export function encodeValue(value, op, key) {
     if (!isStackOverflow(error)) problem = "is not JSON";
     cause = error;
   }
-  throw new Invalid(`${op}: ${key === undefined ? "the result" : `the value of ${quoteName(key)}`} ${problem}`, { cause });
+  throw new Invalid(`${op}: ${describeSubject(key)} ${problem}`, { cause });
+}
+
+/** @param {string} [key] */
+function describeSubject(key) {
+  return key === undefined ? "the result" : `the value of ${quoteName(key)}`;
 }
 
 /** @param {string} json */

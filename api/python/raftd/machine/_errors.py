@@ -19,7 +19,7 @@ MIGRATION_HINT = 'see docs/own-state-machine.md: "Migrate in batches"'
 class Refused(Exception):
     """Rejects a command or query. The client gets 422 with the text, and the state stays unchanged.
 
-    A `Service` also passes on `code` and `data`, which must be JSON.
+    A `Service` also passes on `code`, a string, and `data`, which must be JSON.
     """
 
     code: Any

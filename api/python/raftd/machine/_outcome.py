@@ -27,6 +27,8 @@ def run_handler(handler: Handler, arguments: dict[str, object], state: ServiceSt
 
 
 def encode_refusal(op: str, refusal: Refused, is_query: bool) -> bytes:
+    if not isinstance(refusal.code, str | None):
+        raise Rejected(f"{op}: the refusal's code has the type {type(refusal.code).__name__}; pass a str instead")
     try:
         details = encode_result({name: value for name in ("code", "data") if (value := getattr(refusal, name)) is not None})
     except InvalidValue as error:

@@ -108,7 +108,7 @@ class ServiceProtocol:
             # The exception may have interrupted the `finally` above, or an update of the cache.
             watchdog.may_interrupt = False
             cache.clear()
-            return encode_error(describe_timeout(op, watchdog.timeout, self._sources))
+            return encode_error(describe_timeout(op, watchdog.timeout, self._sources, is_query))
         if writes:
             cache.commit(writes)
         return outcome

@@ -23,12 +23,12 @@ class ServiceSandbox(Sandbox):
                 watchdog.may_interrupt = True
                 outcome, (writes, delays) = run_handler(handler, arguments, state, is_query)
             except Refused as refusal:
-                encode_refusal(handler.op, refusal, is_query)  # Checks its data.
+                encode_refusal(handler.op, refusal, is_query)  # Checks its code and data.
                 raise
             finally:
                 watchdog.may_interrupt = False
                 if watchdog.timeout:
-                    raise Rejected(describe_timeout(handler.op, watchdog.timeout, Sources([handler.function])))
+                    raise Rejected(describe_timeout(handler.op, watchdog.timeout, Sources([handler.function]), is_query))
         deadlines = {key: None if delay is None else self._time_ms + delay for key, delay in delays.items()}
         deadlines.update((key, None) for key, text in writes if text is None)
         return encode(decode(outcome.decode())["result"]), (writes, deadlines)

@@ -72,5 +72,6 @@ class Watchdog:
             self.interrupt()
 
 
-def describe_timeout(op: str, timeout: HandlerTimeout, sources: Sources) -> str:
-    return f"{op}: timed out after {TIMEOUT:g} s{sources.locate_exception(timeout)}; {MIGRATION_HINT}"
+def describe_timeout(op: str, timeout: HandlerTimeout, sources: Sources, is_query: bool) -> str:
+    cure = "read the keys in pages" if is_query else MIGRATION_HINT
+    return f"{op}: timed out after {TIMEOUT:g} s{sources.locate_exception(timeout)}; {cure}"
