@@ -1,5 +1,6 @@
 // Tests raftd-client/machine without a node. ../machines has the tests that it shares with Python.
 import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { test } from "node:test";
 import { Machine, Refused } from "../../../api/javascript/machine.js";
@@ -181,4 +182,17 @@ test("the sandbox calls a test's mock once, and leaves it in place", (context) =
   assert.equal(makeSandbox(() => Math.random()).propose({ op: "run" }), 0.5);
   assert.equal(random.mock.callCount(), 1);
   assert.equal(Math.random, random);
+});
+
+test("a stream that fills up causes one warning", () => {
+  const countWarnings = (write) => {
+    const script = `import("${new URL("../../../api/javascript/src/machine/callbacks.js", import.meta.url)}").then((library) => {
+      library.warnOfPendingWork();
+      const log = new stream.Writable({ highWaterMark: 1, write: ${write} });
+      for (const line of "abc") log.write(line);
+    })`;
+    return String(spawnSync(process.execPath, ["-e", script]).stderr).split("a full stream").length - 1;
+  };
+  assert.equal(countWarnings((line, encoding, done) => void Promise.resolve().then(done)), 1);
+  assert.equal(countWarnings((line, encoding, done) => done()), 0);
 });

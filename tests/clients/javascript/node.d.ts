@@ -85,3 +85,10 @@ declare module "node:vm" {
     runInContext(context: object, options: { timeout: number }): unknown;
   }
 }
+
+declare module "node:stream" {
+  export class Writable {
+    writableLength: number;
+    write(...args: unknown[]): boolean;
+  }
+}
