@@ -50,6 +50,7 @@ bool unmarked_data_check(struct storage *storage, const char *machine, struct st
     const char *directory = storage_directory(storage);
     struct owner owner = {.assumed = machine_skip_service_prefix(machine)};
     struct storage_state state;
+    struct node_checkpoint checkpoint;
     struct storage_message ignored;
     storage_state(storage, &state);
     marks_read_machine(directory, owner.name, sizeof owner.name);
@@ -58,7 +59,10 @@ bool unmarked_data_check(struct storage *storage, const char *machine, struct st
     }
     if (state.snapshot.length != 0) {
         read_snapshot_owner(directory, &state.snapshot, &owner);
-    } else {
+    } else if (marks_read_checkpoint(storage, &checkpoint, &ignored) && checkpoint.file.length != 0) {
+        read_snapshot_owner(directory, &checkpoint.file, &owner);
+    }
+    if (state.snapshot.length == 0 && owner.name[0] == '\0') {
         (void)storage_visit(storage, 0, on_entry, &owner, &ignored);
     }
     if (machine_by_name(machine) != NULL && machine_has_service_prefix(owner.name)) { /* The assumed name would mislead. */

@@ -43,6 +43,19 @@ class RestartTest(ShopTest):
         self.assertLess(applied, 120)
         self.assertEqual(read_state(edit(node, VERSION="2", FEE=-1).start()), {"pear": 1, "apple": applied + 2 * (120 - applied)})
 
+    def test_checkpoint_names_the_state_machine_without_the_marker(self) -> None:
+        node = self.start_shop(1).nodes[0]
+        self.book(node, "apple", 100)
+        self.assertEqual(node.stop(), 0)
+        marker = pathlib.Path(node.directory, "machine")
+        marker.unlink()
+        program, node.arguments[-1] = node.arguments[-1], "hashmap"
+        self.assertEqual(node.start().wait_exit(), 1)
+        self.assertIn("belongs to the state machine", node.log())
+        self.assertFalse(marker.exists())
+        node.arguments[-1] = program
+        self.assertEqual(read_state(node.start()), {"apple": 100})
+
     def test_damaged_marker_stops_each_program_and_deletes_nothing(self) -> None:
         node = self.start_shop(1).nodes[0]
         self.book(node, "apple", 100)
