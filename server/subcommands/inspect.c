@@ -24,6 +24,9 @@ static void write_json(const struct inspect_report *report, struct json_writer *
     const struct storage_state *state = &report->state;
     json_write_object_begin(out);
     json_write_member_bool(out, "sound", true);
+    if (report->contradicted_at != 0) {
+        json_write_member_uint64(out, "contradicted_at", report->contradicted_at);
+    }
     json_write_member_uint64(out, "id", state->identity.node_id);
     json_write_member_text(out, "incarnation", state->identity.incarnation);
     json_write_member_text(out, "cluster_id", state->identity.cluster_id);
@@ -95,7 +98,13 @@ static void print_members(const struct inspect_report *report) {
 
 static void print_text(const char *data_dir, const struct inspect_report *report) {
     const struct storage_state *state = &report->state;
-    printf("%s is sound\n", data_dir);
+    if (report->contradicted_at == 0) {
+        printf("%s is sound\n", data_dir);
+    } else {
+        printf("%s is sound, but contradicted: a leader lacks its committed entry %" PRIu64
+               " (docs/troubleshooting.md: \"Older copies were put back\")\n",
+               data_dir, report->contradicted_at);
+    }
     printf("node           %s, incarnation %s\n", members_label(&report->members, state->identity.node_id).text,
            state->identity.incarnation);
     if (state->identity.cluster_id[0] == '\0') {

@@ -22,7 +22,8 @@ struct inspect_report {
     raft_index members_index;
     struct members members; /* The newest configuration, committed or not; count 0: none. */
     struct snapshot_head head;
-    size_t mended_count; /* What a start would mend. */
+    raft_index contradicted_at; /* A leader lacks this committed entry; 0: none does. */
+    size_t mended_count;        /* What a start would mend. */
     char mended[INSPECT_MENDED_MAX][INSPECT_MENDED_SIZE];
 };
 

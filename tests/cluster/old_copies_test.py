@@ -1,5 +1,6 @@
 """Two nodes start from older copies of their data directories, and elect a leader before the third node returns."""
 
+import json
 import os
 import shutil
 import subprocess
@@ -14,6 +15,10 @@ RAFTCTL = os.path.join(os.path.dirname(RAFTD), "raftctl")
 def save_backup(*nodes):
     endpoints = ",".join(f"http://{node.host}:{node.port}" for node in nodes)
     return subprocess.run([RAFTCTL, "--endpoints", endpoints, "snapshot", "save", "-"], check=True, capture_output=True)
+
+
+def inspect(directory: str, *options: str) -> str:
+    return subprocess.check_output([RAFTD, "inspect", "--data-dir", directory, *options], text=True)
 
 
 class OldCopies(ClusterTest):
@@ -92,8 +97,12 @@ class OldCopies(ClusterTest):
         self.assert_serves_only_backups(newest)
         self.assertEqual(newest.log().count("which this node has committed"), 1)
 
+        index = newest.status()["contradicted_at"]
         for node in cluster.nodes:
             self.assertEqual(node.stop(), 0)
+        self.assertRegex(inspect(newest.directory), rf"is sound, but contradicted: .* entry {index}\b")
+        self.assertEqual(json.loads(inspect(newest.directory, "--json"))["contradicted_at"], index)
+        self.assertNotIn("contradicted", inspect(leader.directory) + inspect(leader.directory, "--json"))
         subprocess.run([RAFTD, "recover", "--data-dir", newest.directory, "--yes"], check=True, capture_output=True)
         wait_for(newest.start().ready, "the node serves alone")
         self.assertEqual(newest.ask("GET", "/v1/kv/color").body, b"newer")
