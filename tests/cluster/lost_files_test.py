@@ -96,6 +96,8 @@ class LostFiles(ShopTest):
         self.assertIn(b"\nraftd_storage_files_lost 1\n", node.ask("GET", "/metrics").body)
         self.assertIn(b"yellow", node.ask("GET", "/v1/snapshot").body)
         self.assertEqual(node.ask("PUT", "/v1/kv/color", "purple").status, 507)
+        wait_for(lambda: "limit=disk_space" in node.log(), "the rejection is logged")
+        self.assertRegex(node.log(), "lost files: run `raftctl doctor`.* limit=disk_space")
         self.assertEqual(node.ask("GET", "/v1/kv/color").body, b"yellow")
         self.assertEqual(node.stop(), 0)
         self.assertTrue(any(b"yellow" in path.read_bytes() for path in list_files(node, "snapshots/*")))

@@ -3,6 +3,7 @@
 #include "api/routes/doctor/checkup.h"
 
 #include "server/base/text.h"
+#include "server/machine/registry.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -11,6 +12,7 @@
 #define CHANGE_DOCS       "docs/upgrade.md, \"Change your state machine\""
 #define CHOICE_DOCS       "docs/upgrade.md, \"If a node chose between two states\""
 #define DIVERGENCE_ADVICE "check that your own state machine is deterministic, and that each change has a new version"
+#define COPIES_ADVICE     "if older copies of data directories were put back, writes may be lost, so verify the data"
 #define MEMORY_ADVICE     "if it happens again, test the node's memory (memtest86+)"
 
 static bool has_status(const struct checkup *checkup, const struct checkup_node *node) {
@@ -151,9 +153,10 @@ static void check_failures(const struct checkup *checkup, const struct checkup_n
 
 /* -- States that differ -- */
 
-/* Returns advice with its separator. The code of a service cannot make states differ. */
-static const char *advise_on_code(const struct checkup_node *node) {
-    return node->is_service ? "" : DIVERGENCE_ADVICE "; ";
+/* Returns advice with its separator. The user's code cannot make the states of a service or a built-in state machine
+ * differ. */
+static const char *advise_on_cause(const struct checkup_node *node) {
+    return node->is_service || machine_by_name(node->machine) != NULL ? COPIES_ADVICE "; " : DIVERGENCE_ADVICE "; ";
 }
 
 static bool has_replayed_alike(const struct checkup_node *node, const struct checkup_node *other) {
@@ -181,14 +184,14 @@ static void check_divergence(const struct checkup_node *node, struct checkup_fin
         checkup_say(found->problem, "the state of node %s differs from the majority's; it serves no queries",
                     node->label.text);
         checkup_say(found->evidence, "it differs since index %" PRIu64 " or before", node->diverged_since);
-        checkup_advise_text(found, "wait: a snapshot repairs it; %s" MEMORY_ADVICE, advise_on_code(node));
+        checkup_advise_text(found, "wait: a snapshot repairs it; %s" MEMORY_ADVICE, advise_on_cause(node));
     } else if (node->repairs > 0) {
         struct checkup_finding *found = checkup_add(findings, &finding_repaired, node->id);
         checkup_say(found->problem, "the state of node %s differed from the majority's, and was repaired",
                     node->label.text);
         checkup_say(found->evidence, "repair %" PRIu64 " since it started; it differed since index %" PRIu64 " or before",
                     node->repairs, node->repaired_since);
-        checkup_advise_text(found, "%s" MEMORY_ADVICE "; a restart of the node clears this warning", advise_on_code(node));
+        checkup_advise_text(found, "%s" MEMORY_ADVICE "; a restart of the node clears this warning", advise_on_cause(node));
     }
 }
 
@@ -202,7 +205,7 @@ static void check_alarm(const struct checkup *checkup, const struct checkup_node
         checkup_advise_text(found,
                             "stop writing; %sthen choose a state "
                             "(docs/troubleshooting.md, \"When a node's state differs\")",
-                            advise_on_code(node));
+                            advise_on_cause(node));
     }
 }
 

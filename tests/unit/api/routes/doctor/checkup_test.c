@@ -945,6 +945,16 @@ START_TEST(past_failures_replays_and_repairs_are_warnings) {
     says(found("replay_differs", CHECKUP_WARNING, 2)->evidence, "index 17");
     take_members(1, "\"repairs\":1,\"repaired_since\":23");
     says(found("repaired", CHECKUP_WARNING, 2)->evidence, "index 23");
+    for (size_t i = 0; i < checkup->count; i++) {
+        strcpy(checkup->nodes[i].machine, "shop");
+    }
+    says(found("repaired", CHECKUP_WARNING, 2)->command, "your own state machine");
+    for (size_t i = 0; i < checkup->count; i++) {
+        strcpy(checkup->nodes[i].machine, "hashmap");
+    }
+    says(found("repaired", CHECKUP_WARNING, 2)->command, "older copies");
+    says(finding_of("repaired")->command, "clears this warning");
+    ck_assert(strstr(finding_of("repaired")->command, "your own") == NULL);
     checkup->nodes[1].diverged_since = 29;
     found("diverged", CHECKUP_PROBLEM, 2);
     end();
