@@ -23,7 +23,7 @@ struct inspect_report {
     struct members members; /* The newest configuration, committed or not; count 0: none. */
     struct snapshot_head head;
     raft_index contradicted_at; /* A leader lacks this committed entry; 0: none does. */
-    size_t mended_count;        /* What a start would mend. */
+    size_t mended_count;        /* What a start would repair. */
     char mended[INSPECT_MENDED_MAX][INSPECT_MENDED_SIZE];
 };
 

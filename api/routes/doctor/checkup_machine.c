@@ -156,7 +156,8 @@ static void check_failures(const struct checkup *checkup, const struct checkup_n
 /* Returns advice with its separator. The user's code cannot make the states of a service or a built-in state machine
  * differ. */
 static const char *advise_on_cause(const struct checkup_node *node) {
-    return node->is_service || machine_by_name(node->machine) != NULL ? COPIES_ADVICE "; " : DIVERGENCE_ADVICE "; ";
+    const bool is_built_in = machine_by_name(node->machine) != NULL || machine_is_shipped_library(node->machine);
+    return node->is_service || is_built_in ? COPIES_ADVICE "; " : DIVERGENCE_ADVICE "; ";
 }
 
 static bool has_replayed_alike(const struct checkup_node *node, const struct checkup_node *other) {
