@@ -128,6 +128,20 @@ test("commands share reads of keys that contain an argument", () => {
   assert.ok(node.roundTrips < 150, `${node.roundTrips} round trips`);
 });
 
+test("shared reads keep no change of a discarded batch", () => {
+  const increment = (state, { user }) => {
+    state.set(user, state.get(user) + 1);
+    return state.get(user);
+  };
+  const node = new FakeNode({ increment }, { cacheBytes: 20000 });
+  for (let user = 0; user < 1000; user++) node.entries.set(`${user}`, { json: "0", ttl: null });
+  node.propose({ op: "increment", user: "0" }); // The cache learns that the keys do not fit.
+  const commands = ["300", "600"].map((user) => ({ op: "increment", user }));
+  node.prepare(commands);
+  const results = node.propose(...commands).map(({ result }) => result);
+  assert.deepEqual(results, [1, 1]);
+});
+
 test("the sandbox equals direct execution", () => {
   const { drawRequest } = makeGenerator(1);
   const box = makeSandbox(runSteps);

@@ -39,6 +39,15 @@ class QueryWatchTest(ClientTest):
         self.direct.put("k", 1)
         self.assertEqual(value(), 1)
 
+    def test_resumes_at_the_last_seen_index(self) -> None:
+        watch = self.db.watch_query(GET)
+        index = start(next, watch)().index
+        self.rig.disconnect()
+        start(list, watch)
+        wait_for(lambda: len(self.rig.requests("watch")) > 1, "the watch reconnects")
+        self.assertRegex(self.rig.requests("watch")[1]["path"], rf"min_index={index}\b")
+        watch.close()
+
     def test_first_connection_obeys_the_timeout(self) -> None:
         self.fails(raftd.Unavailable, "unreachable", next, self.client(dead_url()).watch_query(GET, timeout=0.2))
 

@@ -119,6 +119,22 @@ START_TEST(the_deepest_command_and_outcome_pass_through_peers_and_the_disk) {
 }
 END_TEST
 
+START_TEST(commands_wait_while_the_unapplied_effects_are_large) {
+    enum { COMMANDS = 16, RESULT_BYTES = EFFECTS_BYTES_MAX / COMMANDS }; /* An entry has the command and its echo. */
+    static char command[RESULT_BYTES + sizeof "{\"result\":\"\"}"];
+    snprintf(command, sizeof command, "{\"result\":\"%*s\"}", RESULT_BYTES, "");
+    cluster_node(cluster, leader)->options.limits.queued_bytes_max = 2 * (uint64_t)EFFECTS_BYTES_MAX;
+    hold_commits(true);
+    for (size_t i = 0; i < COMMANDS; i++) {
+        send_commands(command, NULL);
+    }
+    struct client *reader = send_commands(READ, NULL);
+    ck_assert_uint_eq(echo.handlers, COMMANDS);
+    hold_commits(false);
+    assert_result(client_await(reader), MISSING);
+}
+END_TEST
+
 /* -- Events during a handler -- */
 
 static void replace_leader(void) {
@@ -359,6 +375,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_new_leader_applies_its_log_before_it_runs_a_handler);
     tcase_add_test(tcase, an_entry_with_a_wrong_base_changes_nothing_and_uses_no_key);
     tcase_add_test(tcase, the_deepest_command_and_outcome_pass_through_peers_and_the_disk);
+    tcase_add_test(tcase, commands_wait_while_the_unapplied_effects_are_large);
     tcase_add_test(tcase, a_command_runs_again_on_the_next_leader);
     tcase_add_test(tcase, a_command_that_must_not_be_forwarded_is_rejected_after_a_loss_of_leadership);
     tcase_add_test(tcase, the_rest_of_a_request_that_must_not_be_forwarded_enters_no_later_term);
