@@ -143,13 +143,19 @@ move_data() { # OLD_DATA SERVICE...: empties the data directories of stopped nod
 }
 
 wait_until_ready() { # OLD_DATA SERVICE...: OLD_DATA is empty if none was moved.
-    local container containers
+    local container containers states attempts=0
     containers=$("${compose[@]}" ps -a -q "${@:2}")
     for container in $containers; do
         until is_ready "$container"; do
-            if xargs docker inspect -f '{{.State.Status}} {{.RestartCount}}' <<<"$containers" | grep -vx 'running 0' >/dev/null; then
+            states=$(xargs docker inspect -f '{{.State.Status}} {{.RestartCount}}' <<<"$containers") ||
+                fail "a node's container was removed or replaced meanwhile: run this script again"
+            if grep -qvx 'running 0' <<<"$states"; then
                 "${compose[@]}" logs --tail 5 >&2
                 fail "a node has stopped${1:+. The earlier data is in the volume backups, in ${1##*/}}"
+            fi
+            if ((++attempts == 20)); then # A large state takes long to load, so this is no failure.
+                echo "Still waiting for a node. One that has lost its volume never gets ready. To find out, run this in $PWD:" \
+                    "${compose[*]} exec -e RAFTCTL_TOKEN $2 raftctl doctor" >&2
             fi
             sleep 0.5
         done

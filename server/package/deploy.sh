@@ -35,21 +35,65 @@ quote() { # VALUE: prints it in the syntax of .env.
     echo "'$1'"
 }
 
+# Prints the name that the new code gives its data. It starts a cluster of one in memory, without the options of the real node.
+read_new_machine() {
+    # shellcheck disable=SC2016 # The container's shell expands the variables.
+    run_in node1 '
+        unset $(env | grep -o "^RAFTD_[A-Z0-9_]*")
+        (raftd --machine "$1" --data-dir /dev/shm/data || touch /dev/shm/failed) >/dev/shm/log 2>&1 &
+        cd /dev/shm
+        until [ -s data/machine ]; do
+            [ ! -e failed ] || { cat log >&2 && exit 1; }
+            sleep 0.1
+        done
+        head -n 1 data/machine' "$machine" </dev/null
+}
+
+describe_machine() { # NAME
+    case $1 in
+    service:*) echo "the Service ${1#service:}" ;;
+    *) echo "the Machine $1" ;;
+    esac
+}
+
+# Fails with the reason if the new code does not start, or if the nodes' data belongs to another state machine.
+check_code() {
+    local node old new advice="use the earlier name"
+    check_options node1 "RAFTD_MACHINE=$machine" || return
+    for node in "${nodes[@]}"; do
+        old=$(read_machine "$node")
+        [ -z "$old" ] || break
+    done
+    new=$(read_new_machine) || return
+    [[ -n $old && $old != "$new" ]] || return 0
+    [ "${old#service:}" != "${new#service:}" ] || advice='see "Move from a Machine" in docs/own-state-machine.md'
+    echo "the data belongs to $(describe_machine "$old"), but the code has $(describe_machine "$new"): $advice" >&2
+    return 1
+}
+
 check_settings
 project=$(choose_project) || fail "set COMPOSE_PROJECT_NAME in $PWD/.env"
 quoted_app=$(quote "$app")
 image=raftd-$project
+candidate=$image:candidate
 docker build ${DEBIAN:+--build-arg "DEBIAN=$DEBIAN"} -t raftd .
-docker build -t "$image" "$app"
+docker build -t "$candidate" "$app"
+trap 'docker rmi --no-prune "$candidate" >/dev/null 2>&1 || true' EXIT # Its layers speed up the next build.
 # Compose removes the image's value of an option that .env lacks.
-machine=$(docker run --rm "$image" printenv RAFTD_MACHINE) || fail "$app/Dockerfile must set RAFTD_MACHINE with ENV"
+machine=$(docker run --rm "$candidate" printenv RAFTD_MACHINE) || fail "$app/Dockerfile must set RAFTD_MACHINE with ENV"
 quoted_machine=$(quote "$machine")
+COMPOSE_PROJECT_NAME=$project RAFTD_IMAGE=$candidate check_code || fail "the nodes would not start, so nothing was changed"
 
 : >>.env || fail "cannot write $PWD/.env"
+docker tag "$candidate" "$image"
 save_variable RAFTD_IMAGE "$image" # Before RAFTD_APP, so that compose never builds the folder as the image raftd.
 save_variable RAFTD_APP "$quoted_app"
 save_variable COMPOSE_PROJECT_NAME "$project"
 save_variable RAFTD_MACHINE "$quoted_machine"
 "${compose[@]}" up -d --force-recreate "${nodes[@]}"
 wait_until_ready "" "${nodes[@]}"
-echo "$project runs at http://$("${compose[@]}" port node1 8001)/. To stop it, run this in $PWD: ${compose[*]} down"
+access=
+if "${compose[@]}" exec -T node1 env -u RAFTCTL_TOKEN raftctl status </dev/null >/dev/null 2>&1; then
+    access=" and needs no token (see RAFTD_TOKEN_FILE in docs/containers.md)"
+fi
+echo "$project runs at http://$("${compose[@]}" port node1 8001)/$access. To stop it, run this in $PWD: ${compose[*]} down"

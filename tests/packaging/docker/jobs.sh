@@ -31,6 +31,16 @@ doctor_advises() { # SERVICE TEXT
     [[ $("${compose[@]}" exec -T -e RAFTCTL_TOKEN "$1" raftctl doctor </dev/null) == *"$2"* ]]
 }
 
+has_only_code() {
+    docker run --rm "raftd-$project" sh -c "test -f /app/models/orders/__init__.py && ! grep -r $RAFTCTL_TOKEN /app"
+}
+
+describe_deployment() {
+    cat .env
+    docker images -q "raftd-$project"
+    containers | xargs docker inspect -f '{{.Id}} {{.State.StartedAt}}'
+}
+
 run() { # COMMAND...
     "$@" >"$log" 2>&1 </dev/null || fail "$*: $(tail -n 30 "$log")"
 }
@@ -42,8 +52,20 @@ rejects() { # WHAT MESSAGE COMMAND...
     check "$1"
 }
 
+rejects_edit() { # WHAT MESSAGE SED_SCRIPT
+    local before
+    before=$(describe_deployment)
+    sed -i.good "$3" "$app/jobs.py"
+    rejects "$1 is rejected" "$2" server/package/deploy.sh "$app"
+    mv "$app/jobs.py.good" "$app/jobs.py"
+    [ "$(describe_deployment)" = "$before" ] || fail "$1 changes nothing"
+}
+
 # -- A new cluster --
 cp -a $example/. "$app"
+mkdir -p "$app/models/orders"
+touch "$app/models/orders/__init__.py"
+sed -i '/^from raftd/i import models.orders' "$app/jobs.py"
 mkdir -m 755 secrets
 printf '%s\n' "admin $RAFTCTL_TOKEN" "peer peer-0123456789abcdef" | install -m 644 /dev/stdin secrets/tokens
 cp -R secrets secrets/tokens "$app"
@@ -51,18 +73,33 @@ printf '%s\n' RAFTD_PORT_PREFIX=870 SECRETS_MOUNT=./secrets RAFTD_TOKEN_FILE=/se
 rejects "options in the wrong .env are not dropped silently" "would have no effect" server/package/deploy.sh "$app"
 mv "$app/.env" .
 run server/package/deploy.sh "$app"
+[[ $(tail -n 1 "$log") != *"needs no token"* ]] || fail "a cluster with tokens is not called open"
 post 1 propose '{"op":"add","task":"dishes"}' >/dev/null || fail "a job is added"
 rejects "a request needs a token" 401 curl -fsS -d '{"op":"show"}' http://127.0.0.1:8701/v1/query
-run docker run --rm "raftd-$project" sh -c "test -f /app/jobs.py && ! grep -r $RAFTCTL_TOKEN /app"
+run has_only_code
 run docker run --rm raftd sh -c '! command -v python3 && ! command -v node'
 check "the image has no token, and the base image no interpreter"
 rejects "another folder does not take over the cluster" "belongs to another cluster" server/package/deploy.sh $example
+rejects_edit "a syntax error" SyntaxError 's/^def /df /'
+rejects_edit "code without run()" "would not start" 's/[.]run()//'
+rejects_edit "another name" "the code has the Service other" 's/Service("jobs")/Service("other")/'
+
+page=$top/docs/containers.md from_page 'snapshot save'
+! (RAFTCTL_TOKEN='' page=$top/docs/containers.md from_page 'snapshot save') 2>/dev/null || fail "a backup needs a token"
+[ -s raftd.snapshot ] || fail "a failed backup keeps the previous one"
 
 run_compose kill
+rm "$app/.dockerignore"
 sed -i 's/"task": task/"task": task.upper()/' "$app/jobs.py"
 run server/package/deploy.sh "$app"
+run has_only_code
 post 2 propose '{"op":"add","task":"windows"}' >/dev/null || fail "another job is added"
 until_true 60 "the data survives a crash, and an edit affects only new commands" has_tasks 3 'dishes.*WINDOWS'
+run_compose rm --stop --force node2
+run docker volume rm "${project}_node2"
+timeout 300 server/package/deploy.sh "$app" >"$copy/waiting" 2>&1 </dev/null &
+until_true 120 "with a lost volume, the script points to the doctor" grep -q "raftctl doctor" "$copy/waiting"
+kill $!
 run server/package/replace.sh node2
 until_true 60 "a replaced node has the data" has_tasks 2 'dishes.*WINDOWS'
 run_compose kill node1
@@ -82,9 +119,10 @@ run_compose kill
 cp -R "$top/$example/." .
 rejects "after a pull, compose prints the step" "$(grep '^sed .*jobs.py' "$page")" "${compose[@]}" up --build -d
 cd "$copy/clone"
-rejects "without the step, the nodes point to it" "Move from a Machine" server/package/deploy.sh "$app"
+rejects "without the step, the script points to it" "Move from a Machine" server/package/deploy.sh "$app"
 (cd "$app" && from_page s/Service/Machine/)
 run server/package/deploy.sh "$app"
+[[ $(tail -n 1 "$log") == *"needs no token"* ]] || fail "the last line says that the cluster is open"
 until_true 60 "after the step, the data opens" has_tasks 2 laundry
 
 page=$top/docs/containers.md from_page 'snapshot save'
