@@ -14,6 +14,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import redirect_stderr
 from datetime import datetime
 from decimal import Decimal
+from inspect import Parameter
 from pathlib import Path
 from typing import Annotated, Any, Literal, NewType, Optional, TypedDict
 from unittest.mock import Mock
@@ -23,7 +24,7 @@ from fake_node import FakeNode
 from raftd.machine import Machine, Refused, Service, State
 
 try:
-    from pydantic import BaseModel, validate_call
+    from pydantic import BaseModel, Field, PositiveInt, validate_call
 except ImportError:
     validate_call = None
 
@@ -40,11 +41,11 @@ class Priced(TypedDict):
     price: Decimal
 
 
-def define(annotation: Any = Any, body: Any = lambda state: None, kind: Any = Service) -> Any:
+def define(annotation: Any = Any, body: Any = lambda state: None, kind: Any = Service, default: Any = None) -> Any:
     program = kind("types")
 
     @program.command
-    def run(state: State, x: annotation = None) -> Any:
+    def run(state: State, x: annotation = default) -> Any:
         return body(state)
     return program
 
@@ -57,6 +58,13 @@ class PythonTest(unittest.TestCase):
             self.assertRaisesRegex(TypeError, pattern, define(annotation).sandbox)
             self.assertRaisesRegex(TypeError, pattern, define(annotation).run)
             self.assertWarnsRegex(RuntimeWarning, pattern, define(annotation, kind=Machine).sandbox)
+
+    def test_a_default_that_json_cannot_satisfy(self) -> None:
+        pattern = '"x" has a default of type Decimal'
+        self.assertRaisesRegex(TypeError, pattern, define(Parameter.empty, default=Decimal(1)).sandbox)
+        self.assertWarnsRegex(RuntimeWarning, pattern, define(Parameter.empty, default=Decimal(1), kind=Machine).sandbox)
+        for default in (None, 1, [], object()):
+            define(Parameter.empty, default=default).sandbox().propose({"op": "run", "x": 1.5})
 
     def test_other_names_for_json_types_are_checked(self) -> None:
         for annotation, value in ((Annotated[int, "seats"], 5), (NewType("Id", int), 5), (Literal[1, None], 1), (Tree, {"children": []}),
@@ -118,3 +126,28 @@ class PythonTest(unittest.TestCase):
         self.assertEqual(good, {"result": "3.30", "put": {"item": {"price": "1.10"}}})
         self.assertEqual(invalid, {"refused": "ValidationError: item.price: Input should be a valid decimal"})
         self.assertIn('type Item, which JSON does not keep; use its .model_dump(mode="json")', stored["refused"])
+
+    @unittest.skipUnless(validate_call or shutil.which("micromamba"), "needs pydantic 2 or micromamba")
+    def test_constraints_need_validate_call(self) -> None:
+        if not validate_call:
+            return self.repeat_with_pydantic()
+        for annotation, default in ((PositiveInt, 1), (list[PositiveInt] | None, None), (Annotated[int, Field(gt=0)], 1), (int, Field(gt=0))):
+            self.assertRaisesRegex(TypeError, '"x" has the constraint.*@validate_call', define(annotation, default=default).sandbox)
+
+    @unittest.skipUnless(validate_call or shutil.which("micromamba"), "needs pydantic 2 or micromamba")
+    def test_pydantic_checks_the_names_of_arguments(self) -> None:
+        if not validate_call:
+            return self.repeat_with_pydantic()
+        service = Service("mail")
+
+        @service.command
+        @validate_call
+        def send(state: State, sender: Annotated[str, Field(alias="from")], copies: Annotated[list[str], Field(alias="cc")] = []) -> list[str]:
+            copies.append(sender)
+            return copies
+        with redirect_stderr(io.StringIO()):
+            requests = ({"from": "ann"}, {"from": "bob"}, {}, {"from": "ann", "x": 1}, {"from": "ann", "state": 1})
+            first, second, *rejected = FakeNode(service).prepare([{"op": "send"} | arguments for arguments in requests])
+        self.assertEqual([first, second], [{"result": ["ann"]}, {"result": ["bob"]}])
+        for outcome, name in zip(rejected, ("from", "x", "state"), strict=True):
+            self.assertIn(f"ValidationError: {name}: ", outcome["refused"])

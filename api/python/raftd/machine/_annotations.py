@@ -12,10 +12,25 @@ ARRAYS = (list, abc.Sequence, abc.MutableSequence, abc.Collection, abc.Iterable)
 OBJECTS = (dict, abc.Mapping, abc.MutableMapping)
 UNIONS = (typing.Union, types.UnionType)
 QUALIFIERS = ("Annotated", "Required", "NotRequired", "ReadOnly")  # By name, since they may come from typing_extensions.
+VALIDATION_PACKAGES = ("pydantic", "annotated_types")
 
 
 class UnsupportedType(Exception):
     """No JSON value has the type that the text names."""
+
+
+class UncheckedConstraint(Exception):
+    """Only pydantic would enforce the constraint that the text names."""
+
+
+def is_constraint(value: object) -> bool:
+    return any(kind.__module__.partition(".")[0] in VALIDATION_PACKAGES for kind in type(value).__mro__)
+
+
+def reject_constraints(*values: object) -> None:
+    for value in values:
+        if is_constraint(value):
+            raise UncheckedConstraint(type(value).__name__)
 
 
 def resolve_plain(annotation: Any, namespace: dict[str, Any]) -> tuple[type, ...]:
@@ -34,7 +49,7 @@ def resolve_plain(annotation: Any, namespace: dict[str, Any]) -> tuple[type, ...
 
 
 def resolve_strictly(annotation: Any, namespace: dict[str, Any], enclosing: tuple[object, ...] = ()) -> tuple[type, ...]:
-    """Returns the JSON types that an annotation accepts. Raises UnsupportedType if any part of it is not JSON."""
+    """Returns the JSON types that an annotation accepts. Raises UnsupportedType if any part of it is not JSON, or UncheckedConstraint."""
     def resolve(*parts: Any, scope: dict[str, Any] = namespace) -> tuple[type, ...]:
         return _unite(resolve_strictly(part, scope, (*enclosing, annotation)) for part in parts)
 
@@ -57,6 +72,7 @@ def resolve_strictly(annotation: Any, namespace: dict[str, Any], enclosing: tupl
     if origin is typing.Literal:
         return resolve(*map(type, members))
     if members and getattr(origin, "__name__", "") in QUALIFIERS:
+        reject_constraints(*members[1:])
         return resolve(members[0])
     if origin in OBJECTS and members and str not in resolve(members[0]):
         raise UnsupportedType(f"{annotation}, whose keys are not str")

@@ -5,7 +5,7 @@ from collections.abc import Callable, Hashable
 from copy import deepcopy
 from typing import Any
 
-from ._annotations import JSON_TYPES, UnsupportedType, resolve_plain, resolve_strictly
+from ._annotations import UncheckedConstraint, UnsupportedType, is_constraint, reject_constraints, resolve_plain, resolve_strictly
 from ._errors import Rejected
 from ._json import InvalidValue, encode, encode_checked
 from ._state import Message, State, list_changes
@@ -27,6 +27,8 @@ class Handler:
         self._types: dict[str, tuple[type, ...]] = {}
         self._required: list[str] = []
         self._takes_any_name = False
+        self._has_validator = hasattr(function, "raw_function")  # pydantic's validate_call checks and converts the arguments.
+        self._checks_arguments = True
         self._parameters = parameters[1:]
         self._namespace = getattr(inspect.unwrap(function), "__globals__", {})
         for parameter in self._parameters:
@@ -43,25 +45,46 @@ class Handler:
 
     def resolve_annotations(self) -> dict[str, tuple[type, ...]]:
         """Returns the JSON types of each parameter. Raises TypeError if an argument would not have its declared type."""
-        if hasattr(self.function, "raw_function"):  # pydantic's validate_call checks and converts the arguments.
-            return {name: (*kinds, *JSON_TYPES) for name, kinds in self._types.items()}
+        for parameter in self._parameters:
+            self._check_default(parameter)
+        if self._has_validator:
+            return self._types
         resolved = {}
         for parameter in self._parameters:
             try:
                 resolved[parameter.name] = resolve_strictly(parameter.annotation, self._namespace)
+                reject_constraints(parameter.default)
+            except UncheckedConstraint as error:
+                raise TypeError(f'{self.op}: the parameter "{parameter.name}" has the constraint {error}, which nothing would check. '
+                                "Put pydantic's @validate_call directly above the def, below the other decorators") from None
             except UnsupportedType as error:
                 raise TypeError(f'{self.op}: the parameter "{parameter.name}" is declared with {error}, but arguments arrive as JSON. '
                                 "Declare a JSON type and convert it, or put pydantic's @validate_call directly above the def") from None
         return {name: resolved[name] for name in self._types}
 
+    def _check_default(self, parameter: inspect.Parameter) -> None:
+        """Without an annotation, even pydantic does not convert an argument to the type of its default."""
+        if parameter.annotation is not parameter.empty or parameter.default is parameter.empty or is_constraint(parameter.default):
+            return
+        try:
+            resolve_strictly(type(parameter.default), self._namespace)
+        except UnsupportedType as error:
+            raise TypeError(f'{self.op}: the parameter "{parameter.name}" has a default of type {error}, but arguments arrive as JSON. '
+                            "Use a JSON default, or declare the type and put pydantic's @validate_call directly above the def") from None
+
     def enforce_annotations(self) -> None:
         self._types = self.resolve_annotations()
+        if self._has_validator:  # Only it knows the aliases. It also copies mutable defaults.
+            self._checks_arguments = False
+            self.mutable_defaults = {}
 
     def make_example(self, samples: dict[type, object]) -> dict[str, object]:
         kinds = {name: self._types[name][0] for name in self._required}
         return {"op": self.op} | {name: samples.get(kind, kind()) for name, kind in kinds.items()}
 
     def check_arguments(self, arguments: dict[str, object]) -> None:
+        if not self._checks_arguments:
+            return
         for name in self._required:
             if name not in arguments:
                 raise Rejected(f'{self.op}: missing argument "{name}"')
