@@ -113,9 +113,14 @@ check_options() { # SERVICE VARIABLE=VALUE: fails with the node's error if it wo
     grep -q "storage.*$nowhere" <<<"$output" || { echo "$output" >&2 && return 1; }
 }
 
+# A script that prints the name of the state machine in a data directory. That of a service is service:NAME.
+# shellcheck disable=SC2016 # The container's shell expands the variables.
+print_machine='name=$(head -n 1 "$RAFTD_DATA_DIR/machine")
+    case $name in a-Service-that-needs-*) name=service:$(head -n 1 "$RAFTD_DATA_DIR/raftd-service") ;; esac
+    echo "$name"'
+
 read_machine() { # SERVICE: prints the name of its data's state machine, or nothing if that is unknown.
-    # shellcheck disable=SC2016 # The container's shell expands the variable.
-    run_in "$1" 'head -n 1 "$RAFTD_DATA_DIR/machine"' </dev/null 2>/dev/null || true
+    run_in "$1" "$print_machine" </dev/null 2>/dev/null || true
 }
 
 # A state machine of the user's own has a name that its path does not show, so any path passes.

@@ -40,13 +40,14 @@ read_new_machine() {
     # shellcheck disable=SC2016 # The container's shell expands the variables.
     run_in node1 '
         unset $(env | grep -o "^RAFTD_[A-Z0-9_]*")
-        (raftd --machine "$1" --data-dir /dev/shm/data || touch /dev/shm/failed) >/dev/shm/log 2>&1 &
+        export RAFTD_DATA_DIR=/dev/shm/data
+        (raftd --machine "$1" || touch /dev/shm/failed) >/dev/shm/log 2>&1 &
         cd /dev/shm
         until [ -s data/machine ]; do
             [ ! -e failed ] || { cat log >&2 && exit 1; }
             sleep 0.1
         done
-        head -n 1 data/machine' "$machine" </dev/null
+        '"$print_machine" "$machine" </dev/null
 }
 
 describe_machine() { # NAME
