@@ -1,5 +1,5 @@
 /* Turns queued commands of a service into consecutive log entries, by running their handlers. It does not use the node, so
- * turns may run meanwhile. */
+ * turns may run during the handlers. */
 #ifndef RAFTD_SERVICE_BATCH_H
 #define RAFTD_SERVICE_BATCH_H
 
