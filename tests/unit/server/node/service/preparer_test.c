@@ -135,6 +135,20 @@ START_TEST(commands_wait_while_the_unapplied_effects_are_large) {
 }
 END_TEST
 
+/* Returns true if the follower's program may serve the next query from its cache. */
+static bool is_query_cached(void) {
+    assert_result(client_await(QUERY(cluster, follower, .text = READ)), MISSING);
+    return strstr(echo.request, "\"cached\":true") != NULL;
+}
+
+START_TEST(a_repair_clears_the_cache_for_queries) {
+    ck_assert(!is_query_cached());
+    ck_assert(is_query_cached());
+    cluster_node(cluster, follower)->applier.replaced++; /* A repaired state has the same last change, but other keys. */
+    ck_assert(!is_query_cached());
+}
+END_TEST
+
 /* -- Events during a handler -- */
 
 static void replace_leader(void) {
@@ -230,11 +244,15 @@ START_TEST(a_watched_query_of_a_suspect_operation_waits_and_then_runs) {
 }
 END_TEST
 
-START_TEST(every_node_names_the_cause_if_no_program_starts) {
+static void break_all_programs(void) {
     echo.cannot_start = true;
     for (size_t i = 0; i < cluster->count; i++) {
         runner_clear(&cluster_node(cluster, i)->service_program->runner);
     }
+}
+
+START_TEST(every_node_names_the_cause_if_no_program_starts) {
+    break_all_programs();
     for (size_t i = 0; i < cluster->count; i++) {
         const struct problem *problem = &client_await(cluster_propose(cluster, i, DELETE))->lines[0].problem;
         ck_assert_msg(strstr(problem->detail, "has a syntax error") != NULL, "%zu: %s", i, problem->detail);
@@ -294,6 +312,13 @@ START_TEST(a_retry_whose_key_is_displaced_repeats_no_command_that_was_forwarded_
 }
 END_TEST
 
+START_TEST(a_stale_read_waits_for_a_refusal_that_its_node_has_returned) {
+    cluster->blocked[leader][follower] = true;
+    assert_problem(client_await(cluster_propose(cluster, follower, REFUSE)), PROBLEM_INVALID_COMMAND, false);
+    ck_assert(node_is_behind(cluster_node(cluster, follower)));
+}
+END_TEST
+
 START_TEST(a_refusal_or_an_exit_fails_only_its_line) {
     const struct client *client = client_await(send_commands(STORE("a", "1") "\n" REFUSE "\n{\"exit\":true}\n" READ, NULL));
     ck_assert_str_eq(client->lines[1].problem.detail, "taken");
@@ -344,6 +369,18 @@ START_TEST(an_uncommitted_renewal_prevents_the_expiry) {
 }
 END_TEST
 
+START_TEST(no_key_expires_while_no_program_can_renew_it) {
+    send_commands(LEASE("500"), NULL);
+    break_all_programs();
+    cluster_run(cluster, 900);
+    echo.cannot_start = false;
+    cluster_run(cluster, 200); /* The nodes try again after a second. */
+    assert_state(FOUND("1"));
+    cluster_run(cluster, 500);
+    assert_state(MISSING);
+}
+END_TEST
+
 /* -- The quota -- */
 
 START_TEST(a_full_state_rejects_only_growth_and_no_handler_sees_it) {
@@ -376,6 +413,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_entry_with_a_wrong_base_changes_nothing_and_uses_no_key);
     tcase_add_test(tcase, the_deepest_command_and_outcome_pass_through_peers_and_the_disk);
     tcase_add_test(tcase, commands_wait_while_the_unapplied_effects_are_large);
+    tcase_add_test(tcase, a_repair_clears_the_cache_for_queries);
     tcase_add_test(tcase, a_command_runs_again_on_the_next_leader);
     tcase_add_test(tcase, a_command_that_must_not_be_forwarded_is_rejected_after_a_loss_of_leadership);
     tcase_add_test(tcase, the_rest_of_a_request_that_must_not_be_forwarded_enters_no_later_term);
@@ -386,10 +424,12 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_watched_query_of_a_suspect_operation_waits_and_then_runs);
     tcase_add_test(tcase, every_node_names_the_cause_if_no_program_starts);
     tcase_add_test(tcase, the_quarantine_does_not_read_the_body_of_a_cancelled_query);
+    tcase_add_test(tcase, a_stale_read_waits_for_a_refusal_that_its_node_has_returned);
     tcase_add_test(tcase, a_refusal_or_an_exit_fails_only_its_line);
     tcase_add_test(tcase, a_key_expires_only_after_the_commands_that_arrived_in_time);
     tcase_add_test(tcase, an_expiry_waits_for_no_later_command);
     tcase_add_test(tcase, an_uncommitted_renewal_prevents_the_expiry);
+    tcase_add_test(tcase, no_key_expires_while_no_program_can_renew_it);
     tcase_add_test(tcase, a_full_state_rejects_only_growth_and_no_handler_sees_it);
     tcase_add_test(tcase, an_isolated_leader_rejects_no_possible_retry_for_the_quota);
 }
