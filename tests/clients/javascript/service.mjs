@@ -180,22 +180,25 @@ test("an undecodable command fails alone", () => {
   assert.deepEqual(outcomes, [{ result: String(2n ** 64n) }, { refused: "an integer has more than 10000 digits" }, { result: "1" }]);
 });
 
-test("an endless loop fails alone, also if it catches errors", () => {
+test("a handler that returns too late changes nothing", () => {
   const add = (state) => state.set("sum", (state.get("sum") ?? 0) + 1);
-  const spin = (state) => {
-    for (add(state); ; ) {
-      try {
-        state.has(String(Math.random()));
-      } catch {
-        // The handler ignores its timeout.
-      }
-    }
+  const slow = (state) => {
+    add(state);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1100);
   };
-  const node = new FakeNode({ add, spin }, { handlerMs: 1000 });
+  const node = new FakeNode({ add, slow }, { handlerMs: 1000 });
   node.propose({ op: "add" }, { op: "add" });
-  const outcomes = node.propose({ op: "spin" }, { op: "add" });
-  assert.match(outcomes[0].refused, /^spin: the handler took more than 1 s.*Migrate in batches/);
-  assert.deepEqual(outcomes[1].put, { sum: 3 });
+  assert.match(node.propose({ op: "slow" })[0].refused, /^slow: the handler took more than 1 s.*Migrate in batches/);
+  assert.deepEqual(node.propose({ op: "add" })[0].put, { sum: 3 });
+});
+
+test("an endless loop in a batch gets its outcome, and the process serves nothing after it", () => {
+  const spin = () => {
+    for (;;);
+  };
+  const node = new FakeNode({ spin, run: () => 1 }, { handlerMs: 1000 });
+  assert.match(node.prepare([{ op: "spin" }, RUN]).outcomes[0].refused, /^spin: the handler took more than 1 s.*Migrate in batches/);
+  assert.throws(() => node.query(RUN), /needs a new process/);
 });
 
 test("the sandbox has the limits of a node", () => {

@@ -58,10 +58,12 @@ class JavaScriptTest(MachineTest):
 
     def test_an_endless_loop_in_a_batch_fails_alone(self) -> None:
         node = self.start_program("Service")
+        pid = self.get_pid(node)
         batch = [{"op": "put", "key": "a"}, {"op": "spin"}, {"op": "put", "key": "b"}]
         response = node.ask("POST", "/v1/propose", "\n".join(map(json.dumps, batch)), {"Content-Type": "application/x-ndjson"})
         self.assertEqual([json.loads(line).get("code") for line in response.body.splitlines()], [None, "invalid_command", None])
         self.assertEqual(self.get_result(node.query({"op": "list"})), [["a", "aa"], ["b", "bb"]])
+        self.assertNotEqual(self.get_pid(node), pid)
 
     def test_the_node_and_the_library_agree_on_unusual_keys(self) -> None:
         node = self.start_program("Service")

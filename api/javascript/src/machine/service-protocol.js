@@ -29,6 +29,8 @@ export class ServiceProtocol {
   #deadline = 0;
   /** Stays true if a read is interrupted, for example by a stack overflow. No further message may be sent then. */
   #isReading = false;
+  /** A termination skips `finally` blocks, so it can leave a logger or any other package broken. */
+  #hasTerminatedHandler = false;
   #hasInvalidInteger = false;
 
   /**
@@ -50,6 +52,7 @@ export class ServiceProtocol {
    * @param {string} request
    */
   respond(request) {
+    if (this.#hasTerminatedHandler) throw new Error("a slow handler was terminated, so the service needs a new process");
     const message = this.#decodeMessage(request);
     if (message.do === "hello") {
       const operations = { commands: this.#handlers.commands.listExamples("example"), queries: this.#handlers.queries.listExamples("example") };
@@ -144,6 +147,7 @@ export class ServiceProtocol {
       this.#script.runInContext(this.#context, { timeout: BATCH_MS + this.#handlerMs + GRACE_MS });
     } catch (error) {
       if (Object(error).code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error;
+      this.#hasTerminatedHandler = true;
     }
   }
 
