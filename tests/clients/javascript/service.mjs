@@ -233,6 +233,13 @@ test("a value that would change is rejected with its key, type and cure", () => 
   assert.deepEqual(box.query(RUN), [{}, 2n ** 64n, 1e20]);
 });
 
+test("an array with named members can be returned, but not stored", () => {
+  const message = /"key" has an array with named members.*store a plain object/;
+  assert.match(getOutcome((state) => state.set("key", Object.assign([], { ann: 5 }))).refused, message);
+  assert.match(getOutcome((state) => (state.set("key", [0]), (state.get("key")[-1] = 5))).refused, message);
+  assert.deepEqual(getOutcome(() => /a/.exec("a")), { result: ["a"] });
+});
+
 test("a small bigint can be returned, but not stored", () => {
   const message = /"key" has a bigint below 2\^53.*store String/;
   assert.match(getOutcome((state) => state.set("key", 2n ** 53n - 1n)).refused, message);

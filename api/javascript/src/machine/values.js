@@ -5,6 +5,7 @@ import { Invalid, isStackOverflow } from "./refusal.js";
 const LEVELS_MAX = 512;
 const TOO_DEEP = `has more than ${LEVELS_MAX} levels`;
 const SMALL_BIGINT = "has a bigint below 2^53, which would come back as a number; store String(bigint) or Number(bigint) instead";
+const NAMED_MEMBERS = "has an array with named members, which would be lost; store a plain object or [...array] instead";
 const CURES = new Map([
   ["Date", "date.getTime() or date.toISOString()"],
   ["Map", "Object.fromEntries(map)"],
@@ -43,6 +44,7 @@ function findLoss(value, level, use) {
   }
   if (level === LEVELS_MAX) return TOO_DEEP;
   const isArray = Array.isArray(value);
+  if (isArray && use !== "return" && Object.values(value).length > value.length) return NAMED_MEMBERS;
   for (const member of isArray ? value : Object.values(value)) {
     const loss = (isArray || member !== undefined) && findLoss(member, level + 1, use);
     if (loss) return loss;
