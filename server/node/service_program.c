@@ -1,6 +1,5 @@
 #include "server/node/service_program.h"
 
-#include "server/base/min_max.h"
 #include "server/node/machine_failures.h"
 #include "server/node/node_state.h"
 #include "server/node/outcomes.h"
@@ -10,8 +9,8 @@
 
 enum {
     CHECK_MS = 1000,
-    STUCK_MS = RUNNER_DEADLINE_MS + 1500,
-    BACKOFF_STARTS = 4 /* The pause after a failed start also lasts this many times as long as that start. */
+    START_CHECK_MS = 5,
+    SLOW_START_MS = 5000 /* After this long, a process that is still starting counts as down. */
 };
 
 /* The standby thread may change `node->now_ms` during a call. */
@@ -26,33 +25,38 @@ void service_program_init(struct node *node) {
         .driver = machine_traits_of(node->options.machine)->driver, .read_clock_ms = read_clock_ms, .clock_context = node};
 }
 
-bool service_program_is_stuck(const struct node *node) {
-    return node->is_service && node_is_busy(node) && node->now_ms >= node->service_program->call_ms + STUCK_MS;
-}
-
 bool service_program_is_down(const struct node *node) {
     return node->is_service && node->machine_failures->lost_ms != 0;
 }
 
+bool service_program_is_absent(const struct node *node) {
+    return node->is_service && !node_is_busy(node) && node->service_program->runner.process == NULL;
+}
+
 void service_program_set_problem(const struct node *node, struct problem *out_problem) {
-    problem_set(out_problem, PROBLEM_NOT_READY, false, "node %" PRIu64 " cannot start its service: %s", node->options.id,
-                node->machine_failures->error);
+    const bool is_down = service_program_is_down(node);
+    problem_set(out_problem, is_down ? PROBLEM_NOT_READY : PROBLEM_TIMEOUT, false, "node %" PRIu64 " %s its service: %s",
+                node->options.id, is_down ? "cannot start" : "is restarting", node->machine_failures->error);
 }
 
 /* -- Calls -- */
 
+static void record_error(struct node *node, const char *text) {
+    char error[sizeof "the program " + PROGRAM_MESSAGE_SIZE];
+    snprintf(error, sizeof error, "the program %s", text);
+    machine_failures_record_error(node, error);
+    node->machine_failures->count = node->service_program->runner.failures;
+    node->work = true;
+}
+
 static void report_failure(struct node *node) {
     const struct runner *runner = &node->service_program->runner;
-    if (node->machine_failures->count == runner->failures) {
-        return;
+    const struct machine_failures *failures = node->machine_failures;
+    if (failures->count != runner->failures) {
+        record_error(node, runner->failure.text);
+        diagnostics_write(node->io.diagnostics, node_log_level(node, DIAGNOSTICS_ERROR, "machine", failures->error),
+                          "machine", "the service failed, so this node starts it again: %s", failures->error);
     }
-    char error[sizeof "the program " + PROGRAM_MESSAGE_SIZE];
-    snprintf(error, sizeof error, "the program %s", runner->failure.text);
-    machine_failures_record_error(node, error);
-    node->machine_failures->count = runner->failures;
-    diagnostics_write(node->io.diagnostics, node_log_level(node, DIAGNOSTICS_ERROR, "machine", error), "machine",
-                      "the service failed, so this node starts it again: %s", error);
-    node->work = true;
 }
 
 void service_program_begin_call(struct node *node) {
@@ -73,19 +77,33 @@ void service_program_end_call(struct node *node) {
 
 /* -- Starts -- */
 
+static void await_start(struct node *node) {
+    node_wake(node, node->now_ms + START_CHECK_MS);
+    if (!service_program_is_down(node) && node->now_ms >= node->service_program->runner.begun_ms + SLOW_START_MS) {
+        node->machine_failures->lost_ms = node->now_ms;
+        record_error(node, "has not finished its start, as if it hung in an import");
+        diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "machine", "the service is down: %s",
+                          node->machine_failures->error);
+    }
+}
+
 static void start_process(struct node *node) {
     struct service_program *program = node->service_program;
     struct machine_failures *failures = node->machine_failures;
     service_program_begin_call(node);
-    const bool is_running = runner_start(&program->runner);
+    const bool is_ready = runner_start(&program->runner);
     service_program_end_call(node);
-    if (!is_running) {
+    if (program->runner.starting != NULL) {
+        await_start(node);
+        return;
+    }
+    if (!is_ready) {
         failures->lost_ms = failures->lost_ms != 0 ? failures->lost_ms : node->now_ms;
-        program->check_ms = node->now_ms + MAX(CHECK_MS, BACKOFF_STARTS * program->runner.start_ms);
     } else if (failures->lost_ms != 0) {
         failures->lost_ms = 0;
         diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "machine", "the service runs again");
     }
+    program->check_ms = node->now_ms + CHECK_MS;
     node->work = true;
 }
 
@@ -98,7 +116,8 @@ void service_program_turn(struct node *node) {
         runner_poll(&program->runner);
         report_failure(node);
     }
-    if (program->runner.process == NULL && (is_due || !service_program_is_down(node))) {
+    const bool may_start = is_due || program->runner.starting != NULL || !service_program_is_down(node);
+    if (program->runner.process == NULL && may_start) {
         start_process(node);
     }
 }
@@ -107,8 +126,11 @@ void service_program_turn(struct node *node) {
 
 bool service_program_delays(const struct node *node, struct json_span request) {
     const struct quarantine *quarantine = &node->service_program->runner.quarantine;
-    return request.size > 0 && quarantine_delays(quarantine, request, node->now_ms) &&
-           !node_is_due(node, quarantine->delay_until_ms);
+    if (request.size == 0 || service_program_is_down(node)) {
+        return false;
+    }
+    return service_program_is_absent(node) ||
+           (quarantine_delays(quarantine, request, node->now_ms) && !node_is_due(node, quarantine->delay_until_ms));
 }
 
 struct query_outcome {
@@ -127,15 +149,13 @@ bool service_program_query(struct node *node, struct json_span query, struct jso
     const struct draft applied = draft_of(node->applier.state);
     struct query_outcome outcome = {.result = out_result};
     const struct runner_client client = {&applied, on_query_outcome, &outcome};
-    bool has_run = false;
-    if (!service_program_is_down(node)) {
-        service_program_begin_call(node);
-        has_run = runner_query(&node->service_program->runner, query, &client);
-        service_program_end_call(node);
+    if (service_program_is_down(node)) {
+        service_program_set_problem(node, out_problem);
+        return false;
     }
-    if (!has_run) {
-        service_program_set_problem(node, &outcome.problem);
-    }
+    service_program_begin_call(node);
+    const bool has_outcome = runner_query(&node->service_program->runner, query, &client);
+    service_program_end_call(node);
     *out_problem = outcome.problem;
-    return outcome.problem.code == PROBLEM_NONE;
+    return has_outcome && outcome.problem.code == PROBLEM_NONE;
 }

@@ -1,7 +1,8 @@
 /* Keeps the program of a service running, and passes queries to it.
  *
- * If the program cannot be started, as after a faulty edit, the node still applies entries and takes snapshots. It is then
- * not ready, leaves leadership to others (machine_failures_is_stalled), and keeps trying. */
+ * While a new process starts, only the requests for it wait. If the start fails or takes long, as after a faulty edit, the
+ * service is down: the node still applies entries and takes snapshots, but is not ready, leaves leadership to others
+ * (machine_failures_is_stalled), and keeps trying. */
 #ifndef RAFTD_SERVICE_PROGRAM_H
 #define RAFTD_SERVICE_PROGRAM_H
 
@@ -17,7 +18,7 @@ struct service_program {
 };
 
 void service_program_init(struct node *node);
-/* Replaces a process that has failed. The node must not be busy. It makes long calls. */
+/* Replaces a process that has failed. The node must not be busy. */
 void service_program_turn(struct node *node);
 
 /* These enclose all uses of the runner that wait for the program, like applier_begin_call and applier_end_call. */
@@ -26,15 +27,16 @@ void service_program_end_call(struct node *node);
 
 /* Returns true, and schedules a turn, if the command or query must wait. */
 bool service_program_delays(const struct node *node, struct json_span request);
-/* Runs a query, and writes its result. If it fails, returns false with a problem, and writes only a deliberate refusal. */
+/* Runs a query that need not wait, and writes its result. If it fails, returns false with a problem, and writes only a
+ * deliberate refusal. If it must run again in a new process, returns false with PROBLEM_NONE. */
 bool service_program_query(struct node *node, struct json_span query, struct json_writer *out_result,
                            struct problem *out_problem);
 
-/* Returns true if a call has outlasted any handler, as when a new process hangs in an import. Another node should lead. */
-bool service_program_is_stuck(const struct node *node);
+/* Returns true if the node runs a service, and has no process that is ready. */
+bool service_program_is_absent(const struct node *node);
 /* Returns true if the node runs a service whose program it cannot start. */
 bool service_program_is_down(const struct node *node);
-/* Sets the error of a request to such a node. */
+/* Sets the error of a request that has found the service down, or has waited in vain for a new process. */
 void service_program_set_problem(const struct node *node, struct problem *out_problem);
 
 #endif

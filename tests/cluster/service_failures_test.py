@@ -34,11 +34,23 @@ class Repeater(Writer):
             self.problems.append(answer.json())
 
 
+def find_program(node: Node) -> int:
+    """Waits for the process of the node's program, and returns its ID."""
+    def list_children() -> list[str]:
+        return [child for path in glob.glob(f"/proc/{node.process.pid}/task/*/children") for child in pathlib.Path(path).read_text("ascii").split()]
+    return int(wait_for(list_children, "the program runs")[0])
+
+
+def has_ended(pid: int) -> bool:
+    try:
+        return "State:\tZ" in pathlib.Path(f"/proc/{pid}/status").read_text("ascii")
+    except OSError:
+        return True
+
+
 def replace_program(node: Node, code: str) -> None:
     write_program(node, code)
-    for path in glob.glob(f"/proc/{node.process.pid}/task/*/children"):
-        for child in pathlib.Path(path).read_text("ascii").split():
-            os.kill(int(child), signal.SIGKILL)
+    os.kill(find_program(node), signal.SIGKILL)
 
 
 def break_program(node: Node) -> None:
@@ -106,14 +118,34 @@ class FailureTest(SeatsTest):
         self.assertEqual([self.result_of(query(follower, "ticket", seat=seat)) for seat in "ab"], [line["result"] for line in lines[::2]])
         self.assert_finding(follower, "machine_failed", "was started again")
 
-    def test_leader_whose_program_hangs_at_its_start_gives_way(self) -> None:
+    def test_leader_whose_program_hangs_at_its_start_gives_way_and_can_stop(self) -> None:
         cluster = self.start_seats()
-        stuck, other = cluster.leader(), cluster.followers()[0]
-        self.addCleanup(stuck.kill)
-        replace_program(stuck, "import sys; sys.stdin.read(); sys.exit()")
-        wait_for(lambda: "to start" in stuck.status().get("not_ready", ""), "the node reports the wait")
-        wait_for(lambda: stuck.status()["role"] == "follower" and not stuck.status().get("service_down"), "it gives way")
-        self.result_of(propose(other, "book", key="a", seat="a"))
+        stuck = cluster.leader()
+        replace_program(stuck, "import time; time.sleep(1000)")
+        wait_for(lambda: stuck.status()["role"] == "follower", "it gives way")
+        self.assertIn("has not finished its start", stuck.status()["not_ready"])
+        ticket = self.result_of(propose(stuck, "book", key="a", seat="a"))
+        self.assertEqual(stuck.ask("GET", "/v1/kv/a").body.decode(), ticket)
+        self.assertEqual(stuck.stop(), 0)
+        self.assertNotIn("within 60 s", stuck.log())
+
+    def test_stopped_program_fails_no_command(self) -> None:
+        node = self.start_seats(count=1).nodes[0]
+        os.kill(find_program(node), signal.SIGSTOP)
+        self.result_of(propose(node, "book", seat="a"))
+
+    def test_program_ends_with_its_killed_node(self) -> None:
+        node = self.start_seats(count=1).nodes[0]
+        write_program(node, "import threading; threading.Thread(target=threading.Event().wait).start()")
+        node.kill()
+        for exits in range(2):  # The first process, and a later one.
+            wait_for(node.start().ready, "the node is ready")
+            if exits:
+                self.assertEqual(propose(node, "fail", how="exit").status, 422)
+            self.result_of(query(node, "sizes"))
+            pid = find_program(node)
+            node.kill()
+            wait_for(lambda pid=pid: has_ended(pid), "the program has ended")
 
     def test_faulty_edit_on_one_node_after_another(self) -> None:
         cluster = self.start_seats()

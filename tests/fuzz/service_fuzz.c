@@ -41,11 +41,22 @@ static void *start_process(struct program_message *out_message) {
     return &unread;
 }
 
+static enum driver_start check_start(void *process, struct program_message *out_message) {
+    (void)process;
+    (void)out_message;
+    return DRIVER_READY;
+}
+
 static bool call_process(void *process, struct json_span request, uint32_t deadline_ms, struct json_span *out_response,
                          struct program_message *out_message) {
     (void)process;
     require_true(deadline_ms > 0 && json_scan_message(request.data, request.size, &request, NULL));
     return (read_line(out_response) && json_type(*out_response) == JSON_OBJECT) || fail(out_message, "has exited");
+}
+
+static bool has_unread_input(void *process) {
+    (void)process;
+    return false;
 }
 
 static void end_process(void *process) {
@@ -74,7 +85,11 @@ static void on_outcome(void *context, struct effects *outcome) {
 }
 
 static void run_responses(struct replica *replica) {
-    static const struct service_driver driver = {.start = start_process, .call = call_process, .end = end_process};
+    static const struct service_driver driver = {.start = start_process,
+                                                 .check_start = check_start,
+                                                 .call = call_process,
+                                                 .has_unread_input = has_unread_input,
+                                                 .end = end_process};
     const struct json_span commands[] = {json_span_of("1"), json_span_of("{}"), json_span_of("{\"op\":\"x\"}")};
     const struct runner_client client = {&replica->draft, on_outcome, replica};
     struct runner runner = {.driver = &driver, .read_clock_ms = read_clock_ms};

@@ -23,27 +23,19 @@ struct exec_process {
     char failure[sizeof SUBJECT + PROGRAM_MESSAGE_SIZE];
 };
 
-struct program *exec_process_launch(const char *command, const struct exec_hello *first, struct exec_hello *out_hello,
-                                    struct program_message *out_message) {
-    const struct json_span request = json_span_of(EXEC_HELLO_REQUEST);
-    struct json_span response;
-    struct program *program = program_start(command, out_message);
-    if (program != NULL && program_ask(program, &request, 1, MACHINE_EXEC_LONG_MS, &response, out_message) &&
-        exec_hello_parse(response, out_hello, out_message) && exec_hello_check_compatible(first, out_hello, out_message)) {
-        return program;
-    }
-    program_end(program);
-    return NULL;
-}
-
 struct exec_process *exec_process_start(const char *command, const struct exec_hello *first) {
     struct exec_process *process = memory_zalloc(sizeof *process);
     pthread_mutex_init(&process->mutex, NULL);
     pthread_cond_init(&process->unlocked, NULL);
 
+    const struct json_span request = json_span_of(EXEC_HELLO_REQUEST);
+    struct json_span response;
     struct program_message message;
-    process->program = exec_process_launch(command, first, &process->hello, &message);
-    if (process->program == NULL) {
+    process->program = program_start(command, &message);
+    if (process->program == NULL ||
+        !program_ask(process->program, &request, 1, MACHINE_EXEC_LONG_MS, &response, &message) ||
+        !exec_hello_parse(response, &process->hello, &message) ||
+        !exec_hello_check_compatible(first, &process->hello, &message)) {
         process->hello = *first;
         exec_process_fail(process, message.text);
     }

@@ -8,11 +8,6 @@
 #include "server/machine/plugin/exec_hello.h"
 
 struct exec_process;
-struct program;
-
-/* Starts the program, and checks its response to hello against `first`. Returns NULL with a message if that fails. */
-struct program *exec_process_launch(const char *command, const struct exec_hello *first, struct exec_hello *out_hello,
-                                    struct program_message *out_message);
 
 /* Starts a process and sends it hello. `first` is the response of the program's first process. Never returns NULL: a
  * process that cannot be used has a failure. */

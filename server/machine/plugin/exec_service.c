@@ -1,36 +1,83 @@
 #include "server/machine/plugin/exec_service.h"
 
-#include "server/machine/plugin/exec_process.h"
+#include "server/base/fail.h"
+#include "server/base/memory.h"
+#include "server/base/now.h"
 #include "server/machine/service/driver.h"
 #include "server/machine/service/service_state.h"
+
+#include <stdlib.h>
+
+struct process {
+    struct program *program;
+    uint64_t hello_deadline_us; /* 0 if it has responded to hello before the node took it. */
+};
 
 static const char *program_command;
 static const struct exec_hello *first_hello;
 static struct program *first_program; /* NULL once a node has taken it. */
 
 static void *start_process(struct program_message *out_message) {
-    struct program *program = first_program;
-    struct exec_hello hello;
+    struct process process = {.program = first_program};
     first_program = NULL;
-    return program != NULL ? program : exec_process_launch(program_command, first_hello, &hello, out_message);
+    if (process.program == NULL) {
+        const struct json_span request = json_span_of(EXEC_HELLO_REQUEST);
+        process.program = program_start_dependent(program_command, out_message);
+        if (process.program == NULL) {
+            return NULL;
+        }
+        process.hello_deadline_us = now_us(CLOCK_MONOTONIC) + (UINT64_C(1000) * MACHINE_EXEC_LONG_MS);
+        program_enqueue(process.program, &request, 1);
+    }
+    return memory_copy(&process, sizeof process);
 }
 
-static bool call_process(void *program, struct json_span request, uint32_t deadline_ms, struct json_span *out_response,
+static enum driver_start check_start(void *opaque, struct program_message *out_message) {
+    const struct process *process = opaque;
+    if (process->hello_deadline_us == 0) {
+        return DRIVER_READY;
+    }
+    if (program_poll_first(process->program)) {
+        struct json_span response;
+        struct exec_hello hello;
+        const bool is_ready = program_receive(process->program, MACHINE_EXEC_DEADLINE_MS, &response, out_message) &&
+                              exec_hello_parse(response, &hello, out_message) &&
+                              exec_hello_check_compatible(first_hello, &hello, out_message);
+        return is_ready ? DRIVER_READY : DRIVER_FAILED;
+    }
+    if (now_us(CLOCK_MONOTONIC) < process->hello_deadline_us) {
+        return DRIVER_STARTING;
+    }
+    fail(out_message, "has not finished its start within %d s", MACHINE_EXEC_LONG_MS / 1000);
+    return DRIVER_FAILED;
+}
+
+static bool call_process(void *opaque, struct json_span request, uint32_t deadline_ms, struct json_span *out_response,
                          struct program_message *out_message) {
-    return program_ask(program, &request, 1, deadline_ms, out_response, out_message);
+    const struct process *process = opaque;
+    return program_ask(process->program, &request, 1, deadline_ms, out_response, out_message);
 }
 
-static bool poll_process(void *program, struct program_message *out_message) {
-    return program_check_idle(program, out_message);
+static bool poll_process(void *opaque, struct program_message *out_message) {
+    const struct process *process = opaque;
+    return program_check_idle(process->program, out_message);
 }
 
-static void end_process(void *program) {
-    program_end(program);
+static bool has_unread_input(void *opaque) {
+    const struct process *process = opaque;
+    return program_has_unread_input(process->program);
+}
+
+static void end_process(void *opaque) {
+    struct process *process = opaque;
+    program_end(process->program);
+    free(process);
 }
 
 const struct machine *exec_service_open(const char *command, struct program *first_take, const struct exec_hello *hello,
                                         struct json_span operations) {
-    static const struct service_driver driver = {start_process, call_process, poll_process, end_process};
+    static const struct service_driver driver = {start_process, check_start,      call_process,
+                                                 poll_process,  has_unread_input, end_process};
     program_command = command;
     first_hello = hello;
     first_program = first_take;

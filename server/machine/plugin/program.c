@@ -3,6 +3,7 @@
 #include "server/base/fail.h"
 #include "server/base/memory.h"
 #include "server/base/now.h"
+#include "server/machine/plugin/lifeline.h"
 #include "server/machine/plugin/response_pipe.h"
 
 #include <assert.h>
@@ -31,9 +32,10 @@ enum {
 
 struct program {
     pid_t process;
-    int to;      /* Its standard input, */
-    int from;    /* its standard output. Both do not block. */
-    int offered; /* The response pipe while the program may claim it, or -1. A claim makes it `from`. */
+    int to;       /* Its standard input, */
+    int from;     /* its standard output. Both do not block. */
+    int offered;  /* The response pipe while the program may claim it, or -1. A claim makes it `from`. */
+    int lifeline; /* The write end of lifeline.h's pipe, or -1. */
     struct json_writer question;
     size_t written;  /* Bytes of `question` that were sent. */
     size_t pending;  /* Requests without a response. */
@@ -70,7 +72,7 @@ static bool split_words(char *text, char **out_words) {
     return quote == '\0';
 }
 
-static int spawn(char *const *words, int input, int output, int responses, pid_t *out_process) {
+static int spawn(char *const *words, int input, int output, int responses, int lifeline, pid_t *out_process) {
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attributes;
     sigset_t none, all;
@@ -81,8 +83,11 @@ static int spawn(char *const *words, int input, int output, int responses, pid_t
     posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
     posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
     posix_spawn_file_actions_adddup2(&actions, responses, RESPONSE_PIPE_FD);
+    if (lifeline >= 0) {
+        posix_spawn_file_actions_adddup2(&actions, lifeline, LIFELINE_FD);
+    }
 #if defined(__GLIBC__) /* Others have no such thing. What raftd itself opens closes anyway. */
-    posix_spawn_file_actions_addclosefrom_np(&actions, RESPONSE_PIPE_FD + 1);
+    posix_spawn_file_actions_addclosefrom_np(&actions, (lifeline >= 0 ? LIFELINE_FD : RESPONSE_PIPE_FD) + 1);
 #endif
     posix_spawnattr_setsigmask(&attributes, &none);
     posix_spawnattr_setsigdefault(&attributes, &all);
@@ -103,18 +108,24 @@ static void close_if_open(int *fd) {
     }
 }
 
-static struct program *start_words(char *const *words, struct program_message *out_message) {
-    int to[2] = {-1, -1}, from[2] = {-1, -1}, offered[2];
-    if (pipe2(to, O_CLOEXEC) != 0 || pipe2(from, O_CLOEXEC) != 0 || pipe2(offered, O_CLOEXEC) != 0) {
+static struct program *start_words(char *const *words, bool is_dependent, struct program_message *out_message) {
+    int to[2] = {-1, -1}, from[2] = {-1, -1}, offered[2] = {-1, -1}, lifeline[2] = {-1, -1};
+    if (pipe2(to, O_CLOEXEC) != 0 || pipe2(from, O_CLOEXEC) != 0 || pipe2(offered, O_CLOEXEC) != 0 ||
+        (is_dependent && pipe2(lifeline, O_CLOEXEC) != 0)) {
         fail(out_message, "cannot create a pipe: %s", strerror(errno));
         for (size_t end = 0; end < 2; end++) {
             close_if_open(&to[end]);
             close_if_open(&from[end]);
+            close_if_open(&offered[end]);
         }
         return NULL;
     }
     pid_t process;
-    int error = spawn(words, to[0], from[1], offered[1], &process);
+    int error = spawn(words, to[0], from[1], offered[1], lifeline[0], &process);
+    if (error == 0 && is_dependent) {
+        lifeline_arm(lifeline[0], process);
+    }
+    close_if_open(&lifeline[0]);
     close(to[0]);
     close(from[1]);
     close(offered[1]);
@@ -125,6 +136,7 @@ static struct program *start_words(char *const *words, struct program_message *o
         close(to[1]);
         close(from[0]);
         close(offered[0]);
+        close_if_open(&lifeline[1]);
         return NULL;
     }
     fcntl(to[1], F_SETFL, O_NONBLOCK);
@@ -135,10 +147,11 @@ static struct program *start_words(char *const *words, struct program_message *o
     program->to = to[1];
     program->from = from[0];
     program->offered = offered[0];
+    program->lifeline = lifeline[1];
     return program;
 }
 
-struct program *program_start(const char *command, struct program_message *out_message) {
+static struct program *start_command(const char *command, bool is_dependent, struct program_message *out_message) {
     char *text = memory_text(command, strlen(command));
     char **words = memory_zalloc((strlen(command) + 2) * sizeof *words);
     struct program *program = NULL;
@@ -149,11 +162,19 @@ struct program *program_start(const char *command, struct program_message *out_m
     } else if (words[0] == NULL) {
         fail(out_message, "names no program");
     } else {
-        program = start_words(words, out_message);
+        program = start_words(words, is_dependent, out_message);
     }
     free(words);
     free(text);
     return program;
+}
+
+struct program *program_start(const char *command, struct program_message *out_message) {
+    return start_command(command, false, out_message);
+}
+
+struct program *program_start_dependent(const char *command, struct program_message *out_message) {
+    return start_command(command, true, out_message);
 }
 
 void program_kill(const struct program *program) {
@@ -169,6 +190,7 @@ void program_end(struct program *program) {
     close(program->to);
     close(program->from);
     close_if_open(&program->offered);
+    close_if_open(&program->lifeline);
     program_kill(program);
     /* Ended already when its end was told: then there is nothing left to wait for. */
     while (waitpid(program->process, NULL, 0) < 0 && errno == EINTR) {
@@ -247,17 +269,27 @@ static bool accept_claim(struct program *program) {
     return true;
 }
 
+/* Returns the number of bytes that were sent, but not read. */
+static size_t count_unread_input(const struct program *program) {
+    int unread = 0;
+    ioctl(program->to, FIONREAD, &unread);
+    return (size_t)unread;
+}
+
+bool program_has_unread_input(const struct program *program) {
+    return program->written < program->question.size || count_unread_input(program) > 0;
+}
+
 /* Waits for a claim after stray output, because a program may log before it loads its library. Returns false if the program
  * reads its input or ends without one. */
 static bool await_claim(struct program *program, struct patience *timeout) {
     const uint32_t end_ms = timeout->passed_ms + CLAIM_MS;
     while (program->offered >= 0 && has_time(timeout) && timeout->passed_ms < end_ms) {
-        int unread = 0;
-        ioctl(program->to, FIONREAD, &unread);
+        const size_t unread = count_unread_input(program);
         if (accept_claim(program)) {
             return true;
         }
-        if ((size_t)unread < program->written) {
+        if (unread < program->written) {
             break;
         }
         poll(&(struct pollfd){.fd = program->offered, .events = POLLIN}, 1, SLICE_MS);
@@ -393,6 +425,24 @@ bool program_receive(struct program *program, uint32_t deadline_ms, struct json_
             return tell_end(program, out_message);
         }
         in_time = has_time(&patience);
+    }
+}
+
+bool program_poll_first(struct program *program) {
+    struct frame frame;
+    struct program_message ignored;
+    if (program->written < program->question.size) {
+        write_some(program);
+    }
+    switch (frame_parse(get_unread(program), &frame, &ignored)) {
+    case FRAME_PARTIAL:
+        return read_some(program) == READING_END;
+    case FRAME_STRAY: { /* As in await_claim. */
+        const bool has_read = count_unread_input(program) < program->written;
+        return !accept_claim(program) && (has_read || program->offered < 0);
+    }
+    default:
+        return true;
     }
 }
 

@@ -4,7 +4,7 @@
  * writes nothing else. It ends when its input does.
  *
  * The program runs with raftd's rights, environment and standard error, in a process group of its own (so that a Ctrl-C
- * meant for raftd leaves it alone), and with no other descriptor of raftd's but that of response_pipe.h.
+ * meant for raftd leaves it alone), and with no other descriptor of raftd's but those of response_pipe.h and lifeline.h.
  *
  * Bounds. Each question has its deadline for the whole answer, however it comes; the time in which this process stood still
  * does not count (a machine that was suspended is not a program that hangs). What an answer holds is taken as it comes, up
@@ -26,6 +26,8 @@ struct program;
 /* Starts a program. `command` is the path of an existing file, with a slash, or else a program and its arguments, quoted as
  * in a shell. Nothing is expanded. A program without a slash is searched in PATH. Returns NULL if it cannot be started. */
 struct program *program_start(const char *command, struct program_message *out_message);
+/* Like program_start, but the kernel kills the program's process group if this process ends first. */
+struct program *program_start_dependent(const char *command, struct program_message *out_message);
 /* Ends it, and whatever it has started in its process group, at once. NULL is a no-op. */
 void program_end(struct program *program);
 /* The same without a wait or a free: any thread may call it. */
@@ -40,6 +42,10 @@ void program_enqueue(struct program *program, const struct json_span *parts, siz
  * Returns false with a message if the program has ended, has missed the deadline, or has written anything else. */
 bool program_receive(struct program *program, uint32_t deadline_ms, struct json_span *out_response,
                      struct program_message *out_message);
+/* Sends the first request, and reads without waiting. Returns true if program_receive would not have to wait either. */
+bool program_poll_first(struct program *program);
+/* Returns true if the program has not read all of the enqueued requests. */
+bool program_has_unread_input(const struct program *program);
 /* Calls program_enqueue and program_receive. */
 bool program_ask(struct program *program, const struct json_span *pieces, size_t count, uint32_t deadline_ms,
                  struct json_span *out_answer, struct program_message *out_message);

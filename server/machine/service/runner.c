@@ -2,6 +2,7 @@
 
 #include "server/base/fail.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/machine/service/handler_reads.h"
 
 #include <assert.h>
@@ -38,9 +39,10 @@ void runner_record_expired(struct runner *runner, struct json_span keys) {
 /* -- The process -- */
 
 void runner_clear(struct runner *runner) {
-    if (runner->process != NULL) {
-        runner->driver->end(runner->process);
-        runner->process = NULL;
+    void *process = runner->process != NULL ? runner->process : runner->starting;
+    if (process != NULL) {
+        runner->driver->end(process);
+        runner->process = runner->starting = NULL;
     }
     runner_invalidate_caches(runner);
     json_writer_discard(&runner->request);
@@ -51,21 +53,40 @@ static void record_failure(struct runner *runner) {
     runner_clear(runner);
 }
 
-bool runner_start(struct runner *runner) {
-    if (runner->process == NULL) {
-        const uint64_t begun_ms = read_clock_ms(runner);
-        runner->process = runner->driver->start(&runner->failure);
-        runner->start_ms = read_clock_ms(runner) - begun_ms;
-        runner->failures += runner->process == NULL ? 1 : 0;
-        if (begun_ms < runner->quarantine.delay_until_ms) { /* No other request could pass during the start. */
-            runner->quarantine.delay_until_ms += runner->start_ms;
-        }
+static void finish_start(struct runner *runner) {
+    runner->process = runner->starting;
+    runner->starting = NULL;
+    runner->start_ms = MAX(read_clock_ms(runner), runner->begun_ms) - runner->begun_ms;
+    if (runner->begun_ms < runner->quarantine.delay_until_ms) { /* No other request could pass during the start. */
+        runner->quarantine.delay_until_ms += runner->start_ms;
     }
-    return runner->process != NULL;
+}
+
+bool runner_start(struct runner *runner) {
+    if (runner->process != NULL) {
+        return true;
+    }
+    if (runner->starting == NULL) {
+        runner->begun_ms = read_clock_ms(runner);
+        runner->starting = runner->driver->start(&runner->failure);
+    }
+    const enum driver_start status =
+        runner->starting != NULL ? runner->driver->check_start(runner->starting, &runner->failure) : DRIVER_FAILED;
+    if (status == DRIVER_READY) {
+        finish_start(runner);
+    } else if (status == DRIVER_FAILED) {
+        record_failure(runner);
+    }
+    return status == DRIVER_READY;
 }
 
 void runner_poll(struct runner *runner) {
-    if (runner->process != NULL && !runner->driver->poll(runner->process, &runner->failure)) {
+    if (runner->process == NULL) {
+        return;
+    }
+    if (runner->driver->poll(runner->process, &runner->failure)) {
+        runner->suspects_queries = false;
+    } else {
         record_failure(runner);
     }
 }
@@ -190,8 +211,10 @@ static size_t run_exchange(struct runner *runner, struct exchange *exchange, boo
     if (converse(runner, exchange)) {
         return 0;
     }
+    /* A program that has not read the request was stuck for another reason, as in a timer. */
+    const bool is_timeout =
+        exchange->elapsed_ms >= exchange->deadline_ms && !runner->driver->has_unread_input(runner->process);
     record_failure(runner);
-    const bool is_timeout = exchange->elapsed_ms >= exchange->deadline_ms;
     enum quarantine_cause cause = QUARANTINE_EXIT;
     if (is_timeout && is_short) {
         cause = QUARANTINE_SHORT_TIMEOUT;
@@ -278,8 +301,11 @@ void runner_prepare(struct runner *runner, const struct json_span *commands, siz
 
 /* -- Queries -- */
 
-/* Returns true if the query has its outcome. */
-static bool try_query(struct runner *runner, struct json_span query, const struct runner_client *client, bool is_suspect) {
+bool runner_query(struct runner *runner, struct json_span query, const struct runner_client *client) {
+    assert(runner->process != NULL);
+    if (reject_quarantined(runner, query, client)) {
+        return true;
+    }
     const uint64_t index = client->draft->changed_index;
     struct json_writer *writer = begin_request(runner, "query", runner->has_query_cache && runner->query_index == index);
     json_write_member_value(writer, "query", query);
@@ -288,17 +314,7 @@ static bool try_query(struct runner *runner, struct json_span query, const struc
     runner->query_index = index;
     struct exchange exchange = {
         .client = client, .requests = &query, .count = 1, .outcome_bytes_max = MACHINE_RESULT_BYTES_MAX};
-    return run_exchange(runner, &exchange, is_suspect) == 0;
-}
-
-bool runner_query(struct runner *runner, struct json_span query, const struct runner_client *client) {
-    if (reject_quarantined(runner, query, client)) {
-        return true;
-    }
-    for (int attempt = 0; runner_start(runner); attempt++) {
-        if (try_query(runner, query, client, attempt > 0)) {
-            return true;
-        }
-    }
-    return false;
+    const bool has_outcome = run_exchange(runner, &exchange, runner->suspects_queries) == 0;
+    runner->suspects_queries |= runner->process == NULL;
+    return has_outcome;
 }

@@ -1,7 +1,8 @@
 /* Runs a service's handlers in its program, by the messages of docs/service-protocol.md.
  *
  * The program has no state, so a failure only ends its process. The cause may be any request of the exchange, or a signal
- * from outside. So those requests run again, one at a time, and the next failure is the outcome of its request. */
+ * from outside. So those requests run again, one at a time, and the next failure is the outcome of its request. A single
+ * request that the program has read gets that outcome at its first timeout. */
 #ifndef RAFTD_MACHINE_RUNNER_H
 #define RAFTD_MACHINE_RUNNER_H
 
@@ -20,11 +21,14 @@ struct runner {
     uint64_t (*read_clock_ms)(void *context);
     void *clock_context;
 
-    void *process;     /* Owned; NULL if none runs. */
-    uint64_t start_ms; /* The duration of the last start. */
+    void *process;     /* Owned; NULL if none is ready. */
+    void *starting;    /* Owned; a process that is not ready yet, or NULL. */
+    uint64_t begun_ms; /* The time at which the last start began. */
+    uint64_t start_ms; /* The duration of the last successful start. */
     uint64_t failures;
     struct program_message failure; /* The last one. */
     size_t suspects;                /* This many further commands run one at a time. */
+    bool suspects_queries;          /* A process has failed in a query since the last successful poll. */
     struct quarantine quarantine;
 
     struct json_writer request;
@@ -42,7 +46,7 @@ struct runner_client {
 };
 
 void runner_clear(struct runner *runner);
-/* Starts a process unless one runs. Returns false if that fails. */
+/* Begins or continues the start of a process, without waiting. Returns true if one is ready. */
 bool runner_start(struct runner *runner);
 /* Ends an idle process that has failed. */
 void runner_poll(struct runner *runner);
@@ -51,7 +55,7 @@ void runner_poll(struct runner *runner);
  * its draft. There is at least one outcome, unless the process fails. */
 void runner_prepare(struct runner *runner, const struct json_span *commands, size_t count, uint64_t index,
                     const struct runner_client *client);
-/* Runs a query. Returns false, without an outcome, if no process can be started. */
+/* Runs a query. A process must run. Returns false, without an outcome, if the query must run again in the next one. */
 bool runner_query(struct runner *runner, struct json_span query, const struct runner_client *client);
 
 /* Records that the keys in this array were deleted from the draft. */

@@ -568,7 +568,7 @@ void proposals_time_out_problem(const struct node *node, const struct proposal *
         problem_set(out_problem, PROBLEM_LEADERSHIP_LOST, entered_log,
                     "node %" PRIu64 " lost leadership of term %" PRIu64 " before the command was committed",
                     node->options.id, proposal->term);
-    } else if (!entered_log && node_is_leader(node) && service_program_is_down(node)) {
+    } else if (!entered_log && node_is_leader(node) && service_program_is_absent(node)) {
         service_program_set_problem(node, out_problem);
     } else if (node_is_busy(node) && node_is_leader(node)) {
         problem_set(out_problem, PROBLEM_TIMEOUT, entered_log,

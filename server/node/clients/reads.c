@@ -397,13 +397,14 @@ static void query_machine(struct node *node, size_t at) {
     const struct raft_entry_id applied = node->applier.applied;
     struct node_query_answer answer = {.index = applied.index, .term = applied.term};
     query->state = READS_RUNNING;
-    if (query->query.size > 0 && (reads_ask_machine(node, query->query, query->reads_keys, &result, &answer.problem) ||
-                                  answer.problem.is_deliberate)) {
+    const bool is_valid =
+        query->query.size == 0 || reads_ask_machine(node, query->query, query->reads_keys, &result, &answer.problem);
+    if (is_valid || answer.problem.is_deliberate) {
         answer.result = (struct json_span){result.data, result.size};
     }
     query = &node->reads->list[at];
-    query->state = READS_ENDED;
-    if (query->done != NULL) {
+    query->state = is_valid || answer.problem.code != PROBLEM_NONE ? READS_ENDED : READS_WAITING;
+    if (query->state == READS_ENDED && query->done != NULL) {
         query->done(query->context, &answer);
     }
     json_writer_discard(&result);
@@ -417,6 +418,9 @@ static void overdue_problem(const struct node *node, const struct reads_query *q
         own_membership_new_problem(node, PROBLEM_TIMEOUT, out_problem);
     } else if (query->state == READS_WAITING && machine_failures_delays_query(node, query->query)) {
         machine_failures_set_delay_problem(node, query->query, out_problem);
+    } else if (query->state == READS_WAITING && query->query.size > 0 && !query->reads_keys &&
+               service_program_is_absent(node)) {
+        service_program_set_problem(node, out_problem);
     } else if (query->state == READS_WAITING && node_is_busy(node)) {
         problem_set(out_problem, PROBLEM_TIMEOUT, false,
                     "the state machine of node %" PRIu64 " is busy with a long request", node->options.id);

@@ -294,7 +294,7 @@ static bool may_lead(const struct node *node) {
         .is_leader = node_is_leader(node),
         .is_retired = node->own_membership.retired,
         .has_stalled_disk = disk_forbids_leading(node),
-        .is_slow = is_too_slow(node) || machine_failures_is_stalled(node) || service_program_is_stuck(node),
+        .is_slow = is_too_slow(node) || machine_failures_is_stalled(node),
         .is_last_resort = is_last_resort(node) || leaderless_is_moving_leader(node),
     };
     return fitness_may_lead(&node->fitness, &candidacy);

@@ -268,8 +268,6 @@ bool node_ready(const struct node *node, char *out_why, size_t why_size) {
     } else if (service_program_is_down(node)) {
         service_program_set_problem(node, &problem);
         snprintf(out_why, why_size, "%s", problem.detail);
-    } else if (service_program_is_stuck(node)) {
-        snprintf(out_why, why_size, "waiting for the program of the service to start");
     } else if (machine_failures_is_stalled(node)) {
         snprintf(out_why, why_size, "rebuilding the state after a failure of the state machine");
     } else if (admission_awaits_members(node)) {

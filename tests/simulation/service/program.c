@@ -6,6 +6,7 @@
 struct process {
     struct member *member;
     struct code code;
+    uint64_t ready_ms; /* The time at which its start ends. */
     bool has_failed;
     struct view caches[2]; /* Indexed by `is_query`. */
     struct json_writer response;
@@ -262,7 +263,25 @@ static void *start_process(struct program_message *out_message) {
     process->code.change_percent = service_draw(service, 30);
     process->code.refusal_percent = service_draw(service, 40);
     process->code.padding_max = service_draw(service, 3) == 0 ? 400 : 0;
+    process->ready_ms = cluster->now_ms + (draw_failure(1) ? service_draw(service, 8000) : service_draw(service, 2) * 20);
     return process;
+}
+
+static enum driver_start check_start(void *opaque, struct program_message *out_message) {
+    const struct process *process = opaque;
+    if (service->simulation->cluster->now_ms < process->ready_ms && !service->is_calm) {
+        return DRIVER_STARTING;
+    }
+    if (draw_failure(4)) {
+        fail(out_message, "has exited");
+        return DRIVER_FAILED;
+    }
+    return DRIVER_READY;
+}
+
+static bool has_unread_input(void *process) {
+    (void)process;
+    return service_draw(service, 4) == 0;
 }
 
 static bool poll_process(void *opaque, struct program_message *out_message) {
@@ -280,7 +299,8 @@ static void end_process(void *opaque) {
 }
 
 const struct service_driver *program_create_driver(struct service *owner) {
-    static const struct service_driver driver = {start_process, call_process, poll_process, end_process};
+    static const struct service_driver driver = {start_process, check_start,      call_process,
+                                                 poll_process,  has_unread_input, end_process};
     service = owner;
     return &driver;
 }

@@ -22,12 +22,15 @@ static struct echo {
     unsigned starts;
     unsigned handlers; /* The number that have begun. */
     bool cannot_start;
+    bool hangs_at_start;
+    bool is_stuck;            /* The next call times out, and its request stays unread. */
     bool is_killed;           /* The next call or poll fails. */
     void (*in_handler)(void); /* Called once, during the next handler. */
     char request[256];        /* The beginning of the last `prepare` or `query`. */
 } echo;
 
 struct echo_process {
+    bool has_unread_input;
     struct json_writer requests; /* An array. */
     struct json_cursor remaining;
     struct json_writer response;
@@ -47,6 +50,17 @@ static inline void *echo_start(struct program_message *out_message) {
     echo.starts++;
     echo.now_ms += echo.start_ms;
     return memory_zalloc(sizeof(struct echo_process));
+}
+
+static inline enum driver_start echo_check_start(void *process, struct program_message *out_message) {
+    (void)process;
+    (void)out_message;
+    return echo.hangs_at_start ? DRIVER_STARTING : DRIVER_READY;
+}
+
+static inline bool echo_has_unread_input(void *opaque) {
+    const struct echo_process *process = opaque;
+    return process->has_unread_input;
 }
 
 static inline bool echo_poll(void *process, struct program_message *out_message) {
@@ -106,6 +120,12 @@ static inline bool echo_call(void *opaque, struct json_span request, uint32_t de
     struct json_writer *writer = &process->response;
     struct json_span argument = {0};
     const char *read = NULL;
+    if (echo.is_stuck) {
+        echo.is_stuck = false;
+        echo.now_ms += deadline_ms;
+        process->has_unread_input = true;
+        return echo_fail(out_message, "has not responded");
+    }
     json_writer_discard(writer);
     json_write_object_begin(writer);
     json_write_member_array_begin(writer, "outcomes");
@@ -133,7 +153,8 @@ static inline bool echo_call(void *opaque, struct json_span request, uint32_t de
 
 /* Resets `echo`, and returns the driver. */
 static inline const struct service_driver *echo_open(void) {
-    static const struct service_driver driver = {echo_start, echo_call, echo_poll, echo_end};
+    static const struct service_driver driver = {echo_start, echo_check_start,      echo_call,
+                                                 echo_poll,  echo_has_unread_input, echo_end};
     echo = (struct echo){0};
     return &driver;
 }

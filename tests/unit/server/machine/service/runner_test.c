@@ -63,7 +63,9 @@ static const char *run_commands(const char *array) {
 
 static const char *run_query(const char *query) {
     outcomes.size = 0;
-    ck_assert(runner_query(&tested, json_span_of(query), &client));
+    do {
+        ck_assert(runner_start(&tested));
+    } while (!runner_query(&tested, json_span_of(query), &client));
     json_write_bytes(&outcomes, "", 1);
     return outcomes.data;
 }
@@ -159,12 +161,20 @@ START_TEST(a_slow_start_does_not_use_up_the_delay_of_a_suspect_operation) {
 }
 END_TEST
 
-START_TEST(a_query_fails_at_its_second_exit_and_has_no_outcome_without_a_process) {
+START_TEST(a_query_fails_at_its_second_exit_until_a_process_has_lasted) {
     ck_assert_str_eq(run_query(EXIT), "\"the program has exited\"");
     ck_assert_uint_eq(echo.handlers, 2);
-    echo.cannot_start = true;
-    ck_assert(!runner_query(&tested, json_span_of(DONE), &client));
-    ck_assert_str_eq(tested.failure.text, "has a syntax error");
+    ck_assert(runner_start(&tested));
+    runner_poll(&tested);
+    echo.is_killed = true;
+    ck_assert_str_eq(run_query(DONE), "1");
+}
+END_TEST
+
+START_TEST(a_request_that_a_stuck_process_has_not_read_runs_again) {
+    echo.is_stuck = true;
+    ck_assert_str_eq(_i == 0 ? run_commands("[" DONE "]") : run_query(DONE), "1");
+    ck_assert_uint_eq(echo.starts, 2);
 }
 END_TEST
 
@@ -229,7 +239,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_kill_from_outside_fails_no_request);
     tcase_add_test(tcase, a_suspect_in_quarantine_leaves_no_suspicion_on_later_commands);
     tcase_add_test(tcase, a_slow_start_does_not_use_up_the_delay_of_a_suspect_operation);
-    tcase_add_test(tcase, a_query_fails_at_its_second_exit_and_has_no_outcome_without_a_process);
+    tcase_add_test(tcase, a_query_fails_at_its_second_exit_until_a_process_has_lasted);
+    tcase_add_loop_test(tcase, a_request_that_a_stuck_process_has_not_read_runs_again, 0, 2);
     tcase_add_loop_test(tcase, a_command_that_has_used_its_time_twice_does_not_run_again_soon, 0, 2);
     tcase_add_loop_test(tcase, an_invalid_response_fails_its_command_and_changes_nothing, 0,
                         sizeof violations / sizeof *violations);

@@ -244,6 +244,10 @@ START_TEST(a_watched_query_of_a_suspect_operation_waits_and_then_runs) {
 }
 END_TEST
 
+static void kill_process(void) {
+    echo.is_killed = true;
+}
+
 static void break_all_programs(void) {
     echo.cannot_start = true;
     for (size_t i = 0; i < cluster->count; i++) {
@@ -257,6 +261,55 @@ START_TEST(every_node_names_the_cause_if_no_program_starts) {
         const struct problem *problem = &client_await(cluster_propose(cluster, i, DELETE))->lines[0].problem;
         ck_assert_msg(strstr(problem->detail, "has a syntax error") != NULL, "%zu: %s", i, problem->detail);
     }
+}
+END_TEST
+
+START_TEST(an_outcome_does_not_wait_for_the_next_process) {
+    echo.hangs_at_start = true;
+    assert_problem(send_commands("{\"ms\":9000}", NULL), PROBLEM_INVALID_COMMAND, false);
+    struct client *writer = send_commands(STORE("a", "1"), NULL);
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert_uint_eq(echo.handlers, 1);
+    echo.hangs_at_start = false;
+    assert_result(client_await(writer), "1");
+}
+END_TEST
+
+START_TEST(a_query_and_a_watch_run_again_once_the_next_process_is_ready) {
+    struct node *node = cluster_node(cluster, leader);
+    struct buffer *body = buffer_copy(READ, strlen(READ));
+    const struct node_query query = {.body = body, .query = {body->data, body->size}, .wait = CLIENT_WAIT};
+    unsigned results = 0;
+    const struct node_query_watcher watcher = {.context = &results, .result = count_result};
+    echo.hangs_at_start = true;
+    echo.in_handler = kill_process;
+    struct client *reader = _i == 0 ? QUERY(cluster, leader, .text = READ) : NULL;
+    const uint64_t ticket = node_watch_query(node, &query, NULL, &watcher);
+    cluster_run(cluster, ELECTION_MS);
+    ck_assert_uint_eq(echo.handlers, 1);
+    echo.hangs_at_start = false;
+    cluster_run(cluster, ELECTION_MS);
+    ck_assert_uint_eq(results, 1);
+    if (reader != NULL) {
+        assert_result(reader, MISSING);
+    }
+    node_cancel(node, ticket);
+    buffer_release(body);
+}
+END_TEST
+
+START_TEST(a_node_whose_process_hangs_at_its_start_applies_entries_and_gives_way) {
+    struct node *node = cluster_node(cluster, leader);
+    echo.hangs_at_start = true;
+    runner_clear(&node->service_program->runner);
+    const struct client *early = client_await(QUERY(cluster, leader, .text = READ, .timeout_ms = 100));
+    ck_assert_ptr_nonnull(strstr(early->lines[0].problem.detail, "is restarting"));
+    cluster_run(cluster, 10000);
+    ck_assert(service_program_is_down(node) && !node_is_leader(node));
+    assert_result(client_await(cluster_propose(cluster, leader, STORE("a", "1"))), "1");
+    echo.hangs_at_start = false;
+    cluster_run(cluster, HEARTBEAT_MS);
+    assert_state(FOUND("1"));
 }
 END_TEST
 
@@ -423,6 +476,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_retry_whose_key_is_displaced_repeats_no_command_that_was_forwarded_with_it);
     tcase_add_test(tcase, a_watched_query_of_a_suspect_operation_waits_and_then_runs);
     tcase_add_test(tcase, every_node_names_the_cause_if_no_program_starts);
+    tcase_add_test(tcase, an_outcome_does_not_wait_for_the_next_process);
+    tcase_add_loop_test(tcase, a_query_and_a_watch_run_again_once_the_next_process_is_ready, 0, 2);
+    tcase_add_test(tcase, a_node_whose_process_hangs_at_its_start_applies_entries_and_gives_way);
     tcase_add_test(tcase, the_quarantine_does_not_read_the_body_of_a_cancelled_query);
     tcase_add_test(tcase, a_stale_read_waits_for_a_refusal_that_its_node_has_returned);
     tcase_add_test(tcase, a_refusal_or_an_exit_fails_only_its_line);
