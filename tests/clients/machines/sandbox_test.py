@@ -3,9 +3,10 @@
 import enum
 import unittest
 import warnings
+from dataclasses import dataclass
 from typing import Any, Optional
 
-from raftd.machine import Machine, Refused, State
+from raftd.machine import Machine, Refused, Service, State
 
 shop = Machine("shop")
 
@@ -49,6 +50,18 @@ class PythonTest(unittest.TestCase):
     def test_the_original_exception_is_raised_after_the_rollback(self) -> None:
         self.assertRaises(ZeroDivisionError, self.box.propose, {"op": "add", "count": 0})
         self.assertEqual(self.box.query({"op": "dump"}), {})
+
+    def test_an_immutable_exception_is_raised_unchanged(self) -> None:
+        @dataclass(frozen=True)
+        class Taken(Refused):
+            seat: str
+
+        def book(state: State) -> None:
+            raise Taken("a")
+        for program in (Machine("seats"), Service("seats")):
+            program.command(book)
+            with self.subTest(type(program).__name__):
+                self.assertRaises(Taken, program.sandbox().propose, {"op": "book"})
 
     def test_annotations_are_checked(self) -> None:
         for members, reason in (

@@ -24,8 +24,7 @@ class MachineSandbox(Sandbox):
         if handlers is self._queries:
             return super()._call(handlers, request, stamp)
         state = State(self._store.values, stamp)
-        with watch_varying_calls() as varying:
-            outcome = handlers.call(self._store, {"command": decode(request)}, state)
+        outcome, varying = watch_varying_calls(lambda: handlers.call(self._store, {"command": decode(request)}, state))
         op = decode(request)["op"]
         for key, value in state._touched.items():
             try:

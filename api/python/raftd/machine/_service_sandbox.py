@@ -1,5 +1,7 @@
 """The sandbox of a `Service`, with the limits of a node."""
 
+from contextlib import ExitStack
+
 from ._errors import Refused, Rejected
 from ._handlers import Handlers
 from ._json import decode, encode
@@ -18,7 +20,8 @@ class ServiceSandbox(Sandbox):
         is_query = handlers is self._queries
         state = ServiceState(self._store.values, stamp | {"time_ms": 0, "utc_ms": START_UTC_MS + self._time_ms})
         watchdog = Watchdog()
-        with watchdog.borrow_alarm():
+        with ExitStack() as cleanup:
+            cleanup.callback(watchdog.borrow_alarm())
             try:
                 watchdog.may_interrupt = True
                 outcome, (writes, delays) = run_handler(handler, arguments, state, is_query)

@@ -3,10 +3,11 @@
 import random
 import sys
 import traceback
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from types import FrameType
-from typing import Any
+from typing import Any, TypeVar
+
+T = TypeVar("T")
 
 # The qualified names of built-in functions. `uuid4` and `secrets` call `urandom`.
 FUNCTIONS = frozenset(("time", "time_ns", "monotonic", "monotonic_ns", "perf_counter", "perf_counter_ns", "datetime.now", "datetime.utcnow",
@@ -15,9 +16,11 @@ SHARED_GENERATOR = getattr(random.random, "__self__", random)  # A handler may s
 HARMLESS_PACKAGES = ("logging", "loguru", "structlog", "importlib")
 
 
-@contextmanager
-def watch_varying_calls() -> Iterator[set[str]]:
-    """Collects the names of the functions that this thread calls, unless a profiler is running."""
+def watch_varying_calls(run: Callable[[], T]) -> tuple[T, set[str]]:
+    """Returns the result of `run`, and the names of the varying functions that it calls, unless a profiler is running.
+
+    It is no `contextmanager`, because that assigns to a passing exception, which may be a frozen dataclass.
+    """
     names: set[str] = set()
 
     def on_event(frame: FrameType, event: str, function: Any) -> None:
@@ -28,11 +31,10 @@ def watch_varying_calls() -> Iterator[set[str]]:
             names.add(name)
 
     if sys.getprofile() is not None:
-        yield names
-        return
+        return run(), names
     sys.setprofile(on_event)
     try:
-        yield names
+        return run(), names
     finally:
         sys.setprofile(None)
 

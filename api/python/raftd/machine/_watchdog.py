@@ -4,8 +4,7 @@ import signal
 import threading
 import time
 import traceback
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from types import FrameType
 
 from ._errors import MIGRATION_HINT
@@ -42,23 +41,21 @@ class Watchdog:
         self.timeout = self.timeout or timeout
         raise timeout
 
-    @contextmanager
-    def borrow_alarm(self) -> Iterator[None]:
-        """Runs the timer where that is possible, and then restores the alarm that a test runner may have set."""
+    def borrow_alarm(self) -> Callable[[], None]:
+        """Starts the timer where that is possible. Returns a function that restores the alarm that a test runner may have set."""
         if threading.current_thread() is not threading.main_thread() or not hasattr(signal, "setitimer"):
-            yield
-            return
+            return lambda: None
         delay, interval = signal.setitimer(signal.ITIMER_REAL, 0)
         due = time.monotonic() + delay
         previous = signal.signal(signal.SIGALRM, self._on_test_alarm)
-        try:
-            self.start()
-            yield
-        finally:
+        self.start()
+
+        def restore() -> None:
             self.stop()
             signal.signal(signal.SIGALRM, previous or signal.SIG_DFL)
             if delay:
                 signal.setitimer(signal.ITIMER_REAL, max(due - time.monotonic(), 0.001), interval)
+        return restore
 
     def _on_test_alarm(self, number: int, frame: FrameType | None) -> None:
         if any(caller.f_globals.get("__name__", "").startswith(DEBUGGERS) for caller, _ in traceback.walk_stack(frame)):
