@@ -1,6 +1,9 @@
 """Python's Service under a real node."""
 
-from support import PYTHON, MachineTest
+import signal
+
+from harness import DEADLINE
+from support import PYTHON, MachineTest, Pipe
 
 
 class PythonTest(MachineTest):
@@ -26,6 +29,29 @@ class PythonTest(MachineTest):
     def test_the_process_survives_its_handlers(self) -> None:
         before = self.get_result(self.node.query({"op": "dump"}))
         self.assertRegex(self.get_refusal(self.node.propose({"op": "recurse"})), "^RecursionError in recurse")
-        self.assertEqual(self.get_result(self.node.propose({"op": "fork"})), 0)
+        self.assertEqual(self.get_result(self.node.propose({"op": "fork"})), 3)
         self.assertRegex(self.get_refusal(self.node.propose({"op": "sleep"})), r"^sleep: timed out after 3 s in sleep, line \d+")
         self.assertEqual(self.get_result(self.node.query({"op": "dump"})), before)
+
+    def test_a_handler_can_terminate_its_children(self) -> None:
+        self.assertEqual(self.get_result(self.node.propose({"op": "terminate"})), [-signal.SIGTERM] * 2)
+
+
+class PythonPipeTest(MachineTest):
+    language = PYTHON
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.pipe = Pipe(self.get_command("unruly_service"), self.folder / "log", {})
+        self.addCleanup(self.pipe.process.__exit__, None, None, None)
+        self.addCleanup(self.pipe.process.kill)
+
+    def test_a_thread_does_not_outlive_the_node(self) -> None:
+        self.assertEqual(self.pipe.call("prepare", index=1, commands=[{"op": "start_thread"}]), {"outcomes": [{"result": None}]})
+        self.pipe.process.stdin.close()
+        self.pipe.process.wait(DEADLINE)
+
+    def test_an_interrupt_is_no_outcome(self) -> None:
+        self.assertIn("scan", self.pipe.call("prepare", index=1, commands=[{"op": "book", "seat": "a", "guest": "b"}]))
+        self.pipe.process.send_signal(signal.SIGINT)
+        self.assertEqual(self.pipe.process.wait(DEADLINE), -signal.SIGINT)

@@ -1,7 +1,9 @@
 """The definition of a service."""
 
+import signal
+
 from ._channel import Channel
-from ._process import exit_if_interactive, ignore_signals, take_streams
+from ._process import exit_if_interactive, take_streams
 from ._program import Program, check_identifier
 from ._sandbox import Sandbox
 from ._service_protocol import ServiceProtocol
@@ -9,6 +11,7 @@ from ._service_sandbox import ServiceSandbox
 from ._sources import Sources
 
 MAX_NAME_LENGTH = 55
+EXIT_SECONDS = 3  # For threads and exit handlers, after the node has gone.
 
 
 class Service(Program):
@@ -26,9 +29,14 @@ class Service(Program):
         """Serves the node that started this process, until it stops."""
         self._enforce_annotations()
         exit_if_interactive()
-        ignore_signals()
+        # The node replaces a process that a signal has ended. A KeyboardInterrupt would become a command's outcome instead,
+        # and a handler's child processes would inherit an ignored signal.
+        signal.signal(signal.SIGINT, signal.SIG_DFL)
         sources = Sources(handler.function for handler in self._list_handlers())
-        ServiceProtocol(self._name, self._commands, self._queries, sources, Channel(*take_streams()).exchange).serve()
+        protocol = ServiceProtocol(self._name, self._commands, self._queries, sources, Channel(*take_streams()).exchange)
+        if protocol.serve():
+            signal.signal(signal.SIGALRM, signal.SIG_DFL)
+            signal.alarm(EXIT_SECONDS)
 
     def _enforce_annotations(self) -> None:
         """Runs after all definitions, since an annotation may name a later one."""

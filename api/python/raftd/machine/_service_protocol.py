@@ -37,14 +37,17 @@ class ServiceProtocol:
         self._outcomes: list[bytes] = []  # Complete, but not yet sent.
         self._watchdog = Watchdog()
         self._log = TracebackLog()
+        self._pid = os.getpid()
 
-    def serve(self) -> None:
+    def serve(self) -> bool:
+        """Responds until the input ends. Returns whether a node has sent anything."""
         self._watchdog.install()
         response = b""
         while request := self._exchange(response):
             self._watchdog.start()
             response = self._respond(decode_request(request))
             self._watchdog.stop()
+        return bool(response)
 
     def _respond(self, message: Message) -> bytes:
         match message["do"]:
@@ -101,6 +104,8 @@ class ServiceProtocol:
         except Rejected as error:
             outcome = encode_error(str(error))
         except BaseException as error:
+            if os.getpid() != self._pid:
+                raise  # It ends a child that the handler has forked.
             if isinstance(error, MemoryError):
                 cache.clear()
             outcome = encode_error(self._report_exception(error))

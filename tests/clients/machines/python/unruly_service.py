@@ -1,8 +1,11 @@
 """A service whose handlers do what would break a careless library."""
 
 import logging
+import multiprocessing
 import os
+import subprocess
 import sys
+import threading
 import time
 from typing import Any
 
@@ -42,8 +45,24 @@ def recurse(state: State, depth: int = 0) -> None:
 @service.command
 def fork(state: State) -> int:
     if os.fork() == 0:
-        sys.exit(0)
-    return os.wait()[1]
+        sys.exit(3)
+    return os.waitstatus_to_exitcode(os.wait()[1])
+
+
+@service.command
+def terminate(state: State) -> list[int | None]:
+    program = subprocess.Popen(["sleep", "10"])
+    program.terminate()
+    worker = multiprocessing.get_context("fork").Process(target=time.sleep, args=[10])
+    worker.start()
+    worker.terminate()
+    worker.join()
+    return [program.wait(), worker.exitcode]
+
+
+@service.command
+def start_thread(state: State) -> None:
+    threading.Thread(target=time.sleep, args=[1000]).start()
 
 
 @service.command
