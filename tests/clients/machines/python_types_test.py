@@ -73,6 +73,11 @@ class PythonTest(unittest.TestCase):
             box.propose({"op": "run", "x": value})
             self.assertRaisesRegex(Refused, "not str", box.propose, {"op": "run", "x": "5"})
 
+    def test_inherited_members_are_resolved_in_their_own_module(self) -> None:
+        class Forest(Tree):
+            __module__ = "json"  # That module lacks the name Tree.
+        define(Forest).sandbox().propose({"op": "run", "x": {"children": []}})
+
     def test_values_that_would_change(self) -> None:
         for value, pattern in (((1,), "type tuple.*use list"), ({1: 2}, "key of type int"), (Counter(), "type Counter.*use dict"),
                                ({"tier": Tier.VIP}, r"type Tier at .*\['tier'\].*\.value"), (datetime.now(), "type datetime.*isoformat"),

@@ -91,6 +91,8 @@ def _resolve_origin(origin: Any, resolve: abc.Callable[..., tuple[type, ...]]) -
     if hasattr(origin, "__required_keys__"):  # A TypedDict.
         resolve(*origin.__annotations__.values(), scope=getattr(sys.modules.get(origin.__module__), "__dict__", {}))
         return (dict,)
+    if module := sys.modules.get(getattr(origin, "__forward_module__", "")):  # A quoted member, which a TypedDict may have inherited.
+        return resolve(origin.__forward_arg__, scope=vars(module))
     for target in ("__forward_arg__", "__supertype__", "__value__"):  # A quoted name, a NewType, or an alias.
         if hasattr(origin, target):
             return resolve(getattr(origin, target))
