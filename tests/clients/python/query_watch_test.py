@@ -62,6 +62,8 @@ class QueryWatchTest(ClientTest):
         read_value(watch)
         self.rig.replace_cluster()
         self.assertIsNone(read_value(watch))
+        self.rig.replace_cluster()
+        self.assertIsNone(read_value(watch), "an equal result of another cluster is new")
 
 
 class QueryFailoverTest(ClientTest):
