@@ -46,11 +46,6 @@ class PythonPipeTest(MachineTest):
         self.addCleanup(self.pipe.process.__exit__, None, None, None)
         self.addCleanup(self.pipe.process.kill)
 
-    def test_a_thread_does_not_outlive_the_node(self) -> None:
-        self.assertEqual(self.pipe.call("prepare", index=1, commands=[{"op": "start_thread"}]), {"outcomes": [{"result": None}]})
-        self.pipe.process.stdin.close()
-        self.pipe.process.wait(DEADLINE)
-
     def test_an_interrupt_is_no_outcome(self) -> None:
         self.assertIn("scan", self.pipe.call("prepare", index=1, commands=[{"op": "book", "seat": "a", "guest": "b"}]))
         self.pipe.process.send_signal(signal.SIGINT)

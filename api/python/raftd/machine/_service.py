@@ -11,7 +11,6 @@ from ._service_sandbox import ServiceSandbox
 from ._sources import Sources
 
 MAX_NAME_LENGTH = 55
-EXIT_SECONDS = 3  # For threads and exit handlers, after the node has gone.
 
 
 class Service(Program):
@@ -33,10 +32,7 @@ class Service(Program):
         # and a handler's child processes would inherit an ignored signal.
         signal.signal(signal.SIGINT, signal.SIG_DFL)
         sources = Sources(handler.function for handler in self._list_handlers())
-        protocol = ServiceProtocol(self._name, self._commands, self._queries, sources, Channel(*take_streams()).exchange)
-        if protocol.serve():
-            signal.signal(signal.SIGALRM, signal.SIG_DFL)
-            signal.alarm(EXIT_SECONDS)
+        ServiceProtocol(self._name, self._commands, self._queries, sources, Channel(*take_streams()).exchange).serve()
 
     def _enforce_annotations(self) -> None:
         """Runs after all definitions, since an annotation may name a later one."""

@@ -39,15 +39,13 @@ class ServiceProtocol:
         self._log = TracebackLog()
         self._pid = os.getpid()
 
-    def serve(self) -> bool:
-        """Responds until the input ends. Returns whether a node has sent anything."""
+    def serve(self) -> None:
         self._watchdog.install()
         response = b""
         while request := self._exchange(response):
             self._watchdog.start()
             response = self._respond(decode_request(request))
             self._watchdog.stop()
-        return bool(response)
 
     def _respond(self, message: Message) -> bytes:
         match message["do"]:

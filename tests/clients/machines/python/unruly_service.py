@@ -5,7 +5,6 @@ import multiprocessing
 import os
 import subprocess
 import sys
-import threading
 import time
 from typing import Any
 
@@ -58,11 +57,6 @@ def terminate(state: State) -> list[int | None]:
     worker.terminate()
     worker.join()
     return [program.wait(), worker.exitcode]
-
-
-@service.command
-def start_thread(state: State) -> None:
-    threading.Thread(target=time.sleep, args=[1000]).start()
 
 
 @service.command
