@@ -211,6 +211,7 @@ test("the sandbox has the limits of a node", () => {
     [(state) => state.set("key", "é".repeat(4 << 20)), /8 MiB.*Migrate in batches/],
     [(state) => (state.set("key", 1), state.expire("key", 1e15 + 1)), /out of range/],
     [() => throwValue(new Refused("no", { data: "x".repeat(8 << 20) })), /8 MiB/],
+    [() => throwValue(new Refused("no", { data: new Set() })), /the refusal is not JSON: it has the type Set/],
   ];
   for (const [handler, message] of cases) {
     assert.match(getOutcome(handler).refused, message);

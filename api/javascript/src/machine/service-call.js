@@ -2,7 +2,7 @@
 import { formatRefusal, hasInvalidCode, Invalid, Refused } from "./refusal.js";
 import { fromSortable } from "./service-keys.js";
 import { KEPT, ServiceState } from "./service-state.js";
-import { encodeStrictly } from "./values.js";
+import { describeUnreturnable, encodeStrictly } from "./values.js";
 
 /** @typedef {import("./handlers.js").Handlers} Handlers */
 /** @typedef {import("./service-state.js").Keys} Keys */
@@ -85,11 +85,12 @@ function runHandler(handlers, keys, request, call) {
 function encodeRefusal(error, op) {
   if (!(error instanceof Refused) || error instanceof Invalid) return undefined;
   if (hasInvalidCode(error)) throw new Invalid(`${op}: pass the refusal's code as a string, as in new Refused(text, { code: "taken" })`);
+  const refusal = { code: error.code ?? undefined, data: error.data };
   let json;
   try {
-    json = encodeStrictly({ code: error.code ?? undefined, data: error.data }, op);
+    json = encodeStrictly(refusal, op);
   } catch (cause) {
-    throw new Invalid(`${op}: the refusal is not JSON`, { cause });
+    throw new Invalid(`${op}: the refusal ${describeUnreturnable(refusal)}`, { cause });
   }
   return checkSize(json, REFUSAL_LIMIT, op);
 }

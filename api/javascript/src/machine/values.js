@@ -24,6 +24,14 @@ export function describeLoss(key, value) {
 }
 
 /**
+ * Returns why a client could not get this value, as the end of a sentence.
+ * @param {unknown} value
+ */
+export function describeUnreturnable(value) {
+  return findLoss(value, 0, "return") ?? "is not JSON";
+}
+
+/**
  * Returns the first part of a value that JSON cannot keep, as the end of a sentence.
  * @param {any} value @param {number} level
  * @param {"stringify" | "store" | "return"} use `JSON.stringify` loses integers from 2^53 on. A returned value may change its type.
