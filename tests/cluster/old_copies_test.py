@@ -81,6 +81,7 @@ class OldCopies(ClusterTest):
         cluster = self.put_copies_back(are_stopped=False)
         *copied, newest = cluster.nodes
         self.assertEqual([code for code, found in read_findings(copied[0]).items() if found["severity"] == "problem"], ["contradicted"])
+        self.assertIn("save that of the other nodes", read_findings(copied[0])["contradicted"]["command"])
         self.assert_serves_only_backups(newest)
         self.assertIn(b"older", save_backup(newest, *copied).stdout)
         leader, follower = sorted(copied, key=lambda node: node.status()["role"] != "leader")

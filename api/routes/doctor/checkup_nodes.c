@@ -449,7 +449,9 @@ static void report_contradiction(const struct checkup *checkup, const struct che
                             ? checkup_command(checkup, found, SERVICE_BACK_UP)
                             : checkup_format_command(SERVICE_TEMPLATE, "raftctl --endpoints %s snapshot save FILE",
                                                      checkup_client_url(node)));
-    checkup_remark(found, "then choose one of the two states: docs/troubleshooting.md, \"Older copies were put back\"");
+    checkup_remark(
+        found,
+        "save that of the other nodes, too; then choose a state: docs/troubleshooting.md, \"Older copies were put back\"");
 }
 
 /* Behind, and not a bit further after CHECKUP_APART_MS. What is new within that time counts for nothing, and a disk that
