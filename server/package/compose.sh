@@ -139,6 +139,46 @@ check_machine() { # SERVICE NAME: fails with advice if RAFTD_MACHINE selects ano
         esac' "$2" "$option" </dev/null
 }
 
+# Prints the name that the image's code gives its data. It starts a cluster of one in memory, without the options of the real node.
+read_new_machine() { # SERVICE [MACHINE]: the default is the node's RAFTD_MACHINE.
+    # shellcheck disable=SC2016 # The container's shell expands the variables.
+    run_in "$1" '
+        machine=${1:-${RAFTD_MACHINE:-hashmap}}
+        unset $(env | grep -o "^RAFTD_[A-Z0-9_]*")
+        export RAFTD_DATA_DIR=/dev/shm/data
+        (raftd --machine "$machine" || touch /dev/shm/failed) >/dev/shm/log 2>&1 &
+        cd /dev/shm
+        until [ -s data/machine ]; do
+            [ ! -e failed ] || { cat log >&2 && exit 1; }
+            sleep 0.1
+        done
+        '"$print_machine" "${2:-}" </dev/null
+}
+
+describe_machine() { # NAME
+    case $1 in
+    service:*) echo "the Service ${1#service:}" ;;
+    *) echo "the Machine $1" ;;
+    esac
+}
+
+compare_machines() { # NAME_IN_THE_DATA NAME_IN_THE_CODE: fails with advice if there is data, and the names differ.
+    local advice="use the earlier name"
+    [[ -n $1 && $1 != "$2" ]] || return 0
+    [ "${1#service:}" != "${2#service:}" ] || advice='see "Move from a Machine" in docs/own-state-machine.md'
+    echo "the data belongs to $(describe_machine "$1"), but the code has $(describe_machine "$2"): $advice" >&2
+    return 1
+}
+
+# After `docker compose build`, the image may have other code than the running nodes. So this also compares the name of a service.
+check_data() { # SERVICE NAME: fails with advice if a new container of the node would reject the data of that state machine.
+    local new
+    check_machine "$1" "$2" || return
+    [[ $("${compose[@]}" config) != *--machine* ]] || return 0
+    new=$(read_new_machine "$1" 2>/dev/null) || return 0
+    [[ $2 != service:* && $new != service:* ]] || compare_machines "$2" "$new"
+}
+
 move_data() { # OLD_DATA SERVICE...: empties the data directories of stopped nodes into a directory of the volume `backups`.
     local node
     for node in "${@:2}"; do

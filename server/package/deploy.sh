@@ -35,41 +35,16 @@ quote() { # VALUE: prints it in the syntax of .env.
     echo "'$1'"
 }
 
-# Prints the name that the new code gives its data. It starts a cluster of one in memory, without the options of the real node.
-read_new_machine() {
-    # shellcheck disable=SC2016 # The container's shell expands the variables.
-    run_in node1 '
-        unset $(env | grep -o "^RAFTD_[A-Z0-9_]*")
-        export RAFTD_DATA_DIR=/dev/shm/data
-        (raftd --machine "$1" || touch /dev/shm/failed) >/dev/shm/log 2>&1 &
-        cd /dev/shm
-        until [ -s data/machine ]; do
-            [ ! -e failed ] || { cat log >&2 && exit 1; }
-            sleep 0.1
-        done
-        '"$print_machine" "$machine" </dev/null
-}
-
-describe_machine() { # NAME
-    case $1 in
-    service:*) echo "the Service ${1#service:}" ;;
-    *) echo "the Machine $1" ;;
-    esac
-}
-
 # Fails with the reason if the new code does not start, or if the nodes' data belongs to another state machine.
 check_code() {
-    local node old new advice="use the earlier name"
+    local node old new
     check_options node1 "RAFTD_MACHINE=$machine" || return
     for node in "${nodes[@]}"; do
         old=$(read_machine "$node")
         [ -z "$old" ] || break
     done
-    new=$(read_new_machine) || return
-    [[ -n $old && $old != "$new" ]] || return 0
-    [ "${old#service:}" != "${new#service:}" ] || advice='see "Move from a Machine" in docs/own-state-machine.md'
-    echo "the data belongs to $(describe_machine "$old"), but the code has $(describe_machine "$new"): $advice" >&2
-    return 1
+    new=$(read_new_machine node1 "$machine") || return
+    compare_machines "$old" "$new"
 }
 
 check_settings

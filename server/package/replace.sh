@@ -92,7 +92,7 @@ for pause in 2 4 8 none; do # The others may be electing a leader, or joining af
     echo "replace: waiting for a majority without $1" >&2
     sleep $pause
 done
-check_machine "$1" "$(read_cluster_machine)" || fail "$1 could not join, so nothing was changed"
+check_data "$1" "$(read_cluster_machine)" || fail "$1 could not join, so nothing was changed"
 if [[ ${nodes[*]} != *$1* ]]; then # Otherwise a plain `up` would leave the node out.
     : >>.env || fail "cannot write $PWD/.env"
     save_profile "$1" on

@@ -127,6 +127,10 @@ until_true 60 "after the step, the data opens" has_tasks 2 laundry
 
 page=$top/docs/containers.md from_page 'snapshot save'
 cp $example/jobs.py "$app"
+run_compose build
+rejects "a node is not replaced by one that cannot join" "Move from a Machine" server/package/replace.sh node2
+run_compose stop
+rejects "a node is not recovered with code that rejects its data" "Move from a Machine" server/package/recover.sh node2
 from_page restore.sh
 [[ $(curl -sf http://127.0.0.1:8701/v1/status) == *'"service":true'* ]] || fail "the restored cluster runs the service"
 until_true 60 "its backup restores into the service" has_tasks 3 laundry
