@@ -35,9 +35,20 @@ quote() { # VALUE: prints it in the syntax of .env.
     echo "'$1'"
 }
 
+# Fails if the Dockerfile sets an option that would not reach the nodes, such as their token file.
+check_image_options() {
+    local name variables
+    variables=$(run_in node1 env </dev/null) || return
+    for name in $(docker run --rm "$candidate" env | grep -o '^RAFTD_[A-Z0-9_]*'); do
+        [ "$name" = RAFTD_MACHINE ] || grep -q "^$name=" <<<"$variables" ||
+            fail "$name in $app/Dockerfile would have no effect: move it to $PWD/.env"
+    done
+}
+
 # Fails with the reason if the new code does not start, or if the nodes' data belongs to another state machine.
 check_code() {
     local node old new
+    check_image_options || return
     check_options node1 "RAFTD_MACHINE=$machine" || return
     for node in "${nodes[@]}"; do
         old=$(read_machine "$node")
