@@ -434,7 +434,7 @@ bool program_poll_first(struct program *program) {
     if (program->written < program->question.size) {
         write_some(program);
     }
-    switch (frame_parse(get_unread(program), &frame, &ignored)) {
+    switch (program->size == 0 ? FRAME_PARTIAL : frame_parse(get_unread(program), &frame, &ignored)) {
     case FRAME_PARTIAL:
         return read_some(program) == READING_END;
     case FRAME_STRAY: { /* As in await_claim. */

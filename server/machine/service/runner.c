@@ -81,12 +81,7 @@ bool runner_start(struct runner *runner) {
 }
 
 void runner_poll(struct runner *runner) {
-    if (runner->process == NULL) {
-        return;
-    }
-    if (runner->driver->poll(runner->process, &runner->failure)) {
-        runner->suspects_queries = false;
-    } else {
+    if (runner->process != NULL && !runner->driver->poll(runner->process, &runner->failure)) {
         record_failure(runner);
     }
 }
@@ -99,6 +94,7 @@ struct exchange {
     size_t count;
     size_t outcome_bytes_max;
     uint64_t deadline_ms;
+    bool has_begun;      /* The program has sent a response. */
     size_t done;         /* The number of requests that have their outcome. */
     uint64_t elapsed_ms; /* The time up to the last response or the failure. */
 };
@@ -181,6 +177,7 @@ static bool converse(struct runner *runner, struct exchange *exchange) {
         if (!has_responded) {
             return false;
         }
+        exchange->has_begun = true;
         const struct response response = parse_response(object);
         if (!deliver_outcomes(runner, exchange, response.outcomes)) {
             return false;
@@ -204,16 +201,16 @@ static void deliver_error(const struct runner_client *client, const char *error)
     json_writer_discard(&text);
 }
 
-/* Runs the exchange. If the process fails, returns the number of requests that must run again. Otherwise returns 0. */
-static size_t run_exchange(struct runner *runner, struct exchange *exchange, bool is_suspect) {
+/* Runs the exchange. Returns false if the process fails, and the unfinished requests become suspects. */
+static bool run_exchange(struct runner *runner, struct exchange *exchange, bool is_suspect) {
     const bool is_short = quarantine_shortens_deadline(&runner->quarantine, exchange->requests[0], read_clock_ms(runner));
     exchange->deadline_ms = is_short ? SHORT_DEADLINE_MS : RUNNER_DEADLINE_MS;
     if (converse(runner, exchange)) {
-        return 0;
+        return true;
     }
     /* A program that has not read the request was stuck for another reason, as in a timer. */
-    const bool is_timeout =
-        exchange->elapsed_ms >= exchange->deadline_ms && !runner->driver->has_unread_input(runner->process);
+    const bool is_timeout = exchange->elapsed_ms >= exchange->deadline_ms &&
+                            (exchange->has_begun || !runner->driver->has_unread_input(runner->process));
     record_failure(runner);
     enum quarantine_cause cause = QUARANTINE_EXIT;
     if (is_timeout && is_short) {
@@ -230,14 +227,15 @@ static size_t run_exchange(struct runner *runner, struct exchange *exchange, boo
     }
     const size_t unfinished = exchange->count - exchange->done;
     if (unfinished != 1 || !(is_suspect || is_timeout)) {
-        return unfinished;
+        suspects_add(&runner->suspects, exchange->requests + exchange->done, unfinished, read_clock_ms(runner));
+        return false;
     }
     char error[sizeof "the program " + PROGRAM_MESSAGE_SIZE];
     snprintf(error, sizeof error, "the program %s", runner->failure.text);
     quarantine_add(&runner->quarantine, exchange->requests[exchange->done], cause, error, read_clock_ms(runner),
                    (is_suspect ? 2 : 1) * (exchange->elapsed_ms + runner->start_ms));
     deliver_error(exchange->client, error);
-    return 0;
+    return true;
 }
 
 /* Returns true, after delivering its outcome, if the request is in quarantine. */
@@ -287,8 +285,7 @@ static size_t write_prepare(struct runner *runner, const struct json_span *comma
 void runner_prepare(struct runner *runner, const struct json_span *commands, size_t count, uint64_t index,
                     const struct runner_client *client) {
     assert(runner->process != NULL && count > 0);
-    const bool is_suspect = runner->suspects > 0;
-    runner->suspects -= is_suspect ? 1 : 0;
+    const bool is_suspect = suspects_take(&runner->suspects, commands[0], read_clock_ms(runner));
     if (reject_quarantined(runner, commands[0], client)) {
         return;
     }
@@ -296,13 +293,14 @@ void runner_prepare(struct runner *runner, const struct json_span *commands, siz
                                 .requests = commands,
                                 .count = write_prepare(runner, commands, is_suspect ? 1 : count, index),
                                 .outcome_bytes_max = EFFECTS_BYTES_MAX};
-    runner->suspects += run_exchange(runner, &exchange, is_suspect);
+    (void)run_exchange(runner, &exchange, is_suspect);
 }
 
 /* -- Queries -- */
 
 bool runner_query(struct runner *runner, struct json_span query, const struct runner_client *client) {
     assert(runner->process != NULL);
+    const bool is_suspect = suspects_take(&runner->suspects, query, read_clock_ms(runner));
     if (reject_quarantined(runner, query, client)) {
         return true;
     }
@@ -314,7 +312,5 @@ bool runner_query(struct runner *runner, struct json_span query, const struct ru
     runner->query_index = index;
     struct exchange exchange = {
         .client = client, .requests = &query, .count = 1, .outcome_bytes_max = MACHINE_RESULT_BYTES_MAX};
-    const bool has_outcome = run_exchange(runner, &exchange, runner->suspects_queries) == 0;
-    runner->suspects_queries |= runner->process == NULL;
-    return has_outcome;
+    return run_exchange(runner, &exchange, is_suspect);
 }

@@ -9,6 +9,7 @@
 #include "server/machine/service/draft.h"
 #include "server/machine/service/driver.h"
 #include "server/machine/service/quarantine.h"
+#include "server/machine/service/suspects.h"
 
 enum {
     RUNNER_HANDLER_MS = 3000, /* The time after which a library ends a handler. */
@@ -27,8 +28,7 @@ struct runner {
     uint64_t start_ms; /* The duration of the last successful start. */
     uint64_t failures;
     struct program_message failure; /* The last one. */
-    size_t suspects;                /* This many further commands run one at a time. */
-    bool suspects_queries;          /* A process has failed in a query since the last successful poll. */
+    struct suspects suspects;
     struct quarantine quarantine;
 
     struct json_writer request;

@@ -161,13 +161,26 @@ START_TEST(a_slow_start_does_not_use_up_the_delay_of_a_suspect_operation) {
 }
 END_TEST
 
-START_TEST(a_query_fails_at_its_second_exit_until_a_process_has_lasted) {
-    ck_assert_str_eq(run_query(EXIT), "\"the program has exited\"");
-    ck_assert_uint_eq(echo.handlers, 2);
+START_TEST(a_query_fails_at_its_second_exit_also_after_a_slow_start) {
+    ck_assert(runner_start(&tested));
+    ck_assert(!runner_query(&tested, json_span_of(EXIT), &client));
+    echo.start_ms = 50000;
     ck_assert(runner_start(&tested));
     runner_poll(&tested);
-    echo.is_killed = true;
     ck_assert_str_eq(run_query(DONE), "1");
+    ck_assert_str_eq(run_query(EXIT), "\"the program has exited\"");
+    ck_assert_uint_eq(echo.handlers, 3);
+}
+END_TEST
+
+START_TEST(an_abandoned_suspect_leaves_no_suspicion_on_other_commands) {
+    const struct json_span abandoned = json_span_of(_i == 0 ? EXIT : DONE);
+    ck_assert(runner_start(&tested));
+    echo.is_killed = true;
+    runner_prepare(&tested, &abandoned, 1, next_index, &client);
+    echo.now_ms += _i == 0 ? 0 : SUSPECTS_DURATION_MS;
+    echo.is_killed = true;
+    ck_assert_str_eq(run_commands("[" DONE "]"), "1");
 }
 END_TEST
 
@@ -239,7 +252,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_kill_from_outside_fails_no_request);
     tcase_add_test(tcase, a_suspect_in_quarantine_leaves_no_suspicion_on_later_commands);
     tcase_add_test(tcase, a_slow_start_does_not_use_up_the_delay_of_a_suspect_operation);
-    tcase_add_test(tcase, a_query_fails_at_its_second_exit_until_a_process_has_lasted);
+    tcase_add_test(tcase, a_query_fails_at_its_second_exit_also_after_a_slow_start);
+    tcase_add_loop_test(tcase, an_abandoned_suspect_leaves_no_suspicion_on_other_commands, 0, 2);
     tcase_add_loop_test(tcase, a_request_that_a_stuck_process_has_not_read_runs_again, 0, 2);
     tcase_add_loop_test(tcase, a_command_that_has_used_its_time_twice_does_not_run_again_soon, 0, 2);
     tcase_add_loop_test(tcase, an_invalid_response_fails_its_command_and_changes_nothing, 0,
