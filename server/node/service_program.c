@@ -1,5 +1,6 @@
 #include "server/node/service_program.h"
 
+#include "server/base/min_max.h"
 #include "server/node/machine_failures.h"
 #include "server/node/node_state.h"
 #include "server/node/outcomes.h"
@@ -77,11 +78,20 @@ void service_program_end_call(struct node *node) {
 
 /* -- Starts -- */
 
+/* Returns true if the start takes too long. If requests must run again, the node also waits for the program's usual start:
+ * otherwise they would go to the next leader, and might end the programs of all nodes in turn. */
+static bool is_start_overdue(const struct node *node) {
+    const struct runner *runner = &node->service_program->runner;
+    const uint64_t usual_ms = MAX(runner->driver->first_start_ms, runner->start_ms);
+    const uint64_t extra_ms = suspects_exist(&runner->suspects, node->now_ms) ? 2 * usual_ms : 0;
+    return node->now_ms >= runner->begun_ms + SLOW_START_MS + extra_ms;
+}
+
 static void await_start(struct node *node) {
     node_wake(node, node->now_ms + START_CHECK_MS);
-    if (!service_program_is_down(node) && node->now_ms >= node->service_program->runner.begun_ms + SLOW_START_MS) {
+    if (!service_program_is_down(node) && is_start_overdue(node)) {
         node->machine_failures->lost_ms = node->now_ms;
-        record_error(node, "has not finished its start, as if it hung in an import");
+        record_error(node, "has not finished its start; an import may be slow, or hang");
         diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "machine", "the service is down: %s",
                           node->machine_failures->error);
     }

@@ -75,9 +75,10 @@ static void end_process(void *opaque) {
 }
 
 const struct machine *exec_service_open(const char *command, struct program *first_take, const struct exec_hello *hello,
-                                        struct json_span operations) {
-    static const struct service_driver driver = {start_process, check_start,      call_process,
-                                                 poll_process,  has_unread_input, end_process};
+                                        uint64_t start_ms, struct json_span operations) {
+    static struct service_driver driver;
+    driver = (struct service_driver){start_process,    check_start, call_process, poll_process,
+                                     has_unread_input, end_process, start_ms};
     program_command = command;
     first_hello = hello;
     first_program = first_take;

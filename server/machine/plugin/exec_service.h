@@ -5,9 +5,9 @@
 #include "server/machine/plugin/exec_hello.h"
 #include "server/machine/plugin/program.h"
 
-/* Returns the process's state machine. `first_take` has responded with `hello`, and becomes the node's first process. The
- * other arguments are borrowed for the life of this process. */
+/* Returns the process's state machine. `first_take` has responded with `hello` after `start_ms`, and becomes the node's
+ * first process. The other arguments are borrowed for the life of this process. */
 const struct machine *exec_service_open(const char *command, struct program *first_take, const struct exec_hello *hello,
-                                        struct json_span operations);
+                                        uint64_t start_ms, struct json_span operations);
 
 #endif

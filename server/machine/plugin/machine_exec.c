@@ -4,6 +4,7 @@
 #include "server/base/fatal_message.h"
 #include "server/base/fnv.h"
 #include "server/base/memory.h"
+#include "server/base/now.h"
 #include "server/machine/operation.h"
 #include "server/machine/plugin/exec_process.h"
 #include "server/machine/plugin/exec_service.h"
@@ -299,6 +300,7 @@ const struct machine *machine_exec_open(const char *path, struct machine_exec_me
              MACHINE_EXEC_PREFIX, path);
         return NULL;
     }
+    const uint64_t begun_us = now_us(CLOCK_MONOTONIC);
     struct program *program = probe_program(path, &operations, &message);
     if (program == NULL) {
         fail(out_message, "%s%s %s", MACHINE_EXEC_PREFIX, path, message.text);
@@ -306,8 +308,9 @@ const struct machine *machine_exec_open(const char *path, struct machine_exec_me
     }
     program_path = memory_text(path, strlen(path));
     if (first_hello.is_service) {
-        opened =
-            exec_service_open(program_path, program, &first_hello, (struct json_span){operations.data, operations.size});
+        const uint64_t start_ms = (now_us(CLOCK_MONOTONIC) - begun_us) / 1000;
+        opened = exec_service_open(program_path, program, &first_hello, start_ms,
+                                   (struct json_span){operations.data, operations.size});
         return opened;
     }
     program_end(program);

@@ -21,6 +21,7 @@ struct service_driver {
     /* Returns true if the process has not read all of the last request. */
     bool (*has_unread_input)(void *process);
     void (*end)(void *process);
+    uint64_t first_start_ms; /* The duration of the first start, which precedes the node. */
 };
 
 #endif

@@ -3,7 +3,7 @@
 #include "server/base/fnv.h"
 
 void suspects_add(struct suspects *suspects, const struct json_span *requests, size_t count, uint64_t now_ms) {
-    if (now_ms >= suspects->until_ms || suspects->count + count > SUSPECTS_MAX) {
+    if (!suspects_exist(suspects, now_ms) || suspects->count + count > SUSPECTS_MAX) {
         suspects->count = 0;
     }
     for (size_t i = 0; i < count && suspects->count < SUSPECTS_MAX; i++) {
@@ -13,7 +13,7 @@ void suspects_add(struct suspects *suspects, const struct json_span *requests, s
 }
 
 bool suspects_take(struct suspects *suspects, struct json_span request, uint64_t now_ms) {
-    if (suspects->count == 0 || now_ms >= suspects->until_ms) {
+    if (!suspects_exist(suspects, now_ms)) {
         return false;
     }
     const uint64_t hash = fnv_add(FNV_BASIS, request.data, request.size);

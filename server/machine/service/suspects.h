@@ -19,6 +19,9 @@ struct suspects {
 
 /* Adds the first SUSPECTS_MAX of the requests. Drops the earlier suspects if there is no space for both. */
 void suspects_add(struct suspects *suspects, const struct json_span *requests, size_t count, uint64_t now_ms);
+static inline bool suspects_exist(const struct suspects *suspects, uint64_t now_ms) {
+    return suspects->count > 0 && now_ms < suspects->until_ms;
+}
 /* Removes the request. Returns true if it was a suspect. */
 bool suspects_take(struct suspects *suspects, struct json_span request, uint64_t now_ms);
 

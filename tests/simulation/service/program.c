@@ -299,8 +299,12 @@ static void end_process(void *opaque) {
 }
 
 const struct service_driver *program_create_driver(struct service *owner) {
-    static const struct service_driver driver = {start_process, check_start,      call_process,
-                                                 poll_process,  has_unread_input, end_process};
+    static const struct service_driver driver = {.start = start_process,
+                                                 .check_start = check_start,
+                                                 .call = call_process,
+                                                 .poll = poll_process,
+                                                 .has_unread_input = has_unread_input,
+                                                 .end = end_process};
     service = owner;
     return &driver;
 }

@@ -153,8 +153,12 @@ static inline bool echo_call(void *opaque, struct json_span request, uint32_t de
 
 /* Resets `echo`, and returns the driver. */
 static inline const struct service_driver *echo_open(void) {
-    static const struct service_driver driver = {echo_start, echo_check_start,      echo_call,
-                                                 echo_poll,  echo_has_unread_input, echo_end};
+    static const struct service_driver driver = {.start = echo_start,
+                                                 .check_start = echo_check_start,
+                                                 .call = echo_call,
+                                                 .poll = echo_poll,
+                                                 .has_unread_input = echo_has_unread_input,
+                                                 .end = echo_end};
     echo = (struct echo){0};
     return &driver;
 }

@@ -313,6 +313,19 @@ START_TEST(a_node_whose_process_hangs_at_its_start_applies_entries_and_gives_way
 }
 END_TEST
 
+START_TEST(a_command_that_ends_a_slowly_starting_program_goes_to_no_other_leader) {
+    struct node *node = cluster_node(cluster, leader);
+    node->service_program->runner.start_ms = 8000;
+    echo.hangs_at_start = true;
+    struct client *client = cluster_propose_with(cluster, leader, "{\"exit\":true}", 20000, true);
+    cluster_run(cluster, 8000);
+    ck_assert(node_is_leader(node));
+    echo.hangs_at_start = false;
+    assert_problem(client_await(client), PROBLEM_INVALID_COMMAND, false);
+    ck_assert_uint_eq(echo.handlers, 2);
+}
+END_TEST
+
 START_TEST(the_quarantine_does_not_read_the_body_of_a_cancelled_query) {
     struct node *node = cluster_node(cluster, leader);
     struct buffer *body = buffer_copy(READ, strlen(READ));
@@ -479,6 +492,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_outcome_does_not_wait_for_the_next_process);
     tcase_add_loop_test(tcase, a_query_and_a_watch_run_again_once_the_next_process_is_ready, 0, 2);
     tcase_add_test(tcase, a_node_whose_process_hangs_at_its_start_applies_entries_and_gives_way);
+    tcase_add_test(tcase, a_command_that_ends_a_slowly_starting_program_goes_to_no_other_leader);
     tcase_add_test(tcase, the_quarantine_does_not_read_the_body_of_a_cancelled_query);
     tcase_add_test(tcase, a_stale_read_waits_for_a_refusal_that_its_node_has_returned);
     tcase_add_test(tcase, a_refusal_or_an_exit_fails_only_its_line);
