@@ -201,7 +201,7 @@ class ProgramTest(ClusterTest):
         for path, fault, part in (("exec:./nowhere", "", "exec:./nowhere cannot be started: No such file"),
                                   ("exec:nowhere -jar m.jar", "", "not in PATH"), ("exec:sh 'a", "", "closing quote"),
                                   ("exec:", "", "names no program"),
-                                  (FAULTY_PROGRAM, "version", "speaks version 2 of the protocol")):
+                                  (FAULTY_PROGRAM, "version", "speaks version 3 of the protocol")):
             node = self.cluster(count=1, extra=["--machine", path], environment={"TEST_FAULT": fault}).nodes[0]
             node.start()
             self.assertEqual(node.wait_exit(), 2)

@@ -14,7 +14,7 @@ HELLO = {
     "hasty": {"name": "faulty.program", "version": 1, "deadline_ms": 200},
     "time": {"name": "faulty.program", "version": 1, "deadline_ms": 8000, "time": True},
     "mended": {"name": "faulty.program", "version": 1},
-    "version": {"name": "faulty", "version": 2},
+    "version": {"name": "faulty", "version": 3},
     "versionless": {"name": "faulty"},
     "name": {"name": "a b", "version": 1},
     "nul": {"name": "a\0b", "version": 1},

@@ -38,7 +38,7 @@ END_TEST
 
 START_TEST(a_greeting_that_does_not_fit_is_refused) {
     static const char *const faults[][2] = {
-        {"version", "speaks version 2 of the protocol, this raftd version 1"},
+        {"version", "speaks version 3 of the protocol, this raftd versions 1 and 2"},
         {"versionless", "answers hello without a version"},
         {"name", "does not report a name of 1 to 64"},
         {"nul", "does not report a name of 1 to 64"},
