@@ -34,6 +34,12 @@ bool service_program_is_absent(const struct node *node) {
     return node->is_service && !node_is_busy(node) && node->service_program->runner.process == NULL;
 }
 
+bool service_program_stops_time(const struct node *node) {
+    const struct runner *runner = &node->service_program->runner;
+    return service_program_is_down(node) || (service_program_is_absent(node) && runner->starting != NULL &&
+                                             node->now_ms >= runner->begun_ms + node->options.election_timeout_ms);
+}
+
 void service_program_set_problem(const struct node *node, struct problem *out_problem) {
     const bool is_down = service_program_is_down(node);
     problem_set(out_problem, is_down ? PROBLEM_NOT_READY : PROBLEM_TIMEOUT, false, "node %" PRIu64 " %s its service: %s",

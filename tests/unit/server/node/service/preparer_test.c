@@ -447,6 +447,18 @@ START_TEST(no_key_expires_while_no_program_can_renew_it) {
 }
 END_TEST
 
+START_TEST(a_slow_start_counts_for_one_election_timeout) {
+    send_commands(LEASE("2000"), NULL);
+    echo.hangs_at_start = true;
+    runner_clear(&cluster_node(cluster, leader)->service_program->runner);
+    cluster_run(cluster, 4000);
+    echo.hangs_at_start = false;
+    assert_state(FOUND("1"));
+    cluster_run(cluster, 1100);
+    assert_state(MISSING);
+}
+END_TEST
+
 /* -- The quota -- */
 
 START_TEST(a_full_state_rejects_only_growth_and_no_handler_sees_it) {
@@ -500,6 +512,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_expiry_waits_for_no_later_command);
     tcase_add_test(tcase, an_uncommitted_renewal_prevents_the_expiry);
     tcase_add_test(tcase, no_key_expires_while_no_program_can_renew_it);
+    tcase_add_test(tcase, a_slow_start_counts_for_one_election_timeout);
     tcase_add_test(tcase, a_full_state_rejects_only_growth_and_no_handler_sees_it);
     tcase_add_test(tcase, an_isolated_leader_rejects_no_possible_retry_for_the_quota);
 }
