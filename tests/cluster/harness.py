@@ -418,6 +418,8 @@ def findings(node):
 class Writer(threading.Thread):
     """Proposes unique commands through one node, each sent once, and remembers what was said of each."""
 
+    timeout_seconds = 4
+
     def __init__(self, node, name):
         super().__init__(daemon=True)
         self.node = node
@@ -427,12 +429,12 @@ class Writer(threading.Thread):
         self.timed_out = 0  # Number of responses with the code `timeout`.
 
     def run(self):
-        client, number = Client(self.node.port, timeout=10.0), 0
+        client, number = Client(self.node.port, timeout=self.timeout_seconds + 6.0), 0
         while not self.stopping.is_set():
             number += 1
             key = f"{self.label}-{number}"
             try:
-                answer = client.ask("POST", "/v1/propose?timeout=4s", json.dumps(self.command(key, number)), self.node.headers)
+                answer = client.ask("POST", f"/v1/propose?timeout={self.timeout_seconds}s", json.dumps(self.command(key, number)), self.node.headers)
             except ConnectionRefusedError:
                 self.rejected.add(key)
                 time.sleep(0.05)

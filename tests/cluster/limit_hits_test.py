@@ -20,6 +20,8 @@ TURNS_AWAY = re.compile(r"\b[45]\d\d\b|^ code \d|with code|closed|cancelled|rese
 # Rows that end no request of a client: it has had its response or has left, or its stream continues.
 WITHOUT_A_NAME = ("an idle connection", "rejected body", "time to respond to a client that has closed", "a result that is kept for a retry",
                   "changes that a node keeps")
+# A service's library enforces these. To the node, their errors are like any other exception of a handler.
+WITHOUT_A_NAME += ("[service]", "service: ")
 
 
 def read(path):

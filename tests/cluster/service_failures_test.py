@@ -8,7 +8,7 @@ import signal
 import unittest
 from typing import Any
 
-from harness import Answer, Node, Writer, wait_for
+from harness import DEADLINE, Answer, Node, Writer, wait_for
 from seats import SeatsTest, propose, propose_lines, query, write_program
 from shop import read_findings
 
@@ -20,6 +20,8 @@ class Booker(Writer):
 
 class Repeater(Writer):
     """Repeats a faulty command. With `varies`, no two are the same."""
+
+    timeout_seconds = 20  # An outcome may take two runs and two starts of the program.
 
     def __init__(self, node: Node, op: str, how: str, varies: bool) -> None:
         super().__init__(node, how)
@@ -68,7 +70,7 @@ class FailureTest(SeatsTest):
         for client in bookers + repeaters:
             client.start()
             self.addCleanup(client.stop)
-        wait_for(lambda: all(len(repeater.problems) >= 2 for repeater in repeaters), "the commands fail repeatedly")
+        wait_for(lambda: all(len(repeater.problems) >= 2 for repeater in repeaters), "the commands fail repeatedly", 2 * DEADLINE)
         goal = 20 + max(len(booker.acknowledged) for booker in bookers)
         wait_for(lambda: all(len(booker.acknowledged) >= goal for booker in bookers), "other clients are served")
         for client in bookers + repeaters:
