@@ -11,7 +11,7 @@ import subprocess
 import threading
 import unittest
 
-from harness import DEADLINE, ROOT, Client, ClusterTest, wait_for
+from harness import DEADLINE, ROOT, Client, ClusterTest, freeze_process, wait_for
 from raftctl import DONE, FAILED, RAFTCTL, UNAVAILABLE, UNKNOWN, WRONG, url
 
 SMALL_LIMITS = ["--max-command-bytes", "64KiB", "--max-state-bytes", "1MiB"]
@@ -302,7 +302,7 @@ class KeysTest(ClusterTest):
         self.expect(single, b"3")
 
         # Restarted nodes reset the stream. The watch must print the deletion, and must not print w/a again.
-        prefix.send_signal(signal.SIGSTOP)
+        freeze_process(prefix.pid)
         leader.start()
         for node in cluster.nodes:
             node.kill()

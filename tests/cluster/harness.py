@@ -1,6 +1,7 @@
 """Real raftd processes on loopback for tests: start, kill, freeze, ask, and wait for conditions."""
 
 import functools
+import glob
 import http.client
 import itertools
 import json
@@ -86,13 +87,24 @@ def wait_for(condition, what, seconds=DEADLINE):
     raise AssertionError(f"not within {seconds} s: {what} (last: {last!r})")
 
 
-def is_running(stat):
-    """Does the thread with that file in /proc run, or wait for a processor?"""
+def read_thread_state(stat):
+    """Returns the letter for the state of the thread with that file in /proc."""
     try:
         with open(stat, encoding="ascii", errors="replace") as file:
-            return file.read().rpartition(")")[2].split()[0] == "R"
+            return file.read().rpartition(")")[2].split()[0]
     except OSError:
-        return False  # It has ended.
+        return "X"  # It has ended.
+
+
+def is_running(stat):
+    """Does the thread with that file in /proc run, or wait for a processor?"""
+    return read_thread_state(stat) == "R"
+
+
+def freeze_process(pid):
+    """Sends SIGSTOP, and waits for its effect. Until then, a blocked read may still consume input."""
+    os.kill(pid, signal.SIGSTOP)
+    wait_for(lambda: all(read_thread_state(stat) in "TZX" for stat in glob.glob(f"/proc/{pid}/task/*/stat")), f"process {pid} has stopped")
 
 
 class Answer:
@@ -187,7 +199,7 @@ class Node:
         self.arguments += ["--token-file", path]
 
     def freeze(self):
-        self.process.send_signal(signal.SIGSTOP)
+        freeze_process(self.process.pid)
 
     def thaw(self):
         self.process.send_signal(signal.SIGCONT)

@@ -8,7 +8,7 @@ import signal
 import unittest
 from typing import Any
 
-from harness import DEADLINE, Answer, Node, Writer, wait_for
+from harness import DEADLINE, Answer, Node, Writer, freeze_process, wait_for
 from seats import SeatsTest, propose, propose_lines, query, write_program
 from shop import read_findings
 
@@ -133,7 +133,7 @@ class FailureTest(SeatsTest):
 
     def test_stopped_program_fails_no_command(self) -> None:
         node = self.start_seats(count=1).nodes[0]
-        os.kill(find_program(node), signal.SIGSTOP)
+        freeze_process(find_program(node))
         self.result_of(propose(node, "book", seat="a"))
 
     def test_program_ends_with_its_killed_node(self) -> None:
