@@ -84,7 +84,7 @@ class TutorialTest(LoggedTest):
         if not importlib.util.find_spec("pydantic_core"):
             if not shutil.which("micromamba"):
                 self.skipTest("needs pydantic 2 or micromamba")
-            programs = subprocess.check_output([Path(ROOT, "tests/fetch"), "pydantic", "python=3.13", "pydantic=2"], text=True).strip()
+            programs = subprocess.check_output([Path(ROOT, "tests/fetch"), "python-3.14", "python=3.14", "pydantic=2"], text=True).strip()
             self.environment["PATH"] = f"{programs}:{os.environ['PATH']}"
         self.write_bank(find_blocks("python", "Write handlers")[0])
         self.start_cluster("bank.py")

@@ -6,6 +6,7 @@ import logging
 import random
 import shutil
 import subprocess
+import sys
 import time
 import unittest
 import warnings
@@ -103,18 +104,38 @@ class PythonTest(unittest.TestCase):
         box = define(body=Mock(side_effect=[1, 2]), kind=Machine).sandbox()
         self.assertEqual([box.propose({"op": "run"}) for _ in range(2)], [1, 2])
 
-    def repeat_with_pydantic(self) -> None:
-        """Runs the current test in an interpreter from conda-forge, since Debian 12 has pydantic 1."""
+    def repeat_in_new_python(self) -> None:
+        """Runs the current test in an interpreter from conda-forge, since Debian 12 has Python 3.11 and pydantic 1."""
         here = Path(__file__).parent
-        programs = subprocess.check_output([here / "../../fetch", "pydantic", "python=3.13", "pydantic=2"], text=True).strip()
-        script = "from pydantic import validate_call; import unittest; unittest.main(None)"
+        programs = subprocess.check_output([here / "../../fetch", "python-3.14", "python=3.14", "pydantic=2"], text=True).strip()
+        script = "from pydantic import validate_call; import annotationlib, unittest; unittest.main(None)"
         child = subprocess.run([f"{programs}/python3", "-c", script, self.id()], cwd=here, capture_output=True, text=True)
         self.assertEqual(child.returncode, 0, child.stderr)
+
+    @unittest.skipUnless(sys.version_info >= (3, 14) or shutil.which("micromamba"), "needs Python 3.14 or micromamba")
+    def test_deferred_annotations(self) -> None:
+        if sys.version_info < (3, 14):
+            return self.repeat_in_new_python()
+        service, faulty = Service("deferred"), Service("faulty")
+
+        @service.command
+        def run(state: OnlyForTypeChecker, x: int | Later) -> None:  # noqa: F821
+            pass
+
+        @faulty.command
+        def fail(state: State, x: Missing) -> None:  # noqa: F821
+            pass
+
+        class Later(TypedDict):
+            pass
+        service.sandbox().propose({"op": "run", "x": {}})
+        self.assertRaisesRegex(Refused, "must be int or dict, not str", service.sandbox().propose, {"op": "run", "x": "5"})
+        self.assertRaisesRegex(TypeError, "Missing, which is not defined at run time", faulty.sandbox)
 
     @unittest.skipUnless(validate_call or shutil.which("micromamba"), "needs pydantic 2 or micromamba")
     def test_pydantic_converts_and_validates(self) -> None:
         if not validate_call:
-            return self.repeat_with_pydantic()
+            return self.repeat_in_new_python()
 
         class Item(BaseModel):
             price: Decimal
@@ -135,14 +156,14 @@ class PythonTest(unittest.TestCase):
     @unittest.skipUnless(validate_call or shutil.which("micromamba"), "needs pydantic 2 or micromamba")
     def test_constraints_need_validate_call(self) -> None:
         if not validate_call:
-            return self.repeat_with_pydantic()
+            return self.repeat_in_new_python()
         for annotation, default in ((PositiveInt, 1), (list[PositiveInt] | None, None), (Annotated[int, Field(gt=0)], 1), (int, Field(gt=0))):
             self.assertRaisesRegex(TypeError, '"x" has the constraint.*@validate_call', define(annotation, default=default).sandbox)
 
     @unittest.skipUnless(validate_call or shutil.which("micromamba"), "needs pydantic 2 or micromamba")
     def test_pydantic_checks_the_names_of_arguments(self) -> None:
         if not validate_call:
-            return self.repeat_with_pydantic()
+            return self.repeat_in_new_python()
         service = Service("mail")
 
         @service.command

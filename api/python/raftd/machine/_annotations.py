@@ -23,6 +23,14 @@ class UncheckedConstraint(Exception):
     """Only pydantic would enforce the constraint that the text names."""
 
 
+def read_parameters(function: abc.Callable[..., object]) -> list[inspect.Parameter]:
+    """Since Python 3.14, an annotation may have an undefined name without quotes. It becomes a forward reference."""
+    if sys.version_info >= (3, 14):
+        from annotationlib import Format
+        return list(inspect.signature(function, annotation_format=Format.FORWARDREF).parameters.values())
+    return list(inspect.signature(function).parameters.values())
+
+
 def is_constraint(value: object) -> bool:
     return any(kind.__module__.partition(".")[0] in VALIDATION_PACKAGES for kind in type(value).__mro__)
 
