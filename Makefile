@@ -34,7 +34,7 @@ $$(LIB)/lib$(1).a: $$($(1)_objects)
 endef
 $(foreach a,$(ARCHIVES),$(eval $(call archive,$(a))))
 
-$(BUILD)/%.o: %.c $(BUILD)/flags | $(SETUP)-build
+$(BUILD)/%.o: %.c $(BUILD)/flags
 	@mkdir -p $(@D)
 	$(call say,compile)$(CC) $(ALL_CFLAGS) $(TEST_CFLAGS) $(PRECOMPILED) -MMD -MP -c -o $@ $<
 
@@ -45,7 +45,7 @@ $(BUILD)/api/assets.c: api/assets.sh admin-ui $(wildcard admin-ui/*/) $(ASSETS)
 	$(call say,pack)api/assets.sh $(ASSETS) > $@.new
 	@mv $@.new $@
 # The prefix map keeps the name of the build directory out of the program's build ID. Link-time optimization would lose the assembler's labels.
-$(BUILD)/api/assets.o: $(BUILD)/api/assets.c
+$(BUILD)/api/assets.o: $(BUILD)/api/assets.c $(BUILD)/flags
 	$(call say,compile)$(CC) $(ALL_CFLAGS) -fno-lto -ffile-prefix-map=$(BUILD)=build -c -o $@ $<
 
 $(BUILD)/raftd: $(TOP_SOURCES:%.c=$(BUILD)/%.o) $(uses_asetcd:%=$(LIB)/lib%.a)

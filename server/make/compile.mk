@@ -94,7 +94,6 @@ $(shell mkdir -p $(BUILD))
 $(file >$(BUILD)/flags,$(FLAGS))
 endif
 endif
-$(BUILD)/flags: ;
 
 # Missing Debian packages are installed, once, before the first compilation. If that is off or fails, the build continues, since the
 # libraries may be there all the same. The next make then tries again.
@@ -105,3 +104,5 @@ $(SETUP)-%: .ci/setup
 # With CROSS_COMPILE, the build needs the libraries of the target architecture instead of the host's.
 FOREIGN := $(if $(CROSS_COMPILE),$(if $(filter aarch64-%,$(CROSS_COMPILE)),arm64,certs))
 $(SETUP)-test: | $(SETUP)-build
+# Every compilation depends on this file.
+$(BUILD)/flags: | $(SETUP)-build ;

@@ -42,7 +42,7 @@ $(eval $(call installed_header,log_store.h,storage/log_store.h))
 
 define library
 objects_$(1) := $$(sources_$(1):%.c=$$(BUILD)/$$(if $$(renamed_$(1)),libraries/$(1)/)%.o) $$(if $$(filter libraftd,$(1)),$$(BUILD)/api/assets.o)
-$$(BUILD)/libraries/$(1)/%.o: %.c $$(BUILD)/flags | $$(SETUP)-build
+$$(BUILD)/libraries/$(1)/%.o: %.c $$(BUILD)/flags
 	@mkdir -p $$(@D)
 	$$(call say,compile)$$(CC) $$(ALL_CFLAGS) $$(renamed_$(1)) -MMD -MP -c -o $$@ $$<
 

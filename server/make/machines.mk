@@ -12,7 +12,7 @@ $(eval $(call machine_library,machines,server/machine/examples))
 
 # The SQLite state machine ships as a library, so that raftd does not depend on SQLite. It links its own copy of the JSON reader.
 SQLITE_MACHINE := $(wildcard server/machine/sqlite/*.c) $(BUILD)/lib/libjson.a $(BUILD)/lib/libbase.a
-$(BUILD)/machines/sqlite.so: $(SQLITE_MACHINE) $(wildcard server/machine/sqlite/*.h server/json/*.h server/base/*.h) $(BUILD)/include/raftd/machine.h $(BUILD)/flags | $(SETUP)-build
+$(BUILD)/machines/sqlite.so: $(SQLITE_MACHINE) $(wildcard server/machine/sqlite/*.h server/json/*.h server/base/*.h) $(BUILD)/include/raftd/machine.h $(BUILD)/flags
 	@mkdir -p $(@D)
 	$(call say,link)$(CC) $(MACHINE_CFLAGS) -I. $(filter -Wl$(comma)%,$(ALL_LDFLAGS)) -shared -o $@ $(SQLITE_MACHINE) -lsqlite3 -lgnutls -lm
 all: $(BUILD)/machines/sqlite.so
