@@ -257,19 +257,24 @@ static struct json_writer *begin_request(struct runner *runner, const char *acti
 
 /* -- Commands -- */
 
+/* Returns true if the command needs an exchange of its own, so that a failure identifies it. */
+static bool must_run_alone(const struct runner *runner, struct json_span command, uint64_t now_ms) {
+    return suspects_contain(&runner->suspects, command, now_ms) ||
+           quarantine_has_operation(&runner->quarantine, command, now_ms);
+}
+
 /* Writes the request `prepare`. Returns the number of commands in it. */
 static size_t write_prepare(struct runner *runner, const struct json_span *commands, size_t count, uint64_t index) {
     const uint64_t now_ms = read_clock_ms(runner);
     struct json_writer *writer = begin_request(runner, "prepare", runner->has_command_cache);
     json_write_member_uint64(writer, "index", index);
     json_write_member_array_begin(writer, "commands");
-    /* A command of a suspect operation goes alone, so that it need not hang twice to be identified. */
-    const bool is_alone = quarantine_has_operation(&runner->quarantine, commands[0], now_ms);
+    const bool is_alone = must_run_alone(runner, commands[0], now_ms);
     size_t written = 0;
     do {
         json_write_value(writer, commands[written++]);
     } while (!is_alone && written < count && writer->size < PREPARE_BYTES &&
-             !quarantine_has_operation(&runner->quarantine, commands[written], now_ms));
+             !must_run_alone(runner, commands[written], now_ms));
     json_write_array_end(writer);
     if (runner->expired.size > 0) {
         json_write_member_array_begin(writer, "expired");

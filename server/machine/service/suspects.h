@@ -22,6 +22,7 @@ void suspects_add(struct suspects *suspects, const struct json_span *requests, s
 static inline bool suspects_exist(const struct suspects *suspects, uint64_t now_ms) {
     return suspects->count > 0 && now_ms < suspects->until_ms;
 }
+bool suspects_contain(const struct suspects *suspects, struct json_span request, uint64_t now_ms);
 /* Removes the request. Returns true if it was a suspect. */
 bool suspects_take(struct suspects *suspects, struct json_span request, uint64_t now_ms);
 

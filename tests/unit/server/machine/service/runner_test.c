@@ -184,6 +184,19 @@ START_TEST(an_abandoned_suspect_leaves_no_suspicion_on_other_commands) {
 }
 END_TEST
 
+/* A client that times out during a slow start sends its command again, behind newer ones. */
+START_TEST(a_suspect_behind_other_commands_fails_at_its_second_run) {
+    const char *guilty = _i == 0 ? EXIT : "{\"ms\":9000}";
+    const struct json_span first_batch[] = {json_span_of(guilty), json_span_of(DONE)};
+    ck_assert(runner_start(&tested));
+    runner_prepare(&tested, first_batch, 2, next_index, &client);
+    char second_batch[64];
+    snprintf(second_batch, sizeof second_batch, "[{\"result\":2},%s,{\"result\":3}]", guilty);
+    assert_contains(run_commands(second_batch), "2,\"the program has");
+    ck_assert_uint_eq(tested.failures, 2);
+}
+END_TEST
+
 START_TEST(a_request_that_a_stuck_process_has_not_read_runs_again) {
     echo.is_stuck = true;
     ck_assert_str_eq(_i == 0 ? run_commands("[" DONE "]") : run_query(DONE), "1");
@@ -254,6 +267,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_slow_start_does_not_use_up_the_delay_of_a_suspect_operation);
     tcase_add_test(tcase, a_query_fails_at_its_second_exit_also_after_a_slow_start);
     tcase_add_loop_test(tcase, an_abandoned_suspect_leaves_no_suspicion_on_other_commands, 0, 2);
+    tcase_add_loop_test(tcase, a_suspect_behind_other_commands_fails_at_its_second_run, 0, 2);
     tcase_add_loop_test(tcase, a_request_that_a_stuck_process_has_not_read_runs_again, 0, 2);
     tcase_add_loop_test(tcase, a_command_that_has_used_its_time_twice_does_not_run_again_soon, 0, 2);
     tcase_add_loop_test(tcase, an_invalid_response_fails_its_command_and_changes_nothing, 0,
