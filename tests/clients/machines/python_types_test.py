@@ -119,18 +119,15 @@ class PythonTest(unittest.TestCase):
         service, faulty = Service("deferred"), Service("faulty")
 
         @service.command
-        def run(state: OnlyForTypeChecker, x: int | Later) -> None:  # noqa: F821
+        def run(state: OnlyForTypeChecker, x: int | Tree) -> None:  # noqa: F821
             pass
 
         @faulty.command
-        def fail(state: State, x: Missing) -> None:  # noqa: F821
+        def fail(state: State, x: Annotated[int, Missing(gt=0)]) -> None:  # noqa: F821
             pass
-
-        class Later(TypedDict):
-            pass
-        service.sandbox().propose({"op": "run", "x": {}})
+        service.sandbox().propose({"op": "run", "x": {"children": []}})
         self.assertRaisesRegex(Refused, "must be int or dict, not str", service.sandbox().propose, {"op": "run", "x": "5"})
-        self.assertRaisesRegex(TypeError, "Missing, which is not defined at run time", faulty.sandbox)
+        self.assertRaisesRegex(TypeError, "Missing.*, which is not defined at run time", faulty.sandbox)
 
     @unittest.skipUnless(validate_call or shutil.which("micromamba"), "needs pydantic 2 or micromamba")
     def test_pydantic_converts_and_validates(self) -> None:

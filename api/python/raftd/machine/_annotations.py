@@ -23,12 +23,15 @@ class UncheckedConstraint(Exception):
     """Only pydantic would enforce the constraint that the text names."""
 
 
-def read_parameters(function: abc.Callable[..., object]) -> list[inspect.Parameter]:
-    """Since Python 3.14, an annotation may have an undefined name without quotes. It becomes a forward reference."""
-    if sys.version_info >= (3, 14):
-        from annotationlib import Format
-        return list(inspect.signature(function, annotation_format=Format.FORWARDREF).parameters.values())
-    return list(inspect.signature(function).parameters.values())
+def read_signature(function: abc.Callable[..., object]) -> inspect.Signature:
+    """Since Python 3.14, an unquoted annotation may have a name that is not defined yet. Then all are read as if quoted."""
+    try:
+        return inspect.signature(function)
+    except NameError:
+        if sys.version_info >= (3, 14):
+            from annotationlib import Format
+            return inspect.signature(function, annotation_format=Format.STRING)
+        raise
 
 
 def is_constraint(value: object) -> bool:

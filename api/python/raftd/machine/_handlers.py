@@ -5,7 +5,7 @@ from collections.abc import Callable, Hashable
 from copy import deepcopy
 from typing import Any
 
-from ._annotations import UncheckedConstraint, UnsupportedType, is_constraint, read_parameters, reject_constraints, resolve_plain, resolve_strictly
+from ._annotations import UncheckedConstraint, UnsupportedType, is_constraint, read_signature, reject_constraints, resolve_plain, resolve_strictly
 from ._errors import Rejected
 from ._json import InvalidValue, encode, encode_checked
 from ._state import Message, State, list_changes
@@ -19,7 +19,7 @@ class Handler:
         for layer in (function, inspect.unwrap(function)):
             if inspect.iscoroutinefunction(layer) or inspect.isasyncgenfunction(layer) or inspect.isgeneratorfunction(layer):
                 raise TypeError(f"{self.op}: a handler must not be async or a generator")
-        parameters = read_parameters(function)
+        parameters = list(read_signature(function).parameters.values())
         if not parameters or parameters[0].kind in (inspect.Parameter.KEYWORD_ONLY, inspect.Parameter.VAR_KEYWORD):
             raise TypeError(f"{self.op}: the first parameter must take the state")
 
@@ -29,8 +29,9 @@ class Handler:
         self._takes_any_name = False
         self._has_validator = hasattr(function, "raw_function")  # pydantic's validate_call checks and converts the arguments.
         self._checks_arguments = True
+        self._parameters = parameters[1:]
         self._namespace = getattr(inspect.unwrap(function), "__globals__", {})
-        for parameter in parameters[1:]:
+        for parameter in self._parameters:
             if parameter.kind is parameter.VAR_KEYWORD:
                 self._takes_any_name = True
             elif parameter.name == "op" or parameter.kind in (parameter.POSITIONAL_ONLY, parameter.VAR_POSITIONAL):
@@ -44,13 +45,12 @@ class Handler:
 
     def resolve_annotations(self) -> dict[str, tuple[type, ...]]:
         """Returns the JSON types of each parameter. Raises TypeError if an argument would not have its declared type."""
-        parameters = read_parameters(self.function)[1:]  # Annotations may name types that were defined after the handler.
-        for parameter in parameters:
+        for parameter in self._parameters:
             self._check_default(parameter)
         if self._has_validator:
             return self._types
         resolved = {}
-        for parameter in parameters:
+        for parameter in self._parameters:
             try:
                 resolved[parameter.name] = resolve_strictly(parameter.annotation, self._namespace)
                 reject_constraints(parameter.default)
