@@ -45,17 +45,40 @@ check_image_options() {
     done
 }
 
+# Fails if the Dockerfile would keep the nodes from using their volumes.
+check_volume() {
+    local directory
+    directory=$(docker run --rm raftd printenv RAFTD_DATA_DIR) || return
+    [ "$(docker run --rm "$candidate" printenv RAFTD_DATA_DIR)" = "$directory" ] ||
+        fail "RAFTD_DATA_DIR in $app/Dockerfile would put the data outside the nodes' volumes: remove it"
+    # shellcheck disable=SC2016 # The container's shell expands the variable.
+    run_in node1 'test -w "$RAFTD_DATA_DIR"' </dev/null ||
+        fail "the image's user cannot write to the nodes' volumes: end $app/Dockerfile with USER raftd"
+}
+
+# Prints the name of the data's state machine. A node that could not join may have another one, so a node with a log takes precedence.
+read_data_machine() {
+    local node name first=
+    for node in "${nodes[@]}"; do
+        name=$(read_machine "$node")
+        [ -n "$name" ] || continue
+        if is_ready "$(find_running_container "$node")" || has_log "$(describe_node "$node" 2>/dev/null)"; then
+            echo "$name"
+            return
+        fi
+        first=${first:-$name}
+    done
+    echo "$first"
+}
+
 # Fails with the reason if the new code does not start, or if the nodes' data belongs to another state machine.
 check_code() {
-    local node old new
+    local new
     check_image_options || return
+    check_volume || return
     check_options node1 "RAFTD_MACHINE=$machine" || return
-    for node in "${nodes[@]}"; do
-        old=$(read_machine "$node")
-        [ -z "$old" ] || break
-    done
     new=$(read_new_machine node1 "$machine") || return
-    compare_machines "$old" "$new"
+    compare_machines "$(read_data_machine)" "$new"
 }
 
 check_settings

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Replaces a node of docker-compose.yml with an empty one, or adds back a removed one: server/package/replace.sh nodeN [-p PROJECT].
 # Further arguments go to compose. It checks that the cluster can do without the node, and moves the node's data to the volume `backups`.
-# The new node joins once the others have a leader.
+# The new node joins once the others have a leader; a node 4 or 5 also needs node 1.
 set -euo pipefail
 scripts=$(dirname "$0")
 # shellcheck source=server/package/compose.sh

@@ -52,12 +52,12 @@ rejects() { # WHAT MESSAGE COMMAND...
     check "$1"
 }
 
-rejects_edit() { # WHAT MESSAGE SED_SCRIPT
-    local before
+rejects_edit() { # WHAT MESSAGE SED_SCRIPT [FILE]
+    local before file=$app/${4:-jobs.py}
     before=$(describe_deployment)
-    sed -i.good "$3" "$app/jobs.py"
+    sed -i.good "$3" "$file"
     rejects "$1 is rejected" "$2" server/package/deploy.sh "$app"
-    mv "$app/jobs.py.good" "$app/jobs.py"
+    mv "$file.good" "$file"
     [ "$(describe_deployment)" = "$before" ] || fail "$1 changes nothing"
 }
 
@@ -86,6 +86,8 @@ rejects "another folder does not take over the cluster" "belongs to another clus
 rejects_edit "a syntax error" SyntaxError 's/^def /df /'
 rejects_edit "code without run()" "would not start" 's/[.]run()//'
 rejects_edit "another name" "the code has the Service other" 's/Service("jobs")/Service("other")/'
+rejects_edit "another data directory" "outside the nodes' volumes" 's|^USER raftd|&\nENV RAFTD_DATA_DIR=/backups|' Dockerfile
+rejects_edit "another user" "USER raftd" '/^USER raftd/d' Dockerfile
 
 page=$top/docs/containers.md from_page 'snapshot save'
 ! (RAFTCTL_TOKEN='' page=$top/docs/containers.md from_page 'snapshot save') 2>/dev/null || fail "a backup needs a token"
@@ -109,6 +111,10 @@ run_compose kill node1
 until_true 60 "without node 1, the doctor on another node has the command to start it" doctor_advises node2 "-p $project up -d --no-recreate node1"
 run_compose up -d --no-recreate node1
 until_true 60 "that command works" has_tasks 1 'dishes.*WINDOWS'
+run_compose rm --stop --force node1
+run docker volume rm "${project}_node1"
+run_compose run --rm --no-deps -T node1 sh -c 'echo other >/var/lib/raftd/machine'
+rejects_edit "a name that only a node without a log has" "belongs to the Service jobs" 's/Service("jobs")/Service("other")/'
 run_compose down --volumes
 
 # -- The data of 0.6.0, from its own compose file --
