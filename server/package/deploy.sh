@@ -35,6 +35,12 @@ quote() { # VALUE: prints it in the syntax of .env.
     echo "'$1'"
 }
 
+check_inherited() { # INSTRUCTION MEMBER: fails if that part of the new image's configuration differs from raftd's.
+    local format="{{json .Config.$2}}"
+    [ "$(docker image inspect -f "$format" "$candidate")" = "$(docker image inspect -f "$format" raftd)" ] ||
+        fail "$app/Dockerfile must build on the image raftd, and have no $1"
+}
+
 # Fails if the Dockerfile sets an option that would not reach the nodes, such as their token file.
 check_image_options() {
     local name variables
@@ -89,6 +95,8 @@ candidate=$image:candidate
 docker build ${DEBIAN:+--build-arg "DEBIAN=$DEBIAN"} -t raftd .
 docker build -t "$candidate" "$app"
 trap 'docker rmi --no-prune "$candidate" >/dev/null 2>&1 || true' EXIT # Its layers speed up the next build.
+check_inherited ENTRYPOINT Entrypoint
+check_inherited VOLUME Volumes # A further volume would keep the old code, or hide the data.
 # Compose removes the image's value of an option that .env lacks.
 machine=$(docker run --rm "$candidate" printenv RAFTD_MACHINE) || fail "$app/Dockerfile must set RAFTD_MACHINE with ENV"
 quoted_machine=$(quote "$machine")

@@ -87,6 +87,8 @@ rejects_edit "a syntax error" SyntaxError 's/^def /df /'
 rejects_edit "code without run()" "would not start" 's/[.]run()//'
 rejects_edit "another name" "the code has the Service other" 's/Service("jobs")/Service("other")/'
 rejects_edit "another data directory" "outside the nodes' volumes" 's|^USER raftd|&\nENV RAFTD_DATA_DIR=/backups|' Dockerfile
+rejects_edit "a volume for the code" "have no VOLUME" 's|^USER raftd|&\nVOLUME /app|' Dockerfile
+rejects_edit "another entry point" "have no ENTRYPOINT" 's|^USER raftd|&\nENTRYPOINT ["raftd"]|' Dockerfile
 rejects_edit "another user" "USER raftd" '/^USER raftd/d' Dockerfile
 
 page=$top/docs/containers.md from_page 'snapshot save'
