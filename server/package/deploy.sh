@@ -38,7 +38,7 @@ quote() { # VALUE: prints it in the syntax of .env.
 check_inherited() { # INSTRUCTION MEMBER: fails if that part of the new image's configuration differs from raftd's.
     local format="{{json .Config.$2}}"
     [ "$(docker image inspect -f "$format" "$candidate")" = "$(docker image inspect -f "$format" raftd)" ] ||
-        fail "$app/Dockerfile must build on the image raftd, and have no $1"
+        fail "$app/Dockerfile must have no $1, and keep that of the image raftd"
 }
 
 # Fails if the Dockerfile sets an option that would not reach the nodes, such as their token file.
@@ -59,7 +59,7 @@ check_volume() {
         fail "RAFTD_DATA_DIR in $app/Dockerfile would put the data outside the nodes' volumes: remove it"
     # shellcheck disable=SC2016 # The container's shell expands the variable.
     run_in node1 'test -w "$RAFTD_DATA_DIR"' </dev/null ||
-        fail "the image's user cannot write to the nodes' volumes: end $app/Dockerfile with USER raftd"
+        fail "the image's user cannot write to the nodes' volumes: end $app/Dockerfile with USER raftd, and keep its ID 8001"
 }
 
 # Prints the name of the data's state machine. A node that could not join may have another one, so a node with a log takes precedence.
@@ -97,6 +97,8 @@ docker build -t "$candidate" "$app"
 trap 'docker rmi --no-prune "$candidate" >/dev/null 2>&1 || true' EXIT # Its layers speed up the next build.
 check_inherited ENTRYPOINT Entrypoint
 check_inherited VOLUME Volumes # A further volume would keep the old code, or hide the data.
+check_inherited STOPSIGNAL StopSignal
+docker run --rm "$candidate" true || fail "the image of $app/Dockerfile does not start"
 # Compose removes the image's value of an option that .env lacks.
 machine=$(docker run --rm "$candidate" printenv RAFTD_MACHINE) || fail "$app/Dockerfile must set RAFTD_MACHINE with ENV"
 quoted_machine=$(quote "$machine")

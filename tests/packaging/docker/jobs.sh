@@ -89,6 +89,8 @@ rejects_edit "another name" "the code has the Service other" 's/Service("jobs")/
 rejects_edit "another data directory" "outside the nodes' volumes" 's|^USER raftd|&\nENV RAFTD_DATA_DIR=/backups|' Dockerfile
 rejects_edit "a volume for the code" "have no VOLUME" 's|^USER raftd|&\nVOLUME /app|' Dockerfile
 rejects_edit "another entry point" "have no ENTRYPOINT" 's|^USER raftd|&\nENTRYPOINT ["raftd"]|' Dockerfile
+rejects_edit "another signal" "have no STOPSIGNAL" 's|^USER raftd|&\nSTOPSIGNAL SIGQUIT|' Dockerfile
+rejects_edit "an unknown user" "does not start" 's/^USER raftd/USER unknown/' Dockerfile
 rejects_edit "another user" "USER raftd" '/^USER raftd/d' Dockerfile
 
 page=$top/docs/containers.md from_page 'snapshot save'
