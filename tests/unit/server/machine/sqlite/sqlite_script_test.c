@@ -423,7 +423,8 @@ START_TEST(costly_generated_columns_load) {
 }
 END_TEST
 
-/* instr is charged 199,000,000 steps, and returns at once. The rest suffices only if the bytes of values are free. */
+/* instr is charged 199,000,000 steps, and returns at once. The rest suffices only if the bytes of values are free.
+ * Newer versions of SQLite allocate for each read of a value above 4,000 bytes, which would cost steps at any level. */
 START_TEST(scanned_bytes_count_at_level_5) {
     static const struct {
         const char *expression;
@@ -431,7 +432,7 @@ START_TEST(scanned_bytes_count_at_level_5) {
     } cases[] = {{"length(a.body)", true},
                  {"length(b.body)", true},
                  {"substr(b.body, -1)", true},
-                 {"substring(a.body, 19000, 1)", true},
+                 {"substring(a.body, 3900, 1)", true},
                  {"length(b.data)", false},
                  {"b.n", false},
                  {"(a.body < b.body COLLATE NOCASE)", true}};
@@ -441,7 +442,7 @@ START_TEST(scanned_bytes_count_at_level_5) {
                    cases[_i].expression);
     struct driver driver = sqlite_driver();
     run_script(&driver, "CREATE TABLE t AS " ENDLESS
-                        "SELECT hex(zeroblob(10000)) AS body, zeroblob(20000) AS data, n FROM c LIMIT 90");
+                        "SELECT hex(zeroblob(2000)) AS body, zeroblob(4000) AS data, n FROM c LIMIT 150");
     run_script(&driver, script);
     raise_to_exact(&driver);
     contains(apply_text(&driver, "script", script, cases[_i].scans ? MACHINE_REFUSED : MACHINE_DONE),
@@ -492,16 +493,29 @@ static const char *const ordinary_expressions[] = {
     "hex(body)",
 };
 
-/* The remaining steps give each row as many as the whole budget gives each of two million rows. */
+static bool is_accepted(struct driver *driver, const char *sql) {
+    const char *command = plain(sql);
+    stamp_with(driver, 1);
+    return driver->machine->apply(driver->state, ++driver->index, command, strlen(command),
+                                  bytes_output(&driver->result)) == MACHINE_DONE;
+}
+
+/* The remaining steps give each of 4,000 rows as many as the whole budget gives each of two million rows. The number of
+ * rows that exceeds them at level 5 depends on the version of SQLite. */
 START_TEST(ordinary_functions_are_cheap_from_level_6) {
     char sql[300];
     (void)snprintf(sql, sizeof sql, "SELECT %s, count(%s) FROM t", SPEND_MOST_STEPS, ordinary_expressions[_i]);
     struct driver driver = sqlite_driver();
     run_script(&driver, "CREATE TABLE t AS " ENDLESS "SELECT 'name' AS name, hex(zeroblob(450)) AS body FROM c LIMIT 4000");
     raise_to_exact(&driver);
+    const bool needs_more_rows = is_accepted(&driver, sql);
+    if (needs_more_rows) {
+        run_sql(&driver, "INSERT INTO t SELECT * FROM t");
+    }
+    const char *count = needs_more_rows ? ",8000]]" : ",4000]]";
     contains(reject_sql(&driver, sql), "200000000 steps");
-    contains(run_sql(raise_to_newest(&driver), sql), ",4000]]");
-    contains(driver_query(&driver, plain(sql)), ",4000]]");
+    contains(run_sql(raise_to_newest(&driver), sql), count);
+    contains(driver_query(&driver, plain(sql)), count);
     driver_destroy(&driver);
 }
 END_TEST
