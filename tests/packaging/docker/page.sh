@@ -8,7 +8,7 @@ cd "$(dirname "$0")/../../.."
 
 command -v openssl >/dev/null || skip "there is no openssl"
 require_free_ports 800{1..5}
-if grep -Eq '^raftd($|-(tls|scale)[-_])' <<<"$(docker ps -a --format '{{.Names}}' && docker volume ls -q)"; then
+if grep -Eq '^(raftd($|-(tls|scale)[-_])|jobs[-_])' <<<"$(docker ps -a --format '{{.Names}}' && docker volume ls -q)"; then
     skip "a container or volume has a name that the page uses"
 fi
 
@@ -22,7 +22,8 @@ finish() {
     {
         docker rm -f raftd
         docker volume rm raftd
-        "${compose[@]}" down --volumes
+        "${compose[@]}" -p "$project" down --volumes
+        "${compose[@]}" -p jobs down --volumes
         "${compose[@]}" -p raftd-tls -f server/package/docker-compose.tls.yml down --volumes
         "${compose[@]}" -p raftd-scale -f server/package/docker-compose.scale.yml down --volumes
         docker run --rm --user 0 -v "$PWD:/tree" raftd rm -rf /tree/certs # The page gives it to another user.
@@ -45,6 +46,6 @@ for block in "$work"/block-*; do
     timeout 900 bash -ec "$(sed "s/docker compose/${compose[*]}/g" "$block")" </dev/null >"$log" 2>&1 || fail "$first"
     check "$first"
 done
-[ -z "$(docker ps -q --filter "name=^(raftd$|raftd-(tls|scale)[-_]|${project}[-_])")" ] || fail "the page stops every container that it starts"
+[ -z "$(docker ps -q --filter "name=^(raftd$|raftd-(tls|scale)[-_]|jobs[-_]|${project}[-_])")" ] || fail "the page stops every container that it starts"
 check "the page stops every container that it starts"
 echo "the page about containers: $checks checks passed"
