@@ -99,7 +99,8 @@ static uint64_t find_deadline_ms(const struct simulation *simulation) {
 
 static void await_expiries(struct service *service) {
     struct cluster *cluster = service->simulation->cluster;
-    for (const uint64_t end_ms = find_deadline_ms(service->simulation); cluster->now_ms < end_ms;) {
+    const uint64_t longest_ttl_ms = 20 * service->simulation->plan.step_ms; /* That of the commands in copies.c. */
+    for (const uint64_t end_ms = find_deadline_ms(service->simulation) + longest_ttl_ms; cluster->now_ms < end_ms;) {
         const size_t leader = cluster_leader(cluster);
         const struct node *node = leader != CLUSTER_MAX ? cluster_node(cluster, leader) : NULL;
         if (node != NULL && node->options.machine->due(node->applier.state) == UINT64_MAX) {
