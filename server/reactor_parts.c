@@ -121,19 +121,13 @@ static void on_call_begins(void *context) {
     standby_begin_call(reactor->standby);
 }
 
-static void await_call(void *context) {
-    const struct reactor *reactor = context;
-    standby_await_call(reactor->standby);
-}
-
-static bool on_call_ends(void *context) {
+static bool on_call_ends(void *context, uint64_t *out_now_ms) {
     struct reactor *reactor = context;
-    bool has_run = standby_end_call(reactor->standby);
-    if (has_run && reactor->node != NULL) { /* Messages may have arrived since the standby's last node_turn. */
-        reactor->now_ms = reactor_clock_ms();
-        node_turn(reactor->node, reactor->now_ms);
+    if (!standby_end_call(reactor->standby)) {
+        return false;
     }
-    return has_run;
+    *out_now_ms = reactor->now_ms = reactor_clock_ms();
+    return true;
 }
 
 static uint64_t storage_bytes(void *context) {
@@ -277,7 +271,7 @@ static bool start_node(struct reactor *reactor, uint64_t now_ms, struct storage_
         .random = fill_random,
         .clock_us = measuring_us,
         .utc_ms = read_utc_ms,
-        .standby = {reactor, reactor->standby != NULL ? on_call_begins : NULL, on_call_ends, await_call},
+        .standby = {reactor, reactor->standby != NULL ? on_call_begins : NULL, on_call_ends},
         .is_memory_short = heap_is_short,
         .free_memory_bytes = heap_free_bytes,
         .store_provisional = store_provisional,

@@ -89,14 +89,6 @@ void standby_begin_call(struct standby *standby) {
     pthread_mutex_unlock(&standby->mutex);
 }
 
-void standby_await_call(struct standby *standby) {
-    pthread_mutex_lock(&standby->mutex);
-    while (standby->is_in_call) {
-        pthread_cond_wait(&standby->changed, &standby->mutex);
-    }
-    pthread_mutex_unlock(&standby->mutex);
-}
-
 bool standby_end_call(struct standby *standby) {
     pthread_mutex_lock(&standby->mutex);
     const bool has_run = standby->is_running;

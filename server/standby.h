@@ -1,7 +1,7 @@
 /* A thread that runs the event loop while the loop's own thread is in a long call of the state machine.
  *
  * The state machine stays on its thread, and a short call costs two uncontended locks. Only one of the two threads uses the
- * node at a time, so the node needs no locks. */
+ * node at a time, so the node needs no locks. docs/architecture.md has the rules, under "Long calls". */
 #ifndef RAFTD_STANDBY_H
 #define RAFTD_STANDBY_H
 
@@ -25,8 +25,6 @@ void standby_destroy(struct standby *standby); /* NULL is a no-op. */
 
 /* Offers the loop to the standby. The caller must not use the node until standby_end_call has returned. */
 void standby_begin_call(struct standby *standby);
-/* Blocks until the call has returned. The loop stays with the caller. */
-void standby_await_call(struct standby *standby);
 /* Takes the loop back. Returns true if the standby has run it. */
 bool standby_end_call(struct standby *standby);
 

@@ -82,6 +82,10 @@ static bool explain_invalid_query(const struct api *api, struct json_span query,
     return is_invalid;
 }
 
+bool permission_awaits_machine(const struct api *api, const struct access_principal *principal) {
+    return node_is_busy(api->node) && api->options.machine->keys != NULL && principal->prefixes != NULL;
+}
+
 bool permission_check_request(const struct api *api, const struct access_principal *principal, struct json_span request,
                               bool is_query, struct problem *out_problem) {
     if (principal->prefixes == NULL) {
@@ -96,7 +100,7 @@ bool permission_check_request(const struct api *api, const struct access_princip
     }
     struct check check = {.api = api, .principal = principal, .problem = out_problem};
     const struct machine_keys_output output = {.add = check_reported_keys, .context = &check};
-    node_await_machine(api->node);
+    assert(!permission_awaits_machine(api, principal));
     if (!api->options.machine->keys(request.data, request.size, is_query, output)) {
         if (!is_query || !explain_invalid_query(api, request, out_problem)) {
             problem_set(out_problem, PROBLEM_FORBIDDEN, false,
@@ -200,12 +204,17 @@ bool permission_hold_keys(struct request *request, const struct machine_keys *ke
     return permission_check_keys(request->api, &request->who, keys, out_problem);
 }
 
+#define PREFIXES_CHANGED "the token's prefixes have changed; send the query again"
+
 static bool recheck_query(const struct request *request, struct problem *out_problem) {
     const struct held *held = request->held;
     const struct prefixes *prefixes = request->who.prefixes;
     if (prefixes != NULL && prefixes != held->prefixes && can_confine(request->api) &&
         needs_scope(request->api, held->query, false)) {
-        return problem_reject(out_problem, PROBLEM_FORBIDDEN, "the token's prefixes have changed; send the query again");
+        return problem_reject(out_problem, PROBLEM_FORBIDDEN, PREFIXES_CHANGED);
+    }
+    if (permission_awaits_machine(request->api, &request->who)) { /* Clients repeat a watch after this error. */
+        return prefixes == held->prefixes || problem_reject(out_problem, PROBLEM_OVERLOADED, PREFIXES_CHANGED);
     }
     return permission_check_request(request->api, &request->who, held->query, true, out_problem);
 }

@@ -10,6 +10,8 @@
 bool permission_check_keys(const struct api *api, const struct access_principal *principal, const struct machine_keys *keys,
                            struct problem *out_problem);
 
+/* Returns true if permission_check_request must wait, because it would call a busy state machine. */
+bool permission_awaits_machine(const struct api *api, const struct access_principal *principal);
 /* Checks the keys that the state machine reports for a command or query, and the role write for a command. Before the
  * request goes to the node, the caller must also pass it to permission_confine. The problem is `forbidden`, or
  * `invalid_command` for a malformed query. */

@@ -93,9 +93,6 @@ static void audit_command(const struct record *record, struct json_span command,
                  .error = effect.error,
                  .change = is_auth ? secrets_hide(record->api, command, &scratch) : (struct json_span){0}}};
     const struct machine_keys_output output = {.add = add_keys, .context = &listing};
-    if (options->machine->keys != NULL) {
-        node_await_machine(record->api->node);
-    }
     bool known =
         !is_auth && options->machine->keys != NULL && options->machine->keys(command.data, command.size, false, output);
     if (effect.lease != 0) {

@@ -333,7 +333,7 @@ static void on_node_idle(void *context, const struct node_query_answer *response
 static bool submit_lines(struct request *request, struct batch *batch) {
     struct problem problem;
     struct submission *submission = api_prepare_submission(request);
-    if (node_is_busy(request->api->node)) {
+    if (api_check_awaits_machine(submission)) {
         request_wait(request, undo, batch);
         submission->ticket = node_notify_when_idle(request->api->node, submission->wait, on_node_idle, request);
         return true;

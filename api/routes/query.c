@@ -134,6 +134,27 @@ static void on_query_done(void *context, const struct node_query_answer *respons
     format->respond(request, &result);
 }
 
+static void on_node_idle(void *context, const struct node_query_answer *response) {
+    struct request *request = context;
+    request->revoke = NULL;
+    if (response->problem.code == PROBLEM_NONE) {
+        request->route->handle(request);
+    } else {
+        request->api->http_metrics.queries[http_metrics_outcome(&response->problem, false)]++;
+        answer_problem(request, &response->problem);
+    }
+}
+
+bool query_defer(struct request *request) {
+    if (!permission_awaits_machine(request->api, &request->who)) {
+        return false;
+    }
+    request->ticket = node_notify_when_idle(request->api->node, request->parameters.wait, on_node_idle, request);
+    request_wait_node(request);
+    request->revoke = revocation_abort; /* A watch must not begin with the permissions of an older token file. */
+    return true;
+}
+
 /* Parses `body`. If it is not JSON, releases the caller's reference, responds with an error and returns false. */
 static bool parse_query(struct request *request, struct buffer *body, const char *source_name,
                         struct json_span *out_query) {
@@ -184,6 +205,9 @@ void query_handle_post(struct request *request) {
     struct json_span query;
     if (target_has(&request->target, "wait")) { /* Only GET requests can be conditional. */
         answer_reject(request, PROBLEM_BAD_REQUEST, "the parameter wait works only with GET /v1/query?q=");
+        return;
+    }
+    if (query_defer(request)) {
         return;
     }
     struct buffer *body = request_take_body(request);
@@ -368,7 +392,7 @@ void query_run(struct request *request, struct buffer *body, struct json_span qu
 void query_handle_get(struct request *request) {
     struct buffer *body;
     struct json_span query;
-    if (query_read(request, &body, &query)) {
+    if (!query_defer(request) && query_read(request, &body, &query)) {
         query_run(request, body, query, &result_format);
     }
 }

@@ -10,6 +10,9 @@
 void query_handle_post(struct request *request);
 void query_handle_get(struct request *request);
 
+/* Returns true if the client's permission cannot be checked during a long call. The route's handler then runs again. */
+bool query_defer(struct request *request);
+
 /* Parses the query in the parameter q. The caller owns one reference to `out_body`. If q is missing or invalid, responds
  * with an error and returns false. */
 bool query_read(struct request *request, struct buffer **out_body, struct json_span *out_query);

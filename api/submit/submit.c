@@ -287,6 +287,12 @@ static bool validate_command(const struct api *api, struct json_span command, bo
                : node_check(api->node, command, out_may_ignore, out_problem);
 }
 
+bool api_check_awaits_machine(const struct submission *submission) {
+    const struct api *api = submission->api;
+    return node_is_busy(api->node) &&
+           (api->options.machine->check != NULL || permission_awaits_machine(api, submission->principal));
+}
+
 bool api_check_command(const struct submission *submission, struct json_span command, bool *out_may_ignore,
                        struct problem *out_problem) {
     return validate_command(submission->api, command, out_may_ignore, out_problem) &&
@@ -349,6 +355,15 @@ static void on_node_idle(void *context, const struct node_query_answer *response
     free(deferred); /* api_propose has taken the body. */
 }
 
+static void defer_until_idle(struct submission *submission, struct api_write write) {
+    struct deferred *deferred = defer_request(submission, write, (struct api_read){0});
+    if (write.rejection != NULL) {
+        deferred->rejection = *write.rejection;
+        deferred->write.rejection = &deferred->rejection;
+    }
+    submission->ticket = node_notify_when_idle(submission->api->node, submission->wait, on_node_idle, submission);
+}
+
 bool api_propose(struct submission *submission, struct api_write write, struct problem *out_problem) {
     struct json_span whole =
         write.body != NULL ? (struct json_span){write.body->data, write.body->size} : (struct json_span){0};
@@ -362,12 +377,12 @@ bool api_propose(struct submission *submission, struct api_write write, struct p
                                                         : SUBMISSION_COUNTED;
     submission->consistency = NODE_LINEARIZABLE;
     submission->has_fallback = write.is_query;
+    if (write.checked == API_UNCHECKED && write.body != NULL && api_check_awaits_machine(submission)) {
+        defer_until_idle(submission, write);
+        return true;
+    }
     if (write.rejection != NULL) {
         *out_problem = *write.rejection;
-    } else if (write.checked == API_UNCHECKED && node_is_busy(submission->api->node)) {
-        (void)defer_request(submission, write, (struct api_read){0});
-        submission->ticket = node_notify_when_idle(submission->api->node, submission->wait, on_node_idle, submission);
-        return true;
     }
     bool may_ignore = true;
     bool is_valid =

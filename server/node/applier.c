@@ -111,7 +111,11 @@ void applier_begin_call(struct node *node) {
 }
 
 void applier_end_call(struct node *node) {
-    if (node->applier.is_busy && node->io.standby.end(node->io.standby.context)) {
+    uint64_t now_ms;
+    if (node->applier.is_busy && node->io.standby.end(node->io.standby.context, &now_ms)) {
+        if (node->turn != NULL) {
+            node->turn(node, now_ms); /* The interrupted turn must not judge later requests by an earlier time. */
+        }
         node->work = true; /* Those turns have skipped some parts. */
     }
     node->applier.is_busy = false;
@@ -133,12 +137,6 @@ bool node_is_busy(const struct node *node) {
 
 bool node_is_replaying(const struct node *node) {
     return node->applier.is_busy && node->applier.is_replaying;
-}
-
-void node_await_machine(const struct node *node) {
-    if (node->applier.is_busy && node->io.standby.await != NULL) {
-        node->io.standby.await(node->io.standby.context);
-    }
 }
 
 const void *node_machine_state(const struct node *node) {

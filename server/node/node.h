@@ -127,15 +127,13 @@ struct node_options {
     bool can_start_over; /* The driver acts on node_must_start_over. */
 };
 
-/* Keeps the node running during a call of the state machine that may take long: apply, query, expire or freeze. Between
- * `begin` and `end`, the node is busy. The driver may then run whole turns, from any one thread, but it must hold back the
- * `done` of disk jobs, and end with node_turn. A busy node replicates, votes and times requests out. It leaves the state
- * alone, and appends no commands. During node_create, the driver must run no turns. */
+/* Keeps the node running during a long call of the state machine (docs/architecture.md, "Long calls"). Between `begin` and
+ * `end`, the driver may run whole turns, from any one thread. It must hold back the `done` of disk jobs, and run no turns
+ * during node_create. */
 struct node_standby {
     void *context;
-    void (*begin)(void *context); /* NULL: the node is never busy. */
-    bool (*end)(void *context);   /* Returns true if turns have run. */
-    void (*await)(void *context); /* Blocks until the call has returned. NULL: the driver has one thread. */
+    void (*begin)(void *context);                     /* NULL: the node is never busy. */
+    bool (*end)(void *context, uint64_t *out_now_ms); /* Returns true, and the current time, if the driver has run. */
 };
 
 struct node_io {
@@ -227,7 +225,7 @@ struct node_wait {
 };
 
 /* Receives the commands of a proposal and their outcomes, exactly once: before `done`, and also after node_cancel or
- * node_withdraw. `count` is 0 if the node is destroyed first. */
+ * node_withdraw. `count` is 0 if the node is destroyed first. It may call the state machine's `keys`. */
 struct node_observer {
     void (*notify)(void *context, const struct json_span *commands, const struct message_outcome *outcomes, size_t count);
     void *context;
@@ -269,8 +267,8 @@ void node_trace(struct node *node, uint64_t ticket);
 /* What this node noted of the traced write at that index; false: nothing. */
 bool node_trace_read(const struct node *node, raft_index index, struct trace *out_trace);
 
-/* Would the machine take this command? False: `out_problem` is invalid_command with the machine's sentence. The node
- * must not be busy. `*out_may_ignore` is false if machine_list_ignored is known to list nothing. */
+/* Would the machine take this command? False: `out_problem` is invalid_command with the machine's sentence. If it has
+ * `check`, the node must not be busy. `*out_may_ignore` is false if machine_list_ignored is known to list nothing. */
 bool node_check(const struct node *node, struct json_span command, bool *out_may_ignore, struct problem *out_problem);
 
 /* Returns true during a call of the state machine (struct node_standby). */
@@ -278,9 +276,6 @@ bool node_is_busy(const struct node *node);
 /* Returns true if that call applies an entry that was in the log at the start. */
 bool node_is_replaying(const struct node *node);
 enum { NODE_HUNG_MS = 30000 }; /* Duration of one such call after which another node should lead. */
-/* Blocks until any long call has returned. Call it before the state machine's `level` or `keys`, because a library's
- * functions may share memory (machine.h, "Threads"). */
-void node_await_machine(const struct node *node);
 /* The machine's, until the next turn. The node must not be busy. */
 const void *node_machine_state(const struct node *node);
 /* Keeps that state from being destroyed if a snapshot replaces it. A caller that keeps references into the state beyond
@@ -362,7 +357,7 @@ uint64_t node_query(struct node *node, const struct node_query *query, node_quer
  * query that has succeeded. Returns 0 if the caller must respond. Otherwise returns the query's ticket: the query runs
  * again on a newer state, at the latest when its timeout ends. */
 uint64_t node_postpone_query(struct node *node, struct account_client *client, size_t bytes);
-/* Calls `done` like an empty stale query, once the node is no longer busy, but ahead of other queries. Returns a ticket. */
+/* Calls `done` like an empty stale query, in the turn in which the long call ends. Returns a ticket. */
 uint64_t node_notify_when_idle(struct node *node, struct node_wait wait, node_query_done done, void *context);
 /* Calls `done` like an empty linearizable query. Returns a ticket. */
 static inline uint64_t node_notify_when_current(struct node *node, uint32_t timeout_ms, node_query_done done,

@@ -187,7 +187,6 @@ UNUSED(uint64_t node_watch_query(struct node *node, const struct node_query *que
 UNUSED(uint64_t node_postpone_query(struct node *node, struct account_client *client, size_t bytes))
 UNUSED(uint64_t node_watch_keys(struct node *node, const struct key_watch *watch, const struct key_watcher *watcher))
 UNUSED(uint64_t node_notify_when_idle(struct node *node, struct node_wait wait, node_query_done done, void *context))
-UNUSED(void node_await_machine(const struct node *node))
 UNUSED(bool node_knows_users(const struct node *node))
 UNUSED(bool node_is_new(const struct node *node))
 UNUSED(const struct node_outage *node_outage(const struct node *node))

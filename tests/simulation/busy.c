@@ -26,10 +26,6 @@ static bool run_long_call(void *context, struct member *member) {
     }
     TELL(simulation, "node %zu is idle again", member->at + 1);
     simulation->cluster->acting = member->at;
-    /* The driver must end with a turn. A paused node has had none since its clients' requests arrived. */
-    if (member->paused && !member->dying) {
-        node_turn(member->node, member_now_ms(member));
-    }
     return true;
 }
 

@@ -43,6 +43,15 @@ uint64_t node_upgrade(struct node *node, struct node_wait wait, node_propose_don
     return propose_raise(node, CLUSTER_LEVEL_NEWEST, wait, done, context);
 }
 
+/* Determines the levels of the proposals that have arrived during a long call. */
+static void find_unknown_levels(const struct node *node) {
+    for (struct proposal *proposal = node->proposals->held.head; proposal != NULL; proposal = proposal->next) {
+        if (proposal->level == PROPOSAL_LEVEL_UNKNOWN) {
+            proposal->level = proposal_find_level(node, proposal);
+        }
+    }
+}
+
 static bool is_reached(const struct node *node, const struct proposal *proposal) {
     return proposal->level <= node->applier.level;
 }
@@ -79,7 +88,7 @@ static void reject_held(struct node *node, uint32_t level, const struct problem 
     node->proposals->held = (struct proposal_list){0};
     struct proposal *proposal;
     while ((proposal = proposal_list_pop(&all)) != NULL) {
-        if (proposal->level >= level) {
+        if (proposal->level >= level && proposal->level != PROPOSAL_LEVEL_UNKNOWN) {
             proposals_fail(node, proposal, problem);
         } else {
             proposal_list_push(&node->proposals->held, proposal);
@@ -319,6 +328,7 @@ static void raise_first_level(struct node *node) {
 void level_raise_turn(struct node *node) {
     raise_first_level(node);
     if (node->proposals->held.head != NULL || node->level_raise->probed_level != 0) {
+        find_unknown_levels(node);
         proposal_list_take_if(node, &node->proposals->held, is_reached, release_reached);
         if (node_is_leader(node)) {
             raise_as_leader(node);

@@ -79,7 +79,7 @@ size_t proposal_request_end(const struct proposal *proposal, size_t line) {
 }
 
 /* Returns the highest feature level that a command can need. From there on, the node need not call `level`, which parses
- * the command and waits for a long call. */
+ * the command. */
 static uint32_t find_command_level_max(const struct machine *machine) {
     if (machine_by_name(machine->name) != NULL) {
         return machine_traits_of(machine)->users != NULL ? MACHINE_LEVEL_USERS : MACHINE_LEVEL_EVENTS;
@@ -87,8 +87,7 @@ static uint32_t find_command_level_max(const struct machine *machine) {
     return machine_is_shipped_library(machine_find_argument(machine->name)) ? MACHINE_LEVEL_SQL : CLUSTER_LEVEL_NEWEST;
 }
 
-/* Returns the feature level that the proposal's commands need, or that it requests. */
-static uint32_t find_level(const struct node *node, const struct proposal *proposal) {
+uint32_t proposal_find_level(const struct node *node, const struct proposal *proposal) {
     const struct machine *machine = node->options.machine;
     struct cluster_entry raise;
     if (proposal_raises(proposal)) {
@@ -99,14 +98,14 @@ static uint32_t find_level(const struct node *node, const struct proposal *propo
     if (node->applier.level >= CLUSTER_LEVEL_NEWEST || node->applier.level >= find_command_level_max(machine)) {
         return 0;
     }
+    if (machine->level != NULL && node_is_busy(node)) {
+        return PROPOSAL_LEVEL_UNKNOWN;
+    }
     for (size_t i = 0; proposal->origins != NULL && i < proposal->count; i++) {
         highest = origin_has_owner(&proposal->origins[i]) ? ORIGIN_OWNER_LEVEL : highest;
     }
     for (size_t i = 0; (machine->level != NULL || implied > 0) && i < proposal->count; i++) {
         struct json_span command = proposal->commands[i];
-        if (machine->level != NULL && command.size > 0) {
-            node_await_machine(node);
-        }
         uint32_t needed = command.size == 0        ? 0
                           : machine->level == NULL ? implied
                                                    : machine->level(command.data, command.size);
@@ -137,7 +136,7 @@ struct proposal *proposal_create(struct node *node, const struct node_proposal *
     proposal->observer = content->observer;
     proposal->bytes = proposal_next_bytes(proposal, count);
     proposal->body = keep_body(content->body, proposal);
-    proposal->level = find_level(node, proposal);
+    proposal->level = proposal_find_level(node, proposal);
     return proposal;
 }
 

@@ -183,9 +183,18 @@ void proposals_requeue(struct node *node, struct proposal *proposal) {
     node->work = true;
 }
 
+bool proposals_may_respond(const struct node *node, const struct proposal *proposal) {
+    return proposal->observer.notify == NULL || node->options.machine->keys == NULL || !node_is_busy(node);
+}
+
 void proposals_deliver(struct node *node) {
+    struct proposal_list deferred = {0};
     struct proposal *proposal;
     while ((proposal = proposal_list_pop(&node->proposals->finished)) != NULL) {
+        if (!proposals_may_respond(node, proposal)) {
+            proposal_list_push(&deferred, proposal);
+            continue;
+        }
         struct proposal **link = find_link(node->proposals, proposal->ticket);
         *link = *link == proposal ? proposal->next_in_bucket : *link; /* Not if its client has got an early response. */
         proposal_notify(proposal, proposal->outcomes, proposal->count);
@@ -198,6 +207,7 @@ void proposals_deliver(struct node *node) {
         node->proposals->results_bytes -= proposal->results.size;
         proposal_destroy(proposal);
     }
+    node->proposals->finished = deferred;
 }
 
 bool proposals_cancel(struct node *node, uint64_t ticket) {

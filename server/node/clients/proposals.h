@@ -29,6 +29,8 @@ enum {
     PROPOSALS_RESULTS_MAX = 64 * 1024 * 1024 /* Of one request's results. */
 };
 
+enum { PROPOSAL_LEVEL_UNKNOWN = INT32_MAX };
+
 struct proposal {
     struct proposal *next;
     struct proposal *next_in_bucket;
@@ -139,6 +141,9 @@ size_t proposal_piece(const struct node *node, const struct proposal *proposal, 
 uint64_t proposal_next_bytes(const struct proposal *proposal, size_t count);
 /* Returns the position after the last command of the client's request that contains the command at `line`. */
 size_t proposal_request_end(const struct proposal *proposal, size_t line);
+/* Returns the feature level that the proposal's commands need, or that it requests. Returns PROPOSAL_LEVEL_UNKNOWN if that
+ * takes a call of a busy state machine. Such a proposal is held until level_raise_turn. */
+uint32_t proposal_find_level(const struct node *node, const struct proposal *proposal);
 /* It is no command but a client's wish to raise the cluster's level. */
 bool proposal_raises(const struct proposal *proposal);
 
@@ -173,6 +178,8 @@ void proposals_fail(struct node *node, struct proposal *proposal, const struct p
 void proposals_finish(struct node *node, struct proposal *proposal);
 /* Queues a proposal again that is safe to repeat. */
 void proposals_requeue(struct node *node, struct proposal *proposal);
+/* Returns false while the proposal's observer would call a busy state machine. */
+bool proposals_may_respond(const struct node *node, const struct proposal *proposal);
 /* Tells the client now; the proposal stays where it is, to take the outcomes that are its, and nobody waits for it any
  * more.
  */

@@ -586,11 +586,10 @@ static void route_query(struct node *node, size_t at) {
 /* Responds in order of arrival, until a slice is over. Callbacks may add queries, which may move the list, and cancel
  * others. So the list keeps its order, and a query that has ended stays in it until the end. While the node is busy,
  * perhaps with a query of an outer call, queries only fail and the list is not compacted. */
-void reads_deliver(struct node *node) {
+static void deliver_queries(struct node *node, bool is_slice_over) {
     struct reads *reads = node->reads;
     uint64_t begun_us = reads->count > 0 ? node_metrics_now_us(node) : 0;
     uint64_t slice = work_done;
-    bool is_slice_over = false;
     unpark_if_due(node);
     for (size_t i = reads->parked.count; i < reads->count; i++) {
         if (is_slice_over && !reads->list[i].is_urgent) {
@@ -634,4 +633,12 @@ void reads_deliver(struct node *node) {
         }
     }
     reads->count = kept;
+}
+
+void reads_deliver(struct node *node) {
+    deliver_queries(node, false);
+}
+
+void reads_resume_deferred(struct node *node) {
+    deliver_queries(node, true);
 }

@@ -111,6 +111,8 @@ bool reads_cancel(struct reads *reads, uint64_t ticket);
 void reads_turn(struct node *node);
 /* Answers those whose index is applied, as far as time allows, and ends those whose time is over. */
 void reads_deliver(struct node *node);
+/* Like reads_deliver, but only for node_notify_when_idle. It makes no long call. */
+void reads_resume_deferred(struct node *node);
 
 /* The consensus module's answer to raft_read. */
 void reads_confirmed(struct node *node, const struct raft_read_answer *answer);

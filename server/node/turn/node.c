@@ -118,6 +118,7 @@ struct node *node_create(const struct node_options *options, const struct node_i
     }
     /* A checkpoint may be ahead of the stored index. Set last, since `io` takes no write before this function returns. */
     node->served.commit_index = node->served.index;
+    node->turn = node_turn;
     return node;
 }
 
@@ -394,6 +395,9 @@ void node_turn(struct node *node, uint64_t now_ms) {
     if (is_idle) {
         query_watches_turn(node); /* The first result comes in the turn that confirms its read. */
         key_streams_turn(node);
+    }
+    if (is_idle && node->has_custom_machine) {
+        reads_resume_deferred(node); /* After the last long call, so that the next turn expires no key that they renew. */
     }
     leader_transfer_deliver(node);
     member_requests_deliver(node);

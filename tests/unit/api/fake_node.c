@@ -458,10 +458,6 @@ bool node_is_busy(const struct node *node) {
     return false;
 }
 
-void node_await_machine(const struct node *node) {
-    (void)node;
-}
-
 uint64_t node_notify_when_idle(struct node *node, struct node_wait wait, node_query_done done, void *context) {
     return node_query(node, &(struct node_query){.consistency = NODE_STALE, .wait = wait}, done, context);
 }

@@ -242,8 +242,10 @@ static inline void member_begin_call(void *context) {
         member->node != NULL && !member->dying && member->cluster->on_call(member->cluster->on_call_context, member);
 }
 
-static inline bool member_end_call(void *context) {
-    return ((const struct member *)context)->call_was_long;
+static inline bool member_end_call(void *context, uint64_t *out_now_ms) {
+    const struct member *member = context;
+    *out_now_ms = member_now_ms(member);
+    return member->call_was_long && !member->dying;
 }
 
 static inline void cluster_blank_disk(struct cluster *cluster, size_t at) {
@@ -366,7 +368,7 @@ static inline bool cluster_try_start(struct cluster *cluster, size_t at, struct 
         .store_contradiction = member_store_contradiction,
         .store_applied = member_store_applied,
         .store_context = member,
-        .standby = {member, cluster->on_call != NULL ? member_begin_call : NULL, member_end_call, NULL},
+        .standby = {member, cluster->on_call != NULL ? member_begin_call : NULL, member_end_call},
         /* CLUSTER_LOG=1 in the environment shows what the nodes decide. */
         .diagnostics = getenv("CLUSTER_LOG") == NULL ? NULL : &member->diagnostics,
     };
