@@ -11,7 +11,6 @@
 enum {
     DURATION_FACTOR = 10,
     DELAY_FACTOR = 2,
-    SHORT_DELAY_MS_MAX = 250,
     DELAY_MS_MAX = 1000 /* A delayed handler can still use all its time within a client's default timeout. */
 };
 
@@ -28,8 +27,6 @@ static uint64_t hash_operation(struct json_span request) {
 struct history {
     bool has_operation;
     bool has_request;
-    bool has_timeout;
-    bool shortens_deadline;
     const char *rejection;
 };
 
@@ -47,8 +44,6 @@ static struct history find_history(const struct quarantine *quarantine, struct j
         }
         history.has_operation = true;
         history.has_request |= slot->request_hash == request_hash;
-        history.has_timeout |= slot->cause != QUARANTINE_EXIT;
-        history.shortens_deadline |= slot->shortens_deadline;
         if (slot->request_hash == request_hash && slot->rejects_request) {
             history.rejection = slot->error;
         }
@@ -56,23 +51,20 @@ static struct history find_history(const struct quarantine *quarantine, struct j
     return history;
 }
 
-void quarantine_add(struct quarantine *quarantine, struct json_span request, enum quarantine_cause cause, const char *error,
-                    uint64_t now_ms, uint64_t cost_ms) {
+void quarantine_add(struct quarantine *quarantine, struct json_span request, const char *error, uint64_t now_ms,
+                    uint64_t cost_ms) {
     const struct history history = find_history(quarantine, request, now_ms);
     struct quarantined *slot = &quarantine->requests[quarantine->next++ % QUARANTINE_REQUESTS];
     *slot = (struct quarantined){
         .request_hash = hash_text(request),
         .operation_hash = hash_operation(request),
         .until_ms = now_ms + (DURATION_FACTOR * cost_ms),
-        .cause = cause,
         .rejects_request = history.has_request,
-        .shortens_deadline = cause == QUARANTINE_TIMEOUT && history.has_timeout && !history.has_request,
     };
     const size_t size = text_without_partial_character(error, strnlen(error, sizeof slot->error - sizeof ERROR_PREFIX));
     snprintf(slot->error, sizeof slot->error, ERROR_PREFIX "%.*s", (int)size, error);
-    const uint64_t delay_ms_max = history.shortens_deadline || slot->shortens_deadline ? SHORT_DELAY_MS_MAX : DELAY_MS_MAX;
     quarantine->until_ms = MAX(quarantine->until_ms, slot->until_ms);
-    quarantine->delay_until_ms = now_ms + MIN(DELAY_FACTOR * cost_ms, delay_ms_max);
+    quarantine->delay_until_ms = now_ms + MIN(DELAY_FACTOR * cost_ms, DELAY_MS_MAX);
 }
 
 const char *quarantine_find_error(const struct quarantine *quarantine, struct json_span request, uint64_t now_ms) {
@@ -81,10 +73,6 @@ const char *quarantine_find_error(const struct quarantine *quarantine, struct js
 
 bool quarantine_has_operation(const struct quarantine *quarantine, struct json_span request, uint64_t now_ms) {
     return find_history(quarantine, request, now_ms).has_operation;
-}
-
-bool quarantine_shortens_deadline(const struct quarantine *quarantine, struct json_span request, uint64_t now_ms) {
-    return find_history(quarantine, request, now_ms).shortens_deadline;
 }
 
 bool quarantine_delays(const struct quarantine *quarantine, struct json_span request, uint64_t now_ms) {

@@ -11,7 +11,6 @@
 
 enum {
     PREPARE_BYTES = 60 * 1024, /* A request takes no further command beyond this size. It then mostly fits in a pipe. */
-    SHORT_DEADLINE_MS = 500,
     EXPIRED_BYTES_MAX = 1024 * 1024,
     KEPT_BYTES_MAX = 2 * 1024 * 1024 /* A larger buffer for requests is freed. */
 };
@@ -93,7 +92,6 @@ struct exchange {
     const struct json_span *requests;
     size_t count;
     size_t outcome_bytes_max;
-    uint64_t deadline_ms;
     bool has_begun;      /* The program has sent a response. */
     size_t done;         /* The number of requests that have their outcome. */
     uint64_t elapsed_ms; /* The time up to the last response or the failure. */
@@ -134,8 +132,8 @@ static struct json_writer *reset_request(struct runner *runner) {
 static void record_timeout(struct runner *runner, const struct exchange *exchange, const struct effects *outcome) {
     char *error = memory_alloc(outcome->refused.size);
     error[json_string_decode(outcome->refused, error)] = '\0';
-    quarantine_add(&runner->quarantine, exchange->requests[exchange->done - 1], QUARANTINE_TIMEOUT, error,
-                   read_clock_ms(runner), exchange->elapsed_ms);
+    quarantine_add(&runner->quarantine, exchange->requests[exchange->done - 1], error, read_clock_ms(runner),
+                   exchange->elapsed_ms);
     free(error);
 }
 
@@ -168,11 +166,11 @@ static bool deliver_outcomes(struct runner *runner, struct exchange *exchange, s
 static bool converse(struct runner *runner, struct exchange *exchange) {
     const struct draft *draft = exchange->client->draft;
     const uint64_t begun_ms = read_clock_ms(runner);
-    while (exchange->elapsed_ms < exchange->deadline_ms) {
+    while (exchange->elapsed_ms < RUNNER_DEADLINE_MS) {
         const struct json_span request = {runner->request.data, runner->request.size};
         struct json_span object;
         const bool has_responded = runner->driver->call(
-            runner->process, request, (uint32_t)(exchange->deadline_ms - exchange->elapsed_ms), &object, &runner->failure);
+            runner->process, request, (uint32_t)(RUNNER_DEADLINE_MS - exchange->elapsed_ms), &object, &runner->failure);
         exchange->elapsed_ms = read_clock_ms(runner) - begun_ms;
         if (!has_responded) {
             return false;
@@ -203,24 +201,14 @@ static void deliver_error(const struct runner_client *client, const char *error)
 
 /* Runs the exchange. Returns false if the process fails, and the unfinished requests become suspects. */
 static bool run_exchange(struct runner *runner, struct exchange *exchange, bool is_suspect) {
-    const bool is_short = quarantine_shortens_deadline(&runner->quarantine, exchange->requests[0], read_clock_ms(runner));
-    exchange->deadline_ms = is_short ? SHORT_DEADLINE_MS : RUNNER_DEADLINE_MS;
     if (converse(runner, exchange)) {
         return true;
     }
     /* A program that has not read the request was stuck for another reason, as in a timer. */
-    const bool is_timeout = exchange->elapsed_ms >= exchange->deadline_ms &&
+    const bool is_timeout = exchange->elapsed_ms >= RUNNER_DEADLINE_MS &&
                             (exchange->has_begun || !runner->driver->has_unread_input(runner->process));
     record_failure(runner);
-    enum quarantine_cause cause = QUARANTINE_EXIT;
-    if (is_timeout && is_short) {
-        cause = QUARANTINE_SHORT_TIMEOUT;
-        fail(
-            &runner->failure,
-            "has not finished a handler within %d ms, its limit for half a minute after its operation has repeatedly exceeded %d s",
-            SHORT_DEADLINE_MS, RUNNER_HANDLER_MS / 1000);
-    } else if (is_timeout) {
-        cause = QUARANTINE_TIMEOUT;
+    if (is_timeout) {
         fail(&runner->failure,
              "has not finished a handler within %d s; split long work (docs/own-state-machine.md: \"Migrate in batches\")",
              RUNNER_HANDLER_MS / 1000);
@@ -232,7 +220,7 @@ static bool run_exchange(struct runner *runner, struct exchange *exchange, bool 
     }
     char error[sizeof "the program " + PROGRAM_MESSAGE_SIZE];
     snprintf(error, sizeof error, "the program %s", runner->failure.text);
-    quarantine_add(&runner->quarantine, exchange->requests[exchange->done], cause, error, read_clock_ms(runner),
+    quarantine_add(&runner->quarantine, exchange->requests[exchange->done], error, read_clock_ms(runner),
                    (is_suspect ? 2 : 1) * (exchange->elapsed_ms + runner->start_ms));
     deliver_error(exchange->client, error);
     return true;

@@ -9,8 +9,8 @@
 
 static void fail_twice(struct quarantine *quarantine, struct json_span request, const char *error, uint64_t now_ms,
                        uint64_t cost_ms) {
-    quarantine_add(quarantine, request, QUARANTINE_EXIT, error, now_ms, cost_ms);
-    quarantine_add(quarantine, request, QUARANTINE_EXIT, error, now_ms, cost_ms);
+    quarantine_add(quarantine, request, error, now_ms, cost_ms);
+    quarantine_add(quarantine, request, error, now_ms, cost_ms);
 }
 
 START_TEST(the_same_request_is_rejected_for_ten_times_its_cost) {

@@ -216,16 +216,11 @@ START_TEST(a_command_that_has_used_its_time_twice_does_not_run_again_soon) {
 }
 END_TEST
 
-START_TEST(an_operation_that_keeps_timing_out_has_a_short_deadline_for_a_while) {
-    const char *slow = "[{\"op\":\"a\",\"ms\":1000,\"result\":1}]";
+START_TEST(an_operation_that_has_timed_out_keeps_its_deadline) {
     run_commands("[{\"op\":\"a\",\"ms\":9000}]");
-    ck_assert_str_eq(run_commands(slow), "1");
     run_commands("[{\"op\":\"a\",\"ms\":9001}]");
-    echo.now_ms += 33000;
-    ck_assert_str_eq(run_commands("[{\"op\":\"b\",\"ms\":1000,\"result\":1},{\"op\":\"a\",\"result\":2}]"), "1,2");
-    assert_contains(run_commands(slow), "within 500 ms");
-    echo.now_ms += 1000;
-    ck_assert_str_eq(run_commands(slow), "1");
+    ck_assert_str_eq(run_commands("[{\"op\":\"a\",\"ms\":2999,\"result\":1}]"), "1");
+    ck_assert_uint_eq(tested.failures, 2);
 }
 END_TEST
 
@@ -272,7 +267,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, a_command_that_has_used_its_time_twice_does_not_run_again_soon, 0, 2);
     tcase_add_loop_test(tcase, an_invalid_response_fails_its_command_and_changes_nothing, 0,
                         sizeof violations / sizeof *violations);
-    tcase_add_test(tcase, an_operation_that_keeps_timing_out_has_a_short_deadline_for_a_while);
+    tcase_add_test(tcase, an_operation_that_has_timed_out_keeps_its_deadline);
     tcase_add_test(tcase, a_surplus_outcome_ends_the_process);
 }
 
