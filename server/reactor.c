@@ -472,6 +472,9 @@ static void on_standby_turn(void *context, uint64_t busy_ms) {
         start_progress_report_entry(&reactor->progress, busy_ms);
         busy_ms = NODE_HUNG_MS - START_PROGRESS_INTERVAL_MS; /* Never hung, and the turn ends for the next report. */
     }
+    if (machine_traits_of(reactor->options->machine)->is_service) {
+        busy_ms = 0; /* Its calls have a short deadline, so they last this long only if the whole node stands still. */
+    }
     if (busy_ms >= NODE_HUNG_MS && !reactor->is_hung) {
         struct node_brief brief;
         node_brief(reactor->node, &brief);

@@ -172,6 +172,7 @@ bool service_program_query(struct node *node, struct json_span query, struct jso
     service_program_begin_call(node);
     const bool has_outcome = runner_query(&node->service_program->runner, query, &client);
     service_program_end_call(node);
+    node->work |= !has_outcome;
     *out_problem = outcome.problem;
     return has_outcome && outcome.problem.code == PROBLEM_NONE;
 }

@@ -28,7 +28,7 @@ void service_program_end_call(struct node *node);
 /* Returns true, and schedules a turn, if the command or query must wait. */
 bool service_program_delays(const struct node *node, struct json_span request);
 /* Runs a query that need not wait, and writes its result. If it fails, returns false with a problem, and writes only a
- * deliberate refusal. If it must run again in a new process, returns false with PROBLEM_NONE. */
+ * deliberate refusal. If it must run again, returns false with PROBLEM_NONE. */
 bool service_program_query(struct node *node, struct json_span query, struct json_writer *out_result,
                            struct problem *out_problem);
 

@@ -59,6 +59,12 @@ static bool has_unread_input(void *process) {
     return false;
 }
 
+/* A very long response counts as a standstill. */
+static uint32_t read_wait_ms(void *process) {
+    (void)process;
+    return RUNNER_DEADLINE_MS;
+}
+
 static void end_process(void *process) {
     (void)process;
 }
@@ -89,6 +95,7 @@ static void run_responses(struct replica *replica) {
                                                  .check_start = check_start,
                                                  .call = call_process,
                                                  .has_unread_input = has_unread_input,
+                                                 .read_wait_ms = read_wait_ms,
                                                  .end = end_process};
     const struct json_span commands[] = {json_span_of("1"), json_span_of("{}"), json_span_of("{\"op\":\"x\"}")};
     const struct runner_client client = {&replica->draft, on_outcome, replica};

@@ -43,6 +43,7 @@ struct program {
     size_t consumed; /* Bytes of the responses that were returned. */
     size_t size;
     size_t capacity;
+    uint32_t waited_ms; /* The part of its deadline that the last program_receive has used. */
 };
 
 /* -- Its life -- */
@@ -394,6 +395,7 @@ bool program_receive(struct program *program, uint32_t deadline_ms, struct json_
                      struct program_message *out_message) {
     struct patience patience = {.deadline_ms = deadline_ms, .looked_ms = now_us(CLOCK_MONOTONIC) / 1000};
     assert(program->pending > 0);
+    program->waited_ms = 0;
     if (program->written == 0 && !program_check_idle(program, out_message)) { /* Older output would pass for a response. */
         return false;
     }
@@ -425,7 +427,12 @@ bool program_receive(struct program *program, uint32_t deadline_ms, struct json_
             return tell_end(program, out_message);
         }
         in_time = has_time(&patience);
+        program->waited_ms = patience.passed_ms;
     }
+}
+
+uint32_t program_waited_ms(const struct program *program) {
+    return program->waited_ms;
 }
 
 bool program_poll_first(struct program *program) {

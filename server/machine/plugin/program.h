@@ -42,6 +42,8 @@ void program_enqueue(struct program *program, const struct json_span *parts, siz
  * Returns false with a message if the program has ended, has missed the deadline, or has written anything else. */
 bool program_receive(struct program *program, uint32_t deadline_ms, struct json_span *out_response,
                      struct program_message *out_message);
+/* Returns the part of its deadline that the last program_receive has used. */
+uint32_t program_waited_ms(const struct program *program);
 /* Sends the first request, and reads without waiting. Returns true if program_receive would not have to wait either. */
 bool program_poll_first(struct program *program);
 /* Returns true if the program has not read all of the enqueued requests. */

@@ -7,7 +7,7 @@
 
 enum driver_start { DRIVER_STARTING, DRIVER_READY, DRIVER_FAILED };
 
-/* A function that fails sets the message. The process is then only good for `has_unread_input` and `end`. */
+/* A function that fails sets the message. The process is then only good for the last three. */
 struct service_driver {
     /* Starts a process from the program's current files, without waiting for it. Returns NULL if that fails. */
     void *(*start)(struct program_message *out_message);
@@ -20,6 +20,8 @@ struct service_driver {
     bool (*poll)(void *process, struct program_message *out_message);
     /* Returns true if the process has not read all of the last request. */
     bool (*has_unread_input)(void *process);
+    /* Returns the duration of the last `call`, without any time in which this node stood still. */
+    uint32_t (*read_wait_ms)(void *process);
     void (*end)(void *process);
     uint64_t first_start_ms; /* The duration of the first start, which precedes the node. */
 };

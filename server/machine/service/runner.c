@@ -11,6 +11,7 @@
 
 enum {
     PREPARE_BYTES = 60 * 1024, /* A request takes no further command beyond this size. It then mostly fits in a pipe. */
+    STANDSTILL_MS = 500,       /* A gap of this length is no work of the node, nor ordinary scheduling. */
     EXPIRED_BYTES_MAX = 1024 * 1024,
     KEPT_BYTES_MAX = 2 * 1024 * 1024 /* A larger buffer for requests is freed. */
 };
@@ -92,9 +93,12 @@ struct exchange {
     const struct json_span *requests;
     size_t count;
     size_t outcome_bytes_max;
-    bool has_begun;      /* The program has sent a response. */
-    size_t done;         /* The number of requests that have their outcome. */
-    uint64_t elapsed_ms; /* The time up to the last response or the failure. */
+    bool has_begun;         /* The program has sent a response. */
+    bool must_repeat;       /* The last outcome was dropped, so its request must run again. */
+    size_t done;            /* The number of requests that have their outcome. */
+    uint64_t counted_ms;    /* The time of the last response or the failure. */
+    uint64_t elapsed_ms;    /* The duration up to then, without `standstill_ms`. */
+    uint64_t standstill_ms; /* The time in which the node stood still, as in a paused container. */
 };
 
 struct response {
@@ -128,20 +132,46 @@ static struct json_writer *reset_request(struct runner *runner) {
     return &runner->request;
 }
 
-/* Quarantines the last finished request, whose handler the library has ended with the error in `outcome`. */
+/* Accounts for the time up to the end of a call of the driver. */
+static void count_time(const struct runner *runner, struct exchange *exchange) {
+    const uint64_t step_ms = read_clock_ms(runner) - exchange->counted_ms;
+    const uint64_t gap_ms = step_ms - MIN(step_ms, runner->driver->read_wait_ms(runner->process));
+    const uint64_t standstill_ms = gap_ms >= STANDSTILL_MS ? gap_ms : 0;
+    exchange->counted_ms += step_ms;
+    exchange->elapsed_ms += step_ms - standstill_ms;
+    exchange->standstill_ms += standstill_ms;
+}
+
+/* Returns true if the exchange's last outcome may be the error with which a library ends a slow handler. The library's
+ * clock has also run during a standstill. */
+static bool is_library_timeout(const struct exchange *exchange, const struct effects *outcome) {
+    return exchange->elapsed_ms + exchange->standstill_ms >= RUNNER_HANDLER_MS && outcome->refused.size > 0 &&
+           outcome->refusal.size == 0;
+}
+
+/* Quarantines the next request, whose handler the library has ended with the error in `outcome`. */
 static void record_timeout(struct runner *runner, const struct exchange *exchange, const struct effects *outcome) {
     char *error = memory_alloc(outcome->refused.size);
     error[json_string_decode(outcome->refused, error)] = '\0';
-    quarantine_add(&runner->quarantine, exchange->requests[exchange->done - 1], error, read_clock_ms(runner),
+    quarantine_add(&runner->quarantine, exchange->requests[exchange->done], error, read_clock_ms(runner),
                    exchange->elapsed_ms);
     free(error);
 }
 
+static bool has_read(const struct response *response) {
+    return response->get.size > 0 || response->scan.size > 0;
+}
+
+static bool has_next_element(struct json_cursor cursor) {
+    struct json_span element;
+    return json_next_element(&cursor, &element);
+}
+
 /* Passes the outcomes to the client. Returns false, and sets `failure`, at an invalid one. */
-static bool deliver_outcomes(struct runner *runner, struct exchange *exchange, struct json_span outcomes) {
+static bool deliver_outcomes(struct runner *runner, struct exchange *exchange, const struct response *response) {
     struct effects outcome = {0};
     struct json_span text;
-    for (struct json_cursor cursor = json_open_optional(outcomes); json_next_element(&cursor, &text);) {
+    for (struct json_cursor cursor = json_open_optional(response->outcomes); json_next_element(&cursor, &text);) {
         if (exchange->done == exchange->count) {
             return fail(&runner->failure, "responds with too many outcomes");
         }
@@ -153,11 +183,15 @@ static bool deliver_outcomes(struct runner *runner, struct exchange *exchange, s
         if (error != NULL) {
             return fail(&runner->failure, "responds with %s", error);
         }
+        if (is_library_timeout(exchange, &outcome) && !has_read(response) && !has_next_element(cursor)) {
+            if (exchange->elapsed_ms < RUNNER_HANDLER_MS) {
+                exchange->must_repeat = true;
+                return true;
+            }
+            record_timeout(runner, exchange, &outcome);
+        }
         exchange->done++;
         exchange->client->on_outcome(exchange->client->context, &outcome);
-    }
-    if (exchange->elapsed_ms >= RUNNER_HANDLER_MS && outcome.refused.size > 0 && outcome.refusal.size == 0) {
-        record_timeout(runner, exchange, &outcome);
     }
     return true;
 }
@@ -165,23 +199,24 @@ static bool deliver_outcomes(struct runner *runner, struct exchange *exchange, s
 /* Sends `runner->request`, and serves reads until the last response. Returns false, and sets `failure`, at any error. */
 static bool converse(struct runner *runner, struct exchange *exchange) {
     const struct draft *draft = exchange->client->draft;
-    const uint64_t begun_ms = read_clock_ms(runner);
+    exchange->counted_ms = read_clock_ms(runner);
     while (exchange->elapsed_ms < RUNNER_DEADLINE_MS) {
         const struct json_span request = {runner->request.data, runner->request.size};
         struct json_span object;
         const bool has_responded = runner->driver->call(
             runner->process, request, (uint32_t)(RUNNER_DEADLINE_MS - exchange->elapsed_ms), &object, &runner->failure);
-        exchange->elapsed_ms = read_clock_ms(runner) - begun_ms;
+        count_time(runner, exchange);
         if (!has_responded) {
             return false;
         }
         exchange->has_begun = true;
         const struct response response = parse_response(object);
-        if (!deliver_outcomes(runner, exchange, response.outcomes)) {
+        if (!deliver_outcomes(runner, exchange, &response)) {
             return false;
         }
-        if (response.get.size == 0 && response.scan.size == 0) {
-            return exchange->done > 0 || fail(&runner->failure, "responds with neither an outcome nor a read");
+        if (!has_read(&response)) {
+            return exchange->done > 0 || exchange->must_repeat ||
+                   fail(&runner->failure, "responds with neither an outcome nor a read");
         }
         const bool is_valid = response.get.size > 0 ? handler_reads_get(draft, response.get, reset_request(runner))
                                                     : handler_reads_scan(draft, response.scan, reset_request(runner));
@@ -199,10 +234,10 @@ static void deliver_error(const struct runner_client *client, const char *error)
     json_writer_discard(&text);
 }
 
-/* Runs the exchange. Returns false if the process fails, and the unfinished requests become suspects. */
+/* Runs the exchange. Returns false if a request must run again. If the process has failed, it becomes a suspect. */
 static bool run_exchange(struct runner *runner, struct exchange *exchange, bool is_suspect) {
     if (converse(runner, exchange)) {
-        return true;
+        return !exchange->must_repeat;
     }
     /* A program that has not read the request was stuck for another reason, as in a timer. */
     const bool is_timeout = exchange->elapsed_ms >= RUNNER_DEADLINE_MS &&

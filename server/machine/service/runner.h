@@ -2,7 +2,10 @@
  *
  * The program has no state, so a failure only ends its process. The cause may be any request of the exchange, or a signal
  * from outside. So those requests run again, one at a time, and the next failure is the outcome of its request. A single
- * request that the program has read gets that outcome at its first timeout. */
+ * request that the program has read gets that outcome at its first timeout.
+ *
+ * No handler is charged with a time in which the node stood still. If its library has ended it for that time, it runs
+ * again. */
 #ifndef RAFTD_MACHINE_RUNNER_H
 #define RAFTD_MACHINE_RUNNER_H
 
@@ -52,10 +55,10 @@ bool runner_start(struct runner *runner);
 void runner_poll(struct runner *runner);
 
 /* Runs some of the commands, in order, for the entries from `index` on. A process must run. The client adds each outcome to
- * its draft. There is at least one outcome, unless the process fails. */
+ * its draft. There is at least one outcome, unless the process fails or the node has stood still. */
 void runner_prepare(struct runner *runner, const struct json_span *commands, size_t count, uint64_t index,
                     const struct runner_client *client);
-/* Runs a query. A process must run. Returns false, without an outcome, if the query must run again in the next one. */
+/* Runs a query. A process must run. Returns false, without an outcome, if the query must run again. */
 bool runner_query(struct runner *runner, struct json_span query, const struct runner_client *client);
 
 /* Records that the keys in this array were deleted from the draft. */

@@ -7,6 +7,7 @@ struct process {
     struct member *member;
     struct code code;
     uint64_t ready_ms; /* The time at which its start ends. */
+    uint32_t wait_ms;  /* The duration of the last call; 0 if the node was paused at its end. */
     bool has_failed;
     struct view caches[2]; /* Indexed by `is_query`. */
     struct json_writer response;
@@ -234,7 +235,10 @@ static bool call_process(void *opaque, struct json_span request, uint32_t deadli
     TELL(service->simulation, "node %zu to its program: %.*s", id, (int)request.size, request.data);
     ck_assert(!process->has_failed && json_scan_message(request.data, request.size, &request, NULL));
     (process->request.size > 0 ? receive_page : begin_exchange)(process, request);
-    if (take_time(process->member, deadline_ms) && !draw_failure(3) && write_response(process)) {
+    const uint64_t begun_ms = member_now_ms(process->member);
+    const bool is_in_time = take_time(process->member, deadline_ms);
+    process->wait_ms = process->member->paused ? 0 : (uint32_t)(member_now_ms(process->member) - begun_ms);
+    if (is_in_time && !draw_failure(3) && write_response(process)) {
         *out_response = (struct json_span){process->response.data, process->response.size};
         TELL(service->simulation, "node %zu from its program: %.*s", id, (int)out_response->size, out_response->data);
         return true;
@@ -284,6 +288,11 @@ static bool has_unread_input(void *process) {
     return service_draw(service, 4) == 0;
 }
 
+static uint32_t read_wait_ms(void *opaque) {
+    const struct process *process = opaque;
+    return process->wait_ms;
+}
+
 static bool poll_process(void *opaque, struct program_message *out_message) {
     struct process *process = opaque;
     ck_assert(!process->has_failed && process->request.size == 0);
@@ -304,6 +313,7 @@ const struct service_driver *program_create_driver(struct service *owner) {
                                                  .call = call_process,
                                                  .poll = poll_process,
                                                  .has_unread_input = has_unread_input,
+                                                 .read_wait_ms = read_wait_ms,
                                                  .end = end_process};
     service = owner;
     return &driver;

@@ -20,7 +20,8 @@ static struct echo {
     uint64_t now_ms;
     uint64_t start_ms; /* The time that a start takes. */
     unsigned starts;
-    unsigned handlers; /* The number that have begun. */
+    unsigned handlers;      /* The number that have begun. */
+    uint64_t standstill_ms; /* The node stands still for this long during the next call. */
     bool cannot_start;
     bool hangs_at_start;
     bool is_stuck;            /* The next call times out, and its request stays unread. */
@@ -31,6 +32,7 @@ static struct echo {
 
 struct echo_process {
     bool has_unread_input;
+    bool has_stood_still;        /* During the last call, which then counts as taking no time. */
     struct json_writer requests; /* An array. */
     struct json_cursor remaining;
     struct json_writer response;
@@ -61,6 +63,11 @@ static inline enum driver_start echo_check_start(void *process, struct program_m
 static inline bool echo_has_unread_input(void *opaque) {
     const struct echo_process *process = opaque;
     return process->has_unread_input;
+}
+
+static inline uint32_t echo_read_wait_ms(void *opaque) {
+    const struct echo_process *process = opaque;
+    return process->has_stood_still ? 0 : UINT32_MAX;
 }
 
 static inline bool echo_poll(void *process, struct program_message *out_message) {
@@ -120,6 +127,9 @@ static inline bool echo_call(void *opaque, struct json_span request, uint32_t de
     struct json_writer *writer = &process->response;
     struct json_span argument = {0};
     const char *read = NULL;
+    process->has_stood_still = echo.standstill_ms > 0;
+    echo.now_ms += echo.standstill_ms;
+    echo.standstill_ms = 0;
     if (echo.is_stuck) {
         echo.is_stuck = false;
         echo.now_ms += deadline_ms;
@@ -158,6 +168,7 @@ static inline const struct service_driver *echo_open(void) {
                                                  .call = echo_call,
                                                  .poll = echo_poll,
                                                  .has_unread_input = echo_has_unread_input,
+                                                 .read_wait_ms = echo_read_wait_ms,
                                                  .end = echo_end};
     echo = (struct echo){0};
     return &driver;

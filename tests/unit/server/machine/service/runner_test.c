@@ -224,6 +224,27 @@ START_TEST(an_operation_that_has_timed_out_keeps_its_deadline) {
 }
 END_TEST
 
+START_TEST(a_handler_that_reads_after_a_standstill_keeps_its_process) {
+    echo.standstill_ms = 10000;
+    assert_contains(run_commands("[{\"get\":[\"a\"]}]"), "continue");
+    ck_assert_uint_eq(tested.failures, 0);
+}
+END_TEST
+
+START_TEST(a_timeout_that_a_standstill_has_caused_is_no_outcome) {
+    const struct json_span requests[] = {json_span_of(DONE), json_span_of("{\"op\":\"a\",\"refused\":\"timed out\"}")};
+    ck_assert(runner_start(&tested));
+    const uint64_t index = next_index;
+    echo.standstill_ms = RUNNER_HANDLER_MS;
+    runner_prepare(&tested, requests, 2, index, &client);
+    ck_assert_uint_eq(next_index, index + 1);
+    echo.standstill_ms = RUNNER_HANDLER_MS;
+    ck_assert(!runner_query(&tested, requests[1], &client));
+    ck_assert(!quarantine_has_operation(&tested.quarantine, requests[1], echo.now_ms));
+    ck_assert_uint_eq(tested.failures, 0);
+}
+END_TEST
+
 static const struct {
     const char *commands;
     const char *error;
@@ -268,6 +289,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, an_invalid_response_fails_its_command_and_changes_nothing, 0,
                         sizeof violations / sizeof *violations);
     tcase_add_test(tcase, an_operation_that_has_timed_out_keeps_its_deadline);
+    tcase_add_test(tcase, a_handler_that_reads_after_a_standstill_keeps_its_process);
+    tcase_add_test(tcase, a_timeout_that_a_standstill_has_caused_is_no_outcome);
     tcase_add_test(tcase, a_surplus_outcome_ends_the_process);
 }
 
