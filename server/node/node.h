@@ -244,6 +244,7 @@ struct node_proposal {
     /* For the forwarded requests of several clients: true for each command that begins a request. NULL: one request. */
     const bool *starts;
     bool continues;                /* A later piece of a forwarded request. A full queue does not reject it. */
+    uint64_t waited_ms;            /* The time for which a follower has kept it. */
     struct node_observer observer; /* May be zero. */
 };
 

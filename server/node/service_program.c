@@ -37,7 +37,7 @@ bool service_program_is_absent(const struct node *node) {
 bool service_program_stops_time(const struct node *node) {
     const struct runner *runner = &node->service_program->runner;
     return service_program_is_down(node) || (service_program_is_absent(node) && runner->starting != NULL &&
-                                             node->now_ms >= runner->begun_ms + node->options.election_timeout_ms);
+                                             node->now_ms >= runner->begun_ms + SLOW_START_MS);
 }
 
 void service_program_set_problem(const struct node *node, struct problem *out_problem) {

@@ -36,8 +36,8 @@ bool service_program_query(struct node *node, struct json_span query, struct jso
 bool service_program_is_absent(const struct node *node);
 /* Returns true if the node runs a service whose program it cannot start. */
 bool service_program_is_down(const struct node *node);
-/* Returns true if cluster time must pause, because no client can renew a key. Like a long call, a start counts for at most
- * an election timeout. */
+/* Returns true if cluster time must pause, because the service is down, or starts so slowly that renewals time out in
+ * the queue. */
 bool service_program_stops_time(const struct node *node);
 /* Sets the error of a request that has found the service down, or has waited in vain for a new process. */
 void service_program_set_problem(const struct node *node, struct problem *out_problem);

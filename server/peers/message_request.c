@@ -259,6 +259,7 @@ static void write_propose(const struct message_propose *propose, struct json_wri
     write_starts(propose, writer);
     json_write_optional_bool(writer, "continues", propose->continues);
     json_write_optional_bool(writer, "repeats", propose->repeats);
+    json_write_optional_uint64(writer, "waited_ms", propose->waited_ms);
 }
 
 static void write_read_index(const struct message_request *request, struct json_writer *writer) {
@@ -490,7 +491,7 @@ static bool read_propose(struct json_span value, struct head *head, struct messa
     struct json_span array = {0};
     struct json_span origins = {0};
     struct json_span requests = {0};
-    propose->run = 0;
+    propose->run = propose->waited_ms = 0;
     propose->continues = propose->repeats = false;
     add_field(head, "term", MESSAGE_FIELD_NUMBER, false, &propose->term);
     add_field(head, "run", MESSAGE_FIELD_NUMBER, true, &propose->run);
@@ -501,6 +502,7 @@ static bool read_propose(struct json_span value, struct head *head, struct messa
     add_field(head, "requests", MESSAGE_FIELD_ARRAY, true, &requests);
     add_field(head, "continues", MESSAGE_FIELD_BOOL, true, &propose->continues);
     add_field(head, "repeats", MESSAGE_FIELD_BOOL, true, &propose->repeats);
+    add_field(head, "waited_ms", MESSAGE_FIELD_NUMBER, true, &propose->waited_ms);
     if (!read_fields(value, head, out_problem)) {
         return false;
     }

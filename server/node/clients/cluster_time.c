@@ -8,14 +8,21 @@
 #include "server/node/node_state.h"
 #include "server/node/service_program.h"
 
+#include <assert.h>
+
 static bool has_time(const struct node *node) {
     return node_is_leader(node) && node->options.machine->expire != NULL && node->applier.level >= CLUSTER_LEVEL_TIME;
 }
 
+/* The node may be busy if it runs a service: its program changes no state. */
+static uint64_t read_due_ms(const struct node *node) {
+    assert(node->is_service || !node_is_busy(node));
+    return node->options.machine->due(node->applier.state);
+}
+
 /* Returns true if something can expire. An unapplied entry counts, because it may create something that expires soon. */
 static bool can_expire_something(const struct node *node) {
-    return has_time(node) && (node->options.machine->due(node_machine_state(node)) != UINT64_MAX ||
-                              node->applier.applied.index < raft_last_index(node->core));
+    return has_time(node) && (read_due_ms(node) != UINT64_MAX || node->applier.applied.index < raft_last_index(node->core));
 }
 
 static bool rejects_commands(const struct node *node) {
@@ -31,12 +38,25 @@ void cluster_time_turn(struct node *node) {
         time->since_ms = 0;
     }
     if (!node_is_leader(node)) {
+        time->turn_ms = 0;
         return;
     }
-    uint64_t max_step_ms = can_expire_something(node) ? node->options.election_timeout_ms : UINT64_MAX;
-    cluster_clock_lead(&node->clock, raft_current_term(node->core), node->now_ms);
+    const raft_term term = raft_current_term(node->core);
+    const uint64_t election_ms = node->options.election_timeout_ms;
+    uint64_t max_step_ms = can_expire_something(node) ? election_ms : UINT64_MAX;
+    time->settled_ms = term > node->clock.term ? node->now_ms + election_ms : time->settled_ms;
+    cluster_clock_lead(&node->clock, term, node->now_ms);
     cluster_clock_pass(&node->clock, node->now_ms, pauses || time->paused ? 0 : max_step_ms);
     time->paused = pauses;
+    time->turn_ms = node->now_ms >= time->settled_ms ? cluster_clock_now(&node->clock) : 0;
+    if (node_is_busy(node)) {
+        node_wake(node, node->now_ms + (election_ms / 2));
+    }
+}
+
+uint64_t cluster_time_find_arrival(const struct node *node, uint64_t waited_ms) {
+    const uint64_t turn_ms = node->cluster_time->turn_ms;
+    return turn_ms - MIN(turn_ms, waited_ms);
 }
 
 /* Returns the newest timestamp in the log after a truncation. Unapplied entries that are only on disk and not in the cache
@@ -101,7 +121,7 @@ static bool may_expire(const struct node *node) {
 /* Returns the cluster time at which the next time entry is due, to expire something or just to record the time. Returns
  * UINT64_MAX if none is needed. The keys of a service expire by entries of their own (service/preparer.h). */
 static uint64_t next_entry_ms(const struct node *node) {
-    uint64_t due_ms = node->options.machine->due(node_machine_state(node));
+    uint64_t due_ms = read_due_ms(node);
     uint64_t periodic_ms = node->clock.newest_ms + CLUSTER_TIME_LOG_MS;
     return due_ms == UINT64_MAX || (due_ms < periodic_ms && !node->is_service) ? due_ms : periodic_ms;
 }
@@ -109,7 +129,7 @@ static uint64_t next_entry_ms(const struct node *node) {
 /* Warns once if the state machine's `expire` makes no progress, because the log then fills with expiry entries. */
 static void warn_if_expiry_stuck(struct node *node) {
     struct cluster_time *time = node->cluster_time;
-    uint64_t due_ms = node->options.machine->due(node_machine_state(node));
+    uint64_t due_ms = read_due_ms(node);
     bool late = due_ms <= cluster_clock_now(&node->clock);
     if (!late || time->since_ms == 0 || time->due_ms != due_ms) {
         time->due_ms = due_ms;
@@ -130,6 +150,19 @@ void cluster_time_expire(struct node *node) {
         cluster_clock_now(&node->clock) >= next_entry_ms(node)) {
         warn_if_expiry_stuck(node);
         cluster_time_append(node, &entry);
+    }
+}
+
+/* Returns true if a time entry could overtake a renewal, which waits in the queue or for the end of a long call. A
+ * service's time entries expire nothing. */
+static bool may_overtake_renewal(const struct node *node) {
+    return !node->is_service &&
+           (node_is_busy(node) || !may_expire(node) || read_due_ms(node) <= cluster_clock_now(&node->clock));
+}
+
+void cluster_time_hand_over(struct node *node) {
+    if (has_time(node) && !node->cluster_time->paused && !may_overtake_renewal(node) && can_expire_something(node)) {
+        cluster_time_append(node, &(struct cluster_entry){.kind = CLUSTER_ENTRY_TIME});
     }
 }
 

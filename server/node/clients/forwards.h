@@ -3,7 +3,10 @@
  *
  * The leader decodes a request in one turn. So a long proposal is forwarded in pieces (proposals.h), each after the
  * response to the one before. That begins at CLUSTER_LEVEL_PIECES, because an older leader might reject a later piece as
- * overload. */
+ * overload.
+ *
+ * A follower with FORWARDS_AT_ONCE pending requests is blocked: it keeps further commands until the next response. For a
+ * service, it then reports how long they have waited, so that they lose neither their place in the queue nor a lease. */
 #ifndef RAFTD_FORWARDS_H
 #define RAFTD_FORWARDS_H
 
@@ -40,6 +43,9 @@ struct forwards_sender {
     char incarnation[STORAGE_INCARNATION_SIZE + 1];
     uint64_t highest;
     uint64_t last_used_ms;
+    size_t pending;            /* The number of accepted requests without a response. */
+    uint64_t arrived_ms;       /* That of the last accepted request's proposal. */
+    uint64_t blocked_until_ms; /* The node's time until which the sender may be blocked, or its next request in transit. */
     uint64_t taken[FORWARDS_WINDOW / 64]; /* Bit sequence % FORWARDS_WINDOW, of the newest FORWARDS_WINDOW numbers. */
 };
 
@@ -69,6 +75,8 @@ bool forwards_is_misunderstood(const struct node *node, const struct call *call,
 void forwards_ended(struct node *node, uint64_t number, enum transport_end end, const struct message_answer *answer,
                     const char *why);
 
+/* Returns the earliest cluster time since which a blocked follower may have kept commands, or UINT64_MAX. */
+uint64_t forwards_find_kept_since_ms(const struct node *node);
 /* The leader's side: a peer's MESSAGE_PROPOSE. */
 void forwards_receive(struct node *node, const struct message_request *request, struct buffer *body, uint64_t ticket);
 

@@ -42,12 +42,13 @@ static size_t line_bytes(const struct proposal *proposal, size_t line) {
 }
 
 size_t proposal_piece(const struct node *node, const struct proposal *proposal, uint64_t *out_bytes) {
-    size_t left = proposal->count - proposal->resolved;
+    const size_t first = proposal->resolved + proposal->in_log;
+    size_t left = proposal->count - first;
     size_t most = proposals_piece_commands(node);
     size_t count = 1;
-    *out_bytes = line_bytes(proposal, proposal->resolved);
+    *out_bytes = line_bytes(proposal, first);
     for (; count < left && count < most; count++) {
-        size_t more = line_bytes(proposal, proposal->resolved + count);
+        size_t more = line_bytes(proposal, first + count);
         if (*out_bytes + more > proposals_piece_bytes(node)) {
             break;
         }
@@ -69,10 +70,14 @@ static bool has_origin(const struct proposal *proposal, size_t line) {
 }
 
 /* Versions before 0.3.0 forward no `starts`, but a command with a session or a key is always a request of its own. */
+bool proposal_begins_request(const struct proposal *proposal, size_t line) {
+    return has_origin(proposal, line - 1) || has_origin(proposal, line) ||
+           (proposal->starts != NULL && proposal->starts[line]);
+}
+
 size_t proposal_request_end(const struct proposal *proposal, size_t line) {
     size_t end = line + 1;
-    while (end < proposal->count && !has_origin(proposal, line) && !has_origin(proposal, end) &&
-           (proposal->starts == NULL || !proposal->starts[end])) {
+    while (end < proposal->count && !proposal_begins_request(proposal, end)) {
         end++;
     }
     return end;
@@ -171,6 +176,16 @@ void proposal_list_push(struct proposal_list *list, struct proposal *proposal) {
         list->tail->next = proposal;
     }
     list->tail = proposal;
+}
+
+void proposal_list_insert(struct proposal_list *list, struct proposal *proposal) {
+    struct proposal **link = &list->head;
+    while (*link != NULL && (*link)->arrived_ms <= proposal->arrived_ms) {
+        link = &(*link)->next;
+    }
+    proposal->next = *link;
+    *link = proposal;
+    list->tail = proposal->next == NULL ? proposal : list->tail;
 }
 
 struct proposal *proposal_list_pop(struct proposal_list *list) {

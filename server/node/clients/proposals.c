@@ -57,7 +57,7 @@ uint64_t node_propose(struct node *node, const struct node_proposal *content, st
     struct proposals *proposals = node->proposals;
     struct proposal *proposal = proposal_create(node, content);
     assert(wait.timeout_ms > 0);
-    proposal->arrived_ms = node->now_ms;
+    proposal->arrived_ms = cluster_time_find_arrival(node, content->waited_ms);
     proposal->until_ms = proposal->deadline_ms = node->now_ms + wait.timeout_ms;
     proposal->forward = wait.forward;
     proposal->done = done;
@@ -79,7 +79,8 @@ uint64_t node_propose(struct node *node, const struct node_proposal *content, st
                     node->options.id);
         problem.cause.limit = LIMIT_QUEUE;
     } else {
-        proposal_list_push(is_held(node, proposal) ? &proposals->held : &proposals->queued, proposal);
+        struct proposal_list *list = is_held(node, proposal) ? &proposals->held : &proposals->queued;
+        (content->waited_ms > 0 ? proposal_list_insert : proposal_list_push)(list, proposal);
         return ticket;
     }
     proposals_fail(node, proposal, &problem);
@@ -179,7 +180,11 @@ void proposals_requeue(struct node *node, struct proposal *proposal) {
         drop_proposal(node, proposal);
         return;
     }
-    proposal_list_push(&node->proposals->queued, proposal);
+    if (node->is_service && proposal->resolved > 0 && proposal_begins_request(proposal, proposal->resolved)) {
+        proposal_list_insert(&node->proposals->queued, proposal); /* The other clients of a forward keep their place. */
+    } else {
+        proposal_list_push(&node->proposals->queued, proposal);
+    }
     node->work = true;
 }
 

@@ -35,7 +35,7 @@ struct proposal {
     struct proposal *next;
     struct proposal *next_in_bucket;
     uint64_t ticket;
-    uint64_t arrived_ms;
+    uint64_t arrived_ms;        /* See cluster_time_find_arrival. */
     uint64_t until_ms;          /* So long the client waits, */
     uint64_t deadline_ms;       /* or shorter, while nobody knows what became of its entries. */
     bool forward;               /* May be passed on to another node. */
@@ -135,10 +135,12 @@ struct proposal *proposal_create(struct node *node, const struct node_proposal *
 /* Calls the observer, unless it was called before. */
 void proposal_notify(struct proposal *proposal, const struct message_outcome *outcomes, size_t count);
 void proposal_destroy(struct proposal *proposal);
-/* How many of the commands without an outcome are the next piece: at least one. */
+/* Returns the number of commands in the next piece, which follows those in the log: at least one. */
 size_t proposal_piece(const struct node *node, const struct proposal *proposal, uint64_t *out_bytes);
 /* Returns the bytes of the next `count` commands without an outcome, with their idempotency keys. */
 uint64_t proposal_next_bytes(const struct proposal *proposal, size_t count);
+/* Returns true if the command at `line`, which is not the first, begins another client's request. */
+bool proposal_begins_request(const struct proposal *proposal, size_t line);
 /* Returns the position after the last command of the client's request that contains the command at `line`. */
 size_t proposal_request_end(const struct proposal *proposal, size_t line);
 /* Returns the feature level that the proposal's commands need, or that it requests. Returns PROPOSAL_LEVEL_UNKNOWN if that
@@ -150,6 +152,8 @@ bool proposal_raises(const struct proposal *proposal);
 /* -- Lists (proposal.c) -- */
 
 void proposal_list_push(struct proposal_list *list, struct proposal *proposal);
+/* Inserts the proposal before the first one that has arrived later. */
+void proposal_list_insert(struct proposal_list *list, struct proposal *proposal);
 struct proposal *proposal_list_pop(struct proposal_list *list); /* NULL: it is empty. */
 void proposal_list_clear(struct proposal_list *list);
 /* Removes the proposals that `wanted` selects, and then passes each to `handle`, in order. `handle` may add to `from`. */

@@ -2,6 +2,7 @@
 
 #include "server/base/min_max.h"
 #include "server/node/clients/cluster_time.h"
+#include "server/node/clients/forwards.h"
 #include "server/node/clients/state_quota.h"
 #include "server/node/disk_space.h"
 #include "server/node/membership/admission.h"
@@ -72,24 +73,48 @@ static bool needs_handler(const struct node *node, const struct origin *origin, 
     return sessions_would_apply(node->applier.sessions, &decoded);
 }
 
-/* Adds the proposal's next chunk to the batch, up to the first command that must wait. Sets `in_log` to their number. */
-static void collect_chunk(struct node *node, struct proposal *proposal, struct service_batch *batch) {
+static struct service_batch begin_batch(struct node *node) {
+    return (struct service_batch){.draft = &node->preparer->draft,
+                                  .first_index = raft_last_index(node->core) + 1,
+                                  .time_ms = cluster_time_stamp(node),
+                                  .quota_bytes = state_quota_max_bytes(node)};
+}
+
+/* Adds the proposal's next chunk to the batch, up to the first command that must wait. Returns their number. */
+static size_t collect_chunk(struct node *node, const struct proposal *proposal, struct service_batch *batch) {
     if (proposal->waits_for_quota && state_quota_is_full(node) && !state_quota_may_reject(node, proposal)) {
-        return;
+        return 0;
     }
     const struct origin plain = origin_plain();
     uint64_t bytes;
-    const size_t end = proposal->resolved + proposal_piece(node, proposal, &bytes);
-    for (size_t line = proposal->resolved; line < end; line++) {
+    const size_t first = proposal->resolved + proposal->in_log;
+    const size_t end = first + proposal_piece(node, proposal, &bytes);
+    size_t line = first;
+    for (; line < end; line++) {
         const struct origin *origin = proposal->origins != NULL ? &proposal->origins[line] : &plain;
         const raft_index index = batch->first_index + batch->count;
         if (service_program_delays(node, proposal->commands[line]) ||
             !pending_origins_add(&node->preparer->origins, origin, index)) {
-            return;
+            break;
         }
         service_batch_add(batch, origin, proposal->commands[line], needs_handler(node, origin, index, batch->time_ms));
-        proposal->in_log++;
     }
+    return line - first;
+}
+
+static void run_handlers(struct node *node, struct service_batch *batch) {
+    service_program_begin_call(node);
+    service_batch_prepare(batch, &node->service_program->runner);
+    service_program_end_call(node);
+}
+
+/* Frees the batch, and removes what it has added to the draft, but not to the log. */
+static void end_batch(struct node *node, struct service_batch *batch, bool is_appended) {
+    if (!is_appended || batch->exceeds_quota) {
+        preparer_clear(node->preparer);
+    }
+    pending_origins_trim(&node->preparer->origins, 0, raft_last_index(node->core));
+    service_batch_clear(batch);
 }
 
 /* Appends the prepared entries. Returns false if it drops them, with a problem if their commands must be rejected. */
@@ -113,7 +138,7 @@ static void reject_beyond_quota(struct node *node, struct proposal *proposal) {
 }
 
 /* Appends the batch, and moves the proposals that it was collected from to their next lists. */
-static void finish_batch(struct node *node, const struct service_batch *batch, struct proposal_list *taken) {
+static void finish_batch(struct node *node, struct service_batch *batch, struct proposal_list *taken) {
     const raft_term term = node->preparer->term;
     struct problem problem = {.code = PROBLEM_NONE};
     const bool is_appended = append_batch(node, batch, &problem);
@@ -137,44 +162,82 @@ static void finish_batch(struct node *node, const struct service_batch *batch, s
         }
     }
     proposals_put_back(node, &waiting, term);
-    if (!is_appended || batch->exceeds_quota) {
-        preparer_clear(node->preparer);
-    }
-    pending_origins_trim(&node->preparer->origins, 0, raft_last_index(node->core));
+    end_batch(node, batch, is_appended);
 }
 
-static void prepare_commands(struct node *node) {
+/* Returns the forward whose entries end the log, if its next command is another client's request. Otherwise returns NULL.
+ */
+static struct proposal *find_unfinished_forward(const struct node *node) {
+    struct proposal *last = node->proposals->appended.tail;
+    if (last == NULL || last->term != node->preparer->term ||
+        last->next_index + last->in_log != raft_last_index(node->core) + 1) {
+        return NULL;
+    }
+    const size_t line = last->resolved + last->in_log;
+    return line < last->count && proposal_begins_request(last, line) ? last : NULL;
+}
+
+static void prepare_queued(struct node *node) {
     struct proposal_list *queued = &node->proposals->queued;
     struct proposal_list taken = {0}; /* The turns during the call must not end or forward these. */
-    struct service_batch batch = {.draft = &node->preparer->draft,
-                                  .first_index = raft_last_index(node->core) + 1,
-                                  .time_ms = cluster_time_stamp(node),
-                                  .quota_bytes = state_quota_max_bytes(node)};
+    struct service_batch batch = begin_batch(node);
     while (queued->head != NULL && batch.count < BATCH_COMMANDS) {
-        collect_chunk(node, queued->head, &batch);
-        proposal_list_push(&taken, proposal_list_pop(queued));
+        struct proposal *proposal = proposal_list_pop(queued);
+        proposal->in_log = collect_chunk(node, proposal, &batch);
+        proposal_list_push(&taken, proposal);
     }
-    if (batch.count > 0) {
-        service_program_begin_call(node);
-        service_batch_prepare(&batch, &node->service_program->runner);
-        service_program_end_call(node);
+    const bool has_commands = batch.count > 0;
+    if (has_commands) {
+        run_handlers(node, &batch);
     }
     finish_batch(node, &batch, &taken);
-    node->work |= batch.count > 0 && queued->head != NULL;
-    service_batch_clear(&batch);
+    node->work |= has_commands && (queued->head != NULL || find_unfinished_forward(node) != NULL);
+}
+
+/* Prepares further requests of a forward, without waiting for the commit of its earlier ones. Returns false if there are
+ * none. After a failure to append, the forward returns to the queue with that commit. */
+static bool continue_forward(struct node *node) {
+    struct proposal *forward = find_unfinished_forward(node);
+    if (forward == NULL) {
+        return false;
+    }
+    struct service_batch batch = begin_batch(node);
+    if (collect_chunk(node, forward, &batch) == 0) {
+        return false;
+    }
+    struct buffer *body = buffer_retain(forward->body); /* The proposal may end during the call if the draft does. */
+    struct problem problem;
+    run_handlers(node, &batch);
+    const bool is_appended = append_batch(node, &batch, &problem);
+    if (is_appended) {
+        forward->in_log += batch.prepared;
+        forward->moved_ms = node->now_ms;
+    }
+    end_batch(node, &batch, is_appended);
+    buffer_release(body);
+    node->work = true;
+    return true;
 }
 
 /* -- Expiry -- */
 
-/* Returns the age of the list's oldest proposal that still has commands to prepare, or 0. */
-static uint64_t find_longest_wait_ms(const struct node *node, const struct proposal_list *list) {
-    uint64_t wait_ms = 0;
+/* Returns the earliest arrival of a proposal in the list that still has commands to prepare, or UINT64_MAX. */
+static uint64_t find_first_arrival_ms(const struct proposal_list *list) {
+    uint64_t arrived_ms = UINT64_MAX;
     for (const struct proposal *proposal = list->head; proposal != NULL; proposal = proposal->next) {
         if (proposal->resolved + proposal->in_log < proposal->count) {
-            wait_ms = MAX(wait_ms, node->now_ms - proposal->arrived_ms);
+            arrived_ms = MIN(arrived_ms, proposal->arrived_ms);
         }
     }
-    return wait_ms;
+    return arrived_ms;
+}
+
+/* Returns the cluster time before which no command has arrived that is still to be prepared, at any node. */
+static uint64_t find_prepared_until_ms(const struct node *node) {
+    const uint64_t queued_ms = find_first_arrival_ms(&node->proposals->queued);
+    const uint64_t appended_ms = find_first_arrival_ms(&node->proposals->appended);
+    const uint64_t kept_ms = forwards_find_kept_since_ms(node);
+    return MIN(MIN(queued_ms, appended_ms), MIN(kept_ms, cluster_time_find_arrival(node, 0)));
 }
 
 /* Appends an entry that deletes keys which expire by `time_ms`, if there are any. */
@@ -206,10 +269,8 @@ static void expire_keys(struct node *node) {
     }
     node_wake(node, node->now_ms + (due_ms > time_ms ? due_ms - time_ms : 1));
     if (due_ms <= time_ms && preparer->expiry_ms < node->now_ms) {
-        const uint64_t queued_ms = find_longest_wait_ms(node, &node->proposals->queued);
-        const uint64_t appended_ms = find_longest_wait_ms(node, &node->proposals->appended);
         preparer->expiry_ms = node->now_ms;
-        append_expiry(node, time_ms - MIN(time_ms, MAX(queued_ms, appended_ms)));
+        append_expiry(node, find_prepared_until_ms(node));
     }
 }
 
@@ -218,8 +279,11 @@ void preparer_turn(struct node *node) {
         return;
     }
     expire_keys(node);
-    if (node->proposals->queued.head != NULL && node->service_program->runner.process != NULL && is_draft_valid(node) &&
-        node->preparer->unapplied_bytes < UNAPPLIED_BYTES_MAX) {
-        prepare_commands(node);
+    if (node->service_program->runner.process == NULL || !is_draft_valid(node) ||
+        node->preparer->unapplied_bytes >= UNAPPLIED_BYTES_MAX) {
+        return;
+    }
+    if (!continue_forward(node) && node->proposals->queued.head != NULL) {
+        prepare_queued(node);
     }
 }

@@ -4,7 +4,10 @@
  *   in doubt, because the term is new or prepared effects were dropped, the leader first applies its whole log.
  * - A batch is appended with the term and the indexes that its handlers saw, or not at all. Its commands then stay queued.
  * - A retry never reaches a handler. Its entry has no effects, and gets the outcome from the table of sessions.
- * - A key expires only after the commands that arrived before it fell due, since one of them may renew it.
+ * - Requests run in the order of their arrival, also those that a follower has forwarded together. Only a client's own
+ * batch goes to the back of the queue, after each 20 ms of its handlers.
+ * - A key expires only after the commands that arrived before it fell due, since one of them may renew it. That includes
+ *   those that may have waited at a follower (forwards.h) or at the previous leader (cluster_time.h).
  *
  * Safety does not rest on the first rule: an entry names its base, and does nothing on any other state. */
 #ifndef RAFTD_PREPARER_H

@@ -359,7 +359,7 @@ void node_turn(struct node *node, uint64_t now_ms) {
     if (is_idle && node->is_service && node->core != NULL) {
         service_program_turn(node);
     }
-    if (is_idle) {
+    if (is_idle || node->is_service) {
         cluster_time_turn(node);
     }
     check_fitness(node);
