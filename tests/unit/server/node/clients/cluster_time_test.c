@@ -162,7 +162,7 @@ START_TEST(nothing_expires_without_a_leader) {
 }
 END_TEST
 
-START_TEST(leader_change_loses_little_idle_time) {
+START_TEST(transfer_loses_no_idle_time) {
     size_t leader;
     struct cluster *cluster = time_cluster(3, 6, &leader);
     client_await(cluster_propose(cluster, leader, "{\"op\":\"hold\",\"lease\":0,\"ttl_ms\":60000}"));
@@ -175,9 +175,22 @@ START_TEST(leader_change_loses_little_idle_time) {
     }
     while (is_held(cluster, leader, 0)) {
         cluster_run(cluster, 10);
-        ck_assert_uint_lt(cluster->now_ms, begun_ms + 60000 + 3 * CLUSTER_TIME_LOG_MS + LATE_MS);
+        ck_assert_uint_lt(cluster->now_ms, begun_ms + 60000 + LATE_MS);
     }
     ck_assert_uint_ge(cluster->now_ms, begun_ms + 60000);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(failure_of_the_leader_loses_little_idle_time) {
+    size_t leader;
+    struct cluster *cluster = time_cluster(3, 6, &leader);
+    client_await(cluster_propose(cluster, leader, "{\"op\":\"hold\",\"lease\":0,\"ttl_ms\":60000}"));
+    cluster_run(cluster, 44000);
+    cluster_kill(cluster, leader);
+    leader = cluster_await_leader(cluster);
+    cluster_run(cluster, 16000 + CLUSTER_TIME_LOG_MS);
+    ck_assert(!is_held(cluster, leader, 0));
     cluster_destroy(cluster);
 }
 END_TEST
@@ -297,7 +310,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, renewal_logged_before_the_expiry_wins_even_if_applied_late);
     tcase_add_test(tcase, leases_expire_in_batches_one_entry_at_a_time);
     tcase_add_test(tcase, nothing_expires_without_a_leader);
-    tcase_add_test(tcase, leader_change_loses_little_idle_time);
+    tcase_add_test(tcase, transfer_loses_no_idle_time);
+    tcase_add_test(tcase, failure_of_the_leader_loses_little_idle_time);
     tcase_add_loop_test(tcase, nothing_expires_while_a_full_disk_rejects_renewals, 1, 4);
     tcase_add_test(tcase, nothing_expires_while_a_restored_cluster_admits_its_nodes);
     tcase_add_test(tcase, resumed_leader_receives_renewals_before_it_expires_leases);

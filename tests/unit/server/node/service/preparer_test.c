@@ -1,68 +1,6 @@
 /* The leader of a service, in a cluster of three. The simulator combines these cases with all faults. */
-#include "server/machine/service/service_state.h"
+#include "fixture.h"
 #include "tests/support/check_main.h"
-#include "tests/unit/server/cluster.h"
-#include "tests/unit/server/machine/service/echo_program.h"
-#include "tests/unit/server/machine/service/texts.h"
-
-#define STORE(key, value) "{\"result\":1,\"put\":{\"" key "\":" value "}}"
-#define LEASE(ms)         "{\"result\":1,\"put\":{\"a\":1},\"expire\":{\"a\":" ms "}}"
-#define DELETE            "{\"result\":1,\"delete\":[\"a\"]}"
-#define REFUSE            "{\"refused\":\"taken\",\"refusal\":{\"code\":\"seat\"}}"
-#define READ              "{\"get\":[\"a\"]}"
-/* The results of READ, if there is no other key. */
-#define FOUND(value) "{\"do\":\"continue\",\"count\":1,\"values\":[\"" value "\"]}"
-#define MISSING      "{\"do\":\"continue\",\"count\":0,\"values\":[null]}"
-
-static struct cluster *cluster;
-static size_t leader;
-static size_t follower;
-static struct client *pending; /* A request that a handler's callback uses or makes. */
-
-static bool on_call(void *context, struct member *member) {
-    (void)context;
-    (void)member;
-    return echo.in_handler != NULL;
-}
-
-static uint64_t read_clock_us(void *member) {
-    return (member_now_ms(member) + echo.now_ms) * 1000;
-}
-
-static void set_up(void) {
-    const struct machine *machine = service_state_open("shop", echo_open(), (struct json_span){0});
-    cluster = cluster_create(3, 1);
-    cluster->on_call = on_call;
-    for (size_t i = 0; i < cluster->count; i++) {
-        cluster->members[i].options.machine = machine;
-        cluster->members[i].clock_us = read_clock_us;
-    }
-    leader = cluster_form(cluster);
-    follower = cluster_other(cluster, leader);
-}
-
-static void tear_down(void) {
-    cluster_destroy(cluster);
-}
-
-/* Sends commands to the leader, and lets it do all that takes no time. `key` may be NULL. */
-static struct client *send_commands(const char *commands, const char *key) {
-    struct client *client = key != NULL ? cluster_propose_once(cluster, leader, commands, key, 0, 0)
-                                        : cluster_propose(cluster, leader, commands);
-    cluster_settle(cluster);
-    return client;
-}
-
-static void assert_state(const char *result) {
-    assert_result(client_await(QUERY(cluster, leader, .text = READ)), result);
-}
-
-static void hold_commits(bool holds) {
-    for (size_t i = 0; i < cluster->count; i++) {
-        cluster->members[i].hold_writes = holds && i != leader;
-    }
-    cluster_settle(cluster);
-}
 
 /* -- The draft -- */
 
@@ -216,6 +154,22 @@ START_TEST(a_command_that_is_withdrawn_during_its_handler_still_counts_for_the_n
 }
 END_TEST
 
+static void sleep_through_election(void) {
+    cluster->members[leader].paused = true;
+    cluster_run(cluster, 2500);
+    assert_result(client_await(cluster_propose(cluster, follower, STORE("a", "2"))), "1");
+    cluster->members[leader].paused = false;
+    pending = QUERY(cluster, leader, .text = READ, .consistency = NODE_LEASE);
+}
+
+/* The read arrives after the last turn that the driver runs during the call. */
+START_TEST(a_lease_is_not_judged_by_the_time_before_a_handler) {
+    echo.in_handler = sleep_through_election;
+    send_commands(READ, NULL);
+    assert_result(client_await(pending), FOUND("2"));
+}
+END_TEST
+
 /* -- Failures of the program -- */
 
 static bool count_result(void *count, const struct node_query_result *result) {
@@ -246,13 +200,6 @@ END_TEST
 
 static void kill_process(void) {
     echo.is_killed = true;
-}
-
-static void break_all_programs(void) {
-    echo.cannot_start = true;
-    for (size_t i = 0; i < cluster->count; i++) {
-        runner_clear(&cluster_node(cluster, i)->service_program->runner);
-    }
 }
 
 START_TEST(every_node_names_the_cause_if_no_program_starts) {
@@ -393,72 +340,6 @@ START_TEST(a_refusal_or_an_exit_fails_only_its_line) {
 }
 END_TEST
 
-/* -- Expiry -- */
-
-static void renew_and_linger(void) {
-    pending = cluster_propose(cluster, leader, READ "\n" LEASE("1000"));
-    cluster_run(cluster, 200);
-}
-
-START_TEST(a_key_expires_only_after_the_commands_that_arrived_in_time) {
-    send_commands(LEASE("100"), NULL);
-    echo.in_handler = renew_and_linger;
-    send_commands(READ, NULL);
-    assert_line(client_await(pending), 0, FOUND("1"));
-    cluster_run(cluster, 999);
-    assert_state(FOUND("1"));
-    cluster_run(cluster, 1);
-    assert_state(MISSING);
-}
-END_TEST
-
-static void linger_and_read(void) {
-    cluster_run(cluster, 200);
-    pending = cluster_propose(cluster, leader, READ);
-}
-
-START_TEST(an_expiry_waits_for_no_later_command) {
-    send_commands(LEASE("100"), NULL);
-    echo.in_handler = linger_and_read;
-    send_commands(READ, NULL);
-    assert_result(client_await(pending), MISSING);
-}
-END_TEST
-
-START_TEST(an_uncommitted_renewal_prevents_the_expiry) {
-    send_commands(LEASE("100"), NULL);
-    hold_commits(true);
-    send_commands(LEASE("1000"), NULL);
-    cluster_run(cluster, 200);
-    hold_commits(false);
-    assert_state(FOUND("1"));
-}
-END_TEST
-
-START_TEST(no_key_expires_while_no_program_can_renew_it) {
-    send_commands(LEASE("500"), NULL);
-    break_all_programs();
-    cluster_run(cluster, 900);
-    echo.cannot_start = false;
-    cluster_run(cluster, 200); /* The nodes try again after a second. */
-    assert_state(FOUND("1"));
-    cluster_run(cluster, 500);
-    assert_state(MISSING);
-}
-END_TEST
-
-START_TEST(a_slow_start_counts_for_one_election_timeout) {
-    send_commands(LEASE("2000"), NULL);
-    echo.hangs_at_start = true;
-    runner_clear(&cluster_node(cluster, leader)->service_program->runner);
-    cluster_run(cluster, 4000);
-    echo.hangs_at_start = false;
-    assert_state(FOUND("1"));
-    cluster_run(cluster, 1100);
-    assert_state(MISSING);
-}
-END_TEST
-
 /* -- The quota -- */
 
 START_TEST(a_full_state_rejects_only_growth_and_no_handler_sees_it) {
@@ -497,6 +378,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, the_rest_of_a_request_that_must_not_be_forwarded_enters_no_later_term);
     tcase_add_test(tcase, a_batch_is_prepared_again_if_another_entry_takes_its_index);
     tcase_add_test(tcase, a_command_that_is_withdrawn_during_its_handler_still_counts_for_the_next);
+    tcase_add_test(tcase, a_lease_is_not_judged_by_the_time_before_a_handler);
     tcase_add_loop_test(tcase, a_retry_reaches_no_handler_while_its_origin_is_pending_or_known, 0, 2);
     tcase_add_test(tcase, a_retry_whose_key_is_displaced_repeats_no_command_that_was_forwarded_with_it);
     tcase_add_test(tcase, a_watched_query_of_a_suspect_operation_waits_and_then_runs);
@@ -508,11 +390,6 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, the_quarantine_does_not_read_the_body_of_a_cancelled_query);
     tcase_add_test(tcase, a_stale_read_waits_for_a_refusal_that_its_node_has_returned);
     tcase_add_test(tcase, a_refusal_or_an_exit_fails_only_its_line);
-    tcase_add_test(tcase, a_key_expires_only_after_the_commands_that_arrived_in_time);
-    tcase_add_test(tcase, an_expiry_waits_for_no_later_command);
-    tcase_add_test(tcase, an_uncommitted_renewal_prevents_the_expiry);
-    tcase_add_test(tcase, no_key_expires_while_no_program_can_renew_it);
-    tcase_add_test(tcase, a_slow_start_counts_for_one_election_timeout);
     tcase_add_test(tcase, a_full_state_rejects_only_growth_and_no_handler_sees_it);
     tcase_add_test(tcase, an_isolated_leader_rejects_no_possible_retry_for_the_quota);
 }

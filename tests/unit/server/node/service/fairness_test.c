@@ -1,0 +1,267 @@
+/* The order in which a service's leader prepares commands and expires keys, and the time that it counts. */
+#include "fixture.h"
+#include "server/node/clients/forwards.h"
+#include "tests/support/check_main.h"
+
+#define SLOW  "{\"ms\":30,\"respond\":{\"outcomes\":[{\"result\":1}]}}" /* Ends its batch. */
+#define RENEW READ "\n" LEASE("60000")
+
+static void set_up_settled(void) {
+    set_up();
+    cluster_run(cluster, ELECTION_MS);
+}
+
+static raft_index await_index(struct client *client) {
+    const struct client_line *last = &client_await(client)->lines[client->count - 1];
+    ck_assert_int_eq(last->problem.code, PROBLEM_NONE);
+    return last->id.index;
+}
+
+/* -- The order of commands -- */
+
+static void send_later_commands(void) {
+    cluster_run(cluster, 1);
+    for (size_t i = 0; i < 10; i++) {
+        pending = cluster_propose(cluster, leader, SLOW);
+    }
+}
+
+START_TEST(requests_that_were_forwarded_together_run_before_later_ones_and_wait_for_no_commit) {
+    enum { REQUESTS = 20 };
+    struct client *last = NULL;
+    const raft_index before = raft_last_index(cluster_node(cluster, leader)->core);
+    hold_commits(true);
+    for (size_t i = 0; i < REQUESTS; i++) {
+        last = cluster_propose(cluster, follower, SLOW);
+    }
+    echo.in_handler = send_later_commands;
+    cluster_settle(cluster);
+    ck_assert_uint_eq(echo.handlers, REQUESTS + 10);
+    hold_commits(false);
+    ck_assert_uint_eq(await_index(last), before + REQUESTS);
+}
+END_TEST
+
+START_TEST(a_forward_that_has_waited_for_a_commit_returns_to_its_place) {
+    cluster_propose_once(cluster, follower, SLOW, "key", 0, 0);
+    struct client *retry = cluster_propose_once(cluster, follower, SLOW, "key", 0, 0);
+    echo.in_handler = send_later_commands;
+    const raft_index index = await_index(cluster_propose(cluster, follower, SLOW));
+    ck_assert_uint_lt(index, await_index(pending));
+    ck_assert(retry->lines[0].duplicate);
+}
+END_TEST
+
+START_TEST(a_batch_yields_to_a_later_request) {
+    const size_t at = _i == 0 ? leader : follower;
+    struct client *batch = cluster_propose(cluster, at, SLOW "\n" SLOW "\n" SLOW "\n" SLOW);
+    const raft_index index = await_index(cluster_propose(cluster, at, SLOW));
+    ck_assert_uint_lt(index, await_index(batch));
+}
+END_TEST
+
+static void block_follower(void) {
+    for (size_t i = 0; i < FORWARDS_AT_ONCE; i++) {
+        cluster_propose(cluster, follower, SLOW);
+        cluster_settle(cluster);
+    }
+}
+
+static struct client *kept; /* A request that waits at the blocked follower. */
+
+static void overtake_blocked_follower(void) {
+    block_follower();
+    kept = cluster_propose(cluster, follower, SLOW);
+    cluster_run(cluster, 200);
+    send_later_commands();
+}
+
+START_TEST(a_request_that_a_blocked_follower_has_kept_runs_before_later_ones) {
+    echo.in_handler = overtake_blocked_follower;
+    send_commands(READ, NULL);
+    ck_assert_uint_eq(await_index(kept), await_index(pending) - 10);
+}
+END_TEST
+
+/* -- Expiry -- */
+
+static void renew_and_linger(void) {
+    pending = cluster_propose(cluster, leader, READ "\n" LEASE("1000"));
+    cluster_run(cluster, 200);
+}
+
+START_TEST(a_key_expires_only_after_the_commands_that_arrived_in_time) {
+    send_commands(LEASE("100"), NULL);
+    echo.in_handler = renew_and_linger;
+    send_commands(READ, NULL);
+    assert_line(client_await(pending), 0, FOUND("1"));
+    cluster_run(cluster, 999);
+    assert_state(FOUND("1"));
+    cluster_run(cluster, 1);
+    assert_state(MISSING);
+}
+END_TEST
+
+static void linger_and_read(void) {
+    cluster_run(cluster, 200);
+    pending = cluster_propose(cluster, leader, READ);
+}
+
+START_TEST(an_expiry_waits_for_no_later_command) {
+    send_commands(LEASE("100"), NULL);
+    echo.in_handler = linger_and_read;
+    send_commands(READ, NULL);
+    assert_result(client_await(pending), MISSING);
+}
+END_TEST
+
+START_TEST(an_uncommitted_renewal_prevents_the_expiry) {
+    send_commands(LEASE("100"), NULL);
+    hold_commits(true);
+    send_commands(LEASE("1000"), NULL);
+    cluster_run(cluster, 200);
+    hold_commits(false);
+    assert_state(FOUND("1"));
+}
+END_TEST
+
+START_TEST(no_key_expires_while_no_program_can_renew_it) {
+    send_commands(LEASE("500"), NULL);
+    break_all_programs();
+    cluster_run(cluster, 900);
+    echo.cannot_start = false;
+    cluster_run(cluster, 200); /* The nodes try again after a second. */
+    assert_state(FOUND("1"));
+    cluster_run(cluster, 500);
+    assert_state(MISSING);
+}
+END_TEST
+
+static void renew_at_blocked_follower(void) {
+    block_follower();
+    cluster_propose(cluster, follower, READ);
+    pending = cluster_propose(cluster, follower, RENEW);
+    cluster_run(cluster, 200);
+    hold_commits(true); /* The follower stays blocked after all its requests are prepared. */
+}
+
+START_TEST(a_renewal_holds_while_a_blocked_follower_keeps_it) {
+    send_commands(LEASE("100"), NULL);
+    echo.in_handler = renew_at_blocked_follower;
+    send_commands(READ, NULL);
+    cluster_run(cluster, 10);
+    hold_commits(false);
+    assert_line(client_await(pending), 0, FOUND("1"));
+}
+END_TEST
+
+START_TEST(a_blocked_follower_that_falls_silent_delays_an_expiry_only_briefly) {
+    send_commands(LEASE("100"), NULL);
+    echo.in_handler = block_follower;
+    send_commands(READ, NULL);
+    cluster_kill(cluster, follower);
+    cluster_run(cluster, ELECTION_MS);
+    assert_state(MISSING);
+}
+END_TEST
+
+static void renew_and_transfer(void) {
+    pending = cluster_propose(cluster, leader, RENEW);
+    cluster_run(cluster, 200);
+    assert_problem(client_await(cluster_transfer(cluster, leader, follower)), PROBLEM_NONE, false);
+}
+
+static void transfer_and_linger(void) {
+    cluster_run(cluster, 200);
+    assert_problem(client_await(cluster_transfer(cluster, leader, follower)), PROBLEM_NONE, false);
+    cluster_run(cluster, 200);
+}
+
+START_TEST(a_renewal_that_has_waited_at_the_previous_leader_holds) {
+    send_commands(LEASE("100"), NULL);
+    echo.in_handler = _i == 0 ? renew_and_transfer : transfer_and_linger;
+    struct client *running = send_commands(RENEW, NULL);
+    assert_line(client_await(_i == 0 ? pending : running), 0, FOUND("1"));
+}
+END_TEST
+
+START_TEST(a_leader_that_has_stood_still_first_runs_the_renewals_of_that_time) {
+    send_commands(LEASE("500"), NULL);
+    cluster->members[leader].paused = true;
+    cluster_run(cluster, 600);
+    cluster->members[leader].paused = false;
+    node_tick(cluster_node(cluster, leader), member_now_ms(&cluster->members[leader]));
+    assert_line(client_await(send_commands(RENEW, NULL)), 0, FOUND("1"));
+}
+END_TEST
+
+/* -- Cluster time -- */
+
+static void linger(void) {
+    cluster_run(cluster, 2900);
+}
+
+START_TEST(the_clock_runs_during_a_handler) {
+    send_commands(LEASE("3000"), NULL);
+    echo.in_handler = linger;
+    assert_result(client_await(_i == 0 ? send_commands(READ, NULL) : QUERY(cluster, leader, .text = READ)), FOUND("1"));
+    cluster_run(cluster, 100);
+    assert_state(MISSING);
+}
+END_TEST
+
+static void linger_and_transfer(void) {
+    linger();
+    assert_problem(client_await(cluster_transfer(cluster, leader, follower)), PROBLEM_NONE, false);
+}
+
+START_TEST(a_transfer_loses_no_time) {
+    send_commands(LEASE("5000"), NULL);
+    if (_i == 0) {
+        linger_and_transfer();
+    } else {
+        echo.in_handler = linger_and_transfer;
+        send_commands(READ, NULL);
+    }
+    cluster_run(cluster, 2099);
+    assert_state(FOUND("1"));
+    cluster_run(cluster, 1);
+    assert_state(MISSING);
+}
+END_TEST
+
+START_TEST(the_clock_runs_during_a_start_until_renewals_time_out) {
+    struct node *node = cluster_node(cluster, leader);
+    send_commands(LEASE("6000"), NULL);
+    node->service_program->runner.start_ms = 8000; /* The leader waits this long for the command's second run. */
+    echo.hangs_at_start = true;
+    send_commands("{\"exit\":true}", NULL);
+    cluster_run(cluster, 8000);
+    echo.hangs_at_start = false;
+    cluster_run(cluster, 900);
+    assert_state(FOUND("1"));
+    cluster_run(cluster, 200);
+    assert_state(MISSING);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_checked_fixture(tcase, set_up_settled, tear_down);
+    tcase_add_test(tcase, requests_that_were_forwarded_together_run_before_later_ones_and_wait_for_no_commit);
+    tcase_add_test(tcase, a_forward_that_has_waited_for_a_commit_returns_to_its_place);
+    tcase_add_loop_test(tcase, a_batch_yields_to_a_later_request, 0, 2);
+    tcase_add_test(tcase, a_request_that_a_blocked_follower_has_kept_runs_before_later_ones);
+    tcase_add_test(tcase, a_key_expires_only_after_the_commands_that_arrived_in_time);
+    tcase_add_test(tcase, an_expiry_waits_for_no_later_command);
+    tcase_add_test(tcase, an_uncommitted_renewal_prevents_the_expiry);
+    tcase_add_test(tcase, no_key_expires_while_no_program_can_renew_it);
+    tcase_add_test(tcase, a_renewal_holds_while_a_blocked_follower_keeps_it);
+    tcase_add_test(tcase, a_blocked_follower_that_falls_silent_delays_an_expiry_only_briefly);
+    tcase_add_loop_test(tcase, a_renewal_that_has_waited_at_the_previous_leader_holds, 0, 2);
+    tcase_add_test(tcase, a_leader_that_has_stood_still_first_runs_the_renewals_of_that_time);
+    tcase_add_loop_test(tcase, the_clock_runs_during_a_handler, 0, 2);
+    tcase_add_loop_test(tcase, a_transfer_loses_no_time, 0, 2);
+    tcase_add_test(tcase, the_clock_runs_during_a_start_until_renewals_time_out);
+}
+
+CHECK_MAIN(add_tests)
