@@ -129,7 +129,8 @@ void query_watch_handle(struct request *request) {
     struct position position;
     struct problem problem;
     struct api_read read = {.query.consistency = request->parameters.consistency};
-    if (query_defer(request) || !find_position(request, &position) || !query_read(request, &read.query.body, &read.query.query)) {
+    if (query_defer(request) || !find_position(request, &position) ||
+        !query_read(request, &read.query.body, &read.query.query)) {
         return;
     }
     struct event_stream *stream = NULL;

@@ -56,7 +56,7 @@ bool api_read(struct submission *submission, struct api_read read, struct proble
  * `done` of a successful read that has read the state itself. The result of a query has already waited. */
 bool api_postpone_read(struct submission *submission, size_t bytes);
 
-/* Returns true if api_check_command must wait, because it would call a busy state machine. A service's commands never do. */
+/* Returns true if api_check_command must wait, because it would call a busy state machine. */
 bool api_check_awaits_machine(const struct submission *submission);
 /* Returns true if api_propose would accept the command. For a batch whose lines fail one by one. */
 bool api_check_command(const struct submission *submission, struct json_span command, bool *out_may_ignore,

@@ -43,9 +43,8 @@
  * returned, or without a `write` when the snapshot was given up, and before the state's `destroy`.
  *
  * Long calls. Once a call of `apply`, `query`, `expire` or `freeze` has taken some milliseconds, another thread keeps the
- * node running: heartbeats continue, and other commands and queries wait. If that thread needs `level` or `keys`, it blocks
- * until the long call has returned, and calls them then. After 30 s in one call, the node stops responding, and so loses
- * its leadership. All other functions block the node, and must be quick.
+ * node running: heartbeats continue, and other commands and queries wait. That thread calls only `ignored`. After 30 s in
+ * one call, the node stops responding, and so loses its leadership. All other functions block the node, and must be quick.
  *
  * Mistakes. A library that crashes ends its node, which logs the call. Commands cannot be skipped: after two crashes at one
  * entry, the raftd program starts without applying it, and waits for a fixed library. These mistakes end no node:

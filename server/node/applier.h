@@ -88,8 +88,7 @@ bool applier_is_slow(const struct node *node);
 bool applier_loaded(struct node *node, struct applier *applier, uint64_t token, struct raft_entry *entries, size_t count,
                     struct buffer *buffer);
 
-/* These enclose a call of the state machine that may take long (struct node_standby). Whole turns may run in between, so
- * the caller uses only the state and its own variables there, and keeps no pointer to what a turn may move or free. */
+/* These enclose a call of the state machine that may take long (docs/architecture.md, "Long calls"). */
 void applier_begin_call(struct node *node);
 void applier_end_call(struct node *node);
 /* Like applier_begin_call, which does nothing for the built-in state of a service, for a call of its program. */

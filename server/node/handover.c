@@ -1,7 +1,6 @@
 #include "server/node/handover.h"
 
 #include "server/base/min_max.h"
-#include "server/node/clients/cluster_time.h"
 
 enum { TIMEOUT_ELECTIONS = 3 /* Several steps wait for a heartbeat, so long intervals extend the timeout. */ };
 
@@ -10,7 +9,7 @@ bool handover_begin(struct node *node, raft_node_id to) {
     if (handover_is_pending(node)) {
         return false;
     }
-    cluster_time_hand_over(node);
+    handover->on_begin(node);
     if (!handover->is_needed) {
         return raft_transfer(node->core, to);
     }

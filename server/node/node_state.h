@@ -81,7 +81,7 @@ struct node {
     void (*on_state)(void *context); /* See node_observe_state. */
     void *state_context;
     void (*turn)(struct node *node, uint64_t now_ms); /* node_turn, for the end of a long call; NULL during node_create. */
-    bool work; /* There is work that node_turn has not processed yet. */
+    bool work;                                        /* There is work that node_turn has not processed yet. */
     bool shutting_down;
     bool disk_ended; /* The disk threads have ended and accept no more jobs. */
     uint64_t shut_down_deadline_ms;

@@ -161,7 +161,12 @@ static bool may_overtake_renewal(const struct node *node) {
 }
 
 void cluster_time_hand_over(struct node *node) {
-    if (has_time(node) && !node->cluster_time->paused && !may_overtake_renewal(node) && can_expire_something(node)) {
+    if (!has_time(node) || node->cluster_time->paused || node->clock.term != raft_current_term(node->core)) {
+        return;
+    }
+    /* A long call or a standstill may have ended since cluster_time_turn. */
+    cluster_clock_pass(&node->clock, node->now_ms, node->options.election_timeout_ms);
+    if (!may_overtake_renewal(node) && can_expire_something(node)) {
         cluster_time_append(node, &(struct cluster_entry){.kind = CLUSTER_ENTRY_TIME});
     }
 }

@@ -165,8 +165,7 @@ static void finish_batch(struct node *node, struct service_batch *batch, struct 
     end_batch(node, batch, is_appended);
 }
 
-/* Returns the forward whose entries end the log, if its next command is another client's request. Otherwise returns NULL.
- */
+/* Returns the forward whose entries end the log, if its next command is another client's request, or else NULL. */
 static struct proposal *find_unfinished_forward(const struct node *node) {
     struct proposal *last = node->proposals->appended.tail;
     if (last == NULL || last->term != node->preparer->term ||

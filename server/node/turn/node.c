@@ -95,6 +95,7 @@ struct node *node_create(const struct node_options *options, const struct node_i
     members_history_init(&node->members_history);
     entry_cache_init(&node->cache, options->cache_bytes, state.last.index + 1);
     applier_init(&node->applier, options->machine, applied);
+    node->handover->on_begin = cluster_time_hand_over;
     service_program_init(node);
     key_streams_init(node);
     snapshots_init(node, storage, &state.snapshot);

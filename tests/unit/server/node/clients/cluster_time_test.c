@@ -250,6 +250,22 @@ START_TEST(resumed_leader_receives_renewals_before_it_expires_leases) {
 }
 END_TEST
 
+START_TEST(stop_right_after_a_standstill_expires_no_lease) {
+    size_t leader;
+    struct cluster *cluster = time_cluster(1, 1, &leader);
+    struct node *node = cluster_node(cluster, leader);
+    hold(cluster, leader, HOLD(0));
+    cluster->members[leader].paused = true;
+    cluster_run(cluster, 2 * (uint64_t)TTL_MS);
+    cluster->members[leader].paused = false;
+    node_tick(node, member_now_ms(&cluster->members[leader]));
+    node_shut_down(node);
+    cluster_settle(cluster);
+    ck_assert(is_held(cluster, leader, 0));
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(snapshot_restores_cluster_time) {
     size_t leader;
     struct cluster *cluster = time_cluster(1, 10, &leader);
@@ -315,6 +331,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, nothing_expires_while_a_full_disk_rejects_renewals, 1, 4);
     tcase_add_test(tcase, nothing_expires_while_a_restored_cluster_admits_its_nodes);
     tcase_add_test(tcase, resumed_leader_receives_renewals_before_it_expires_leases);
+    tcase_add_test(tcase, stop_right_after_a_standstill_expires_no_lease);
     tcase_add_test(tcase, snapshot_restores_cluster_time);
     tcase_add_loop_test(tcase, stuck_expiry_logs_one_warning, 0, 2);
 }

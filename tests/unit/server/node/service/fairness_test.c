@@ -20,7 +20,7 @@ static raft_index await_index(struct client *client) {
 /* -- The order of commands -- */
 
 static void send_later_commands(void) {
-    cluster_run(cluster, 1);
+    cluster_run(cluster, HEARTBEAT_MS);
     for (size_t i = 0; i < 10; i++) {
         pending = cluster_propose(cluster, leader, SLOW);
     }
