@@ -256,7 +256,7 @@ kubernetes-test: all ## run unmodified kube-apiservers on raftd, and raftd on Ku
 		python3 -B tests/packaging/kubernetes/apiserver_test.py && python3 -B tests/packaging/kubernetes/switch_test.py && \
 		tests/packaging/kubernetes/pods
 
-# Runs five real nodes with injected faults, under ThreadSanitizer and then under AddressSanitizer, which checks for leaks at exit.
+# Runs five real nodes with injected faults, and a busy service, under ThreadSanitizer and then AddressSanitizer, which checks for leaks.
 .PHONY: sanitized-faults
 sanitized-faults: preloads linear ## run five nodes under faults with sanitizers: SANITIZED_SECONDS=60
 	@$(MAKE) --no-print-directory BUILD=build/thread SANITIZE=thread all
