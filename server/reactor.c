@@ -8,6 +8,7 @@
 #include "server/machine/plugin/machine_exec.h"
 #include "server/machine/registry.h"
 #include "server/machine/traits.h"
+#include "server/node/node_state.h"
 #include "server/reactor_parts.h"
 
 #include <assert.h>
@@ -133,11 +134,18 @@ static void prefetch_addresses(struct reactor *reactor, uint64_t now_ms) {
     }
     reactor->prefetch_ms = now_ms + RESOLVER_REFRESH_MS;
     const struct members *members = node_members(reactor->node);
-    for (size_t i = 0; i < members->count; i++) {
-        if (strcmp(members->list[i].url, reactor->options->advertise_url) != 0) {
-            peers_prefetch(reactor->peers, members->list[i].url);
+    struct members others = {.count = 0};
+    for (const struct members_member *member = members->list; member < members->list + members->count; member++) {
+        if (strcmp(member->url, reactor->options->advertise_url) != 0) {
+            char buffer[MEMBERS_URL_SIZE];
+            struct members_member *other = &others.list[others.count++];
+            *other = *member;
+            snprintf(other->url, sizeof other->url, "%s", node_secure_url(reactor->node, member->id, member->url, buffer));
         }
     }
+    struct message_address sender;
+    node_address(reactor->node, &(struct members_member){.id = 0}, &sender);
+    peers_follow_members(reactor->peers, &others, &sender, reactor->options->machine->name);
 }
 
 /* What has happened since the last turn. */

@@ -9,6 +9,7 @@
 #include "server/peers/peers_exchange.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,6 +32,7 @@ struct peers {
     struct peers_exchange *idle;      /* Owned, linked by `next`. */
     size_t idle_count;
     struct resolver resolver;
+    const char *machine;               /* Borrowed; the state machine's name, which a probe must have. */
     struct peers_exchange *unresolved; /* Owned; the queue of exchanges that wait for the first address of their host. */
     struct peers_exchange *last_unresolved;
     struct append_connections appends; /* For AppendEntries, without TLS. */
@@ -355,6 +357,96 @@ static void take_append_connection(struct peers *peers, struct peers_exchange *e
     peers_exchange_destroy(exchange);
 }
 
+/* -- Trials of new addresses -- */
+
+/* A trial has two requests. The first has no token, which a stranger must not receive, and its response shows the cluster
+ * and the node ID. The second is a probe, whose response adds the instance ID.
+ *
+ * Every port responds to the first path with those header fields. The path has no route, so it needs no token. */
+static const char anonymous_path[] = "/v1";
+
+static void start_trial_request(struct peers *peers, struct peers_exchange *exchange, const struct resolver_name *name) {
+    peers_exchange_set_addresses(exchange, &name->trial.address, 0);
+    start_transfer(peers, exchange);
+}
+
+static void send_anonymous_check(struct peers *peers, const struct resolver_name *name, const struct members_member *member,
+                                 const struct message_address *sender) {
+    struct peers_exchange *exchange = peers_exchange_create(&peers->options);
+    exchange->trial = *sender;
+    exchange->to = exchange->trial.to = member->id;
+    memcpy(exchange->trial.to_incarnation, member->incarnation, sizeof member->incarnation);
+    char url[PEERS_URL_SIZE];
+    snprintf(url, sizeof url, "%s%s", member->url, anonymous_path);
+    peers_exchange_get(exchange, url, peers->options.connect_timeout_ms);
+    start_trial_request(peers, exchange, name);
+}
+
+static void send_probe(struct peers *peers, const struct resolver_name *name, const struct peers_exchange *check) {
+    const struct message_request probe = {
+        .kind = MESSAGE_PROBE, .address = check->trial, .round = 1, .probe.machine = peers->machine};
+    struct message_body parts = {0};
+    message_request_write_body(&probe, &parts);
+    struct buffer *body = message_body_join(&parts);
+    struct peers_exchange *exchange = take_exchange(peers);
+    exchange->trial = check->trial;
+    exchange->to = check->to;
+    exchange->kind = MESSAGE_PROBE;
+    char url[PEERS_URL_SIZE];
+    snprintf(url, sizeof url, "%.*s/raft/v1/probe", (int)(strlen(check->url) - strlen(anonymous_path)), check->url);
+    peers_exchange_post(exchange, url, peers->json_headers, body, body->data, body->size, true, check->timeout_ms);
+    start_trial_request(peers, exchange, name);
+}
+
+static bool has_expected_fields(const struct peers_exchange *exchange) {
+    char id[sizeof "18446744073709551615"];
+    snprintf(id, sizeof id, "%" PRIu64, exchange->to);
+    return peers_exchange_has_field(exchange, "Raft-Cluster", exchange->trial.cluster_id) &&
+           peers_exchange_has_field(exchange, "Raft-Node", id);
+}
+
+static bool is_from_member(const struct peers_exchange *exchange) {
+    struct json_span value;
+    struct message_answer response;
+    if (!json_scan_message(exchange->answer, exchange->answer_size, &value, NULL) ||
+        !message_answer_read(MESSAGE_PROBE, peers_exchange_status(exchange), value, &response)) {
+        return false;
+    }
+    const bool is_expected = response.problem.code == PROBLEM_NONE && response.from == exchange->to &&
+                             strcmp(response.incarnation, exchange->trial.to_incarnation) == 0 &&
+                             strcmp(response.probe.cluster_id, exchange->trial.cluster_id) == 0;
+    message_answer_clear(&response);
+    return is_expected;
+}
+
+static void continue_trial(struct peers *peers, const struct peers_exchange *exchange, CURLcode result) {
+    struct resolver_name *name = resolver_find(&peers->resolver, exchange->url);
+    const bool is_probe = exchange->kind == MESSAGE_PROBE;
+    const bool has_passed = result == CURLE_OK && (is_probe ? is_from_member(exchange) : has_expected_fields(exchange));
+    if (has_passed && !is_probe) {
+        send_probe(peers, name, exchange);
+    } else {
+        resolver_record_trial(&peers->resolver, name, has_passed, clock_ms());
+    }
+}
+
+/* Members that share a name also share its addresses, so all of them must respond at the new one. */
+static void begin_trial(struct peers *peers, struct resolver_name *name, const struct members *members,
+                        const struct message_address *sender) {
+    const struct members_member *named[RAFT_MEMBERS_MAX];
+    size_t count = 0;
+    for (size_t i = 0; i < members->count; i++) {
+        if (resolver_find(&peers->resolver, members->list[i].url) == name) {
+            named[count++] = &members->list[i];
+        }
+    }
+    if (resolver_begin_trial(name, count)) {
+        for (size_t i = 0; i < count; i++) {
+            send_anonymous_check(peers, name, named[i], sender);
+        }
+    }
+}
+
 /* -- Ends -- */
 
 /* The destination of a message that has ended. */
@@ -433,7 +525,9 @@ static struct peers_why diagnose_failure(struct peers *peers, const struct peers
 }
 
 static void report(struct peers *peers, struct peers_exchange *exchange, CURLcode result) {
-    if (result != CURLE_OK) {
+    if (exchange->trial.to != 0) {
+        continue_trial(peers, exchange, result);
+    } else if (result != CURLE_OK) {
         const struct peers_why why = diagnose_failure(peers, exchange, result);
         if (exchange->ticket == 0 && !exchange->is_connecting) {
             record_outcome(peers, find_exchange_destination(peers, exchange), RESOLVER_FAILED);
@@ -472,8 +566,16 @@ static void append_broke(void *context, struct peers_post *post) {
 
 /* -- Names -- */
 
-void peers_prefetch(struct peers *peers, const char *url) {
-    resolver_prefetch(&peers->resolver, url, clock_ms());
+void peers_follow_members(struct peers *peers, const struct members *members, const struct message_address *sender,
+                          const char *machine) {
+    peers->machine = machine;
+    for (size_t i = 0; i < members->count; i++) {
+        resolver_prefetch(&peers->resolver, members->list[i].url, clock_ms());
+        struct resolver_name *name = resolver_find(&peers->resolver, members->list[i].url);
+        if (name != NULL) {
+            begin_trial(peers, name, members, sender);
+        }
+    }
 }
 
 bool peers_is_resolving(const struct peers *peers, const char *url) {

@@ -69,8 +69,10 @@ struct transport peers_transport(struct peers *peers);
 /* Returns the counts of bytes. The caller adds the requests that this node receives, and its responses to them. */
 struct peer_traffic *peers_traffic(struct peers *peers);
 
-/* Keeps the address of a member ready, even if no request goes there. Call it every RESOLVER_REFRESH_MS. */
-void peers_prefetch(struct peers *peers, const char *url);
+/* Keeps the addresses of the other members ready, even if no request goes there, and tries those that are new. `sender`
+ * has the cluster and this node, and `machine` is borrowed for the peers' life. Call it every RESOLVER_REFRESH_MS. */
+void peers_follow_members(struct peers *peers, const struct members *members, const struct message_address *sender,
+                          const char *machine);
 /* Returns true if the host in `url` has no address yet, and its lookup has not failed either. */
 bool peers_is_resolving(const struct peers *peers, const char *url);
 /* Returns true if lookups of the host in `url` are slow or fail, and writes a phrase such as "took 5 s". */

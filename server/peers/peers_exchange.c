@@ -289,6 +289,12 @@ unsigned peers_exchange_status(const struct peers_exchange *exchange) {
     return status > 0 ? (unsigned)status : 0;
 }
 
+bool peers_exchange_has_field(const struct peers_exchange *exchange, const char *name, const char *value) {
+    struct curl_header *field = NULL;
+    return curl_easy_header(exchange->handle, name, 0, CURLH_HEADER, -1, &field) == CURLHE_OK &&
+           strcmp(field->value, value) == 0;
+}
+
 bool peers_exchange_is_unreachable(const struct peers_exchange *exchange, CURLcode result) {
     long sent = 0;
     check(curl_easy_getinfo(exchange->handle, CURLINFO_REQUEST_SIZE, &sent));

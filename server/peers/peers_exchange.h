@@ -20,6 +20,9 @@ struct peers_exchange {
     bool is_connecting; /* It only makes a connection: for AppendEntries, or as a check if it has a token or ticket. */
     char *error;        /* Owned; libcurl's text of the last failure. NULL unless certificates name hosts. */
 
+    /* In the trial of an address (resolver.h), the member that must respond there. Otherwise `trial.to` is 0. */
+    struct message_address trial;
+
     char *url; /* Owned. */
     uint32_t timeout_ms;
     uint64_t started_ms;
@@ -68,6 +71,8 @@ void peers_exchange_clear(struct peers_exchange *exchange);
 
 /* The HTTP status of an exchange that ended with an answer. */
 unsigned peers_exchange_status(const struct peers_exchange *exchange);
+/* Returns true if the response has a header field with this name and value. */
+bool peers_exchange_has_field(const struct peers_exchange *exchange, const char *name, const char *value);
 /* Returns true if the exchange failed because no address accepted a connection. */
 bool peers_exchange_is_unreachable(const struct peers_exchange *exchange, CURLcode result);
 /* How one ended that got no answer. */

@@ -8,6 +8,7 @@
 #include "server/common/detached.h"
 
 #include <arpa/inet.h>
+#include <assert.h>
 #include <inttypes.h>
 #include <netdb.h>
 #include <stdlib.h>
@@ -22,6 +23,41 @@ struct resolver_lookup {
     uint64_t duration_ms;
 };
 
+/* -- Sets of addresses -- */
+
+static void add_text(struct resolver_addresses *addresses, const char *text, size_t length) {
+    /* One pass is nearly linear in the last digit, so the sum for .1 and .4 could equal that for .2 and .3. */
+    addresses->hash += fnv_add(fnv_add(FNV_BASIS, text, length), text, length);
+    const size_t size = strlen(addresses->list);
+    if (!text_append(addresses->list, sizeof addresses->list, "%s%.*s", size > 0 ? "," : "", (int)length, text)) {
+        addresses->list[size] = '\0';
+    }
+}
+
+/* Returns the next address in a list, or the list's end. */
+static const char *skip_address(const char *address) {
+    const char *end = address + strcspn(address, ",");
+    return *end == ',' ? end + 1 : end;
+}
+
+static bool has_address(const struct resolver_addresses *addresses, const char *address) {
+    const size_t length = strcspn(address, ",");
+    for (const char *at = addresses->list; *at != '\0'; at = skip_address(at)) {
+        if (strcspn(at, ",") == length && memcmp(at, address, length) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_subset(const struct resolver_addresses *part, const struct resolver_addresses *whole) {
+    const char *at = part->list;
+    while (*at != '\0' && has_address(whole, at)) {
+        at = skip_address(at);
+    }
+    return *at == '\0';
+}
+
 /* -- The lookup's thread -- */
 
 static void add_address(struct resolver_addresses *addresses, const struct addrinfo *found) {
@@ -34,12 +70,7 @@ static void add_address(struct resolver_addresses *addresses, const struct addri
         const struct sockaddr_in *address = (const void *)found->ai_addr;
         inet_ntop(AF_INET, &address->sin_addr, text, sizeof text);
     }
-    /* One pass is nearly linear in the last digit, so the sum for .1 and .4 could equal that for .2 and .3. */
-    addresses->hash += fnv_add(fnv_add(FNV_BASIS, text, strlen(text)), text, strlen(text));
-    const size_t size = strlen(addresses->list);
-    if (!text_append(addresses->list, sizeof addresses->list, "%s%s", size > 0 ? "," : "", text)) {
-        addresses->list[size] = '\0';
-    }
+    add_text(addresses, text, strlen(text));
 }
 
 static void run_lookup(void *context) {
@@ -110,6 +141,39 @@ void resolver_record_outcome(struct resolver *resolver, struct resolver_name *na
     name->kept_until_ms = is_kept ? now_ms + RESOLVER_KEPT_MS : 0;
 }
 
+/* -- Trials -- */
+
+bool resolver_begin_trial(struct resolver_name *name, size_t member_count) {
+    struct resolver_trial *trial = &name->trial;
+    if (trial->pending > 0 || is_subset(&name->addresses, &name->newest)) {
+        return false;
+    }
+    size_t count = 1;
+    for (const char *at = skip_address(name->newest.list); *at != '\0'; at = skip_address(at)) {
+        count++;
+    }
+    const char *address = name->newest.list;
+    for (size_t i = 0; i < trial->count % count; i++) {
+        address = skip_address(address);
+    }
+    *trial =
+        (struct resolver_trial){.address.scope = name->newest.scope, .pending = member_count, .count = trial->count + 1};
+    add_text(&trial->address, address, strcspn(address, ","));
+    return true;
+}
+
+void resolver_record_trial(struct resolver *resolver, struct resolver_name *name, bool has_responded, uint64_t now_ms) {
+    struct resolver_trial *trial = &name->trial;
+    assert(trial->pending > 0);
+    trial->pending--;
+    trial->has_failed |= !has_responded;
+    if (trial->pending == 0 && !trial->has_failed && is_subset(&trial->address, &name->newest)) {
+        use_addresses(resolver, name, &trial->address);
+        /* This drops the fallback, so that a late response from the old address does not undo the change. */
+        resolver_record_outcome(resolver, name, trial->address.hash, RESOLVER_RESPONDED, now_ms, now_ms);
+    }
+}
+
 /* -- Lookups -- */
 
 static void start_lookup(struct resolver *resolver, struct resolver_name *name, uint64_t now_ms) {
@@ -178,7 +242,7 @@ struct resolver_name *resolver_find(const struct resolver *resolver, const char 
 static void evict_unused(struct resolver *resolver, uint64_t now_ms) {
     for (struct resolver_name **link = &resolver->names; *link != NULL;) {
         struct resolver_name *name = *link;
-        if (name->lookup == NULL && now_ms - name->used_ms >= RESOLVER_UNUSED_MS) {
+        if (name->lookup == NULL && name->trial.pending == 0 && now_ms - name->used_ms >= RESOLVER_UNUSED_MS) {
             *link = name->next;
             free(name);
         } else {

@@ -4,8 +4,9 @@
  * cached addresses, however old they are, and only triggers the next lookup. Each name has at most one lookup in progress,
  * on a thread of its own.
  *
- * A lookup can be wrong. So new addresses replace the ones in use only if the member does not respond at those. Followers
- * rarely call each other, and cannot know that: they take the new addresses, and go back if these fail.
+ * A lookup can be wrong. So new addresses replace the ones in use only if the member does not respond at those, or after a
+ * trial: the member has responded at a new address, while requests still went to the old ones. Followers rarely call each
+ * other, and cannot know whether the old addresses work: they take the new ones, and go back if these fail.
  *
  * Only the event loop may call these functions. */
 #ifndef RAFTD_RESOLVER_H
@@ -16,7 +17,7 @@
 enum {
     RESOLVER_REFRESH_MS = 1000,     /* Interval between lookups of a name that requests use, or that fails to resolve. */
     RESOLVER_PREFETCH_MS = 5000,    /* Interval between lookups of a name that is only prefetched. */
-    RESOLVER_KEPT_MS = 10000,       /* Time after a response in which only a failure changes the addresses. */
+    RESOLVER_KEPT_MS = 10000,       /* Time after a response in which a lookup alone changes no addresses. */
     RESOLVER_GRACE_MS = 1000,       /* Time after a response in which RESOLVER_FAILED changes nothing. */
     RESOLVER_FALLBACK_MS = 600000,  /* Time for which a name can go back to its earlier addresses. */
     RESOLVER_UNUSED_MS = 600000,    /* Time after which an unused name may be evicted. */
@@ -39,6 +40,14 @@ enum resolver_outcome {
 
 struct resolver_lookup;
 
+/* The check of one new address. A set is not checked as a whole, because a part of it may be wrong. */
+struct resolver_trial {
+    struct resolver_addresses address;
+    size_t pending; /* The members whose result is missing; 0 if no trial is in progress. */
+    bool has_failed;
+    size_t count; /* The trials so far. They take the new addresses in turn. */
+};
+
 struct resolver_name {
     struct resolver_name *next;
     char host[MEMBERS_URL_SIZE];
@@ -48,6 +57,7 @@ struct resolver_name {
     uint64_t responded_ms;               /* The time of the member's last response; 0 after a failure. */
     uint64_t kept_until_ms;              /* No lookup that starts earlier replaces `addresses`. */
     uint64_t fallback_until_ms;          /* A lookup that starts later drops `fallback`. */
+    struct resolver_trial trial;         /* The current or last trial. */
     struct resolver_lookup *lookup;      /* The lookup in progress, or NULL. */
     int error;                           /* The result of getaddrinfo in the last completed lookup. */
     uint64_t duration_ms;                /* The duration of the last completed lookup. */
@@ -80,6 +90,11 @@ void resolver_collect(struct resolver *resolver);
  * use the name's other addresses, if it has any. */
 void resolver_record_outcome(struct resolver *resolver, struct resolver_name *name, uint64_t hash,
                              enum resolver_outcome outcome, uint64_t sent_ms, uint64_t now_ms);
+/* Begins a trial if the name no longer has all the addresses in use, and none is in progress. Returns true if it has. The
+ * caller then checks `trial.address` for each of the `member_count` members with this name. */
+bool resolver_begin_trial(struct resolver_name *name, size_t member_count);
+/* Records the result for one member. Once all have responded at the address, requests use it. */
+void resolver_record_trial(struct resolver *resolver, struct resolver_name *name, bool has_responded, uint64_t now_ms);
 /* Records that no address of the name accepted a connection. Drops them if the name has ceased to exist, too: the host has
  * left, and the next owner of its address must not receive the peer token. */
 void resolver_note_unreachable(struct resolver_name *name);

@@ -8,8 +8,10 @@ import subprocess
 import unittest
 from pathlib import Path
 
+from credentials import bearer, put_tokens
 from harness import LIBRARIES, RAFTD, Client, ClusterTest, Node, wait_for
 from kubeadm import Authority, request
+from throttle import Throttle
 
 SUSPICION = "seems to be gone"  # The log line of a follower that begins an election early.
 
@@ -84,6 +86,44 @@ class PeerNetworkTest(ClusterTest):
             wait_for_write(node)
         leader.kill()
         wait_for_write(next(node for node in nodes if node is not leader))
+
+    def check_move_without_a_failure(self, nodes: list[Node]) -> None:
+        """The old address of each node is a relay, which works until the nodes have left it."""
+        relays = [Throttle(node.port, address=(f"127.0.1.{node.number}", node.port), target_host=node.host) for node in nodes]
+        for node, relay in zip(nodes, relays):
+            self.addCleanup(relay.close)
+            self.set_record(node, f"127.0.1.{node.number}")
+        term = self.group.start().leader().status()["term"]
+
+        def write_everywhere() -> int:
+            """Returns the bytes that have passed the old addresses meanwhile."""
+            before = sum(relay.forwarded_bytes for relay in relays)
+            for node in nodes:
+                self.assertEqual(node.ask("PUT", "/v1/kv/key", "1").status, 200)
+            return sum(relay.forwarded_bytes for relay in relays) - before
+
+        self.assertGreater(write_everywhere(), 0)
+        for node in nodes:
+            self.set_record(node, node.host)
+        wait_for(lambda: write_everywhere() + write_everywhere() == 0, "no message uses an old address")
+        for relay in relays:
+            relay.is_open.clear()
+        write_everywhere()
+        self.assertEqual([node.status()["term"] for node in nodes], [term] * 3)
+
+    def test_members_move_without_a_failure_with_tokens(self) -> None:
+        nodes = self.create_nodes(election="3s")
+        path = os.path.join(self.group.directory, "tokens")
+        put_tokens(path, "admin admin-token-0001\npeer peer-token-00001\n")
+        for node in nodes:
+            node.arguments += ["--token-file", path]
+            node.headers = bearer("admin-token-0001")
+        self.check_move_without_a_failure(nodes)
+
+    def test_members_move_without_a_failure_with_tls(self) -> None:
+        nodes = self.create_nodes("https", election="3s")
+        self.enable_tls()
+        self.check_move_without_a_failure(nodes)
 
     def test_node_without_a_majority_logs_its_attempts_once(self) -> None:
         cluster = self.cluster(extra=["--log-level", "debug"]).start()

@@ -8,16 +8,20 @@ PIECE = 16 * 1024
 
 
 class Throttle:
-    """Forwards connections to `target`; `rate` bytes per second towards it on each, None: as fast as it goes."""
+    """Forwards connections to `target`; `rate` bytes per second towards it on each, None: as fast as it goes.
 
-    def __init__(self, target, rate=None):
+    It listens at `address`, and `target` is a port of `target_host`."""
+
+    def __init__(self, target, rate=None, address=("127.0.0.1", 0), target_host="127.0.0.1"):
         self.is_open = threading.Event()  # While it is clear, nothing is forwarded.
         self.is_open.set()
         self.target = target
+        self.target_host = target_host
         self.rate = rate
+        self.forwarded_bytes = 0
         self.listener = socket.socket()
         self.listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        self.listener.bind(("127.0.0.1", 0))
+        self.listener.bind(address)
         self.listener.listen(64)
         self.port = self.listener.getsockname()[1]
         threading.Thread(target=self.accept, daemon=True).start()
@@ -29,7 +33,7 @@ class Throttle:
             except OSError:
                 return
             try:
-                server = socket.create_connection(("127.0.0.1", self.target))
+                server = socket.create_connection((self.target_host, self.target))
             except OSError:
                 client.close()
                 continue
@@ -47,6 +51,7 @@ class Throttle:
                 if slow and self.rate:
                     time.sleep(len(piece) / self.rate)
                 self.is_open.wait()
+                self.forwarded_bytes += len(piece)
                 sink.sendall(piece)
         except OSError:
             pass

@@ -178,6 +178,60 @@ START_TEST(unused_name_follows_lookups_and_goes_back_if_they_are_wrong) {
 }
 END_TEST
 
+/* Returns a name whose member responds at `old`, and whose lookups return `newest`. */
+static struct resolver_name *move_name(const char *old, const char *newest) {
+    init_resolver();
+    resolve_to(old, 0, 0);
+    end_message(RESOLVER_RESPONDED, 0);
+    resolve_to(newest, 0, 1000);
+    return resolver_find(&resolver, MOVING_URL);
+}
+
+START_TEST(trials_take_each_new_address_and_keep_the_one_that_responds) {
+    struct resolver_name *name = move_name("127.0.0.1", "127.0.0.11 fe80::1%1");
+    const uint64_t old_hash = name->addresses.hash;
+    ck_assert(resolver_begin_trial(name, 1));
+    ck_assert(!resolver_begin_trial(name, 1));
+    ck_assert_str_eq(name->trial.address.list, "127.0.0.11");
+    resolver_record_trial(&resolver, name, false, 1000);
+    ck_assert_str_eq(name->addresses.list, "127.0.0.1");
+    ck_assert(resolver_begin_trial(name, 1));
+    resolver_record_trial(&resolver, name, true, 2000);
+    resolver_record_outcome(&resolver, name, old_hash, RESOLVER_RESPONDED, 1999, 2001);
+    ck_assert_str_eq(resolve_to("127.0.0.11 fe80::1%1", 0, 3000)->addresses.list, "fe80::1");
+    ck_assert_uint_eq(name->addresses.scope, 1);
+    ck_assert(!resolver_begin_trial(name, 1));
+    resolver_clear(&resolver);
+}
+END_TEST
+
+START_TEST(added_address_needs_no_trial) {
+    ck_assert(!resolver_begin_trial(move_name("127.0.0.1 ::1", "127.0.0.2 ::1 127.0.0.1"), 1));
+    resolver_clear(&resolver);
+}
+END_TEST
+
+START_TEST(trial_of_an_address_that_the_name_has_lost_changes_nothing) {
+    struct resolver_name *name = move_name("127.0.0.1", "127.0.0.2");
+    ck_assert(resolver_begin_trial(name, 1));
+    resolve_to("127.0.0.1", 0, 2000);
+    resolver_record_trial(&resolver, name, true, 2000);
+    ck_assert_uint_eq(changes, 1);
+    resolver_clear(&resolver);
+}
+END_TEST
+
+/* The bits of the run are the results of the two members. */
+START_TEST(shared_name_moves_only_with_all_of_its_members) {
+    struct resolver_name *name = move_name("127.0.0.1", "127.0.0.2");
+    ck_assert(resolver_begin_trial(name, 2));
+    resolver_record_trial(&resolver, name, (_i & 1) != 0, 1000);
+    resolver_record_trial(&resolver, name, (_i & 2) != 0, 1000);
+    ck_assert_str_eq(name->addresses.list, _i == 3 ? "127.0.0.2" : "127.0.0.1");
+    resolver_clear(&resolver);
+}
+END_TEST
+
 /* -- Requests -- */
 
 #define UNAUTHORIZED                                                                                                       \
@@ -289,6 +343,67 @@ START_TEST(new_address_replaces_open_connections) {
 }
 END_TEST
 
+/* The servers at a new address. Only the first is the member. */
+static const struct {
+    const char *cluster;
+    const char *id;
+    const char *instance;
+    bool gets_token;
+} servers[] = {{CLUSTER, "2", TWO, true},
+               {CLUSTER, "2", ONE, true},
+               {CLUSTER, "3", TWO, false},
+               {ONE, "2", TWO, false},
+               {NULL, NULL, NULL, false}};
+
+static void format_probe_response(size_t server, char *out_text, size_t size) {
+    if (servers[server].cluster == NULL) {
+        snprintf(out_text, size, ANSWER_HEAD "Content-Length: 2\r\n\r\n{}");
+        return;
+    }
+    char body[512];
+    const int length = snprintf(
+        body, sizeof body,
+        "{\"from\":%s,\"incarnation\":\"%s\",\"term\":7,\"round\":1,\"state\":\"formed\","
+        "\"cluster_id\":\"%s\",\"members\":{\"voters\":[{\"id\":2,\"url\":\"http://a:1\",\"incarnation\":\"" TWO "\"}]},"
+        "\"members_index\":1,\"members_committed\":true,"
+        "\"machine\":\"hashmap\",\"list\":{\"voters\":[]}}",
+        servers[server].id, servers[server].instance, servers[server].cluster);
+    snprintf(out_text, size, ANSWER_HEAD "Raft-Cluster: %s\r\nRaft-Node: %s\r\nContent-Length: %d\r\n\r\n%s",
+             servers[server].cluster, servers[server].id, length, body);
+}
+
+static bool has_received(struct fake_peer *server, const char *text) {
+    pthread_mutex_lock(&server->mutex);
+    const bool is_found = server->last_request != NULL && strstr(server->last_request, text) != NULL;
+    pthread_mutex_unlock(&server->mutex);
+    return is_found;
+}
+
+START_TEST(working_address_is_left_only_for_the_same_member) {
+    char response[1024];
+    format_probe_response((size_t)_i, response, sizeof response);
+    start_peer("127.0.0.1", 0, FAKE_PEER_ANSWERS, REFUSAL);
+    struct fake_peer *other = fake_peer_start_at("127.0.0.2", fake_peer_port(peer->url), FAKE_PEER_ANSWERS, response);
+    struct members members = {.count = 1, .list = {{.id = 2, .incarnation = TWO}}};
+    snprintf(members.list[0].url, sizeof members.list[0].url, "%s", peer_url);
+    const struct message_address own = {.cluster_id = CLUSTER, .from = 1, .from_incarnation = ONE};
+    peers_set_token(sender->peers, "secret");
+    call_peer(MESSAGE_APPEND_ENTRIES);
+    set_moving_name("127.0.0.3 127.0.0.2", 0); /* Nothing listens at the first. */
+    bool has_moved = false;
+    while (!has_moved && fake_peer_requests(other) < 10) {
+        peers_follow_members(sender->peers, &members, &own, "hashmap");
+        const size_t before = fake_peer_requests(peer);
+        call_peer(MESSAGE_APPEND_ENTRIES);
+        has_moved = fake_peer_requests(peer) == before;
+        ck_assert(servers[_i].gets_token || !has_received(other, "secret"));
+    }
+    ck_assert_int_eq(has_moved, _i == 0);
+    stop_peer();
+    fake_peer_stop(other);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_set_timeout(tcase, 30);
     tcase_add_loop_test(tcase, addresses_and_localhost_need_no_lookup, 0, 4);
@@ -300,6 +415,11 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, dead_member_does_not_change_the_address_of_a_live_one);
     tcase_add_loop_test(tcase, silent_fallback_expires, 0, 2);
     tcase_add_loop_test(tcase, unused_name_follows_lookups_and_goes_back_if_they_are_wrong, 0, 2);
+    tcase_add_test(tcase, trials_take_each_new_address_and_keep_the_one_that_responds);
+    tcase_add_test(tcase, added_address_needs_no_trial);
+    tcase_add_test(tcase, trial_of_an_address_that_the_name_has_lost_changes_nothing);
+    tcase_add_loop_test(tcase, shared_name_moves_only_with_all_of_its_members, 0, 4);
+    tcase_add_loop_test(tcase, working_address_is_left_only_for_the_same_member, 0, sizeof servers / sizeof *servers);
     tcase_add_test(tcase, request_tries_all_addresses_and_keeps_its_host);
     tcase_add_test(tcase, name_that_appears_later_is_found_at_once);
     tcase_add_loop_test(tcase, last_address_is_used_until_both_name_and_host_are_gone, 0, 2);
