@@ -5,7 +5,7 @@ import { nameNodes } from "./format.js";
 const severities = ["problem", "warning", "hint"];
 // The findings that explain a status that clients get. Of the limits, the doctor warns only of those that are overloading a node.
 /** @type {Record<number, string[]>} */
-const explanations = { 429: ["limit_hit"], 507: ["state_full", "state_nearly_full", "disk_full"] };
+const explanations = { 429: ["limit_hit"], 507: ["state_full", "state_nearly_full", "disk_full", "disk_unwritable"] };
 const absences = ["member_silent", "lost_disk", "refused"];
 
 /** @param {Finding} finding */

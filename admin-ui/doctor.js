@@ -48,7 +48,7 @@ export class DoctorPanel {
         const limits = cluster.nodes.flatMap((node) => node.status?.limits ?? []).filter((limit) => limit.last_hit_ms < fineMs);
         const isRejecting = state === "full" || Boolean(clients?.amount);
         const machines = cluster.nodes.map(({ status }) => machineMembers.map((name) => status?.[name]));
-        const troubles = cluster.nodes.map(({ status }) => [status?.disk?.files_deleted, Object.entries(status?.troubles ?? {}).map(([code, { over }]) => [code, over])]);
+        const troubles = cluster.nodes.map(({ status }) => [status?.disk?.files_deleted, status?.disk?.error, Object.entries(status?.troubles ?? {}).map(([code, { over }]) => [code, over])]);
         this.load = [state, clients?.amount, clients?.cause?.id, own?.state?.nearly_full, machines, troubles, ...limits.map((limit) => limit.name)].join();
         this.isBarred = principal() !== null && !may("all"); // The doctor rejects a token that is limited to prefixes.
         if (seen !== this.seen || this.isBarred || (this.isRejecting && !isRejecting)) this.forget();

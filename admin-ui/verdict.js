@@ -87,6 +87,7 @@ function findState({ nodes, leader, term }, configuration, own, led, isFull, rea
         return ["bad", "full", "Storage full", `${sizes}: no data can be added.${away.length > 0 ? ` ${missing}.` : ""}`];
     }
     if (away.length > 0) return ["warn", "unreachable", missing, `${safety}${away.includes(leader) ? ` Node ${leader} is the last known leader.` : ""}`];
+    if (nodes.some(({ status }) => status?.disk?.error)) return ["warn", "disk", "A data directory is not writable", safety];
     if (diskNotes(nodes).length > 0) return ["warn", "disk", "A disk is full or stalled", safety];
     if (unready.length > 0) return ["warn", "unready", `${nameNodes(unready.map(({ id }) => id))} ${unready.length === 1 ? "is" : "are"} not ready`, safety];
     const margin = spare > 0 ? `Survives the loss of ${plural(spare, "voter")}.` : "No fault tolerance.";
@@ -105,6 +106,7 @@ export function troubleWords(status) {
     if (status?.rebuilding) return "rebuilding";
     if (status?.suspended) return "suspended";
     if (status?.diverged) return "out of service";
+    if (status?.disk?.error) return "cannot write";
     if (status?.disk?.full) return "disk full";
     if (status?.disk?.stalled) return "disk stalled";
     return status?.not_ready && status.leader && ["leader", "follower"].includes(status.role) ? "not ready" : "";
@@ -141,6 +143,7 @@ function waiting(status, selfId) {
 }
 
 function diskWords({ id, status }) {
+    if (status?.disk?.error) return `node ${id}: cannot write to its data directory (${status.disk.error})`;
     if (status?.disk?.full) return `node ${id}: its disk is full (${bytes(status.disk.free_bytes)} free)`;
     return status?.disk?.stalled ? `node ${id}: its disk is stalled (a write has taken ${wholeMilliseconds(status.disk.oldest_write_ms)} so far)` : "";
 }

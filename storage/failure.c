@@ -40,6 +40,10 @@ const char *failure_of_sync(int error) {
                : strerror(error);
 }
 
+bool failure_is_full(int error) {
+    return error == ENOSPC || error == EDQUOT;
+}
+
 static bool tells_no_room(const struct storage_message *message) {
     return strstr(message->text, strerror(ENOSPC)) != NULL || strstr(message->text, strerror(EDQUOT)) != NULL;
 }

@@ -25,6 +25,9 @@ void failure_name(struct storage_message *message, const char *directory);
 /* Why a folder could not be synced: errno's words, or that its file system cannot do it. */
 const char *failure_of_sync(int error);
 
+/* Returns true if the errno means a full disk. No other error may be reported as one. */
+bool failure_is_full(int error);
+
 /* LevelDB tells why a call failed in the system's words only: of this thread's language, or, on its own thread, of the
  * program's. A quota that is used up is a full disk as well. */
 bool failure_lacks_room(const struct storage_message *message);

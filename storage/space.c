@@ -2,6 +2,7 @@
 
 #include "server/base/min_max.h"
 #include "storage/directory.h"
+#include "storage/failure.h"
 #include "storage/file.h"
 
 #include "server/base/now.h"
@@ -121,22 +122,24 @@ void space_make_way(struct space *space) {
     }
 }
 
-/* Creates the reserve file only if commands fit beside it, or it would be deleted again at once. Returns true if that
- * failed for lack of a file descriptor. */
-static bool hold_ballast(struct space *space, const struct limits *limits, uint64_t free_bytes) {
+/* Creates the reserve file only if commands fit beside it, or it would be deleted again at once. Returns the errno of
+ * a failure that does not mean a full disk, or 0. */
+static int hold_ballast(struct space *space, const struct limits *limits, uint64_t free_bytes) {
     if (space->whole || space->loose || free_bytes < limits->ballast + limits->kept + 2 * limits->slack) {
-        return false;
+        return 0;
     }
-    bool held = ballast_hold(space->directory, limits->ballast);
-    if (!held && (errno == EMFILE || errno == ENFILE)) {
-        return true;
-    }
-    space->whole = held && ballast_is_whole(space->directory, limits->ballast);
-    space->loose = held ? !space->whole : errno == EOPNOTSUPP || errno == ENOSYS || errno == EINVAL;
+    const int error = ballast_hold(space->directory, limits->ballast) ? 0 : errno;
+    space->whole = error == 0 && ballast_is_whole(space->directory, limits->ballast);
+    space->loose = error == 0 ? !space->whole : error == EOPNOTSUPP || error == ENOSYS || error == EINVAL;
     if (space->loose) {
         ballast_release(space->directory);
     }
-    return false;
+    return space->loose || failure_is_full(error) ? 0 : error;
+}
+
+/* Returns true for an error that is no fault of the disk or the directory, and that the next attempt may not meet. */
+static bool is_transient(int error) {
+    return error == EMFILE || error == ENFILE || error == ENOMEM || error == EINTR;
 }
 
 void space_look(struct space *space, struct storage_room *out_room) {
@@ -152,12 +155,12 @@ void space_look(struct space *space, struct storage_room *out_room) {
     }
     struct limits limits = limits_of(total_bytes);
     space->whole = ballast_is_whole(space->directory, limits.ballast); /* A snapshot may have taken it. */
-    bool is_postponed = false; /* The disk is not full, and the next call tries again. */
+    int error = 0; /* After an error the disk is not full, and the next call tries again. */
     if (!space->whole) {
-        is_postponed = hold_ballast(space, &limits, free_bytes);
+        error = hold_ballast(space, &limits, free_bytes);
         space->measure(space->directory, &free_bytes, &total_bytes);
     }
-    bool is_loose = space->loose || is_postponed;
+    bool is_loose = space->loose || error != 0;
     uint64_t wanted = limits.kept + limits.slack + (is_loose ? limits.ballast : 0);
     /* Once full, a little more, so that the answer does not change with every file that LevelDB makes and removes. */
     bool room = (space->whole || is_loose) && free_bytes > wanted + (space->full ? limits.slack / 2 : 0);
@@ -166,6 +169,7 @@ void space_look(struct space *space, struct storage_room *out_room) {
         .free_bytes = free_bytes,
         .for_commands = room ? free_bytes - wanted : 0,
         .for_entries = free_bytes > limits.kept ? free_bytes - limits.kept : 0,
+        .error = is_transient(error) ? 0 : error,
     };
     space->room = *out_room;
     space->ample_until_us =

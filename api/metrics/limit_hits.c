@@ -42,7 +42,7 @@ static const struct limit_row rows[LIMIT_COUNT] = {
                       "use LIMIT, an index or smaller batches"},
     [LIMIT_STATE_BYTES] = {"state_bytes", "--max-state-bytes", LIMIT_OF_SPACE, "the state had reached its quota",
                            "delete data, or raise --max-state-bytes on all nodes"},
-    [LIMIT_DISK_SPACE] = {"disk_space", "", LIMIT_OF_SPACE, "a disk had no space for a command, or a node had lost files",
+    [LIMIT_DISK_SPACE] = {"disk_space", "", LIMIT_OF_SPACE, "a disk was full or not writable, or a node had lost files",
                           "run `raftctl doctor` for the cause"},
     [LIMIT_QUEUE] = {"queue", "--max-queued-commands --max-queued-bytes", LIMIT_OF_NODE, "the queue of commands was full",
                      "send fewer commands at once, check the disks, or raise --max-queued-commands and --max-queued-bytes"},

@@ -117,6 +117,15 @@ groups:
           summary: "{{ $labels.instance }}: no disk space for commands"
           description: "Free or add space; the node continues by itself. Commands are rejected (507) while the leader or a majority is out of disk space."
 
+      # Fires if a node cannot write to its data directory, although the disk has space.
+      - alert: RaftdDiskUnwritable
+        expr: raftd_storage_unwritable{job="raftd"} == 1
+        labels: {severity: critical}
+        annotations:
+          findings: disk_unwritable
+          summary: "{{ $labels.instance }} cannot write to its data directory"
+          description: "`raftctl doctor` names the error. Check the directory's owner, its permissions and its mount."
+
       # Fires if a node has lost a file that it needs to start.
       - alert: RaftdFilesLost
         expr: raftd_storage_files_lost{job="raftd"} == 1

@@ -143,6 +143,16 @@ tests:
         eval_time: 5m30s
         exp_samples: [{labels: 'ALERTS{alertname="RaftdDiskFull", alertstate="firing", instance="a", job="raftd", severity="critical"}', value: 1}]
 
+  - name: "RaftdDiskUnwritable: a directory is not writable after 5 minutes"
+    interval: 15s
+    input_series:
+      - {series: 'raftd_storage_unwritable{job="raftd", instance="a"}', values: '0x20 1x20'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="RaftdDiskUnwritable", alertstate="firing"}', eval_time: 5m, exp_samples: []}
+      - expr: 'ALERTS{alertname="RaftdDiskUnwritable", alertstate="firing"}'
+        eval_time: 5m30s
+        exp_samples: [{labels: 'ALERTS{alertname="RaftdDiskUnwritable", alertstate="firing", instance="a", job="raftd", severity="critical"}', value: 1}]
+
   - name: "RaftdFilesLost: a file is lost after 5 minutes"
     interval: 15s
     input_series:

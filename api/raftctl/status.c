@@ -27,6 +27,7 @@ static const char *trouble(const cJSON *status, uint64_t newest_level) {
     return response_json_is_true(status, "halted")                ? "halted (see raftctl doctor)"
            : response_json_uint64(status, "contradicted_at") != 0 ? "its log differs (see raftctl doctor)"
            : response_json_is_true(disk, "files_deleted")         ? "files lost (see raftctl doctor)"
+           : response_json_text(disk, "error")[0] != '\0'         ? "cannot write (see raftctl doctor)"
            : response_json_is_true(status, "rebuilding")          ? "rebuilding its state"
            : response_json_object(status, "diverged") != NULL     ? "its state differs"
            : response_json_is_true(status, "divergence_alarm")    ? "states differ"

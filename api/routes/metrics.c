@@ -113,6 +113,9 @@ static void write_disk(struct exposition *text, const struct api *api, const str
                      disk->stalled ? 1 : 0);
     exposition_gauge(text, "raftd_storage_full", "1 while the disk has no space for commands, which are rejected (507).",
                      disk->full ? 1 : 0);
+    exposition_gauge(text, "raftd_storage_unwritable",
+                     "1 while an error, such as a wrong owner, keeps this node from writing to its data directory.",
+                     disk->error != 0 ? 1 : 0);
     exposition_gauge(text, "raftd_storage_files_lost",
                      "1 while a file that this node needs to start is missing or truncated.",
                      disk->files.lost[0] != '\0' ? 1 : 0);

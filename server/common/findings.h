@@ -75,6 +75,8 @@ static const struct finding_kind finding_disk_paused = {"disk_paused", CHECKUP_H
 static const struct finding_kind finding_disk_slow = {"disk_slow", CHECKUP_WARNING};
 /* A disk has no space for commands. */
 static const struct finding_kind finding_disk_full = {"disk_full", CHECKUP_PROBLEM};
+/* A node [cannot write](troubleshooting.md#a-node-cannot-write) to its data directory, although the disk has space. */
+static const struct finding_kind finding_disk_unwritable = {"disk_unwritable", CHECKUP_PROBLEM};
 /* A disk has less free space than 256 MiB, or than raftd uses. */
 static const struct finding_kind finding_disk_nearly_full = {"disk_nearly_full", CHECKUP_WARNING};
 /* A disk will be full within 6 hours. A hint once it fills more slowly. */

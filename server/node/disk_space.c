@@ -1,11 +1,14 @@
 #include "server/node/disk_space.h"
 
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/node/disk_watch.h"
 #include "server/node/handover.h"
 #include "server/node/node_state.h"
 
+#include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -37,19 +40,47 @@ bool disk_space_is_full(const struct node *node) {
     return node->disk_space->room.for_commands == 0;
 }
 
+static uint64_t get_own_error(const struct node *node) {
+    return fitness_is_durable(&node->fitness) ? (uint64_t)node->disk_space->room.error : ENOENT;
+}
+
 bool disk_space_is_unwritable(const struct node *node) {
-    return disk_space_is_full(node) || !fitness_is_durable(&node->fitness);
+    return disk_space_is_full(node) || get_own_error(node) != 0;
+}
+
+/* Returns false if there is an error. The code is that of a full disk, because clients know it as a rejection. */
+static bool check_error(const struct node *node, struct message_disk_error error, struct problem *out_problem) {
+    if (error.number == ENOENT) {
+        return problem_reject(out_problem, PROBLEM_STORAGE_FULL,
+                              "node %s has lost files of its data directory, and accepts no writes: run `raftctl doctor`",
+                              node_label(node, error.member).text);
+    }
+    return error.number == 0 ||
+           problem_reject(out_problem, PROBLEM_STORAGE_FULL,
+                          "node %s cannot write to its data directory (%s): run `raftctl doctor`",
+                          node_label(node, error.member).text, strerror((int)MIN(error.number, (uint64_t)INT_MAX)));
 }
 
 bool disk_space_check_durable(const struct node *node, struct problem *out_problem) {
     return fitness_is_durable(&node->fitness) ||
-           problem_reject(out_problem, PROBLEM_STORAGE_FULL,
-                          "node %s has lost files of its data directory, and accepts no writes: run `raftctl doctor`",
-                          node_label(node, node->options.id).text);
+           check_error(node, (struct message_disk_error){node->options.id, ENOENT}, out_problem);
+}
+
+static void log_error(const struct node *node, int error) {
+    if (error != 0) {
+        diagnostics_write(node->io.diagnostics, DIAGNOSTICS_ERROR, "disk",
+                          "cannot write to the data directory (%s): commands are rejected, reads continue",
+                          strerror(error));
+    } else {
+        diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "disk", "the data directory has no error any more");
+    }
 }
 
 void node_room(struct node *node, const struct storage_room *room) {
     struct disk_space *space = node->disk_space;
+    if (room->error != space->room.error) {
+        log_error(node, room->error);
+    }
     space->room = *room;
     node->work = true;
     bool full = disk_space_is_full(node);
@@ -107,6 +138,7 @@ bool disk_space_take(struct node *node, const struct raft_append_entries *append
 void disk_space_heard_leader(struct node *node, const struct message_request *request) {
     if (request->raft.term == raft_current_term(node->core)) {
         node->disk_space->majority_full_term = request->majority_full ? request->raft.term : 0;
+        node->disk_space->voter_error = request->disk_error;
         node->disk_space->full_count = request->full_count;
         memcpy(node->disk_space->full_members, request->full_members, request->full_count * sizeof *request->full_members);
     }
@@ -147,6 +179,8 @@ void disk_space_heard(struct node *node, raft_node_id id, const struct message_a
     if (refused) {
         peer->refused = true;
         peer->term = raft_current_term(node->core);
+    } else {
+        peer->error = answer->disk_error;
     }
 }
 
@@ -161,14 +195,50 @@ bool disk_space_refuses(const struct node *node, raft_node_id id) {
     return is_full(node, id) && peer->refused && peer->term == raft_current_term(node->core);
 }
 
+bool disk_space_is_writable_at(const struct node *node, raft_node_id id) {
+    return id == node->options.id ? !disk_space_is_unwritable(node) : !is_full(node, id);
+}
+
+uint64_t disk_space_get_error(const struct node *node, raft_node_id id) {
+    if (id == node->options.id) {
+        return get_own_error(node);
+    }
+    return is_full(node, id) ? find(node->disk_space, id)->error : 0;
+}
+
+struct message_disk_error disk_space_find_error(const struct node *node) {
+    if (!node_is_leader(node)) {
+        return node->disk_space->voter_error;
+    }
+    const struct members *members = node_members(node);
+    for (size_t i = 0; i < members->count; i++) {
+        const uint64_t error = disk_space_get_error(node, members->list[i].id);
+        if (error != 0 && members->list[i].voter) {
+            return (struct message_disk_error){members->list[i].id, error};
+        }
+    }
+    return (struct message_disk_error){0};
+}
+
+bool disk_space_check_error(const struct node *node, raft_node_id id, struct problem *out_problem) {
+    return check_error(node, (struct message_disk_error){id, disk_space_get_error(node, id)}, out_problem);
+}
+
+bool disk_space_check_voters(const struct node *node, struct problem *out_problem) {
+    struct problem cause;
+    return check_error(node, disk_space_find_error(node), &cause) ||
+           problem_reject(out_problem, PROBLEM_STORAGE_FULL, "no majority of the voters can store commands; %s",
+                          cause.detail);
+}
+
 size_t node_full_members(const struct node *node, raft_node_id out_ids[RAFT_MEMBERS_MAX]) {
     const struct members *members = &members_history_current(&node->members_history)->members;
     size_t count = 0;
     for (size_t i = 0; i < members->count; i++) {
         raft_node_id id = members->list[i].id;
-        bool full = id == node->options.id ? disk_space_is_unwritable(node)
+        bool full = id == node->options.id ? disk_space_is_full(node)
                     : node_is_leader(node)
-                        ? is_full(node, id)
+                        ? is_full(node, id) && disk_space_get_error(node, id) == 0
                         : members_has_id(node->disk_space->full_members, node->disk_space->full_count, id);
         if (full) {
             out_ids[count++] = id;
@@ -189,8 +259,7 @@ static bool is_heard(const struct node *node, const struct raft_status *status, 
 }
 
 static bool has_room(const struct node *node, const struct raft_status *status, raft_node_id id) {
-    bool full = id == node->options.id ? disk_space_is_unwritable(node) : is_full(node, id);
-    return !full && is_heard(node, status, id);
+    return disk_space_is_writable_at(node, id) && is_heard(node, status, id);
 }
 
 static bool has_majority(const struct node *node, const struct raft_status *status, const raft_node_id *voters,
@@ -238,8 +307,7 @@ static raft_node_id furthest_with_room(const struct node *node, const struct raf
 }
 
 bool disk_space_excludes(const struct node *node, raft_node_id id) {
-    const bool full = id == node->options.id ? disk_space_is_unwritable(node) : is_full(node, id);
-    return full && (disk_space_refuses(node, id) || majority_has_room(node));
+    return !disk_space_is_writable_at(node, id) && (disk_space_refuses(node, id) || majority_has_room(node));
 }
 
 raft_node_id disk_space_choose_successor(const struct node *node) {
@@ -266,7 +334,7 @@ void disk_space_turn(struct node *node) {
 bool disk_space_admit(struct node *node, size_t count, uint64_t bytes, struct problem *out_problem) {
     struct disk_space *space = node->disk_space;
     uint64_t on_disk = bytes + count * ENTRY_BYTES;
-    if (!disk_space_check_durable(node, out_problem)) {
+    if (!disk_space_check_error(node, node->options.id, out_problem)) {
         return false;
     }
     if (disk_space_is_full(node)) {
@@ -279,7 +347,8 @@ bool disk_space_admit(struct node *node, size_t count, uint64_t bytes, struct pr
                               node_label(node, node->options.id).text, bytes);
     }
     if (!majority_has_room(node)) {
-        return problem_reject(out_problem, PROBLEM_STORAGE_FULL, "no majority of the voters has disk space");
+        return disk_space_check_voters(node, out_problem) &&
+               problem_reject(out_problem, PROBLEM_STORAGE_FULL, "no majority of the voters has disk space");
     }
     space->admitted += on_disk;
     return true;

@@ -1,7 +1,8 @@
 /* Whose disk is full: commands are refused (507) while this leader's disk, or those of so many voters that no majority is
  * left, have no space for them. What the consensus module appends by itself goes on, and so do reads.
  *
- * A node whose log would not survive a restart counts as full. It also rejects all other entries, snapshots and votes. */
+ * A disk with an error, such as a directory with the wrong owner, has the same effect, but is never reported as full. A log
+ * that would not survive a restart is such an error. That node also rejects all other entries, snapshots and votes. */
 #ifndef RAFTD_DISK_SPACE_H
 #define RAFTD_DISK_SPACE_H
 
@@ -17,6 +18,7 @@ struct disk_space_peer {
     bool refused; /* It took no more entries, in `term`: none are sent until it has room. */
     raft_term term;
     uint64_t said_ms; /* When it said last that it is full. */
+    uint64_t error;   /* As in struct message_disk_error. */
 };
 
 struct disk_space {
@@ -32,6 +34,7 @@ struct disk_space {
     size_t peer_capacity;
     raft_node_id full_members[RAFT_MEMBERS_MAX]; /* The members with full disks, as the leader last reported them. */
     size_t full_count;
+    struct message_disk_error voter_error; /* As the leader last reported it. */
     struct node_files_status files;
 };
 
@@ -57,8 +60,18 @@ bool disk_space_take(struct node *node, const struct raft_append_entries *append
 bool disk_space_lacks(const struct node *node);
 /* There is no room for commands here. */
 bool disk_space_is_full(const struct node *node);
-/* Returns true if the disk is full, or the log would not survive a restart. Peers see both as a full disk. */
+/* Returns true if the disk is full, or has an error. */
 bool disk_space_is_unwritable(const struct node *node);
+/* On the leader: returns false if the member's disk is known to be full, or to have an error. */
+bool disk_space_is_writable_at(const struct node *node, raft_node_id id);
+/* Returns the error of a member's disk, as in struct message_disk_error. Only the leader knows those of the others. */
+uint64_t disk_space_get_error(const struct node *node, raft_node_id id);
+/* Returns a voter whose disk has an error, or zeros. A follower has that from its leader. */
+struct message_disk_error disk_space_find_error(const struct node *node);
+/* Returns false with storage_full and the cause if the member's disk has an error. */
+bool disk_space_check_error(const struct node *node, raft_node_id id, struct problem *out_problem);
+/* For a cluster in which no majority can store commands: returns false with storage_full if a voter's disk has an error. */
+bool disk_space_check_voters(const struct node *node, struct problem *out_problem);
 /* Returns false with storage_full if the log would not survive a restart. */
 bool disk_space_check_durable(const struct node *node, struct problem *out_problem);
 

@@ -3,6 +3,7 @@
 #include "server/base/min_max.h"
 #include "server/node/contacts.h"
 #include "server/node/handover.h"
+#include "server/node/disk_space.h"
 #include "server/node/node_state.h"
 #include "server/node/requests_in_flight.h"
 
@@ -162,17 +163,14 @@ void links_on_response(struct node *node, raft_node_id id, const struct message_
 
 /* -- The leader -- */
 
-/* Fills in the leader's status, with only the voters as peers that respond and have disk space. */
+/* Fills in the leader's status, with only the voters as peers that respond and can store commands. */
 static void list_active_voters(const struct node *node, struct raft_status *out_status) {
     const struct raft_configuration *configuration = raft_current_configuration(node->core, NULL);
     raft_status(node->core, out_status);
-    raft_node_id full[RAFT_MEMBERS_MAX];
-    const size_t full_count = node_full_members(node, full);
     size_t kept = 0;
     for (size_t i = 0; i < out_status->peer_count; i++) {
         const raft_node_id id = out_status->peers[i].id;
-        if (members_has_id(configuration->voters, configuration->voter_count, id) &&
-            !members_has_id(full, full_count, id) &&
+        if (members_has_id(configuration->voters, configuration->voter_count, id) && disk_space_is_writable_at(node, id) &&
             node->now_ms < out_status->peers[i].last_contact_ms + node->options.election_timeout_ms) {
             out_status->peers[kept++] = out_status->peers[i];
         }

@@ -23,7 +23,7 @@ enum {
 enum node_outage_cause {
     NODE_OUTAGE_NONE,
     NODE_OUTAGE_NO_LEADER,
-    NODE_OUTAGE_DISK_LOW,  /* The disk has no space for commands. The node still follows the log and serves requests. */
+    NODE_OUTAGE_DISK_LOW,  /* The disk takes no commands. The node still follows the log and serves requests. */
     NODE_OUTAGE_DISK_FULL, /* The disk has no space for committed entries. */
     NODE_OUTAGE_NOT_READY  /* The node was removed, has diverged, is catching up, or cannot call the leader. */
 };

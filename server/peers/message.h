@@ -113,6 +113,12 @@ struct message_install {
     struct buffer *buffer; /* What keeps the bytes alive; not counted. May be NULL when size is 0. */
 };
 
+/* The reason why a member stores no commands, if that is not a lack of space. */
+struct message_disk_error {
+    raft_node_id member;
+    uint64_t number; /* Linux's errno, and ENOENT for lost files; 0: no error. */
+};
+
 struct message_request {
     enum message_kind kind;
     struct message_address address;
@@ -133,6 +139,7 @@ struct message_request {
     bool survey;        /* APPEND_ENTRIES: the receiver is to check its links to all voters (server/node/links.h). */
     size_t full_count;  /* APPEND_ENTRIES: the number of members whose disks have no space for commands. */
     raft_node_id full_members[RAFT_MEMBERS_MAX];
+    struct message_disk_error disk_error; /* APPEND_ENTRIES: one of the voters that have such an error, if any has. */
     /* APPEND_ENTRIES: why the leader of a restored cluster still rejects commands; otherwise empty. */
     char awaiting[PROBLEM_DETAIL_SIZE];
     /* Which of its entries (APPEND_ENTRIES: by index) or commands (PROPOSE: by place, from 1 on) are traced. */
@@ -202,7 +209,8 @@ struct message_answer {
     raft_round round;
     struct problem
         problem;       /* Not PROBLEM_NONE: the request was refused as a whole; the rest is empty. Sent as problem+json. */
-    bool storage_full; /* APPEND_ENTRIES: its sender's disk has no room for commands. */
+    bool storage_full; /* APPEND_ENTRIES: its sender's disk has no room for commands, or has an error. */
+    uint64_t disk_error;                 /* APPEND_ENTRIES: the number of that error, as in struct message_disk_error. */
     struct state_hash_report state_hash; /* APPEND_ENTRIES: what its sender reports of its state; index 0: nothing. */
     bool diverged;                       /* APPEND_ENTRIES: its sender has been told that its state differs. */
     raft_index suspended_at;   /* APPEND_ENTRIES: its sender is suspended, and has applied no command from here on. */

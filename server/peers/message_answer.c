@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { FIELDS_MAX = 4 + 14, HASH_DIGITS = 16, PROMISE_MS_MAX = 90 * 1000 };
+enum { FIELDS_MAX = 4 + 15, HASH_DIGITS = 16, PROMISE_MS_MAX = 90 * 1000 };
 
 static const struct message_place top = {NULL, 0};
 
@@ -49,6 +49,7 @@ static void write_append(const struct message_answer *answer, struct json_writer
     }
     json_write_member_uint64(writer, "promise_ms", raft->append_answer.promise_ms);
     json_write_optional_bool(writer, "storage_full", answer->storage_full);
+    json_write_optional_uint64(writer, "disk_error", answer->disk_error);
     if (answer->state_hash.index != 0) {
         write_hash(answer->state_hash, writer);
     }
@@ -211,6 +212,7 @@ static bool read_append(struct json_span value, struct head *head, struct raft_m
     add_field(head, "conflict_index", MESSAGE_FIELD_NUMBER, true, &out->conflict_index);
     add_field(head, "promise_ms", MESSAGE_FIELD_NUMBER, true, &promise_ms);
     add_field(head, "storage_full", MESSAGE_FIELD_BOOL, true, &out_answer->storage_full);
+    add_field(head, "disk_error", MESSAGE_FIELD_NUMBER, true, &out_answer->disk_error);
     struct json_span hash = {0};
     add_field(head, "state_hash", MESSAGE_FIELD_OBJECT, true, &hash);
     add_field(head, "diverged", MESSAGE_FIELD_BOOL, true, &out_answer->diverged);
@@ -368,7 +370,7 @@ bool message_answer_read(enum message_kind kind, unsigned status, struct json_sp
     answer.storage_full = answer.diverged = false;
     answer.retry_bytes = answer.suspended_at = answer.unconfirmed_at = 0;
     answer.state_hash.index = 0;
-    answer.leaderless = 0;
+    answer.leaderless = answer.disk_error = 0;
     answer.cannot_call_count = 0;
     bool refused = status != 200;
     add_head(&head, refused, &answer);

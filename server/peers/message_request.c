@@ -10,7 +10,7 @@
 
 enum {
     HEAD_FIELDS = 6,
-    FIELDS_MAX = HEAD_FIELDS + 20 /* Of AppendEntries. */
+    FIELDS_MAX = HEAD_FIELDS + 22 /* Of AppendEntries. */
 };
 
 /* What all requests begin with, and the table that is being made for one object. */
@@ -231,6 +231,8 @@ static void write_append_entries(const struct message_request *request, struct m
     json_write_optional_bool(writer, "survey", request->survey);
     json_write_optional_bool(writer, "has_users", request->has_users);
     message_ids_write("full_members", request->full_members, request->full_count, writer);
+    json_write_optional_uint64(writer, "disk_error", request->disk_error.number);
+    json_write_optional_uint64(writer, "disk_error_member", request->disk_error.member);
     json_write_optional_text(writer, "awaiting", request->awaiting);
     json_write_name(writer, "entries");
     message_entries_write(append->entries, append->entry_count, body);
@@ -431,6 +433,8 @@ static bool read_append_entries(struct json_span value, struct head *head, struc
     add_field(head, "majority_full", MESSAGE_FIELD_BOOL, true, &request->majority_full);
     struct json_span full_members = {0};
     add_field(head, "full_members", MESSAGE_FIELD_ARRAY, true, &full_members);
+    add_field(head, "disk_error", MESSAGE_FIELD_NUMBER, true, &request->disk_error.number);
+    add_field(head, "disk_error_member", MESSAGE_FIELD_NUMBER, true, &request->disk_error.member);
     add_field(head, "lineage", MESSAGE_FIELD_NUMBER, true, &request->lineage);
     add_field(head, "last_lineage", MESSAGE_FIELD_NUMBER, true, &request->last_lineage);
     add_field(head, "hash_index", MESSAGE_FIELD_NUMBER, true, &request->leader_hash.index);
@@ -609,6 +613,7 @@ bool message_request_read(enum message_kind kind, struct json_span value, struct
     request.last_lineage = request.replay_floor = 0;
     request.majority_full = request.is_sealed = false;
     request.full_count = 0;
+    request.disk_error = (struct message_disk_error){0};
     request.state_full = request.survey = request.has_users = request.is_anonymous = false;
     request.awaiting[0] = '\0';
     request.traced_count = 0;

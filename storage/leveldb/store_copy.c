@@ -65,7 +65,7 @@ static bool is_needed(const char *name) {
 /* Records errno as the cause, unless an earlier call has failed. */
 static void record_failure(struct copying *copying, const char *action, const char *name) {
     if (!copying->has_failed) {
-        const bool is_full = errno == ENOSPC || errno == EDQUOT;
+        const bool is_full = failure_is_full(errno);
         failure_tell(copying->message, STORAGE_FAILED, "cannot %s %.200s/%.100s: %s%s", action, copying->original, name,
                      strerror(errno), is_full ? "; set TMPDIR to a directory with more space" : "");
     }

@@ -81,13 +81,13 @@ void checkup_clients(const struct checkup *checkup, struct checkup_findings *fin
     const struct checkup_node *longest = NULL;
     double failed = 0;
     double total = 0;
-    bool are_files_lost = false;
+    bool has_disk_error = false;
     for (const struct checkup_node *node = checkup->nodes; node < checkup->nodes + checkup->count; node++) {
         if (node->awaited || !checkup_is_ours(checkup, node)) {
             continue;
         }
         const struct checkup_clients *clients = all[count++] = &node->clients;
-        are_files_lost |= node->files_deleted;
+        has_disk_error |= node->files_deleted || node->disk_error[0] != '\0';
         failed += clients->failed_per_second;
         total += clients->failed_per_second + clients->served_per_second;
         if (clients->are_failing && (longest == NULL || clients->failing_ms > longest->clients.failing_ms)) {
@@ -106,7 +106,7 @@ void checkup_clients(const struct checkup *checkup, struct checkup_findings *fin
     }
     /* The finding about the node has the cure. */
     if (((longest->is_halted || longest->is_service_down || longest->contradicted_at != 0) && follows_from_halt(cause)) ||
-        (are_files_lost && cause->status == 507)) {
+        (has_disk_error && cause->status == 507)) {
         return;
     }
     struct checkup_finding *found = checkup_add(findings, &finding_clients_failing, 0);

@@ -211,6 +211,12 @@ static void look_at_files(const struct checkup *checkup, const struct checkup_no
                     storage_describe_loss(node->lost_file));
         checkup_advise_step(checkup, found, "take a backup now", checkup_command(checkup, found, SERVICE_BACK_UP));
         advise_after_backup(checkup, node, found);
+    } else if (node->disk_error[0] != '\0') {
+        struct checkup_finding *found = checkup_add(findings, &finding_disk_unwritable, node->id);
+        checkup_say(found->problem, "node %s cannot write to its data directory: %s", node->label.text, node->disk_error);
+        checkup_say(found->evidence, "it cannot create the file " BALLAST_NAME " there, although the disk has space");
+        checkup_advise_text(found, "check the owner and the permissions of that directory and its files, its mount and the "
+                                   "kernel's log; the node then resumes by itself");
     }
 }
 
@@ -218,7 +224,7 @@ static void look_at_room(const struct checkup *checkup, const struct checkup_nod
                          struct checkup_findings *findings) {
     uint64_t wanted = node->storage_bytes > CHECKUP_FREE_BYTES ? node->storage_bytes : (uint64_t)CHECKUP_FREE_BYTES;
     const uint64_t mib = 1024 * 1024;
-    /* A deleted directory counts as full, because it cannot take the reserve file. */
+    /* Before version 0.8.0, a node reports a deleted directory as full. */
     const bool may_be_gone = node->files_deleted && strchr(node->lost_file, '/') == NULL;
     if (node->full && !may_be_gone) {
         struct checkup_finding *found = checkup_add(findings, &finding_disk_full, node->id);

@@ -64,7 +64,11 @@ static void start_transfer(struct node *node, struct leader_transfer_request *wa
     } else if (handover_is_pending(node)) {
         problem_set(&problem, PROBLEM_CONFLICT, false, "the leader is handing its state over already");
     } else if (disk_space_refuses(node, waiter->to)) { /* It cannot catch up, and the attempt would delay all writes. */
-        problem_set(&problem, PROBLEM_CONFLICT, false, "the disk of node %s is full", node_label(node, waiter->to).text);
+        struct problem cause;
+        if (disk_space_check_error(node, waiter->to, &cause)) {
+            problem_set(&cause, PROBLEM_CONFLICT, false, "the disk of node %s is full", node_label(node, waiter->to).text);
+        }
+        problem_set(&problem, PROBLEM_CONFLICT, false, "%s", cause.detail);
     } else if (!fitness_is_durable(&node->fitness) && disk_space_majority_is_full(node)) {
         problem_set(&problem, PROBLEM_CONFLICT, false,
                     "the leader has lost files and cannot vote, so no other node could be elected");

@@ -210,9 +210,11 @@ static void fail_silent(struct node *node, const raft_node_id *silent, size_t co
 }
 
 static void fail_unwritable(struct node *node, raft_node_id id) {
-    fail_change(node, PROBLEM_CONFLICT,
-                "the change needs a majority that can write, but the disk of node %s is full or too slow",
-                node_label(node, id).text);
+    struct problem cause;
+    if (disk_space_check_error(node, id, &cause)) {
+        problem_set(&cause, PROBLEM_CONFLICT, false, "the disk of node %s is full or too slow", node_label(node, id).text);
+    }
+    fail_change(node, PROBLEM_CONFLICT, "the change needs a majority that can write, but %s", cause.detail);
 }
 
 /* -- Appending -- */

@@ -144,6 +144,7 @@ void node_status(const struct node *node, struct node_status *out_status) {
         .stalled = node->disk_watch->stalled,
         .free_bytes = node->disk_space->room.free_bytes,
         .full = disk_space_is_full(node),
+        .error = node->disk_space->room.error,
         .files = node->disk_space->files,
     };
     out_status->profile = node->options.profile;
@@ -263,7 +264,7 @@ bool node_ready(const struct node *node, char *out_why, size_t why_size) {
     } else if (!fitness_is_usable(&node->fitness) && !fitness_serves_through_leader(&node->fitness)) {
         fitness_set_problem(&node->fitness, node->options.id, false, &problem);
         snprintf(out_why, why_size, "%s", problem.detail);
-    } else if (!disk_space_check_durable(node, &problem)) {
+    } else if (!disk_space_check_error(node, node->options.id, &problem)) {
         snprintf(out_why, why_size, "%s", problem.detail);
     } else if (service_program_is_down(node)) {
         service_program_set_problem(node, &problem);
@@ -288,7 +289,9 @@ bool node_ready(const struct node *node, char *out_why, size_t why_size) {
     } else if (disk_space_is_full(node)) {
         snprintf(out_why, why_size, "its disk has no space for commands; reads continue");
     } else if (disk_space_majority_is_full(node) || (node_is_leader(node) && disk_space_bars_commands(node))) {
-        snprintf(out_why, why_size, "no majority of the voters has room for commands; reads continue");
+        snprintf(out_why, why_size, "%s",
+                 disk_space_check_voters(node, &problem) ? "no majority of the voters has room for commands; reads continue"
+                                                         : problem.detail);
     } else {
         return true;
     }

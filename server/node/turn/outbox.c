@@ -95,6 +95,7 @@ static void send_request(struct node *node, const struct raft_message *message, 
         request.raft.append_entries.entries = entries;
         request.majority_full = disk_space_majority_is_full(node);
         request.full_count = node_full_members(node, request.full_members);
+        request.disk_error = disk_space_find_error(node);
         request.state_full = state_quota_is_full(node);
         request.has_users = node_knows_users(node);
         request.survey = node->links->is_surveying;

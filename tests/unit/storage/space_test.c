@@ -3,6 +3,7 @@
 #include "tests/support/check_main.h"
 #include "tests/unit/storage/fixture.h"
 
+#include <errno.h>
 #include <sys/resource.h>
 
 /* A file system as the test likes it; each test is a process of its own. The ballast is a real file, and takes its share
@@ -88,11 +89,36 @@ END_TEST
 /* As ZFS does: it says yes, and compresses zeros to nothing. */
 static bool sets_nothing_aside;
 static unsigned allocations;
+static int allocation_error;
 
 int posix_fallocate(int descriptor, off_t offset, off_t size) {
     allocations++;
+    if (allocation_error != 0) {
+        return allocation_error;
+    }
     return sets_nothing_aside ? ftruncate(descriptor, offset + size) : fallocate(descriptor, 0, offset, size);
 }
+
+static const struct {
+    int error;
+    bool is_full;
+    int reported;
+} allocation_errors[] = {{ENOSPC, true, 0}, {EDQUOT, true, 0},     {EACCES, false, EACCES}, {EROFS, false, EROFS},
+                         {EIO, false, EIO}, {EFBIG, false, EFBIG}, {EINTR, false, 0},       {ENOMEM, false, 0}};
+
+START_TEST(only_lack_of_space_is_a_full_disk) {
+    struct scene scene;
+    open_scene(&scene, 60);
+    allocation_error = allocation_errors[_i].error;
+    struct storage_room room = look(&scene);
+    ck_assert_int_eq(room.for_commands == 0, allocation_errors[_i].is_full);
+    ck_assert_int_eq(room.error, allocation_errors[_i].reported);
+    allocation_error = 0;
+    room = look(&scene);
+    ck_assert(room.for_commands > 0 && room.error == 0 && is_held(&scene));
+    close_scene(&scene);
+}
+END_TEST
 
 START_TEST(where_no_space_can_be_set_aside_as_much_is_left_free) {
     struct scene scene;
@@ -336,6 +362,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, with_room_the_ballast_is_made_and_commands_may_take_the_rest);
     tcase_add_test(tcase, lack_of_descriptors_is_not_a_full_disk);
+    tcase_add_loop_test(tcase, only_lack_of_space_is_a_full_disk, 0, sizeof allocation_errors / sizeof *allocation_errors);
     tcase_add_test(tcase, where_no_space_can_be_set_aside_as_much_is_left_free);
     tcase_add_test(tcase, on_a_large_file_system_the_reserves_stop_growing);
     tcase_add_test(tcase, commands_stop_at_the_slack_entries_at_what_is_kept);

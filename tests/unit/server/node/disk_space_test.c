@@ -1,6 +1,8 @@
 #include "tests/unit/server/cluster.h"
 #include "tests/support/check_main.h"
 
+#include <errno.h>
+
 enum { PLENTY = 100 * 1024 * 1024, NONE = 0 };
 
 struct setting {
@@ -269,7 +271,47 @@ START_TEST(every_node_lists_a_full_member) {
 }
 END_TEST
 
+static void report_error(struct setting *now, size_t at, int error) {
+    const struct storage_room room = {.free_bytes = PLENTY, .for_commands = PLENTY, .for_entries = PLENTY, .error = error};
+    node_room(cluster_node(now->cluster, at), &room);
+    cluster_run(now->cluster, 4 * HEARTBEAT_MS);
+}
+
+/* In run 0 the leader has the error, and in run 1 a follower. The third node is full. */
+START_TEST(every_node_names_a_disk_error_and_lists_only_full_members) {
+    struct setting now = begin(15);
+    const size_t faulty = _i == 0 ? now.leader : now.follower;
+    tell(&now, now.third, NONE, PLENTY);
+    report_error(&now, faulty, EROFS);
+    char cause[PROBLEM_DETAIL_SIZE];
+    snprintf(cause, sizeof cause, "node %zu cannot write to its data directory (Read-only file system)", faulty + 1);
+    for (size_t i = 0; i < 3; i++) {
+        assert_full(put(&now, i), cause);
+        char why[PROBLEM_DETAIL_SIZE];
+        ck_assert(!node_ready(cluster_node(now.cluster, i), why, sizeof why));
+        ck_assert_msg((strstr(why, cause) != NULL) == (i != now.third), "%s", why);
+        raft_node_id ids[RAFT_MEMBERS_MAX];
+        ck_assert_uint_eq(node_full_members(cluster_node(now.cluster, i), ids), 1);
+        ck_assert_uint_eq(ids[0], now.third + 1);
+    }
+    report_error(&now, faulty, 0);
+    assert_result(put(&now, now.follower), "{}");
+    cluster_destroy(now.cluster);
+}
+END_TEST
+
+START_TEST(leader_with_a_disk_error_hands_over) {
+    struct setting now = begin(16);
+    report_error(&now, now.leader, EACCES);
+    assert_result(put(&now, now.leader), "{}");
+    ck_assert_int_eq(cluster_status(now.cluster, now.leader).role, NODE_FOLLOWER);
+    cluster_destroy(now.cluster);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_loop_test(tcase, every_node_names_a_disk_error_and_lists_only_full_members, 0, 2);
+    tcase_add_test(tcase, leader_with_a_disk_error_hands_over);
     tcase_add_test(tcase, full_follower_has_an_outage_and_ends_the_queries_that_wait);
     tcase_add_test(tcase, no_node_has_an_outage_if_most_are_full);
     tcase_add_test(tcase, every_node_lists_a_full_member);
