@@ -8,7 +8,6 @@
 #include "server/machine/plugin/machine_exec.h"
 #include "server/machine/registry.h"
 #include "server/machine/traits.h"
-#include "server/node/node_state.h"
 #include "server/reactor_parts.h"
 
 #include <assert.h>

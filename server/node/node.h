@@ -574,6 +574,8 @@ const char *node_url_problem(const struct node *node);
 raft_node_id node_outsider(const struct node *node);
 /* Returns the current configuration. Borrowed until the next turn. */
 const struct members *node_members(const struct node *node);
+/* Fills in the address of a request to member `to`. */
+void node_address(const struct node *node, const struct members_member *to, struct message_address *out_address);
 /* Returns members_label of a node, also of one that only --cluster lists. */
 struct members_label node_label(const struct node *node, raft_node_id id);
 

@@ -136,8 +136,6 @@ uint64_t node_write(struct node *node, const struct storage_write *write);
 void node_start_core(struct node *node, struct raft *core);
 /* Returns a new core with this node's options and an empty log. */
 struct raft *node_make_core(struct node *node, struct raft_hard_state hard_state);
-/* Fills in the address of a request to member `to`. */
-void node_address(const struct node *node, const struct members_member *to, struct message_address *out_address);
 /* Initialises the common fields of a response: sender, term and round, without a problem. */
 void node_init_response(const struct node *node, enum message_kind kind, raft_round round,
                         struct message_answer *out_response);

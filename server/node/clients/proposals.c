@@ -438,6 +438,9 @@ void proposals_put_back(struct node *node, struct proposal_list *taken, raft_ter
         } else if (has_outlived_term(node, proposal, term)) {
             reject_unforwardable(node, proposal);
         } else {
+            while (later.head != NULL && later.head->resolved == 0 && later.head->arrived_ms < proposal->arrived_ms) {
+                proposal_list_push(queued, proposal_list_pop(&later)); /* A follower has kept it. */
+            }
             proposal_list_push(queued, proposal);
         }
     }

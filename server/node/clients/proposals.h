@@ -169,8 +169,8 @@ bool proposals_may_append(const struct node *node);
 void proposals_record_appended(struct node *node, struct proposal *proposal, struct raft_entry_id first, size_t count);
 /* Rejects the rest of the client's request that has the proposal's next command, because of the quota. */
 void proposals_reject_request(struct node *node, struct proposal *proposal);
-/* Returns proposals to the front of the queue, from which the leader of `term` has taken them. Finishes those that have all
- * outcomes, or that the turns in between would have rejected. */
+/* Returns proposals to their places in the queue, from which the leader of `term` has taken them. Finishes those that have
+ * all outcomes, or that the turns in between would have rejected. */
 void proposals_put_back(struct node *node, struct proposal_list *taken, raft_term term);
 
 /* -- For forwards.c and level_raise.c -- */

@@ -69,6 +69,11 @@ static void block_follower(void) {
 
 static struct client *kept; /* A request that waits at the blocked follower. */
 
+static void linger_in_each_handler(void) {
+    echo.in_handler = pending->answers == 0 ? linger_in_each_handler : NULL;
+    cluster_run(cluster, 1);
+}
+
 static void overtake_blocked_follower(void) {
     block_follower();
     kept = cluster_propose(cluster, follower, SLOW);
@@ -76,8 +81,14 @@ static void overtake_blocked_follower(void) {
     send_later_commands();
 }
 
+static void overtake_and_linger(void) {
+    overtake_blocked_follower();
+    echo.in_handler = linger_in_each_handler;
+}
+
+/* It reaches the leader between two handlers, or during one. */
 START_TEST(a_request_that_a_blocked_follower_has_kept_runs_before_later_ones) {
-    echo.in_handler = overtake_blocked_follower;
+    echo.in_handler = _i == 0 ? overtake_blocked_follower : overtake_and_linger;
     send_commands(READ, NULL);
     ck_assert_uint_eq(await_index(kept), await_index(pending) - 10);
 }
@@ -250,7 +261,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, requests_that_were_forwarded_together_run_before_later_ones_and_wait_for_no_commit);
     tcase_add_test(tcase, a_forward_that_has_waited_for_a_commit_returns_to_its_place);
     tcase_add_loop_test(tcase, a_batch_yields_to_a_later_request, 0, 2);
-    tcase_add_test(tcase, a_request_that_a_blocked_follower_has_kept_runs_before_later_ones);
+    tcase_add_loop_test(tcase, a_request_that_a_blocked_follower_has_kept_runs_before_later_ones, 0, 2);
     tcase_add_test(tcase, a_key_expires_only_after_the_commands_that_arrived_in_time);
     tcase_add_test(tcase, an_expiry_waits_for_no_later_command);
     tcase_add_test(tcase, an_uncommitted_renewal_prevents_the_expiry);
