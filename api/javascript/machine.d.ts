@@ -56,13 +56,23 @@ export type Handler<Arguments = any> = (state: State, args: Arguments) => unknow
 
 /** Rejects a request. The client gets 422 with the message. */
 export class Refused extends Error {
+  constructor(message?: string, options?: { cause?: unknown });
   /** The client of a `Service` also gets `code` and `data`, as `refusal`. `data` is any JSON value. */
   constructor(message?: string, options?: { code?: string; data?: unknown; cause?: unknown });
 }
-export interface Refused {
-  code?: any;
-  data?: any;
+export interface Refused extends Partial<Details & AbstractDetails> {}
+
+// A subclass may have its own `code` and `data`. The interface lets it choose between a field and a getter, and the abstract class
+// makes `override` optional.
+interface Details {
+  code: any;
+  data: any;
 }
+declare abstract class AbstractDetails {
+  abstract code: any;
+  abstract data: any;
+}
+export {}; // Otherwise, these two would be exported.
 
 /** A sorted map from strings to JSON values, valid during one call of a handler. Integers beyond 2^53 are `bigint`. */
 export interface State extends Iterable<[string, any]> {

@@ -16,3 +16,40 @@ export const total: number = bank.sandbox().query({ op: "total" });
 bank.query("balance", (state, { account }: { account: number }) => state.get(account));
 // @ts-expect-error: The key may be absent.
 bank.query("length", (state) => state.get<string>("key").length);
+
+export class WithFields extends declared.Refused {
+  code = 409;
+  override data = "seat";
+}
+
+export class WithGetters extends declared.Refused {
+  #code: number;
+
+  constructor(message: string, options: ErrorOptions & { code: number }) {
+    super(message, options);
+    this.#code = options.code;
+  }
+
+  get code() {
+    return this.#code;
+  }
+
+  override get data() {
+    return this.message;
+  }
+}
+
+export class WithParameter extends declared.Refused {
+  constructor(readonly code: "taken" | "closed") {
+    super(code);
+  }
+}
+
+export class WithOptions extends declared.Refused {
+  constructor(seat: number) {
+    super("the seat is taken", { code: "taken", data: { seat } });
+  }
+}
+export const details: [string, unknown] = [new WithOptions(1).code, new declared.Refused().data];
+// @ts-expect-error: The code for a client is a string.
+new declared.Refused("the seat is taken", { code: 409 });

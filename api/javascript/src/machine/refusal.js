@@ -3,6 +3,8 @@ import { inspect } from "node:util";
 import { isOwnFile, parseStack } from "./sources.js";
 import { writeLog } from "./stdio.js";
 
+/** @typedef {{ code?: any, data?: any, cause?: any }} Options */
+
 const REFUSAL_BYTES_MAX = 1000;
 const TRACE_BYTES_MAX = 4096;
 const TRACES_PER_PERIOD = 10;
@@ -12,27 +14,42 @@ const TRACE_PERIOD_MS = 10000;
 const explained = new WeakSet();
 /** @type {WeakSet<Refused>} Those whose options were no object. A `Machine` accepts them, so the constructor cannot throw. */
 const withInvalidOptions = new WeakSet();
+/** @type {WeakMap<Refused, Options | undefined>} The options that a subclass's accessors have not accepted. */
+const unassignedOptions = new WeakMap();
 let periodEnd = 0;
 let tracesLeft = 0;
 
 export class Refused extends Error {
+  /** @override */
   name = "Refused";
 
-  /** @param {string} [message] @param {{ code?: string, data?: any, cause?: any }} [options] */
+  /** @param {string} [message] @param {Options} [options] */
   constructor(message, options) {
     super(message, options);
     if (options !== undefined && typeof options !== "object") withInvalidOptions.add(this);
-    if (options?.code !== undefined) this.code = options.code;
-    if (options?.data !== undefined) this.data = options.data;
+    try {
+      if (options?.code !== undefined) this.code = options.code;
+      if (options?.data !== undefined) this.data = options.data;
+    } catch {
+      // A subclass has only a getter, or a setter that needs its fields. It manages its members itself, so it gets neither.
+      delete this.code;
+      unassignedOptions.set(this, options);
+    }
   }
 }
 
 /** A request or value that the library rejects. For a service, this is an error and no deliberate refusal. */
 export class Invalid extends Refused {}
 
-/** @param {Refused} refusal */
-export function hasInvalidCode(refusal) {
-  return withInvalidOptions.has(refusal) || typeof (refusal.code ?? "") !== "string";
+/**
+ * Returns the code and data for a service's client, or `undefined` if the code is no string.
+ * @param {Refused} refusal
+ */
+export function getDetails(refusal) {
+  const options = unassignedOptions.get(refusal);
+  const { code = options?.code, data = options?.data } = refusal;
+  if (withInvalidOptions.has(refusal) || typeof (code ?? "") !== "string") return undefined;
+  return { code: code ?? undefined, data };
 }
 
 /**

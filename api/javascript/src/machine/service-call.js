@@ -1,5 +1,5 @@
 // Runs one handler of a service, and encodes its outcome within the node's limits.
-import { formatRefusal, hasInvalidCode, Invalid, Refused } from "./refusal.js";
+import { formatRefusal, getDetails, Invalid, Refused } from "./refusal.js";
 import { fromSortable } from "./service-keys.js";
 import { KEPT, ServiceState } from "./service-state.js";
 import { describeUnreturnable, encodeStrictly } from "./values.js";
@@ -84,8 +84,8 @@ function runHandler(handlers, keys, request, call) {
  */
 function encodeRefusal(error, op) {
   if (!(error instanceof Refused) || error instanceof Invalid) return undefined;
-  if (hasInvalidCode(error)) throw new Invalid(`${op}: pass the refusal's code as a string, as in new Refused(text, { code: "taken" })`);
-  const refusal = { code: error.code ?? undefined, data: error.data };
+  const refusal = getDetails(error);
+  if (!refusal) throw new Invalid(`${op}: pass the refusal's code as a string, as in new Refused(text, { code: "taken" })`);
   let json;
   try {
     json = encodeStrictly(refusal, op);
