@@ -22,6 +22,7 @@ interface StandardStream {
 declare const process: {
   argv: string[];
   env: Record<string, string | undefined>;
+  ppid: number;
   stderr: StandardStream;
   stdin: StandardStream;
   stdout: StandardStream;
@@ -50,7 +51,8 @@ declare module "node:crypto" {
   function createHash(algorithm: string): Hash;
 }
 declare module "node:fs" {
-  function fstatSync(fd: number): { ino: number; isFIFO(): boolean };
+  function fstatSync(fd: number): { dev: number; ino: number; isFIFO(): boolean };
+  function statSync(path: string): { dev: number; ino: number };
   function readFileSync(path: string, encoding: "utf8"): string;
   function readSync(fd: number, buffer: Buffer, offset: number, length: number, position: null): number;
   function writeSync(fd: number, buffer: Buffer, offset: number): number;

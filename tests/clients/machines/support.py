@@ -44,7 +44,7 @@ class Pipe:
     def __init__(self, command: list[str], log: Path, environment: dict[str, str]) -> None:
         with open(log, "ab") as errors:
             self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors,
-                                            env=os.environ | ENVIRONMENT | environment)
+                                            env=os.environ | ENVIRONMENT | {"RAFTD_RESPONSE_PIPE": ""} | environment)
 
     def send(self, *messages: dict[str, Any]) -> None:
         self.process.stdin.write("".join(f"{len(text)}\n{text}\n" for text in map(json.dumps, messages)).encode())

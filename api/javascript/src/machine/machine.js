@@ -1,7 +1,7 @@
 // The classes that a program uses. machine.d.ts documents their methods.
 import { relative } from "node:path";
 import { isatty } from "node:tty";
-import { freezeBuiltIns } from "./built-ins.js";
+import { addCryptoGlobal, freezeBuiltIns } from "./built-ins.js";
 import { discardCallbacks, warnOfPendingWork } from "./callbacks.js";
 import { makeHandlers } from "./handlers.js";
 import { Protocol } from "./protocol.js";
@@ -21,6 +21,7 @@ export class Machine {
     if (Object.keys(unknown).length > 0) throw new TypeError("the options of a machine must be an object with only a version");
     this.#name = checkLabel("name of a machine", name, 64);
     this.#version = version === undefined ? undefined : checkLabel("version of a machine", version, 64);
+    addCryptoGlobal();
   }
 
   /** @param {string} op @param {import("./handlers.js").Handler} handler */
@@ -55,6 +56,7 @@ export class Service {
   /** @param {string} name */
   constructor(name) {
     this.#name = checkLabel("name of a service", name, 55);
+    addCryptoGlobal();
   }
 
   /** @param {string} op @param {import("./handlers.js").Handler} handler */

@@ -18,10 +18,6 @@ const input = new Input();
 let responseFd = 1;
 let isMuted = false;
 
-export function isInputPipe() {
-  return fstatSync(0).isFIFO();
-}
-
 /** Sends all that the program prints to the node's log. */
 export function redirectOutput() {
   process.stdout.write = (data, ...rest) => {

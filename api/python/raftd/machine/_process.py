@@ -8,6 +8,7 @@ import stat
 import sys
 from typing import NoReturn
 
+from ._parent import is_started_by_node
 from ._sources import Sources
 
 EXPECTED_VERSION = "_RAFTD_EXPECTED_VERSION"  # An environment variable: the version of the files before the interpreter restarted.
@@ -35,7 +36,7 @@ def _get_directory() -> str:
 
 
 # A node connects both streams to pipes, and a `print` before `run` would corrupt the first response.
-_diverted_output = _divert_output() if _is_pipe(0) and _is_pipe(1) else None
+_diverted_output = _divert_output() if _is_pipe(0) and _is_pipe(1) and is_started_by_node() else None
 _start_directory = _get_directory()
 
 
