@@ -1,0 +1,146 @@
+"""Services with the nodes, the libraries and the data of a release. PREVIOUS_RAFTD is its raftd, and PREVIOUS_COMMIT its commit."""
+
+import os
+import shutil
+import subprocess
+import unittest
+from pathlib import Path
+from typing import Any
+
+from backups import all_vote, restoring
+from harness import RAFTD, ROOT, Cluster, Node, wait_for
+from ledgers import Clients, LedgerTest
+from replays import commit, run_replay, save_backup
+from support import JAVASCRIPT, PYTHON, edit
+from versions import PREVIOUS
+
+VALUES = {"": None, 'a"\n\0': {"list": [1, 2.5, "é\\"]}, "\uffff": 2**64 + 1, "😀": "x" * 100_000}
+TRANSFER = {"op": "transfer", "name": "first", "source": "ann", "target": "bob"}
+# A result with a random ID, a refusal with one, and an exception. The ledger refuses an amount that its fee rounds up to 5.
+COMMANDS = {"result": TRANSFER | {"amount": 1}, "refusal": TRANSFER | {"amount": 4}, "error": TRANSFER | {"amount": 1, "target": "missing"}}
+
+
+class ServiceTests:
+    """`folder` has this version's library, and `old_folder` the release's. The ledgers have different fees, so results show who ran them."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        edit(self.get_path("ledger"), "FEE = 1", "FEE = 2")
+        shutil.copytree(f"{ROOT}/api/python", self.folder / "api/python")
+        self.old_folder = self.copy_programs()
+        archive = subprocess.check_output(["git", "-C", ROOT, "archive", os.environ["PREVIOUS_COMMIT"], "api/python", "api/javascript"])
+        subprocess.run(["tar", "-x", "-C", self.old_folder], input=archive, check=True)
+        package = self.old_folder / "node_modules/raftd-client"
+        shutil.rmtree(package)
+        (self.old_folder / "api/javascript").rename(package)
+
+    def install(self, node: Node, program: str, folder: Path) -> Node:
+        node.program = program
+        node.environment["PYTHONPATH"] = str(folder / "api/python")
+        node.arguments[node.arguments.index("--machine") + 1] = f"exec:{self.language.interpreter} {folder}/ledger{self.language.suffix}"
+        return node
+
+    def start_release(self, count: int, *options: str) -> Cluster:
+        cluster = self.make_cluster(count, *options)
+        for node in cluster.nodes:
+            self.install(node, PREVIOUS, self.old_folder)
+        return cluster.start()
+
+    def send_commands(self, node: Node, batch: str, session: int) -> list[dict[str, Any]]:
+        """Returns the responses to each command with an idempotency key, and to one in the session."""
+        responses = [node.propose(command, headers={"Idempotency-Key": f"{batch}/{name}"}) for name, command in COMMANDS.items()]
+        responses.append(node.propose(COMMANDS["result"], f"?session={session}&seq=1"))
+        self.assertEqual([response.status for response in responses], [200, 422, 422, 200], responses)
+        self.assertEqual(responses[1].json()["refusal"]["code"], "blocked")
+        return [response.json() for response in responses]
+
+    def fill(self, node: Node) -> None:
+        """Stores one batch in a snapshot, and one in the log after it. Records the responses, and the keys that outlast the test."""
+        self.open_accounts(node)
+        self.batches = {}
+        for batch in "snapshot", "log":
+            commit(node, {"op": "put", "values": {f"kept/{batch}/{key}": value for key, value in VALUES.items()}})
+            commit(node, {"op": "put", "values": {f"lease/{batch}": 1}, "seconds": 86400})
+            session = node.ask("POST", "/v1/sessions").json()["session"]
+            self.batches[batch] = session, self.send_commands(node, batch, session)
+            commit(node, {"op": "put", "values": {f"brief/{batch}": 1}, "seconds": 3})
+            if batch == "snapshot":
+                self.assertEqual(node.ask("POST", "/v1/snapshot").status, 200)
+        self.values = {key: value for key, value in self.dump(node, "").items() if not key.startswith("brief/")}
+
+    def check_data(self, node: Node) -> None:
+        wait_for(lambda: self.get_result(node.query({"op": "dump", "prefix": "brief/"})) == {}, "the keys expire")
+        for batch, (session, responses) in self.batches.items():
+            for first, retry in zip(responses, self.send_commands(node, batch, session), strict=True):
+                self.assertTrue(retry["duplicate"], retry)
+                for member in "result", "detail", "refusal":
+                    self.assertEqual(retry.get(member), first.get(member))
+        self.assertEqual(self.dump(node, ""), self.values)
+
+    def test_a_data_directory_opens_whole(self) -> None:
+        cluster = self.start_release(1)
+        [node] = cluster.nodes
+        self.fill(node)
+        index, backup = save_backup(node)
+        node.kill()
+        replayed = self.folder / "replayed.snapshot"
+        self.assertEqual(run_replay(node, "--until", index, "--output", replayed).returncode, 0)
+        self.assertEqual(replayed.read_bytes(), backup.read_bytes())
+        for program, folder in (RAFTD, self.folder), (RAFTD, self.old_folder), (PREVIOUS, self.old_folder):
+            self.install(node, program, folder)
+            cluster.start()
+            self.check_data(node)
+            self.assertEqual(node.ask("POST", "/v1/snapshot").status, 200)
+            self.assertEqual(node.stop(), 0)
+
+    def test_a_backup_restores_whole(self) -> None:
+        [old] = self.start_release(1).nodes
+        self.fill(old)
+        cluster = restoring(self.make_cluster(3, program="ledger"), 1, str(save_backup(old)[1])).start()
+        all_vote(cluster)
+        for node in cluster.nodes:
+            self.check_data(node)
+
+    def replace(self, cluster: Cluster, clients: Clients, node: Node, program: str, folder: Path) -> None:
+        """Restarts a node under load. It needs the leader's snapshot to catch up."""
+        self.assertEqual(node.stop(), 0)
+        known_index = cluster.leader().status()["last_index"]
+        wait_for(lambda: cluster.leader().status()["first_index"] > known_index + 1, "the leader compacts its log")
+        wait_for(self.install(node, program, folder).start().ready, f"node {node.number} is ready")
+        clients.wait_for_outcomes()
+
+    def lead(self, cluster: Cluster, clients: Clients, node: Node) -> None:
+        """Makes a node the leader. It must expire a key that its predecessor has written, and prepare commands for all nodes."""
+        key = f"brief/{node.number}"
+        commit(cluster.leader(), {"op": "put", "values": {key: 1}, "seconds": 1})
+        wait_for(lambda: node.ask("POST", "/v1/leader/transfer", f'{{"to":{node.number}}}').status == 200, f"node {node.number} leads")
+        clients.wait_for_outcomes()
+        for other in cluster.nodes:
+            wait_for(lambda other=other: other.query({"op": "dump", "prefix": key}).json()["result"] == {}, "the key expires")
+
+    def test_a_rolling_upgrade_keeps_every_outcome(self) -> None:
+        cluster = self.start_release(3, "--snapshot-entries", "50")
+        clients = self.start_clients(cluster)
+        first, second, third = cluster.nodes
+        self.lead(cluster, clients, third)
+        self.replace(cluster, clients, first, RAFTD, self.old_folder)
+        self.replace(cluster, clients, second, RAFTD, self.folder)
+        for node in first, second:
+            self.lead(cluster, clients, node)
+        self.replace(cluster, clients, third, PREVIOUS, self.folder)
+        self.lead(cluster, clients, third)
+        for node in third, first:
+            self.replace(cluster, clients, node, RAFTD, self.folder)
+        self.check_books(cluster, clients)
+
+
+class PythonTest(ServiceTests, LedgerTest):
+    language = PYTHON
+
+
+class JavaScriptTest(ServiceTests, LedgerTest):
+    language = JAVASCRIPT
+
+
+if __name__ == "__main__":
+    unittest.main()
