@@ -23,18 +23,27 @@ struct machine_output applier_output(struct json_writer *writer) {
     return (struct machine_output){.append = append_to_writer, .context = writer};
 }
 
-void applier_init(struct applier *applier, const struct machine *machine, applier_applied applied) {
-    *applier = (struct applier){.state = machine->create(),
-                                .sessions = sessions_create(),
-                                .limit = UINT64_MAX,
-                                .tell = applied,
-                                .failure = machine_traits_of(machine)->failure};
-    (void)applier_check(applier);
+void applier_init(struct node *node, applier_applied applied) {
+    const struct machine *machine = node->options.machine;
+    node->applier = (struct applier){.state = machine->create(),
+                                     .sessions = sessions_create(),
+                                     .limit = UINT64_MAX,
+                                     .tell = applied,
+                                     .fitness = &node->fitness,
+                                     .failure = machine_traits_of(machine)->failure};
+    (void)applier_check(&node->applier);
 }
 
 void applier_init_rebuild(struct applier *applier, const struct applier *original) {
     *applier = (struct applier){
         .limit = UINT64_MAX, .suspect = original->suspect, .last_at_start = UINT64_MAX, .failure = original->failure};
+}
+
+static void record_loss(struct applier *applier, bool is_lost) {
+    applier->is_lost = is_lost;
+    if (applier->fitness != NULL) {
+        applier->fitness->failure.is_lost = is_lost;
+    }
 }
 
 void applier_exchange(struct applier *applier, struct applier *rebuilt) {
@@ -46,7 +55,7 @@ void applier_exchange(struct applier *applier, struct applier *rebuilt) {
     applier->level = rebuilt->level;
     applier->hash = rebuilt->hash;
     applier->pause_at = rebuilt->pause_at;
-    applier->is_lost = false;
+    record_loss(applier, false);
     applier->failed_at = 0;
     applier->replaced++;
     rebuilt->state = state;
@@ -54,7 +63,7 @@ void applier_exchange(struct applier *applier, struct applier *rebuilt) {
 }
 
 bool applier_check(struct applier *applier) {
-    applier->is_lost = applier->failure != NULL && applier->failure(applier->state) != NULL;
+    record_loss(applier, applier->failure != NULL && applier->failure(applier->state) != NULL);
     return !applier->is_lost;
 }
 

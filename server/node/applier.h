@@ -10,6 +10,7 @@
 #include "storage/snapshot/snapshot_file.h"
 #include "server/peers/state_hash.h"
 
+struct fitness;
 struct message_outcome;
 struct node;
 
@@ -49,12 +50,13 @@ struct applier {
     struct state_hash hash;       /* Of all answers up to `applied`. */
     struct json_writer result;    /* Of the command being applied; kept to save allocations, unless it is large. */
     applier_applied tell;         /* NULL during a rebuild. */
+    struct fitness *fitness;      /* Borrowed; receives `is_lost`. NULL during a rebuild. */
     const char *(*failure)(const void *state); /* The trait; NULL unless the state machine is a program. */
     const struct key_source *key_source;       /* Set by applier_observe. */
     const struct key_observer *key_observer;   /* Borrowed; NULL if there is none. */
 };
 
-void applier_init(struct applier *applier, const struct machine *machine, applier_applied applied);
+void applier_init(struct node *node, applier_applied applied);
 /* Prepares a second applier, which has no state until applier_replace, and reports no outcomes. */
 void applier_init_rebuild(struct applier *applier, const struct applier *original);
 /* Replaces the state of `applier` with that of `rebuilt`, which is then only good for applier_clear. */

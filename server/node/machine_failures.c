@@ -19,9 +19,8 @@ void machine_failures_record_error(struct node *node, const char *error) {
     failures->count++;
 }
 
-bool machine_failures_is_stalled(const struct node *node) {
-    const uint64_t lost_ms = node->machine_failures->lost_ms;
-    return lost_ms != 0 && node->now_ms >= lost_ms + node->options.election_timeout_ms;
+uint64_t machine_failures_find_deadline_ms(const struct node *node) {
+    return node->now_ms + node->options.election_timeout_ms;
 }
 
 void machine_failures_set_request_problem(const struct node *node, struct problem *out_problem) {
@@ -58,7 +57,7 @@ void machine_failures_record_recovery(struct node *node) {
         failures->quarantine_ms = node->now_ms + duration_ms;
         failures->quarantine_all_ms = failures->quarantines_all ? node->now_ms + (QUARANTINE_ALL_REBUILDS * rebuild_ms) : 0;
     }
-    failures->query_ms = failures->lost_ms = 0;
+    failures->query_ms = 0;
 }
 
 bool machine_failures_delays_query(const struct node *node, struct json_span query) {

@@ -13,7 +13,6 @@ enum { MACHINE_FAILURES_QUERIES = 16 };
 struct machine_failures {
     uint64_t count;
     char error[NODE_FAILURE_SIZE]; /* The last failure. */
-    uint64_t lost_ms;              /* Since when the state, or a service's program, is lost; 0 if it is not. */
 
     struct sessions_hash queries[MACHINE_FAILURES_QUERIES]; /* A ring of the queries that have failed last. */
     size_t next_query;
@@ -25,8 +24,9 @@ struct machine_failures {
 
 /* Counts a failure, and keeps its text for the status. */
 void machine_failures_record_error(struct node *node, const char *error);
-/* Returns true if the state has been lost for so long that another node should lead and serve. */
-bool machine_failures_is_stalled(const struct node *node);
+/* Returns the time from which another node should lead and serve, unless this one recovers from the failure that begins
+ * now. */
+uint64_t machine_failures_find_deadline_ms(const struct node *node);
 /* Sets the error of a request that has just lost the state. Clients do not retry it. */
 void machine_failures_set_request_problem(const struct node *node, struct problem *out_problem);
 

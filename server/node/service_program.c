@@ -27,7 +27,7 @@ void service_program_init(struct node *node) {
 }
 
 bool service_program_is_down(const struct node *node) {
-    return node->is_service && node->machine_failures->lost_ms != 0;
+    return node->fitness.service.is_down;
 }
 
 bool service_program_is_absent(const struct node *node) {
@@ -41,9 +41,12 @@ bool service_program_stops_time(const struct node *node) {
 }
 
 void service_program_set_problem(const struct node *node, struct problem *out_problem) {
-    const bool is_down = service_program_is_down(node);
-    problem_set(out_problem, is_down ? PROBLEM_NOT_READY : PROBLEM_TIMEOUT, false, "node %" PRIu64 " %s its service: %s",
-                node->options.id, is_down ? "cannot start" : "is restarting", node->machine_failures->error);
+    if (service_program_is_down(node)) {
+        fitness_describe_reason(&node->fitness, FITNESS_SERVICE_DOWN, node->options.id, out_problem);
+    } else {
+        problem_set(out_problem, PROBLEM_TIMEOUT, false, "node %" PRIu64 " is restarting its service: %s", node->options.id,
+                    node->machine_failures->error);
+    }
 }
 
 /* -- Calls -- */
@@ -93,10 +96,14 @@ static bool is_start_overdue(const struct node *node) {
     return node->now_ms >= runner->begun_ms + SLOW_START_MS + extra_ms;
 }
 
+static void record_down(struct node *node) {
+    fitness_record_service_down(&node->fitness, machine_failures_find_deadline_ms(node), node->machine_failures->error);
+}
+
 static void await_start(struct node *node) {
     node_wake(node, node->now_ms + START_CHECK_MS);
     if (!service_program_is_down(node) && is_start_overdue(node)) {
-        node->machine_failures->lost_ms = node->now_ms;
+        record_down(node);
         record_error(node, "has not finished its start; an import may be slow, or hang");
         diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "machine", "the service is down: %s",
                           node->machine_failures->error);
@@ -105,7 +112,6 @@ static void await_start(struct node *node) {
 
 static void start_process(struct node *node) {
     struct service_program *program = node->service_program;
-    struct machine_failures *failures = node->machine_failures;
     service_program_begin_call(node);
     const bool is_ready = runner_start(&program->runner);
     service_program_end_call(node);
@@ -114,9 +120,9 @@ static void start_process(struct node *node) {
         return;
     }
     if (!is_ready) {
-        failures->lost_ms = failures->lost_ms != 0 ? failures->lost_ms : node->now_ms;
-    } else if (failures->lost_ms != 0) {
-        failures->lost_ms = 0;
+        record_down(node);
+    } else if (service_program_is_down(node)) {
+        node->fitness.service.is_down = false;
         diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "machine", "the service runs again");
     }
     program->check_ms = node->now_ms + CHECK_MS;

@@ -2,7 +2,7 @@
  *
  * While a new process starts, only the requests for it wait. If the start fails or takes long, as after a faulty edit, the
  * service is down: the node still applies entries and takes snapshots, but is not ready, leaves leadership to others
- * (machine_failures_is_stalled), and keeps trying. */
+ * (fitness.h), and keeps trying. */
 #ifndef RAFTD_SERVICE_PROGRAM_H
 #define RAFTD_SERVICE_PROGRAM_H
 

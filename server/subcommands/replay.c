@@ -180,7 +180,7 @@ static bool replay_store(struct replay *replay, const struct store_copy *copy) {
         fputs("raftd: the log of a Service holds its outcomes, so this replay tries no new code\n", stderr);
     }
     members_history_init(&node->members_history);
-    applier_init(&node->applier, node->options.machine, is_listing ? on_applied : NULL);
+    applier_init(node, is_listing ? on_applied : NULL);
 
     const bool is_done =
         replay_start_load(node, copy, replay->request, &replay->last, &replay->message) && apply_entries(replay, copy) &&

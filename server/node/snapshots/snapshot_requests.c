@@ -108,16 +108,12 @@ static void begin_opening(struct node *node, struct snapshot_request *request, c
 
 /* -- The turn -- */
 
-static enum fitness_backup classify_backup(const struct node *node) {
-    return fitness_classify_backup(&node->fitness, node->applier.is_lost);
-}
-
 static bool must_end(const struct node *node, const struct snapshot_request *request, struct problem *out_problem) {
     if (node->shutting_down) {
         waiting_shutting_down_problem(node, request->index != 0, out_problem);
     } else if (request->open && own_membership_is_removed(node)) { /* A removed node's state is out of date. */
         own_membership_removed_problem(node, out_problem);
-    } else if (classify_backup(node) == FITNESS_BACKUP_NONE) {
+    } else if (fitness_classify_backup(&node->fitness) == FITNESS_BACKUP_NONE) {
         fitness_set_problem(&node->fitness, node->options.id, false, out_problem);
     } else if (request->open && fitness_may_have_drifted(&node->fitness)) {
         problem_set(out_problem, PROBLEM_NOT_READY, false,
@@ -150,14 +146,14 @@ static void advance_request(struct node *node, struct snapshot_request *request)
         pending_fail(&request->pending, &problem);
         return;
     }
-    if (request->index == 0 && classify_backup(node) == FITNESS_BACKUP_STALE &&
+    if (request->index == 0 && fitness_classify_backup(&node->fitness) == FITNESS_BACKUP_STALE &&
         node->applier.applied.index < MIN(node->applier.limit, raft_commit_index(node->core))) {
         return;
     }
     if (request->index == 0) {
         request->index = node->applier.applied.index;
         request->response.is_stale = node->now_ms >= request->mark_deadline_ms || disk_space_lacks(node) ||
-                                     classify_backup(node) == FITNESS_BACKUP_STALE;
+                                     fitness_classify_backup(&node->fitness) == FITNESS_BACKUP_STALE;
         request->pending.deadline_ms =
             request->no_timeout ? node->now_ms + SNAPSHOT_REQUESTS_FILE_MS : request->pending.deadline_ms;
         node_wake(node, request->pending.deadline_ms);

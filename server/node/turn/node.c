@@ -94,7 +94,7 @@ struct node *node_create(const struct node_options *options, const struct node_i
     disk_space_init(node->disk_space);
     members_history_init(&node->members_history);
     entry_cache_init(&node->cache, options->cache_bytes, state.last.index + 1);
-    applier_init(&node->applier, options->machine, applied);
+    applier_init(node, applied);
     node->handover->on_begin = cluster_time_hand_over;
     service_program_init(node);
     key_streams_init(node);
@@ -293,10 +293,11 @@ static bool is_too_slow(const struct node *node) {
 
 static bool may_lead(const struct node *node) {
     const struct fitness_candidacy candidacy = {
+        .now_ms = node->now_ms,
         .is_leader = node_is_leader(node),
         .is_retired = node->own_membership.retired,
         .has_stalled_disk = disk_forbids_leading(node),
-        .is_slow = is_too_slow(node) || machine_failures_is_stalled(node),
+        .is_slow = is_too_slow(node),
         .is_last_resort = is_last_resort(node) || leaderless_is_moving_leader(node),
     };
     return fitness_may_lead(&node->fitness, &candidacy);

@@ -250,6 +250,18 @@ const char *node_ignored_option(const struct node *node) {
     return options->cluster.count > 1 ? "--cluster" : NULL;
 }
 
+/* Returns false with a problem if `fitness.h` has a reason why the node is not ready. */
+static bool check_fitness(const struct node *node, struct problem *out_problem) {
+    const enum fitness_reason reason = fitness_find_unready_reason(&node->fitness, node->now_ms);
+    if (reason == FITNESS_LOG_LOST) {
+        return disk_space_check_durable(node, out_problem);
+    }
+    if (reason != FITNESS_USABLE) {
+        fitness_describe_reason(&node->fitness, reason, node->options.id, out_problem);
+    }
+    return reason == FITNESS_USABLE;
+}
+
 bool node_ready(const struct node *node, char *out_why, size_t why_size) {
     if (node->core == NULL) {
         return not_ready_waiting(node, out_why, why_size);
@@ -261,16 +273,8 @@ bool node_ready(const struct node *node, char *out_why, size_t why_size) {
         snprintf(out_why, why_size, "this node was removed from the cluster%s",
                  node->options.profile.name[0] != '\0' ? "; to add it again, empty its data directory, not only `member`"
                                                        : "");
-    } else if (!fitness_is_usable(&node->fitness) && !fitness_serves_through_leader(&node->fitness)) {
-        fitness_set_problem(&node->fitness, node->options.id, false, &problem);
+    } else if (!check_fitness(node, &problem) || !disk_space_check_error(node, node->options.id, &problem)) {
         snprintf(out_why, why_size, "%s", problem.detail);
-    } else if (!disk_space_check_error(node, node->options.id, &problem)) {
-        snprintf(out_why, why_size, "%s", problem.detail);
-    } else if (service_program_is_down(node)) {
-        service_program_set_problem(node, &problem);
-        snprintf(out_why, why_size, "%s", problem.detail);
-    } else if (machine_failures_is_stalled(node)) {
-        snprintf(out_why, why_size, "rebuilding the state after a failure of the state machine");
     } else if (admission_awaits_members(node)) {
         admission_problem(node, &problem);
         snprintf(out_why, why_size, "%s", problem.detail);
@@ -302,7 +306,7 @@ bool node_ready(const struct node *node, char *out_why, size_t why_size) {
 
 /* Classifies a node that is not ready. Returns NODE_OUTAGE_NONE if no other node would serve its clients better. */
 static enum node_outage_cause find_cause(const struct node *node) {
-    if (own_membership_is_removed(node) || !fitness_is_usable(&node->fitness) || machine_failures_is_stalled(node)) {
+    if (own_membership_is_removed(node) || fitness_sends_clients_away(&node->fitness, node->now_ms)) {
         return NODE_OUTAGE_NOT_READY;
     }
     if (node_leader(node) == 0) {

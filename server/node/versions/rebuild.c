@@ -73,21 +73,26 @@ static void on_failure(struct node *node, raft_index index, const char *error, b
     }
 }
 
+static void record_recovery(struct node *node) {
+    machine_failures_record_recovery(node);
+    node->fitness.failure.deadline_ms = 0;
+    node->fitness.failure.has_failed_rebuild = false;
+}
+
 /* Follows the node's own applier, whose state is lost by a call, and comes back by a rebuild or from the leader. */
 static void track_state(struct node *node) {
-    struct machine_failures *failures = node->machine_failures;
+    struct fitness_failure *failure = &node->fitness.failure;
     struct applier *applier = &node->applier;
-    if (applier_check(applier) && failures->lost_ms != 0) {
-        machine_failures_record_recovery(node);
-        node->fitness.failure.has_failed_rebuild = false;
-    } else if (applier->is_lost && failures->lost_ms == 0) {
-        failures->lost_ms = node->now_ms;
+    if (applier_check(applier) && failure->deadline_ms != 0) {
+        record_recovery(node);
+    } else if (failure->is_lost && failure->deadline_ms == 0) {
+        failure->deadline_ms = machine_failures_find_deadline_ms(node);
         on_failure(node, applier->failed_at, applier->failure(applier->state),
                    applier->failed_at != 0 && applier->failed_at == applier->suspect);
     }
-    if (node->fitness.failure.is_halted && !applier->is_lost && applier->applied.index >= node->fitness.failure.halted_at) {
-        node->fitness.failure.is_halted = node->fitness.failure.is_retrying = false;
-        node->fitness.failure.halted_at = node->rebuild->backoff_ms = 0;
+    if (failure->is_halted && !failure->is_lost && applier->applied.index >= failure->halted_at) {
+        failure->is_halted = failure->is_retrying = false;
+        failure->halted_at = node->rebuild->backoff_ms = 0;
         node->work = true;
         diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "machine",
                           "continues at index %" PRIu64 " after its halt", applier->applied.index);
@@ -174,10 +179,9 @@ static void finish_rebuild(struct node *node) {
     node->fitness.failure.is_retrying = node->fitness.failure.is_halted && !node->applier.is_lost;
     applier_exchange(&node->applier, &rebuild->applier);
     node->work = true;
-    node->fitness.failure.has_failed_rebuild = false;
     schedule_retry(node);
     rebuild_clear(node);
-    machine_failures_record_recovery(node);
+    record_recovery(node);
     diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "machine", "has its state of index %" PRIu64 " again", index);
 }
 
@@ -212,7 +216,7 @@ void rebuild_turn(struct node *node) {
     track_state(node);
     if (node->rebuild->is_active) {
         continue_rebuild(node);
-    } else if ((rebuild_is_expected(node) || is_retry_due(node)) && snapshots_are_settled(node)) {
+    } else if ((fitness_expects_rebuild(&node->fitness) || is_retry_due(node)) && snapshots_are_settled(node)) {
         begin_rebuild(node);
     }
 }

@@ -27,9 +27,4 @@ void rebuild_clear(struct node *node);
 /* Call it after applier_run, unless the node is busy. It makes long calls. */
 void rebuild_turn(struct node *node);
 
-/* Returns true if the state is lost, and the node expects to have it again soon. */
-static inline bool rebuild_is_expected(const struct node *node) {
-    return node->applier.is_lost && fitness_expects_rebuild(&node->fitness);
-}
-
 #endif

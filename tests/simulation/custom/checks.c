@@ -51,7 +51,7 @@ static void track_leader(struct custom *run, const struct member *member) {
     } else if (member->at == run->leader) {
         run->lacks_handover |= !run->is_leaving;
     }
-    const bool has_no_state = node->applier.is_lost && !rebuild_is_expected(node);
+    const bool has_no_state = !fitness_will_have_state(&node->fitness);
     run->lacks_handover |= run->partition_ms != 0 || (member->at == run->leader && has_no_state);
     host->unconfirmed_at = node->lineage->record.unconfirmed_at;
 }
