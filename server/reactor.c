@@ -271,7 +271,7 @@ static bool drain_http_writers(struct reactor *reactor, uint64_t now_ms) {
         enum node_departure departure = node_departure(reactor->node);
         if (departure == NODE_DEPARTURE_TRANSFER && reactor->http_drain == REACTOR_HTTP_NO_WRITERS) {
             reactor->http_drain = REACTOR_HTTP_TRANSFERRING;
-            (void)node_transfer(reactor->node, 0, (struct node_wait){.timeout_ms = REACTOR_DRAIN_MS}, on_transferred,
+            (void)node_transfer(reactor->node, 0, (struct node_wait){.timeout_ms = REACTOR_SHUTDOWN_MAX_MS}, on_transferred,
                                 reactor);
             return false;
         }
@@ -288,6 +288,10 @@ static bool drain_http_writers(struct reactor *reactor, uint64_t now_ms) {
 /* Shuts the node down once clients have stopped sending requests. Many do not repeat a write that the node rejects. */
 static void shut_down_when_drained(struct reactor *reactor, uint64_t now_ms) {
     if (reactor->drain_until_ms == 0) {
+        return;
+    }
+    if (node_is_in_handler(reactor->node)) {
+        reactor->shutdown_deadline_ms = now_ms + REACTOR_SHUTDOWN_MAX_MS;
         return;
     }
     if (now_ms >= reactor->drain_until_ms || (drain_http_writers(reactor, now_ms) && api_is_drained(reactor->api))) {

@@ -174,12 +174,13 @@ struct held {
     struct machine_keys keys;        /* For recheck_keys; points into `bytes`. */
     struct json_span query;          /* For recheck_query; points into `bytes`. */
     const struct prefixes *prefixes; /* The principal's prefixes when the request began. */
+    const struct prefixes *checked;  /* Its prefixes at the last check. */
     char bytes[];
 };
 
 static struct held *hold_bytes(struct request *request, struct json_span first, struct json_span second) {
     struct held *held = memory_zalloc(sizeof *held + first.size + second.size);
-    held->prefixes = request->who.prefixes;
+    held->prefixes = held->checked = request->who.prefixes;
     memory_put(held->bytes, first.data, first.size);
     memory_put(held->bytes + first.size, second.data, second.size);
     free(request->held);
@@ -207,15 +208,16 @@ bool permission_hold_keys(struct request *request, const struct machine_keys *ke
 #define PREFIXES_CHANGED "the token's prefixes have changed; send the query again"
 
 static bool recheck_query(const struct request *request, struct problem *out_problem) {
-    const struct held *held = request->held;
+    struct held *held = request->held;
     const struct prefixes *prefixes = request->who.prefixes;
     if (prefixes != NULL && prefixes != held->prefixes && can_confine(request->api) &&
         needs_scope(request->api, held->query, false)) {
         return problem_reject(out_problem, PROBLEM_FORBIDDEN, PREFIXES_CHANGED);
     }
     if (permission_awaits_machine(request->api, &request->who)) { /* Clients repeat a watch after this error. */
-        return prefixes == held->prefixes || problem_reject(out_problem, PROBLEM_OVERLOADED, PREFIXES_CHANGED);
+        return prefixes == held->checked || problem_reject(out_problem, PROBLEM_OVERLOADED, PREFIXES_CHANGED);
     }
+    held->checked = prefixes;
     return permission_check_request(request->api, &request->who, held->query, true, out_problem);
 }
 

@@ -137,7 +137,7 @@ static void on_query_done(void *context, const struct node_query_answer *respons
 static void on_node_idle(void *context, const struct node_query_answer *response) {
     struct request *request = context;
     request->revoke = NULL;
-    if (response->problem.code == PROBLEM_NONE) {
+    if (!node_is_busy(request->api->node)) { /* Also after a problem: the leader may still run the query. */
         request->route->handle(request);
     } else {
         request->api->http_metrics.queries[http_metrics_outcome(&response->problem, false)]++;

@@ -21,7 +21,7 @@ struct handover {
     raft_node_id to; /* The successor; 0: the first voter that has the state. */
     uint64_t deadline_ms;
     raft_index sealed;                   /* The applied index when the followers were last notified. */
-    void (*on_begin)(struct node *node); /* Appends the leader's last entries, before any kind of transfer. */
+    void (*on_begin)(struct node *node); /* Lets the leader append its last entries, in handover_begin. */
 };
 
 /* Like raft_transfer, but first hands the state over if a voter needs it. */

@@ -102,6 +102,19 @@ class FairnessTest(ClusterTest):
             with self.subTest(name):
                 wait_for(lambda: self.try_renewals(*case), "the host delivers the renewals in time")
 
+    def test_stop_waits_for_the_running_handler(self) -> None:
+        """Otherwise the handler would run again on the next leader, which would not get the renewals behind it in time."""
+        self.start()
+        term = self.leader.status()["term"]
+        self.hold(self.leader)
+        self.leader.process.terminate()
+        wait_for(lambda: "SIGTERM" in self.leader.log(), "the leader has got the signal")
+        wait_received(*self.followers)
+        self.gate.unlink()
+        outcome = self.held.receive().json()
+        self.assertTrue(outcome.get("term") == term or "timed out after" in outcome.get("detail", ""), outcome)
+        self.assertEqual(self.leader.wait_exit(), 0)
+
     def send_at_once(self, node: Node, command: Any, count: int) -> list[Request]:
         """Lets a follower read the commands in one turn, so that it forwards them together."""
         node.freeze()

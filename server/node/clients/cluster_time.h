@@ -10,8 +10,8 @@
  * - The clock advances by at most one election timeout per turn, so a leader whose host was suspended receives pending
  *   renewals first. The loop therefore turns at least that often while something can expire. Any other state machine's long
  *   call is part of one turn.
- * - A new leader's clock starts at the last timestamp in its log. While something can expire, the time is logged before a
- *   transfer of leadership, and every CLUSTER_TIME_LOG_MS, so a leader's failure loses no more than that. */
+ * - A new leader's clock starts at the last timestamp in its log. While something can expire, the time is logged every
+ *   CLUSTER_TIME_LOG_MS, so a leader change loses no more than that. It is also logged before a planned transfer. */
 #ifndef RAFTD_CLUSTER_TIME_H
 #define RAFTD_CLUSTER_TIME_H
 
@@ -57,7 +57,7 @@ struct raft_entry_id cluster_time_propose(struct node *node, enum raft_entry_typ
 void cluster_time_append(struct node *node, const struct cluster_entry *entry);
 /* Appends a time entry if one is due, which makes the state machine run `expire`. */
 void cluster_time_expire(struct node *node);
-/* Appends a time entry for the next leader, if something can expire. */
+/* Appends a time entry for the next leader, if something can expire. Does nothing while the node is busy. */
 void cluster_time_hand_over(struct node *node);
 /* Returns when the next turn is needed, or UINT64_MAX if nothing can expire or the clock is paused. */
 uint64_t cluster_time_deadline_ms(const struct node *node);

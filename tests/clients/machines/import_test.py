@@ -31,7 +31,7 @@ class ImportTests:
         self.check_early_output([*WITHOUT_VARIABLE, *SHELL])
 
     def test_a_node_is_detected_behind_a_pipeline(self) -> None:
-        self.check_early_output(["sh", "-c", 'cat | "$@" | cat', "sh"])
+        self.check_early_output([*WITHOUT_VARIABLE, "sh", "-c", 'cat | "$@" | cat', "sh"])
 
     def test_a_node_is_assumed_outside_a_container(self) -> None:
         container = ["unshare", "--pid", "--fork", "--mount-proc"]

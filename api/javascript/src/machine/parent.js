@@ -1,24 +1,46 @@
 // Detects whether a node has started this process.
-import { fstatSync, readFileSync, statSync } from "node:fs";
+import { existsSync, fstatSync, readFileSync, statSync } from "node:fs";
+
+/** @typedef {{ pid: number, name: string }} Ancestor */
 
 /** Returns true also if that is unknown. A node before 0.7.0 sets no variable, and a wrapper may clear it. */
 export function isStartedByNode() {
-  return fstatSync(0).isFIFO() && ("RAFTD_RESPONSE_PIPE" in process.env || mayInputComeFromNode());
+  if (!fstatSync(0).isFIFO()) return false;
+  if ("RAFTD_RESPONSE_PIPE" in process.env) return true;
+  const ancestors = listAncestors();
+  return ancestors.some(({ name }) => name.startsWith("raftd")) || isInputForeign(ancestors);
 }
 
-/** Examines the ancestors up to the first that has another standard input. Those before it are wrappers. */
-function mayInputComeFromNode() {
-  const input = fstatSync(0);
+/** Returns the visible ones, from the parent on. */
+function listAncestors() {
+  /** @type {Ancestor[]} */
+  const ancestors = [];
   try {
     for (let pid = process.ppid; pid !== 0; ) {
       const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-      if (stat.startsWith(`${pid} (raftd`)) return true;
+      const end = stat.lastIndexOf(")");
+      ancestors.push({ pid, name: stat.slice(stat.indexOf("(") + 1, end) });
+      pid = Number(stat.slice(end).split(" ")[2]);
+    }
+  } catch {
+    // The others are hidden, or the system has no /proc.
+  }
+  return ancestors;
+}
+
+/**
+ * Returns true if the standard input comes from another host, container or user.
+ * @param {Ancestor[]} ancestors
+ */
+function isInputForeign(ancestors) {
+  const input = fstatSync(0);
+  try {
+    for (const { pid, name } of ancestors) {
       const { dev, ino } = statSync(`/proc/${pid}/fd/0`);
-      if (dev !== input.dev || ino !== input.ino) return false;
-      pid = Number(stat.slice(stat.lastIndexOf(")")).split(" ")[2]);
+      if (dev !== input.dev || ino !== input.ino) return name.startsWith("sshd");
     }
   } catch (/** @type {any} */ error) {
-    return error.code === "EACCES" || error.code === "EPERM"; // Such as behind sudo.
+    return error.code === "EACCES" || error.code === "EPERM";
   }
-  return true; // The input comes from outside this container.
+  return existsSync("/proc/self"); // Nodes run only on Linux.
 }

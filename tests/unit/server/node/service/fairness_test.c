@@ -52,6 +52,22 @@ START_TEST(a_forward_that_has_waited_for_a_commit_returns_to_its_place) {
 }
 END_TEST
 
+static void take_100_ms_in_each_handler(void) {
+    echo.in_handler = pending->answers == 0 ? take_100_ms_in_each_handler : NULL;
+    cluster_run(cluster, 100);
+}
+
+START_TEST(the_first_clients_of_a_forward_get_their_results_if_the_last_ones_time_out) {
+    struct client *first = cluster_propose(cluster, follower, SLOW);
+    for (size_t i = 0; i < NODE_TIMEOUT_DEFAULT_MS / 100; i++) {
+        pending = cluster_propose(cluster, follower, SLOW);
+    }
+    echo.in_handler = take_100_ms_in_each_handler;
+    assert_result(client_await(first), "1");
+    assert_problem(client_await(pending), PROBLEM_TIMEOUT, false);
+}
+END_TEST
+
 START_TEST(a_batch_yields_to_a_later_request) {
     const size_t at = _i == 0 ? leader : follower;
     struct client *batch = cluster_propose(cluster, at, SLOW "\n" SLOW "\n" SLOW "\n" SLOW);
@@ -176,23 +192,32 @@ START_TEST(a_blocked_follower_that_falls_silent_delays_an_expiry_only_briefly) {
 }
 END_TEST
 
-static void renew_and_transfer(void) {
-    pending = cluster_propose(cluster, leader, RENEW);
-    cluster_run(cluster, 200);
-    assert_problem(client_await(cluster_transfer(cluster, leader, follower)), PROBLEM_NONE, false);
-}
+static struct client *transfer;
 
 static void transfer_and_linger(void) {
-    cluster_run(cluster, 200);
-    assert_problem(client_await(cluster_transfer(cluster, leader, follower)), PROBLEM_NONE, false);
-    cluster_run(cluster, 200);
+    pending = cluster_propose(cluster, leader, RENEW);
+    transfer = cluster_transfer(cluster, leader, follower);
+    cluster_run(cluster, 2900);
 }
 
 START_TEST(a_renewal_that_has_waited_at_the_previous_leader_holds) {
     send_commands(LEASE("100"), NULL);
-    echo.in_handler = _i == 0 ? renew_and_transfer : transfer_and_linger;
-    struct client *running = send_commands(RENEW, NULL);
-    assert_line(client_await(_i == 0 ? pending : running), 0, FOUND("1"));
+    echo.in_handler = transfer_and_linger;
+    const struct client *running = send_commands(READ, NULL);
+    assert_problem(client_await(transfer), PROBLEM_NONE, false);
+    assert_line(client_await(pending), 0, FOUND("1"));
+    ck_assert_uint_lt(running->lines[0].id.term, pending->lines[0].id.term);
+}
+END_TEST
+
+static void transfer_with_short_timeout(void) {
+    assert_problem(client_await(cluster_transfer_with(cluster, leader, follower, 2 * ELECTION_MS, true)), PROBLEM_NONE,
+                   false);
+}
+
+START_TEST(a_transfer_does_not_time_out_for_a_handler) {
+    echo.in_handler = transfer_with_short_timeout;
+    assert_result(client_await(send_commands(READ, NULL)), MISSING);
 }
 END_TEST
 
@@ -221,19 +246,10 @@ START_TEST(the_clock_runs_during_a_handler) {
 }
 END_TEST
 
-static void linger_and_transfer(void) {
-    linger();
-    assert_problem(client_await(cluster_transfer(cluster, leader, follower)), PROBLEM_NONE, false);
-}
-
 START_TEST(a_transfer_loses_no_time) {
     send_commands(LEASE("5000"), NULL);
-    if (_i == 0) {
-        linger_and_transfer();
-    } else {
-        echo.in_handler = linger_and_transfer;
-        send_commands(READ, NULL);
-    }
+    linger();
+    assert_problem(client_await(cluster_transfer(cluster, leader, follower)), PROBLEM_NONE, false);
     cluster_run(cluster, 2099);
     assert_state(FOUND("1"));
     cluster_run(cluster, 1);
@@ -260,6 +276,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up_settled, tear_down);
     tcase_add_test(tcase, requests_that_were_forwarded_together_run_before_later_ones_and_wait_for_no_commit);
     tcase_add_test(tcase, a_forward_that_has_waited_for_a_commit_returns_to_its_place);
+    tcase_add_test(tcase, the_first_clients_of_a_forward_get_their_results_if_the_last_ones_time_out);
     tcase_add_loop_test(tcase, a_batch_yields_to_a_later_request, 0, 2);
     tcase_add_loop_test(tcase, a_request_that_a_blocked_follower_has_kept_runs_before_later_ones, 0, 2);
     tcase_add_test(tcase, a_key_expires_only_after_the_commands_that_arrived_in_time);
@@ -268,10 +285,11 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, no_key_expires_while_no_program_can_renew_it);
     tcase_add_test(tcase, a_renewal_holds_while_a_blocked_follower_keeps_it);
     tcase_add_test(tcase, a_blocked_follower_that_falls_silent_delays_an_expiry_only_briefly);
-    tcase_add_loop_test(tcase, a_renewal_that_has_waited_at_the_previous_leader_holds, 0, 2);
+    tcase_add_test(tcase, a_renewal_that_has_waited_at_the_previous_leader_holds);
+    tcase_add_test(tcase, a_transfer_does_not_time_out_for_a_handler);
     tcase_add_test(tcase, a_leader_that_has_stood_still_first_runs_the_renewals_of_that_time);
     tcase_add_loop_test(tcase, the_clock_runs_during_a_handler, 0, 2);
-    tcase_add_loop_test(tcase, a_transfer_loses_no_time, 0, 2);
+    tcase_add_test(tcase, a_transfer_loses_no_time);
     tcase_add_test(tcase, the_clock_runs_during_a_start_until_renewals_time_out);
 }
 
