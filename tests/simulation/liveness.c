@@ -137,10 +137,11 @@ static bool has_later_configuration(struct cluster *cluster, raft_index index) {
     return false;
 }
 
-/* Returns true if an operator's request may still move the leadership. */
+/* Returns true if an operator's request, or the reports about an earlier fault, may still move the leadership. */
 static bool has_pending_transfer(struct cluster *cluster) {
     for (size_t at = 0; at < cluster->count; at++) {
-        if (cluster_node(cluster, at)->leader_transfer->requests.count > 0) {
+        const struct node *node = cluster_node(cluster, at);
+        if (node->leader_transfer->requests.count > 0 || node->links->better_since_ms != 0) {
             return true;
         }
     }
