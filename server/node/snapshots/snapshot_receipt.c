@@ -168,7 +168,7 @@ static void installed(void *context, bool ran) {
         restoring_discard_elsewhere(node, &installation->state);
     }
     if (ran && !used) {
-        node->snapshots->clean_due = true; /* The file has its last name already. */
+        snapshots_schedule_cleaning(node); /* The file has its last name already. */
     }
     node->work = true;
     snapshot_file_close(installation->file);

@@ -67,8 +67,7 @@ static void on_opened(void *context, bool ran) {
     if (request == NULL || request->pending.state == PENDING_ENDED) {
         node_snapshot_close(node, opening->file);
     } else if (opening->file == NULL && !request->retried) {
-        node->snapshots->lost = node->snapshots->lost || snapshot_same(&opening->snapshot, snapshots_current(node));
-        unnamed_snapshots_drop_backup(&node->snapshots->unnamed);
+        snapshots_record_loss(node, &opening->snapshot);
         request->retried = true;
         request->opening = false;
     } else if (opening->file == NULL) {
@@ -158,13 +157,13 @@ static void advance_request(struct node *node, struct snapshot_request *request)
             request->no_timeout ? node->now_ms + SNAPSHOT_REQUESTS_FILE_MS : request->pending.deadline_ms;
         node_wake(node, request->pending.deadline_ms);
     }
-    struct snapshots *snapshots = node->snapshots;
+    const struct snapshots *snapshots = node->snapshots;
     if (request->open && request->index <= snapshots->unnamed.backup.id.index) {
-        snapshots->unnamed.is_backup_awaited = true;
+        snapshots_await_backup(node, true);
         begin_opening(node, request, &snapshots->unnamed.backup);
     } else if (request->index > snapshots_current(node)->id.index || snapshots->lost) {
-        raft_index *wanted = request->open ? &snapshots->backup_index : &snapshots->asked;
-        *wanted = MAX(request->index, *wanted);
+        const enum snapshot_reason reason = request->open ? SNAPSHOT_FOR_BACKUP : SNAPSHOT_FOR_CLIENT;
+        snapshots_request(node, reason, MAX(request->index, snapshots->requested[reason]));
     } else if (request->open) {
         begin_opening(node, request, snapshots_current(node));
     } else {
@@ -188,10 +187,10 @@ static void fail_covered(struct node *node, const struct snapshot_taken *taken) 
 }
 
 void snapshot_requests_turn(struct node *node) {
-    node->snapshots->unnamed.is_backup_awaited = false;
-    if (node->snapshots->is_failure_new) {
-        node->snapshots->is_failure_new = false;
-        fail_covered(node, &node->snapshots->failure);
+    snapshots_await_backup(node, false);
+    const struct snapshot_taken *failure = snapshots_pop_failure(node);
+    if (failure != NULL) {
+        fail_covered(node, failure);
     }
     for (size_t i = 0; i < node->snapshot_requests->list.count; i++) {
         struct snapshot_request *request = node->snapshot_requests->list.items[i];

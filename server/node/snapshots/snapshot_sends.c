@@ -336,7 +336,7 @@ static void opened(struct node *node, const struct snapshot_sends_file *file, co
             fail(node, send, "its file cannot be opened");
             let_go(node, send);
             if (is_current) { /* Otherwise the next attempt has a newer file. */
-                snapshots_want(node);
+                snapshots_request(node, SNAPSHOT_FOR_UNREADABLE_FILE, node->applier.applied.index);
             }
         }
     }

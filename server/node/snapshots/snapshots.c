@@ -24,21 +24,33 @@ const struct storage_snapshot *snapshots_current(const struct node *node) {
     return &node->snapshots->current;
 }
 
-/* -- Taking -- */
+/* -- Requests -- */
 
-void snapshots_want(struct node *node) {
-    node->snapshots->wanted = node->applier.applied.index;
-    node->work = true;
-}
+enum {
+    COMPACTS = 1 << 0,      /* The snapshot ends the undo. docs/backup.md lists these reasons. */
+    IGNORES_DELAY = 1 << 1, /* The request does not wait for the delay after a failure. */
+    HOLDS_UP_STOP = 1 << 2, /* A node that shuts down still takes the snapshot. */
+    IS_RENEWED = 1 << 3     /* The caller repeats the request in each turn, so the request schedules none. */
+};
 
-void snapshots_hold(struct node *node) {
-    node->snapshots->holds++;
-}
+static const unsigned rules[SNAPSHOT_REASON_COUNT] = {
+    [SNAPSHOT_FOR_CLIENT] = COMPACTS | IGNORES_DELAY | IS_RENEWED,
+    [SNAPSHOT_FOR_NEW_VERSION] = COMPACTS | IGNORES_DELAY | HOLDS_UP_STOP | IS_RENEWED,
+    [SNAPSHOT_FOR_LOST_FILES] = COMPACTS | HOLDS_UP_STOP,
+    [SNAPSHOT_FOR_UNREADABLE_FILE] = COMPACTS,
+    [SNAPSHOT_FOR_REPAIR] = COMPACTS,
+    [SNAPSHOT_FOR_SMALL_MEMBER] = COMPACTS,
+    [SNAPSHOT_FOR_IDLE_LOG] = COMPACTS,
+    [SNAPSHOT_FOR_BACKUP] = IGNORES_DELAY | IS_RENEWED,
+    [SNAPSHOT_FOR_SHRUNK_STATE] = 0,
+};
 
-void snapshots_release(struct node *node) {
-    assert(node->snapshots->holds > 0);
-    node->snapshots->holds--;
-    node->work = true;
+void snapshots_request(struct node *node, enum snapshot_reason reason, raft_index index) {
+    node->snapshots->requested[reason] = index;
+    node->work |= index != 0 && (rules[reason] & IS_RENEWED) == 0;
+    if (reason == SNAPSHOT_FOR_LOST_FILES && node->shutting_down) {
+        node->snapshots->retry_ms = 0; /* This is the last chance. */
+    }
 }
 
 /* The newest there is or is about to be. */
@@ -50,6 +62,32 @@ static raft_index covered(const struct snapshots *snapshots) {
         return snapshots->naming.id.index;
     }
     return snapshots->lost ? 0 : snapshots->current.id.index;
+}
+
+static bool is_requested(const struct snapshots *snapshots, enum snapshot_reason reason) {
+    return snapshots->requested[reason] > covered(snapshots);
+}
+
+/* Returns true if a request with that rule is not fulfilled yet. */
+static bool has_request(const struct snapshots *snapshots, unsigned rule) {
+    for (enum snapshot_reason reason = 0; reason < SNAPSHOT_REASON_COUNT; reason++) {
+        if ((rules[reason] & rule) != 0 && is_requested(snapshots, reason)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* -- Taking -- */
+
+void snapshots_hold(struct node *node) {
+    node->snapshots->holds++;
+}
+
+void snapshots_release(struct node *node) {
+    assert(node->snapshots->holds > 0);
+    node->snapshots->holds--;
+    node->work = true;
 }
 
 /* How much of the log there may be between two snapshots, if the state takes that much. */
@@ -142,10 +180,11 @@ static void on_idle(struct node *node) {
     /* A snapshot may be much larger than the size that the state machine reports. */
     uint64_t cost = MAX(state_bytes + shrinkage, snapshots->current.length) - shrinkage;
     if (log_bytes > MAX(measure_peak(node), snapshots->current.length) + log_bytes_max(node, 0)) {
-        snapshots_want(node);
+        snapshots_request(node, SNAPSHOT_FOR_IDLE_LOG, node->applier.applied.index);
     }
-    snapshots->has_shrunk =
+    const bool has_shrunk =
         log_bytes + shrinkage > cost + log_bytes_max(node, 0) && snapshots->unnamed.deferred.file.length == 0;
+    snapshots_request(node, SNAPSHOT_FOR_SHRUNK_STATE, has_shrunk ? SNAPSHOTS_STANDING : 0);
     snapshots->idle_first = snapshots->recent.first;
     snapshots->idle_ms = 0;
     node->work = true; /* The next turn cuts the log. */
@@ -199,18 +238,14 @@ static enum snapshot_purpose find_purpose(const struct node *node) {
     if (members_history_as_of(&node->members_history, node->applier.applied.index)->index == 0) {
         return SNAPSHOT_NOT_DUE;
     }
-    if (snapshots->asked > covered(snapshots) || snapshots->is_last_due) {
-        return SNAPSHOT_TO_COMPACT;
-    }
-    const bool needs_backup = snapshots->backup_index > covered(snapshots);
-    if (node->now_ms < snapshots->retry_ms && !needs_backup) {
+    if (node->now_ms < snapshots->retry_ms && !has_request(snapshots, IGNORES_DELAY)) {
         return SNAPSHOT_NOT_DUE;
     }
-    if (MAX(snapshots->wanted, snapshots->needed) > covered(snapshots) || (log_is_long(node) && !is_delayed(node)) ||
-        disk_wants_one(node)) {
+    if (has_request(snapshots, COMPACTS) || (log_is_long(node) && !is_delayed(node)) || disk_wants_one(node)) {
         return SNAPSHOT_TO_COMPACT;
     }
-    if (!needs_backup && !snapshots->has_shrunk) {
+    const bool needs_backup = is_requested(snapshots, SNAPSHOT_FOR_BACKUP);
+    if (!needs_backup && !is_requested(snapshots, SNAPSHOT_FOR_SHRUNK_STATE)) {
         return SNAPSHOT_NOT_DUE;
     }
     if (is_disk_short(node) || snapshots->lost) {
@@ -240,7 +275,8 @@ static void fail(struct node *node, const struct snapshot_taken *taken) {
 bool snapshots_end_taking(struct node *node, const struct snapshot_taken *taken) {
     struct snapshots *snapshots = node->snapshots;
     snapshots->taking = NULL;
-    snapshots->asked = snapshots->backup_index = 0; /* Pending requests set these again. */
+    snapshots_request(node, SNAPSHOT_FOR_CLIENT, 0); /* Clients that still wait renew these two. */
+    snapshots_request(node, SNAPSHOT_FOR_BACKUP, 0);
     node->work = true;
     if (taken->cancelled) {
         return false;
@@ -257,6 +293,17 @@ bool snapshots_end_taking(struct node *node, const struct snapshot_taken *taken)
     return true;
 }
 
+const struct snapshot_taken *snapshots_pop_failure(struct node *node) {
+    struct snapshots *snapshots = node->snapshots;
+    const bool is_new = snapshots->is_failure_new;
+    snapshots->is_failure_new = false;
+    return is_new ? &snapshots->failure : NULL;
+}
+
+void snapshots_reset_failures(struct node *node) {
+    node->snapshots->failures = 0;
+}
+
 /* Lets the next write name a file of this node, which covers `log_bytes` more of the log. */
 static void name_own(struct snapshots *snapshots, const struct storage_snapshot *file, uint64_t log_bytes,
                      uint64_t state_bytes) {
@@ -264,7 +311,7 @@ static void name_own(struct snapshots *snapshots, const struct storage_snapshot 
     snapshots->bytes -= log_bytes;
     snapshots->state_bytes = state_bytes;
     snapshots->look_ms = 0;
-    snapshots->has_shrunk = false;
+    snapshots->requested[SNAPSHOT_FOR_SHRUNK_STATE] = 0;
     unnamed_snapshots_drop_all(&snapshots->unnamed);
 }
 
@@ -293,7 +340,7 @@ static void taken(struct node *node, const struct snapshot_taken *taken) {
         snapshots->fitting = log_bytes_max(node, taken->snapshot.length) / entry_bytes;
         name_own(snapshots, &taken->snapshot, snapshots->taking_bytes, snapshots->taking_state_bytes);
     } else if (snapshots->purpose == SNAPSHOT_TO_DEFER) {
-        snapshots->has_shrunk = false;
+        snapshots->requested[SNAPSHOT_FOR_SHRUNK_STATE] = 0;
         snapshots->unnamed.deferred = (struct deferred_snapshot){.file = taken->snapshot,
                                                                  .due_ms = node->now_ms + UNNAMED_SNAPSHOTS_DEFER_MS,
                                                                  .log_bytes = snapshots->taking_bytes,
@@ -318,6 +365,11 @@ static void begin(struct node *node) {
     snapshots->taking_since_ms = node->now_ms;
     snapshots->taking_replaced_bytes = node->replaced_bytes;
     snapshots->taking = snapshot_taking_begin(node, taken);
+}
+
+void snapshots_begin_checkpoint(struct node *node,
+                                void (*on_taken)(struct node *node, const struct snapshot_taken *taken)) {
+    node->snapshots->taking = snapshot_taking_begin(node, on_taken);
 }
 
 bool snapshots_blocks_applier(const struct node *node) {
@@ -411,7 +463,7 @@ void snapshots_name(struct node *node, const struct storage_snapshot *snapshot) 
     }
     snapshots->fresh = *snapshot;
     snapshots->bytes = 0;
-    snapshots->has_shrunk = false;
+    snapshots->requested[SNAPSHOT_FOR_SHRUNK_STATE] = 0;
     unnamed_snapshots_drop_all(&snapshots->unnamed);
     snapshots->look_ms = 0;
     node->work = true;
@@ -461,6 +513,27 @@ void snapshots_written(struct node *node) {
 }
 
 /* -- Removing what nobody needs -- */
+
+void snapshots_keep_checkpoint(struct node *node, const struct storage_snapshot *file) {
+    node->snapshots->checkpoint = *file;
+}
+
+void snapshots_await_backup(struct node *node, bool is_awaited) {
+    node->snapshots->unnamed.is_backup_awaited = is_awaited;
+}
+
+void snapshots_record_loss(struct node *node, const struct storage_snapshot *file) {
+    struct snapshots *snapshots = node->snapshots;
+    if (snapshot_same(file, &snapshots->current)) {
+        snapshots->lost = true;
+    } else if (snapshot_same(file, &snapshots->unnamed.backup)) {
+        unnamed_snapshots_drop_backup(&snapshots->unnamed);
+    }
+}
+
+void snapshots_schedule_cleaning(struct node *node) {
+    node->snapshots->clean_due = true;
+}
 
 enum { OTHER_FILES = 3 }; /* The checkpoint, the backup and the deferred snapshot. */
 
@@ -577,13 +650,13 @@ bool snapshots_can_take(const struct node *node) {
 
 /* Returns true if the node is shutting down, and needs no further snapshot. */
 static bool has_ended(const struct node *node) {
-    return node->shutting_down && !node->snapshots->is_last_due && !node->handover->is_active &&
-           node->snapshots->needed <= covered(node->snapshots);
+    return node->shutting_down && !node->handover->is_active && !has_request(node->snapshots, HOLDS_UP_STOP);
 }
 
 bool snapshots_is_taking_needed(const struct node *node) {
     const struct snapshots *snapshots = node->snapshots;
-    if (node->core == NULL || snapshots->needed <= (snapshots->lost ? 0 : snapshots->current.id.index)) {
+    const raft_index saved = snapshots->lost ? 0 : snapshots->current.id.index;
+    if (node->core == NULL || snapshots->requested[SNAPSHOT_FOR_LOST_FILES] <= saved) {
         return false;
     }
     return snapshots->taking != NULL || snapshots->fresh.length != 0 || snapshots->naming_write != 0 ||
@@ -603,7 +676,7 @@ static void advance_unnamed(struct node *node) {
     unnamed_snapshots_turn(node, unnamed, is_disk_short(node));
     if (deferred->stage == DEFERRED_DAMAGED) {
         unnamed_snapshots_drop_all(unnamed);
-        snapshots->has_shrunk = true;
+        snapshots_request(node, SNAPSHOT_FOR_SHRUNK_STATE, SNAPSHOTS_STANDING);
     } else if (deferred->stage == DEFERRED_INTACT && snapshots_can_take(node) && !node->shutting_down) {
         name_own(snapshots, &deferred->file, deferred->log_bytes, deferred->state_bytes);
         postpone_idle(node); /* The state may have shrunk again in the meantime. */

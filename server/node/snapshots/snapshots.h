@@ -51,8 +51,26 @@ enum {
     SNAPSHOTS_IDLE_MS = 8000          /* The node is idle if `recent` has not advanced for this long. */
 };
 
+/* The reasons to request a snapshot. A table in snapshots.c has the rules for each. */
+enum snapshot_reason {
+    SNAPSHOT_FOR_CLIENT,          /* POST /v1/snapshot. */
+    SNAPSHOT_FOR_NEW_VERSION,     /* The node stops or halts, and may start with another version of its state machine. */
+    SNAPSHOT_FOR_LOST_FILES,      /* The node could not start from its data directory. */
+    SNAPSHOT_FOR_UNREADABLE_FILE, /* The leader cannot open its snapshot for a follower. */
+    SNAPSHOT_FOR_REPAIR,          /* A follower needs the leader's state. */
+    SNAPSHOT_FOR_SMALL_MEMBER,    /* The budget for retries has shrunk, so the old snapshot may not fit into a member. */
+    SNAPSHOT_FOR_IDLE_LOG,        /* The load that delayed a regular snapshot has ended. */
+    SNAPSHOT_FOR_BACKUP,
+    SNAPSHOT_FOR_SHRUNK_STATE,
+    SNAPSHOT_REASON_COUNT
+};
+
+/* The index of a request that no snapshot fulfils, so that it stands until it is withdrawn. */
+#define SNAPSHOTS_STANDING UINT64_MAX
+
 enum snapshot_purpose { SNAPSHOT_NOT_DUE, SNAPSHOT_TO_COMPACT, SNAPSHOT_TO_BACK_UP, SNAPSHOT_TO_DEFER };
 
+/* Other files may read this, but only snapshots.c writes it. */
 struct snapshots {
     struct storage *storage;            /* Borrowed: only to be compacted, on the long lane. */
     struct storage_snapshot current;    /* The one that counts; length 0: none. */
@@ -60,12 +78,7 @@ struct snapshots {
     bool lost;                          /* Its file could not be read: another one is taken, also of the same entries. */
     uint64_t bytes;                     /* Of the log, applied since that one. */
     uint64_t fitting;                   /* Entries like those before it, in as much of the log as there may be. */
-    raft_index wanted;                  /* One that covers this is wanted; 0: none. */
-    raft_index asked;                   /* Like `wanted`, but a caller waits, so an earlier failure is ignored. */
-    raft_index needed;                  /* Like `wanted`, but files were lost, so a shutdown waits for it. */
-    bool is_last_due;                   /* node_save_state waits for a snapshot. */
-    raft_index backup_index;            /* A caller waits for a file of this index, but needs no compaction. */
-    bool has_shrunk;                    /* A deferred snapshot is wanted. */
+    raft_index requested[SNAPSHOT_REASON_COUNT]; /* By reason: the index that a snapshot must cover; 0: none. */
     struct unnamed_snapshots unnamed;
 
     uint64_t state_bytes;     /* The size of the state when the last snapshot was begun or loaded. */
@@ -105,6 +118,8 @@ struct snapshots {
 };
 
 void snapshots_init(struct node *node, struct storage *storage, const struct storage_snapshot *current);
+/* Requests a snapshot that covers `index`. That replaces the last request with this reason; 0 withdraws it. */
+void snapshots_request(struct node *node, enum snapshot_reason reason, raft_index index);
 /* Counts an entry that was applied, or that a start has found in the log before the snapshot. */
 void snapshots_applied(struct node *node, const struct raft_entry *entry);
 /* Records the size of the state, which a snapshot has or is about to have. */
@@ -118,10 +133,18 @@ void snapshots_take_if_due(struct node *node);
 bool snapshots_are_settled(const struct node *node);
 /* Returns true if `taking` may begin now. */
 bool snapshots_can_take(const struct node *node);
-/* Returns true while the snapshot for `needed` is in progress, or can begin at once. */
+/* Returns true while the snapshot for lost files is in progress, or can begin at once. */
 bool snapshots_is_taking_needed(const struct node *node);
+/* Begins `taking` for a checkpoint. `on_taken` must call snapshots_end_taking. */
+void snapshots_begin_checkpoint(struct node *node, void (*on_taken)(struct node *node, const struct snapshot_taken *taken));
+/* Keeps the checkpoint's file, instead of the previous one, for as long as it is newer than the snapshot. */
+void snapshots_keep_checkpoint(struct node *node, const struct storage_snapshot *file);
 /* Ends `taking`, and records a failure. Returns true if the file was written. */
 bool snapshots_end_taking(struct node *node, const struct snapshot_taken *taken);
+/* Returns the last failure once, and otherwise NULL. */
+const struct snapshot_taken *snapshots_pop_failure(struct node *node);
+/* Counts the failures since the last success from 0 again. */
+void snapshots_reset_failures(struct node *node);
 /* Returns true if the applier must wait for the snapshot that is being written. That snapshot keeps alive what commands
  * replace. So they wait if memory is short, and they have replaced a considerable part of the state. */
 bool snapshots_blocks_applier(const struct node *node);
@@ -139,8 +162,12 @@ void snapshots_shut_down(struct node *node);
 
 /* length 0: none yet. */
 const struct storage_snapshot *snapshots_current(const struct node *node);
-/* One that covers what is applied now is wanted, soon. */
-void snapshots_want(struct node *node);
+/* Records that the file is missing or damaged. If it is the current snapshot, the next one may have the same index. */
+void snapshots_record_loss(struct node *node, const struct storage_snapshot *file);
+/* Records whether a request has yet to open the backup's file. */
+void snapshots_await_backup(struct node *node, bool is_awaited);
+/* Schedules the removal of the files that the node does not need. */
+void snapshots_schedule_cleaning(struct node *node);
 /* Until as many snapshots_release: no snapshot is begun and no file is removed. */
 void snapshots_hold(struct node *node);
 void snapshots_release(struct node *node);

@@ -164,7 +164,7 @@ static void on_snapshot_sent(struct node *node, raft_node_id to, bool installed)
 static void send_snapshot(struct node *node, struct state_repair_peer *peer) {
     if (peer->wanted == 0) {
         peer->wanted = node->applier.applied.index;
-        snapshots_want(node);
+        snapshots_request(node, SNAPSHOT_FOR_REPAIR, peer->wanted);
     }
     if (snapshots_current(node)->id.index < peer->wanted) {
         return; /* The snapshot is still being taken. */

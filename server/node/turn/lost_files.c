@@ -11,16 +11,12 @@ void lost_files_list_snapshots(const struct node *node, struct storage_snapshot 
 }
 
 void lost_files_save_state(struct node *node) {
-    node->snapshots->needed = node->applier.applied.index;
-    if (node->shutting_down) {
-        node->snapshots->retry_ms = 0; /* This is the last chance. */
-    }
-    node->work = true;
+    snapshots_request(node, SNAPSHOT_FOR_LOST_FILES, node->applier.applied.index);
 }
 
 bool lost_files_replace_snapshot(struct node *node, const struct storage_snapshot *file) {
     if (snapshot_same(file, snapshots_current(node))) {
-        node->snapshots->lost = true;
+        snapshots_record_loss(node, file);
     } else if (checkpoint_index(node) == 0 || !snapshot_same(file, &node->checkpoint->stored.file)) {
         return false;
     } else if (!checkpoint_replaces_replay(node)) {

@@ -51,7 +51,7 @@ void retry_budget_turn(struct node *node) {
     struct retry_budget *budget = node->retry_budget;
     uint64_t current = sessions_budget(node->applier.sessions);
     if (current < budget->table_bytes && snapshots_current(node)->length > 0) {
-        snapshots_want(node); /* The old snapshot may not fit into the small member. */
+        snapshots_request(node, SNAPSHOT_FOR_SMALL_MEMBER, node->applier.applied.index);
     }
     budget->table_bytes = current;
     if (budget->table_ms != sessions_time_ms(node->applier.sessions)) {

@@ -24,15 +24,15 @@ static void replace_file(struct node *node, const struct storage_snapshot *file)
     struct checkpoint *checkpoint = node->checkpoint;
     *checkpoint = (struct checkpoint){.stored = {.file = *file, .replay_floor = checkpoint->stored.replay_floor}};
     store_record(node);
-    node->snapshots->checkpoint = *file;
-    node->snapshots->clean_due = true;
+    snapshots_keep_checkpoint(node, file);
+    snapshots_schedule_cleaning(node);
 }
 
 void checkpoint_init(struct node *node, const struct storage_state *state) {
     struct checkpoint *checkpoint = node->checkpoint;
     const struct node_crash *crash = &node->options.crash;
     checkpoint->stored = node->options.checkpoint;
-    node->snapshots->checkpoint = checkpoint->stored.file;
+    snapshots_keep_checkpoint(node, &checkpoint->stored.file);
     if (checkpoint_index(node) > state->last.index) {
         checkpoint_reject(node, "the log ends before it");
     } else if (checkpoint_index(node) != 0 && crash->was_restoring) {
@@ -76,7 +76,7 @@ static void on_checkpoint_taken(struct node *node, const struct snapshot_taken *
 void checkpoint_take(struct node *node) {
     /* A leader may apply an entry before its own disk has it. */
     if (snapshots_can_take(node) && raft_persisted_index(node->core) >= node->applier.applied.index) {
-        node->snapshots->taking = snapshot_taking_begin(node, on_checkpoint_taken);
+        snapshots_begin_checkpoint(node, on_checkpoint_taken);
     }
 }
 

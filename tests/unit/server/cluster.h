@@ -565,6 +565,11 @@ static inline struct node *cluster_node(struct cluster *cluster, size_t at) {
     return cluster->members[at].node;
 }
 
+/* Requests a snapshot of the applied state, for which no client waits. */
+static inline void cluster_want_snapshot(struct node *node) {
+    snapshots_request(node, SNAPSHOT_FOR_REPAIR, node->applier.applied.index);
+}
+
 /* As if a leader had said so. */
 static inline void cluster_spoil_trust(struct node *node, raft_index since) {
     if (state_differs_begin(node, since)) {

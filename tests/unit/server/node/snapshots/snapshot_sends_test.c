@@ -343,7 +343,7 @@ START_TEST(file_that_was_replaced_causes_no_new_snapshot) {
     struct installing now = installing_begin(22);
     struct node *leader = cluster_node(now.cluster, now.leader);
     for (unsigned i = 0; i < 2; i++) {
-        snapshots_want(leader);
+        cluster_want_snapshot(leader);
         cluster_run(now.cluster, 2 * HEARTBEAT_MS);
         installing_put(now.cluster, now.leader, 1);
     }

@@ -58,7 +58,7 @@ START_TEST(one_that_was_due_is_tried_again_later_and_later) {
     struct cluster *cluster = begin(path, 2);
     struct snapshots *snapshots = cluster_node(cluster, 0)->snapshots;
     block(path, true);
-    snapshots_want(cluster_node(cluster, 0));
+    cluster_want_snapshot(cluster_node(cluster, 0));
     cluster_settle(cluster);
     uint64_t wait_ms = SNAPSHOTS_RETRY_MS;
     for (unsigned failures = 1; failures < 10; failures++) {

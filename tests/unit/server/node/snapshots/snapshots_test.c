@@ -186,7 +186,7 @@ START_TEST(no_file_is_removed_while_another_is_being_named) {
     client_await(cluster_snapshot(cluster, 0));
     put_many(cluster, 0, 3);
     cluster->members[0].hold_writes = true;
-    snapshots_want(cluster_node(cluster, 0));
+    cluster_want_snapshot(cluster_node(cluster, 0));
     cluster_settle(cluster);
     struct snapshots *snapshots = cluster_node(cluster, 0)->snapshots;
     ck_assert_uint_ne(snapshots->naming_write, 0);
@@ -207,7 +207,7 @@ START_TEST(a_write_that_only_names_a_snapshot_does_not_upset_the_numbers_of_othe
         cluster->members[0].hold_writes = true;
         struct client *before = cluster_propose(cluster, 0, PUT("a", "1"));
         cluster_settle(cluster);
-        snapshots_want(cluster_node(cluster, 0));
+        cluster_want_snapshot(cluster_node(cluster, 0));
         cluster_settle(cluster);
         struct client *after = cluster_propose(cluster, 0, PUT("a", "2"));
         cluster_settle(cluster);
@@ -320,11 +320,11 @@ START_TEST(one_that_is_wanted_is_taken) {
     struct cluster *cluster;
     form(&cluster, 1, 13, 1000);
     put_many(cluster, 0, 5);
-    snapshots_want(cluster_node(cluster, 0));
+    cluster_want_snapshot(cluster_node(cluster, 0));
     cluster_run(cluster, 10);
     ck_assert_uint_eq(snapshots_of(cluster, 0)->current.id.index, cluster_status(cluster, 0).applied_index);
     /* Once: nothing has been applied since. */
-    snapshots_want(cluster_node(cluster, 0));
+    cluster_want_snapshot(cluster_node(cluster, 0));
     cluster_run(cluster, 10);
     ck_assert_uint_eq(snapshots_of(cluster, 0)->taken, 1);
     cluster_destroy(cluster);

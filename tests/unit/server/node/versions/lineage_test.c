@@ -167,7 +167,7 @@ START_TEST(snapshot_from_before_an_edit_of_the_leader_does_not_resume) {
     stop(cluster, slow);
     start_and_hold_snapshot(cluster, slow);
     put(cluster);
-    snapshots_want(cluster_node(cluster, leader));
+    cluster_want_snapshot(cluster_node(cluster, leader));
     cluster_run(cluster, ELECTION_MS);
     older = newer; /* As when edited programs start again. The leader keeps its term. */
     cluster_run(cluster, ELECTION_MS);
@@ -265,7 +265,7 @@ START_TEST(node_reports_commands_that_came_in_a_snapshot) {
         client_await(cluster_propose(cluster, leader, PUT("b", "1")));
     }
     cluster_run(cluster, ELECTION_MS);
-    snapshots_want(cluster_node(cluster, leader));
+    cluster_want_snapshot(cluster_node(cluster, leader));
     cluster_run(cluster, ELECTION_MS);
     start(cluster, behind, &older);
     struct node *node = cluster_node(cluster, behind);
@@ -406,8 +406,8 @@ START_TEST(leader_that_is_suspended_within_its_term_names_its_lineage) {
     cluster_run(cluster, 30 * ELECTION_MS);
     put(cluster);
     cluster_run(cluster, ELECTION_MS);
-    snapshots_want(cluster_node(cluster, second));
-    snapshots_want(cluster_node(cluster, third));
+    cluster_want_snapshot(cluster_node(cluster, second));
+    cluster_want_snapshot(cluster_node(cluster, third));
     cluster_run(cluster, ELECTION_MS);
 
     /* The programs are edited while a command is pending, so the leader waits for all voters. */
@@ -465,7 +465,7 @@ START_TEST(node_reports_commands_that_only_its_snapshot_has) {
     cluster_run(cluster, ELECTION_MS);
     for (size_t i = 1; i < 3; i++) {
         cluster_node(cluster, (behind + i) % 3)->options.snapshot_entries = 3;
-        snapshots_want(cluster_node(cluster, (behind + i) % 3));
+        cluster_want_snapshot(cluster_node(cluster, (behind + i) % 3));
     }
     cluster_run(cluster, 3 * ELECTION_MS);
     for (size_t i = 0; i < 3; i++) {
@@ -494,7 +494,7 @@ START_TEST(leader_that_has_drifted_sends_no_snapshot) {
         client_await(cluster_propose(cluster, leader, PUT("b", "1")));
     }
     cluster_run(cluster, ELECTION_MS);
-    snapshots_want(cluster_node(cluster, mixed));
+    cluster_want_snapshot(cluster_node(cluster, mixed));
     cluster_run(cluster, ELECTION_MS);
     cluster_kill(cluster, leader);
     stop(cluster, mixed);
@@ -569,7 +569,7 @@ START_TEST(snapshot_confirms_the_commands_of_a_mixed_follower) {
         client_await(cluster_propose(cluster, leader, PUT("b", "1")));
     }
     cluster_run(cluster, ELECTION_MS);
-    snapshots_want(cluster_node(cluster, leader));
+    cluster_want_snapshot(cluster_node(cluster, leader));
     cluster_run(cluster, ELECTION_MS);
     start(cluster, behind, &newer);
     cluster_kill(cluster, leader);
