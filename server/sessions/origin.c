@@ -132,3 +132,10 @@ void origin_write_members(const struct origin *origin, struct json_writer *write
         json_write_member_value(writer, "idempotency_key", origin->key);
     }
 }
+
+uint64_t origin_identify(const struct origin *origin) {
+    if (origin->session != 0 || origin->key.size == 0 || origin->type != RAFT_COMMAND) {
+        return origin->session;
+    }
+    return sessions_hash_of(origin->key).low | 1;
+}

@@ -77,4 +77,7 @@ void origin_to_entry(const struct origin *origin, struct raft_entry *entry);
 /* The members that tell it, those that are there: "session", "seq", "idempotency_key". */
 void origin_write_members(const struct origin *origin, struct json_writer *writer);
 
+/* Returns the session, or a hash of the idempotency key, or 0 if the origin has neither. Two origins may have the same. */
+uint64_t origin_identify(const struct origin *origin);
+
 #endif

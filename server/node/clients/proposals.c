@@ -6,6 +6,7 @@
 #include "server/machine/operation.h"
 #include "server/base/work.h"
 #include "server/node/clients/cluster_time.h"
+#include "server/node/clients/kept_places.h"
 #include "server/node/clients/state_quota.h"
 #include "server/node/disk_space.h"
 #include "server/node/handover.h"
@@ -604,6 +605,9 @@ void proposals_time_out_problem(const struct node *node, const struct proposal *
 
 static void end_overdue(struct node *node, struct proposal *proposal) {
     struct message_outcome outcome = {.problem = {.code = PROBLEM_NONE}};
+    if (node->is_service && node_is_leader(node)) {
+        kept_places_add(node, proposal);
+    }
     proposals_time_out_problem(node, proposal, true, &outcome.problem);
     while (proposal->in_log > 0) {
         resolve_in_log(node->proposals, proposal, &outcome);

@@ -2,20 +2,19 @@
 
 #include "server/base/memory.h"
 #include "server/base/table.h"
-#include "server/sessions/sessions_hash.h"
 
 struct pending_origin {
-    uint64_t id; /* The session, or a hash of the key. A collision only delays a command. */
+    uint64_t id; /* See origin_identify. A collision only delays a command. */
     raft_index index;
     struct pending_origin *previous;
     struct pending_origin *next;
 };
 
 bool pending_origins_add(struct pending_origins *pending, const struct origin *origin, raft_index index) {
-    if (origin->session == 0 && (origin->key.size == 0 || origin->type != RAFT_COMMAND)) {
+    const uint64_t id = origin_identify(origin);
+    if (id == 0) {
         return true;
     }
-    const uint64_t id = origin->session != 0 ? origin->session : sessions_hash_of(origin->key).low;
     if (table_find(&pending->table, &id, table_by_id) != NULL) {
         return false;
     }

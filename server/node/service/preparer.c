@@ -3,6 +3,7 @@
 #include "server/base/min_max.h"
 #include "server/node/clients/cluster_time.h"
 #include "server/node/clients/forwards.h"
+#include "server/node/clients/kept_places.h"
 #include "server/node/clients/state_quota.h"
 #include "server/node/disk_space.h"
 #include "server/node/membership/admission.h"
@@ -235,7 +236,7 @@ static uint64_t find_first_arrival_ms(const struct proposal_list *list) {
 static uint64_t find_prepared_until_ms(const struct node *node) {
     const uint64_t queued_ms = find_first_arrival_ms(&node->proposals->queued);
     const uint64_t appended_ms = find_first_arrival_ms(&node->proposals->appended);
-    const uint64_t kept_ms = forwards_find_kept_since_ms(node);
+    const uint64_t kept_ms = MIN(forwards_find_kept_since_ms(node), kept_places_find_first_ms(node->kept_places));
     return MIN(MIN(queued_ms, appended_ms), MIN(kept_ms, cluster_time_find_arrival(node, 0)));
 }
 
@@ -277,6 +278,7 @@ void preparer_turn(struct node *node) {
     if (!update_draft(node) || !proposals_may_append(node) || admission_delays_commands(node)) {
         return;
     }
+    kept_places_turn(node);
     expire_keys(node);
     if (node->service_program->runner.process == NULL || !is_draft_valid(node) ||
         node->preparer->unapplied_bytes >= UNAPPLIED_BYTES_MAX) {

@@ -7,7 +7,8 @@
  * - Requests run in the order of their arrival, also those that a follower has forwarded together. Only a client's own
  * batch goes to the back of the queue, after each 20 ms of its handlers.
  * - A key expires only after the commands that arrived before it fell due, since one of them may renew it. That includes
- *   those that may have waited at a follower (forwards.h) or at the previous leader (cluster_time.h).
+ *   those that may have waited at a follower (forwards.h) or at the previous leader (cluster_time.h), and retries
+ *   (kept_places.h).
  *
  * Safety does not rest on the first rule: an entry names its base, and does nothing on any other state. */
 #ifndef RAFTD_PREPARER_H

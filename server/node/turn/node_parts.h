@@ -4,6 +4,7 @@
 
 #include "server/node/clients/cluster_time.h"
 #include "server/node/clients/forwards.h"
+#include "server/node/clients/kept_places.h"
 #include "server/node/clients/key_streams.h"
 #include "server/node/clients/level_raise.h"
 #include "server/node/clients/log_reads.h"

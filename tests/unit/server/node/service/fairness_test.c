@@ -1,6 +1,7 @@
 /* The order in which a service's leader prepares commands and expires keys, and the time that it counts. */
 #include "fixture.h"
 #include "server/node/clients/forwards.h"
+#include "server/node/clients/kept_places.h"
 #include "tests/support/check_main.h"
 
 #define SLOW  "{\"ms\":30,\"respond\":{\"outcomes\":[{\"result\":1}]}}" /* Ends its batch. */
@@ -192,6 +193,41 @@ START_TEST(a_blocked_follower_that_falls_silent_delays_an_expiry_only_briefly) {
 }
 END_TEST
 
+static struct client *send_keyed_read(size_t at) {
+    return cluster_propose_once(cluster, at, READ, "key", 0, 0);
+}
+
+static void time_out_and_retry(void) {
+    assert_problem(client_await(send_keyed_read(leader)), PROBLEM_TIMEOUT, false);
+    pending = send_commands(READ, NULL);
+    kept = send_keyed_read(follower);
+    cluster_settle(cluster);
+}
+
+START_TEST(a_retry_keeps_the_place_of_the_attempt_that_has_timed_out) {
+    send_commands(LEASE("100"), NULL);
+    echo.in_handler = time_out_and_retry;
+    cluster_propose_with(cluster, leader, SLOW, 60000, true);
+    cluster_settle(cluster);
+    assert_result(client_await(kept), FOUND("1"));
+    ck_assert_uint_lt(await_index(kept), await_index(pending));
+    cluster_run(cluster, 1);
+    assert_state(MISSING);
+}
+END_TEST
+
+START_TEST(an_expiry_waits_only_briefly_for_a_retry) {
+    struct node *node = cluster_node(cluster, leader);
+    send_commands(LEASE("100"), NULL);
+    node->preparer->unapplied_bytes = UINT64_MAX; /* No handler runs. */
+    assert_problem(client_await(send_keyed_read(leader)), PROBLEM_TIMEOUT, false);
+    cluster_run(cluster, KEPT_PLACES_MS - 1);
+    assert_state(FOUND("1"));
+    cluster_run(cluster, 1);
+    assert_state(MISSING);
+}
+END_TEST
+
 static struct client *transfer;
 
 static void transfer_and_linger(void) {
@@ -285,6 +321,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, no_key_expires_while_no_program_can_renew_it);
     tcase_add_test(tcase, a_renewal_holds_while_a_blocked_follower_keeps_it);
     tcase_add_test(tcase, a_blocked_follower_that_falls_silent_delays_an_expiry_only_briefly);
+    tcase_add_test(tcase, a_retry_keeps_the_place_of_the_attempt_that_has_timed_out);
+    tcase_add_test(tcase, an_expiry_waits_only_briefly_for_a_retry);
     tcase_add_test(tcase, a_renewal_that_has_waited_at_the_previous_leader_holds);
     tcase_add_test(tcase, a_transfer_does_not_time_out_for_a_handler);
     tcase_add_test(tcase, a_leader_that_has_stood_still_first_runs_the_renewals_of_that_time);
