@@ -159,6 +159,7 @@ void proposal_destroy(struct proposal *proposal) {
     json_writer_discard(&proposal->results);
     free(proposal->origins);
     free(proposal->starts);
+    free(proposal->arrivals_ms);
     free(proposal);
 }
 

@@ -36,6 +36,7 @@ struct proposal {
     struct proposal *next_in_bucket;
     uint64_t ticket;
     uint64_t arrived_ms;        /* See cluster_time_find_arrival. */
+    uint64_t *arrivals_ms;      /* Owned; that time for each command if one is a retry (kept_places.h), or else NULL. */
     uint64_t until_ms;          /* So long the client waits, */
     uint64_t deadline_ms;       /* or shorter, while nobody knows what became of its entries. */
     bool forward;               /* May be passed on to another node. */

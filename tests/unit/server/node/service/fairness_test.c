@@ -228,6 +228,21 @@ START_TEST(an_expiry_waits_only_briefly_for_a_retry) {
 }
 END_TEST
 
+START_TEST(a_command_that_is_forwarded_with_a_retry_does_not_keep_its_place) {
+    struct node *node = cluster_node(cluster, leader);
+    node->preparer->unapplied_bytes = UINT64_MAX;
+    client_await(send_keyed_read(leader));
+    const uint64_t first_ms = kept_places_find_first_ms(node->kept_places);
+    send_keyed_read(follower);
+    client_await(cluster_propose_once(cluster, follower, READ, "other", 0, 0));
+    send_keyed_read(leader);
+    cluster_settle(cluster);
+    ck_assert_uint_eq(node->proposals->queued.head->arrived_ms, first_ms);
+    ck_assert_uint_eq(node->kept_places->count, 1);
+    ck_assert_uint_gt(kept_places_find_first_ms(node->kept_places), first_ms);
+}
+END_TEST
+
 static struct client *transfer;
 
 static void transfer_and_linger(void) {
@@ -323,6 +338,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_blocked_follower_that_falls_silent_delays_an_expiry_only_briefly);
     tcase_add_test(tcase, a_retry_keeps_the_place_of_the_attempt_that_has_timed_out);
     tcase_add_test(tcase, an_expiry_waits_only_briefly_for_a_retry);
+    tcase_add_test(tcase, a_command_that_is_forwarded_with_a_retry_does_not_keep_its_place);
     tcase_add_test(tcase, a_renewal_that_has_waited_at_the_previous_leader_holds);
     tcase_add_test(tcase, a_transfer_does_not_time_out_for_a_handler);
     tcase_add_test(tcase, a_leader_that_has_stood_still_first_runs_the_renewals_of_that_time);
