@@ -44,6 +44,19 @@ START_TEST(follower_of_a_suspended_leader_serves_no_linearizable_query) {
 }
 END_TEST
 
+START_TEST(follower_without_a_leader_returns_no_unconfirmed_result_for_a_lost_response) {
+    form_mixed_cluster();
+    stop(cluster, third);
+    cluster->breaking[mixed][leader] = true;
+    struct client *client = cluster_propose_once(cluster, mixed, PUT("a", "1"), "key", 0, 0);
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+    ck_assert_uint_eq(client->answers, 0);
+    cluster_kill(cluster, leader);
+    ck_assert(client_await(client)->lines[0].problem.outcome_unknown);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(follower_wins_the_first_transfer_that_it_accepts) {
     form_mixed_cluster();
     suspend_leader();
@@ -154,6 +167,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, follower_of_a_suspended_leader_serves_no_linearizable_query);
     tcase_add_test(tcase, follower_wins_the_first_transfer_that_it_accepts);
     tcase_add_test(tcase, suspended_leader_pauses_between_transfers_that_cannot_connect);
+    tcase_add_test(tcase, follower_without_a_leader_returns_no_unconfirmed_result_for_a_lost_response);
     tcase_add_test(tcase, wait_for_a_lost_response_ends_with_the_term);
     tcase_add_test(tcase, crash_during_a_repair_reports_no_differing_replay);
     tcase_add_loop_test(tcase, leader_that_stops_with_a_backlog_keeps_its_results, 0, 2);
