@@ -290,7 +290,7 @@ static void shut_down_when_drained(struct reactor *reactor, uint64_t now_ms) {
     if (reactor->drain_until_ms == 0) {
         return;
     }
-    if (node_is_in_handler(reactor->node)) {
+    if (node_is_preparing(reactor->node)) {
         reactor->shutdown_deadline_ms = now_ms + REACTOR_SHUTDOWN_MAX_MS;
         return;
     }

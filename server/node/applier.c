@@ -144,8 +144,8 @@ bool node_is_busy(const struct node *node) {
     return node->applier.is_busy;
 }
 
-bool node_is_in_handler(const struct node *node) {
-    return node->applier.is_busy && node->is_service;
+bool node_is_preparing(const struct node *node) {
+    return node->applier.is_busy && node->applier.is_preparing;
 }
 
 bool node_is_replaying(const struct node *node) {

@@ -43,6 +43,7 @@ struct applier {
     size_t loaded_count;
     struct buffer *loaded_buffer; /* One reference; holds their bytes. */
     bool is_busy;                 /* Between applier_begin_call and applier_end_call. */
+    bool is_preparing;            /* The call runs the handlers of a service's commands. */
     bool is_replaying;            /* The call restores a state, or applies an entry up to `last_at_start`. */
     raft_index last_at_start;     /* The log's last index when the node started. */
     uint64_t busy_bytes;          /* The state's size when that call began. */

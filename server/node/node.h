@@ -274,9 +274,9 @@ bool node_check(const struct node *node, struct json_span command, bool *out_may
 
 /* Returns true during a call of the state machine (struct node_standby). */
 bool node_is_busy(const struct node *node);
-/* Returns true if that call runs a service's handler. It then lasts a few seconds at most, and holds the queued commands. A
- * planned transfer or stop waits for its end, so that the next leader gets their renewals before it expires keys. */
-bool node_is_in_handler(const struct node *node);
+/* Returns true if that call runs a service's commands. It then lasts a few seconds at most, and holds the whole queue. A
+ * planned transfer or stop waits for its end, so that the next leader gets the renewals before it expires keys. */
+bool node_is_preparing(const struct node *node);
 /* Returns true if that call applies an entry that was in the log at the start. */
 bool node_is_replaying(const struct node *node);
 enum { NODE_HUNG_MS = 30000 }; /* Duration of one such call after which another node should lead. */

@@ -153,13 +153,14 @@ void cluster_time_expire(struct node *node) {
     }
 }
 
-/* Returns true if a time entry could overtake a renewal in the queue. A service's time entries expire nothing. */
+/* Returns true if a time entry could overtake a waiting renewal. A service's time entries expire nothing. */
 static bool may_overtake_renewal(const struct node *node) {
-    return !node->is_service && (!may_expire(node) || read_due_ms(node) <= cluster_clock_now(&node->clock));
+    return !node->is_service &&
+           (node_is_busy(node) || !may_expire(node) || read_due_ms(node) <= cluster_clock_now(&node->clock));
 }
 
 void cluster_time_hand_over(struct node *node) {
-    if (!has_time(node) || node_is_busy(node) || node->cluster_time->paused ||
+    if (!has_time(node) || node_is_preparing(node) || node->cluster_time->paused ||
         node->clock.term != raft_current_term(node->core)) {
         return;
     }

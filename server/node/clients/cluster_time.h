@@ -57,7 +57,7 @@ struct raft_entry_id cluster_time_propose(struct node *node, enum raft_entry_typ
 void cluster_time_append(struct node *node, const struct cluster_entry *entry);
 /* Appends a time entry if one is due, which makes the state machine run `expire`. */
 void cluster_time_expire(struct node *node);
-/* Appends a time entry for the next leader, if something can expire. Does nothing while the node is busy. */
+/* Appends a time entry for the next leader, if something can expire. Does nothing if that would harm a command. */
 void cluster_time_hand_over(struct node *node);
 /* Returns when the next turn is needed, or UINT64_MAX if nothing can expire or the clock is paused. */
 uint64_t cluster_time_deadline_ms(const struct node *node);

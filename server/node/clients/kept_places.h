@@ -10,7 +10,7 @@
 
 enum {
     KEPT_PLACES_MAX = 1024, /* Further commands lose their places. */
-    KEPT_PLACES_MS = 2000   /* Longer than a client's pause between two attempts. */
+    KEPT_PLACES_MS = 3000   /* Longer than a client's attempt at a node that does not respond. */
 };
 
 struct kept_place {

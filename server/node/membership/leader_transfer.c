@@ -50,7 +50,7 @@ static void start_transfer(struct node *node, struct leader_transfer_request *wa
     if (waiter->to == 0 && !status.has_committed_in_term && status.peer_count > 0) {
         return; /* Wait for the term's first commit: a majority has responded by then, which shows the live nodes. */
     }
-    if (node_is_in_handler(node) && waiter->pending.deadline_ms > node->now_ms + node->options.election_timeout_ms) {
+    if (node_is_preparing(node) && waiter->pending.deadline_ms > node->now_ms + node->options.election_timeout_ms) {
         node_wake(node, waiter->pending.deadline_ms - node->options.election_timeout_ms);
         return;
     }

@@ -104,9 +104,11 @@ static size_t collect_chunk(struct node *node, const struct proposal *proposal, 
 }
 
 static void run_handlers(struct node *node, struct service_batch *batch) {
+    node->applier.is_preparing = true;
     service_program_begin_call(node);
     service_batch_prepare(batch, &node->service_program->runner);
     service_program_end_call(node);
+    node->applier.is_preparing = false;
 }
 
 /* Frees the batch, and removes what it has added to the draft, but not to the log. */

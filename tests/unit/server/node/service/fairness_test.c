@@ -297,10 +297,19 @@ START_TEST(the_clock_runs_during_a_handler) {
 }
 END_TEST
 
-START_TEST(a_transfer_loses_no_time) {
-    send_commands(LEASE("5000"), NULL);
+static void linger_and_transfer(void) {
     linger();
     assert_problem(client_await(cluster_transfer(cluster, leader, follower)), PROBLEM_NONE, false);
+}
+
+START_TEST(a_transfer_loses_no_time_and_waits_for_no_query) {
+    send_commands(LEASE("5000"), NULL);
+    if (_i == 0) {
+        linger_and_transfer();
+    } else {
+        echo.in_handler = linger_and_transfer;
+        client_await(QUERY(cluster, leader, .text = READ));
+    }
     cluster_run(cluster, 2099);
     assert_state(FOUND("1"));
     cluster_run(cluster, 1);
@@ -343,7 +352,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_transfer_does_not_time_out_for_a_handler);
     tcase_add_test(tcase, a_leader_that_has_stood_still_first_runs_the_renewals_of_that_time);
     tcase_add_loop_test(tcase, the_clock_runs_during_a_handler, 0, 2);
-    tcase_add_test(tcase, a_transfer_loses_no_time);
+    tcase_add_loop_test(tcase, a_transfer_loses_no_time_and_waits_for_no_query, 0, 2);
     tcase_add_test(tcase, the_clock_runs_during_a_start_until_renewals_time_out);
 }
 
