@@ -51,6 +51,7 @@ declare module "node:crypto" {
   function createHash(algorithm: string): Hash;
 }
 declare module "node:fs" {
+  function existsSync(path: string): boolean;
   function fstatSync(fd: number): { dev: number; ino: number; isFIFO(): boolean };
   function statSync(path: string): { dev: number; ino: number };
   function readFileSync(path: string, encoding: "utf8"): string;
