@@ -1,6 +1,7 @@
 """The checks of the audit log's lines for writes and denials. They are part of PermissionsTest."""
 
 import json
+import time
 
 from harness import wait_for
 from permissions.machines import LEASE, TTL_S
@@ -65,6 +66,8 @@ class AuditChecks:
         """A denial names its key on every way in, also if a stream has sent responses before."""
         team, = self.create_limited("write:audit/")
         client, node = self.connect(team), self.fixture.follower
+        begun = time.monotonic()  # A node audits 100 denials in each second, and the earlier checks may have used up this one's.
+        wait_for(lambda: time.monotonic() > begun + 1, "a new second has begun")
         for call in self.named("kv/put"):
             for transport in client.transports_of(call):
                 client.send(call, transport, node, {"key": transport.name.encode()}).wait()
