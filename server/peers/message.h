@@ -209,7 +209,7 @@ struct message_answer {
     raft_round round;
     struct problem
         problem;       /* Not PROBLEM_NONE: the request was refused as a whole; the rest is empty. Sent as problem+json. */
-    bool storage_full; /* APPEND_ENTRIES: its sender's disk has no room for commands, or has an error. */
+    bool storage_full; /* APPEND_ENTRIES: the sender's disk has no space for commands, or has an error. */
     uint64_t disk_error;                 /* APPEND_ENTRIES: the number of that error, as in struct message_disk_error. */
     struct state_hash_report state_hash; /* APPEND_ENTRIES: what its sender reports of its state; index 0: nothing. */
     bool diverged;                       /* APPEND_ENTRIES: its sender has been told that its state differs. */
