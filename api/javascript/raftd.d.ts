@@ -75,7 +75,7 @@ export class Client {
   query<T = any>(query: unknown, options?: ReadOptions): Promise<Result<T>>;
   /**
    * Yields what `query` returns: now, and whenever the result changes. It may skip results, but never the last, and never goes back.
-   * It resumes as `watch` does, and throws `Rejected` as soon as the state machine rejects the query.
+   * A slow loop gets the newest result. It resumes as `watch` does, and throws `Rejected` as soon as the state machine rejects the query.
    */
   watchQuery<T = any>(query: unknown, options?: ReadOptions): AsyncGenerator<Result<T>, void, void>;
 

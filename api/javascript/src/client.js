@@ -5,9 +5,10 @@ import { makeExpiry, makeSet, parseCondition } from "./commands.js";
 import { Conflict, Rejected } from "./errors.js";
 import { Lock } from "./lock.js";
 import { Mirror } from "./mirror.js";
+import { watchNewest } from "./queries.js";
 import { Registration } from "./registration.js";
 import { Stream } from "./stream.js";
-import { makeKeyTopic, makeQueryTopic } from "./topics.js";
+import { makeKeyTopic } from "./topics.js";
 import { requireResult, Transport } from "./transport.js";
 import { Update } from "./update.js";
 
@@ -180,7 +181,7 @@ export class Client {
   /** @param {unknown} query @param {ReadOptions} options */
   async *watchQuery(query, options = {}) {
     checkOptions(options, READ_OPTIONS);
-    yield* new Stream(this.#transport, makeQueryTopic(query), options);
+    yield* watchNewest(this.#transport, query, options);
   }
 
   async close() {

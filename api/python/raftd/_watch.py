@@ -1,10 +1,12 @@
 """Iterators over the events of a stream."""
 
 import asyncio
+import threading
 import weakref
 from collections.abc import AsyncIterator, Iterator
-from typing import Any, TypeVar
+from typing import Any, Protocol, TypeVar
 
+from ._newest import NewestResult
 from ._runtime import run_blocking
 from ._stream import Stream
 from ._topics import E
@@ -14,8 +16,16 @@ Self = TypeVar("Self", bound="_Watch[Any]")
 AsyncSelf = TypeVar("AsyncSelf", bound="_AsyncWatch[Any]")
 
 
+class _Source(Protocol[E]):
+    async def read_event(self) -> E | None:
+        """Returns the next event, or None once closed."""
+
+    def close(self) -> None:
+        """Ends the events without waiting."""
+
+
 class _Watch(Iterator[E]):
-    def __init__(self, stream: Stream[E]) -> None:
+    def __init__(self, stream: _Source[E]) -> None:
         self._stream = stream
         weakref.finalize(self, stream.close).atexit = False
 
@@ -43,11 +53,21 @@ class Watch(_Watch[Event]):
 
 
 class QueryWatch(_Watch[Response]):
-    """The result of `Client.watch_query`. It connects and ends as a `Watch` does."""
+    """The result of `Client.watch_query`. It connects and ends as a `Watch` does, but a thread reads ahead of the caller."""
+
+    def __init__(self, stream: Stream[Response]) -> None:
+        super().__init__(NewestResult(stream))
+        self._transport = stream.transport
+        self._reading = threading.Lock()
+
+    def __next__(self) -> Response:
+        self._transport.raise_if_inherited()  # In a forked child, the mutex may stay locked.
+        with self._reading:
+            return super().__next__()
 
 
 class _AsyncWatch(AsyncIterator[E]):
-    def __init__(self, stream: Stream[E]) -> None:
+    def __init__(self, stream: _Source[E]) -> None:
         self._stream = stream
         self._reading = asyncio.Lock()
         weakref.finalize(self, stream.close).atexit = False
@@ -74,4 +94,12 @@ class AsyncWatch(_AsyncWatch[Event]):
 
 
 class AsyncQueryWatch(_AsyncWatch[Response]):
-    """The result of `AsyncClient.watch_query`. It connects, resumes and ends as an `AsyncWatch` does."""
+    """The result of `AsyncClient.watch_query`. It connects and ends as an `AsyncWatch` does, but a task reads ahead of the caller."""
+
+    def __init__(self, stream: Stream[Response]) -> None:
+        self._newest = NewestResult(stream)
+        super().__init__(self._newest)
+
+    async def close(self) -> None:
+        await super().close()
+        await self._newest.join_reader()

@@ -1,12 +1,13 @@
 """Watched queries."""
 
+import threading
 from collections.abc import Iterator
 from typing import Any
 from unittest import mock
 
 import raftd
 from harness import wait_for
-from support import ClientTest, dead_url, start
+from support import ClientTest, dead_url, only_for_threads, start
 
 GET = {"op": "get", "key": "k"}
 
@@ -26,6 +27,39 @@ class QueryWatchTest(ClientTest):
                 self.assertEqual(start(next, watch)(), raftd.Response(index, mock.ANY, {"found": True, "value": value}))
         self.assertEqual(list(watch), [])
         self.wait_disconnected()
+
+    def test_slow_loop_gets_the_newest_result_even_if_it_has_changed_back(self) -> None:
+        self.direct.put("k", 1)
+        watch = self.db.watch_query(GET)
+        read_value(watch)
+        unread = watch._stream._unread
+        for value in (2, 0, 1):
+            index = self.direct.put("k", value)
+            wait_for(lambda: unread and unread[0].index >= index, "the client has read ahead")
+        self.assertEqual(read_value(watch), 1)
+        self.direct.put("k", 3)
+        wait_for(lambda: unread, "the client has read ahead")
+        watch.close()
+        self.assertEqual(list(watch), [])
+
+    def test_last_result_precedes_the_error(self) -> None:
+        result = 'event: result\nid: 1-a-b\ndata: {"index":1,"term":1,"result":{"value":7}}\n\n'
+        self.rig.fault(status=200, forward=False, body=result + 'event: end\ndata: {"status":422,"code":"invalid_command"}\n\n')
+        watch = self.db.watch_query(GET)
+        self.assertEqual(read_value(watch), 7)
+        self.fails(raftd.Rejected, "invalid_command", next, watch)
+        self.assertEqual(list(watch), [])
+
+    def test_dropped_watch_leaves_no_reader(self) -> None:
+        next(self.db.watch_query(GET))
+        self.wait_disconnected()
+        wait_for(lambda: not self.db._core.transport.cleanups, "the reader has ended")
+        wait_for(lambda: all(thread.name != "raftd-watch" for thread in threading.enumerate()), "its thread has ended")
+
+    @only_for_threads
+    def test_works_if_no_thread_can_start(self) -> None:
+        with mock.patch("raftd._runtime.ThreadRuntime.start", side_effect=RuntimeError):
+            self.assertIsNone(read_value(self.db.watch_query(GET)))
 
     def test_resumes_without_repeating_the_result(self) -> None:
         watch = self.db.watch_query(GET)

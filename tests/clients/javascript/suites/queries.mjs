@@ -27,6 +27,38 @@ export const tests = {
     equal(await rest, []);
   },
 
+  async "a slow loop gets the newest result, even if it has changed back"({ connect }) {
+    let node;
+    let index = 0;
+    const body = new ReadableStream({ start: (controller) => (node = controller) });
+    const send = (value) => {
+      const data = JSON.stringify({ index: ++index, term: 1, result: { value } });
+      node.enqueue(new TextEncoder().encode(`event: result\nid: ${index}-${value}-c\ndata: ${data}\n\n`));
+    };
+    const watch = connect({ fetch: async () => new Response(body) }).watchQuery(GET);
+    send(1);
+    equal(await readValue(watch), 1);
+    [2, 3, 4, 0, 1].forEach(send);
+    equal(await readValue(watch), 1);
+    send(5);
+    node.enqueue(new TextEncoder().encode(`event: end\ndata: ${formatRejection("")}\n\n`));
+    equal(await readValue(watch), 5);
+    await rejects(watch.next(), Rejected, "invalid_command");
+  },
+
+  async "the end of a loop or its signal stops the reader"({ connect }) {
+    const signals = [];
+    const db = connect({ fetch: (url, init) => (signals.push(init.signal), fetch(url, init)) });
+    const controller = new AbortController();
+    const [left, aborted] = [db.watchQuery(GET), db.watchQuery(GET, { signal: controller.signal })];
+    await left.next();
+    await left.return();
+    await aborted.next();
+    controller.abort(new RangeError());
+    await rejects(aborted.next(), RangeError);
+    check(signals.every((signal) => signal.aborted));
+  },
+
   async "a watch resumes without repeating the result"({ connect, direct, rig }) {
     let responses = 0;
     const watch = connect({ fetch: (url, init) => fetch(url, init).finally(() => responses++) }).watchQuery(GET);
