@@ -49,7 +49,7 @@ export class Client {
 
   /**
    * Yields the present state of a key, and then its changes. The timeout covers the first connection; after it, the watch resumes
-   * for as long as the token is valid. A web page can have four streams at once: watches, mirrors and waits for a lock.
+   * for as long as the token is valid. A web page can have four streams at once: watches, mirrors, and waits for a result or a lock.
    */
   watch<T = any>(key: string, options?: ReadOptions): AsyncGenerator<WatchEvent<T>, void, void>;
   /** Watches all keys with a prefix. */
@@ -78,6 +78,8 @@ export class Client {
    * A slow loop gets the newest result. It resumes as `watch` does, and throws `Rejected` as soon as the state machine rejects the query.
    */
   watchQuery<T = any>(query: unknown, options?: ReadOptions): AsyncGenerator<Result<T>, void, void>;
+  /** Returns what `query` returns, as soon as the result is truthy, or `until` accepts it. Starts from a linearizable read. */
+  waitFor<T = any>(query: unknown, options?: WaitOptions<T>): Promise<Result<T>>;
 
   /** Ends all calls, watches, mirrors and registrations. Signals and releases all locks, without waiting for their blocks. Can be repeated. */
   close(): Promise<void>;
@@ -111,6 +113,13 @@ export interface ReadOptions extends CallOptions {
 export interface ListOptions extends ReadOptions {
   /** The highest number of entries. Default: all. */
   limit?: number;
+}
+
+export interface WaitOptions<T = any> extends CallOptions {
+  /** Returns a truthy value, or a promise of one, to accept a result. Default: `Boolean`, which also accepts `[]` and `{}`. */
+  until?: (result: T) => unknown;
+  /** How long to wait before throwing `Unavailable`. Default: no limit, once the first read has succeeded within the client's timeout. */
+  timeoutMs?: number;
 }
 
 export interface WriteOptions extends CallOptions {

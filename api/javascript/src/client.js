@@ -5,7 +5,7 @@ import { makeExpiry, makeSet, parseCondition } from "./commands.js";
 import { Conflict, Rejected } from "./errors.js";
 import { Lock } from "./lock.js";
 import { Mirror } from "./mirror.js";
-import { watchNewest } from "./queries.js";
+import { waitForResult, watchNewest } from "./queries.js";
 import { Registration } from "./registration.js";
 import { Stream } from "./stream.js";
 import { makeKeyTopic } from "./topics.js";
@@ -182,6 +182,12 @@ export class Client {
   async *watchQuery(query, options = {}) {
     checkOptions(options, READ_OPTIONS);
     yield* watchNewest(this.#transport, query, options);
+  }
+
+  /** @param {unknown} query @param {import("../raftd.js").WaitOptions<any>} options */
+  async waitFor(query, options = {}) {
+    checkOptions(options, [...CALL_OPTIONS, "until"]);
+    return waitForResult(this.#transport, query, options);
   }
 
   async close() {

@@ -1,4 +1,6 @@
 // The calls that follow the result of a query.
+import { Unavailable } from "./errors.js";
+import { startStopwatch } from "./platform.js";
 import { Scope, sleep } from "./scope.js";
 import { Stream } from "./stream.js";
 import { makeQueryTopic } from "./topics.js";
@@ -45,5 +47,29 @@ export async function* watchNewest(transport, query, options) {
   } finally {
     scope.abort();
     await ended;
+  }
+}
+
+/**
+ * Returns the first result that `until` accepts. Reads first, which needs no new connection. The stream begins with the present
+ * result, so no change falls between the two.
+ * @param {Transport} transport @param {unknown} query @param {import("../raftd.js").WaitOptions<unknown>} options
+ * @returns {Promise<Result>}
+ */
+export async function waitForResult(transport, query, { until = Boolean, ...options }) {
+  const topic = makeQueryTopic(query);
+  const elapsedMs = startStopwatch();
+  const { index, term, result } = await transport.read(query, options);
+  if (await until(result)) return { index, term, result };
+
+  const scope = new Scope(options.signal);
+  scope.abortAfter((options.timeoutMs ?? Infinity) - elapsedMs(), new Unavailable("timeout", "the query has had no accepted result in time"));
+  try {
+    for await (const response of new Stream(transport, topic, { timeoutMs: Infinity, signal: scope.signal })) {
+      if (await until(response.result)) return response;
+    }
+    throw transport.closed.reason;
+  } finally {
+    scope.abort();
   }
 }

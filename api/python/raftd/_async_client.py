@@ -89,6 +89,17 @@ class AsyncClient:
         """Returns an iterator over what `query` returns: now, and whenever the result changes. The timeout covers only the first."""
         return AsyncQueryWatch(self._core.watch_query(query, consistency, timeout))
 
+    async def wait_for(self, query: object, until: Callable[[Any], object] | None = None, timeout: float | None = None) -> Response:
+        """Returns what `query` returns, as soon as the result is truthy, or `until(result)` is. Starts from a linearizable read.
+
+        Raises Unavailable after the timeout. None waits forever, provided that the first read succeeds within the client's timeout.
+        """
+        async def accept(result: Any) -> object:
+            verdict = result if until is None else until(result)
+            return await verdict if inspect.isawaitable(verdict) else verdict
+
+        return await self._core.wait_for(query, accept, timeout)
+
     # -- Reads --
 
     async def get(self, key: str, default: Any = None, *, consistency: Consistency = "linearizable", timeout: float | None = None) -> Any:

@@ -62,6 +62,16 @@ class Client:
         """Returns an iterator over what `query` returns: now, and whenever the result changes. The timeout covers only the first."""
         return QueryWatch(self._core.watch_query(query, consistency, timeout))
 
+    def wait_for(self, query: object, until: Callable[[Any], object] | None = None, timeout: float | None = None) -> Response:
+        """Returns what `query` returns, as soon as the result is truthy, or `until(result)` is. Starts from a linearizable read.
+
+        Raises Unavailable after the timeout. None waits forever, provided that the first read succeeds within the client's timeout.
+        """
+        async def accept(result: Any) -> object:
+            return result if until is None else until(result)
+
+        return run_blocking(self._core.wait_for(query, accept, timeout))
+
     # -- Reads --
 
     def get(self, key: str, default: Any = None, *, consistency: Consistency = "linearizable", timeout: float | None = None) -> Any:

@@ -16,6 +16,10 @@ def read_value(watch: Iterator[raftd.Response]) -> Any:
     return start(next, watch)().result.get("value")
 
 
+def is_found(result: dict[str, Any]) -> bool:
+    return result["found"]
+
+
 class QueryWatchTest(ClientTest):
     def test_yields_the_result_and_each_change(self) -> None:
         key = "a b&c+%Å"
@@ -98,6 +102,49 @@ class QueryWatchTest(ClientTest):
         self.assertIsNone(read_value(watch))
         self.rig.replace_cluster()
         self.assertIsNone(read_value(watch), "an equal result of another cluster is new")
+
+
+class WaitForTest(ClientTest):
+    def test_each_call_starts_from_a_fresh_read(self) -> None:
+        for _ in range(2):
+            self.direct.delete("k")
+            index = self.direct.put("k", 1)
+            self.assertEqual(self.db.wait_for(GET, is_found), raftd.Response(index, mock.ANY, {"found": True, "value": 1}))
+        self.assertEqual(self.rig.requests("watch"), [])
+
+    def test_waits_for_a_truthy_result(self) -> None:
+        self.rig.fault(status=200, forward=False, body={"index": 1, "term": 1, "result": 0})
+        self.assertEqual(start(self.db.wait_for, GET)().result, {"found": False})
+
+    def test_finds_a_change_between_the_read_and_the_watch(self) -> None:
+        self.rig.fault(match="watch", hold=True, times=None)
+        response = start(self.db.wait_for, GET, is_found)
+        self.wait_requests("watch")
+        self.direct.put("k", 1)
+        self.rig.clear()
+        self.assertEqual(response().result["value"], 1)
+        self.wait_disconnected()
+
+    def test_finds_a_change_whose_event_was_lost(self) -> None:
+        response = start(self.db.wait_for, GET, is_found)
+        wait_for(lambda: self.db._core.transport.streams, "the watch has its first result")
+        self.rig.silence()
+        self.direct.put("k", 1)
+        self.rig.disconnect()
+        self.assertEqual(response().result["value"], 1)
+
+    def test_errors_leave_no_connection(self) -> None:
+        self.fails(raftd.Unavailable, "unreachable", self.client(dead_url(), timeout=0.2).wait_for, GET)
+        self.fails(raftd.Rejected, "invalid_command", self.db.wait_for, {"op": "none"})
+        self.fails(raftd.Unavailable, "timeout", self.db.wait_for, GET, is_found, 2)
+        self.fails(KeyError, None, self.db.wait_for, GET, mock.Mock(side_effect=[False, KeyError]))
+        self.wait_disconnected()
+
+    def test_close_ends_the_wait(self) -> None:
+        response = start(self.db.wait_for, GET, is_found)
+        self.wait_requests("watch")
+        self.db.close()
+        self.fails(raftd.Rejected, "closed", response)
 
 
 class QueryFailoverTest(ClientTest):

@@ -106,6 +106,47 @@ export const tests = {
     await rejects(watch.next(), Rejected, "unauthorized");
   },
 
+  async "each waitFor starts from a fresh read"({ db, direct, requests }) {
+    for (let i = 0; i < 2; i++) {
+      await direct.delete("k");
+      const { index, term } = await direct.propose({ op: "set", key: "k", value: 1 });
+      equal(await db.waitFor(GET, { until: ({ found }) => found }), { index, term, result: { found: true, value: 1 } });
+    }
+    equal(await requests("watch"), []);
+  },
+
+  async "waitFor waits for a truthy result"({ db, rig }) {
+    await rig("fault", problem(200, "", { body: { index: 1, term: 1, result: 0 } }));
+    equal((await db.waitFor(GET)).result, { found: false });
+  },
+
+  async "waitFor finds a change before its watch, and one whose event was lost"({ db, direct, rig }) {
+    const until = async ({ value = 0 }) => {
+      if (value === 2) return true;
+      await rig("silence");
+      await direct.add("k");
+      await rig("disconnect");
+      return false;
+    };
+    equal((await db.waitFor(GET, { until })).result.value, 2);
+  },
+
+  async "waitFor ends with an error, its timeout, its signal or its client"({ connect }) {
+    const signals = [];
+    const db = connect({ fetch: (url, init) => (signals.push(init.signal), fetch(url, init)) });
+    const duringWatch = (action) => {
+      let calls = 0;
+      return () => void (++calls === 2 && action());
+    };
+    const controller = new AbortController();
+    await rejects(db.waitFor({ op: "none" }), Rejected, "invalid_command");
+    await rejects(db.waitFor(GET, { until: () => false, timeoutMs: 3000 }), Unavailable, "timeout");
+    await rejects(db.waitFor(GET, { until: duringWatch(() => JSON.parse("")) }), SyntaxError);
+    await rejects(db.waitFor(GET, { until: duringWatch(() => controller.abort(new RangeError())), signal: controller.signal }), RangeError);
+    check(signals.every((signal) => signal.aborted));
+    await rejects(db.waitFor(GET, { until: duringWatch(() => db.close()) }), Rejected, "closed");
+  },
+
   async "the error has the refusal"({ db, rig }) {
     const calls = [["POST /", () => db.propose(1)], ["POST /", () => db.query(1)], ["GET /", () => db.watchQuery(1).next()]];
     for (const [members, expected] of [[REFUSED, REFUSAL], [',"refusal":{}', {}], ["", undefined]]) {
