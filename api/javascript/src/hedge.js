@@ -1,11 +1,17 @@
-// Hedged requests. One silent node would use up a short timeout, so the call also tries the others, without leaving that node.
+// Hedged requests: a call also tries the other nodes, without leaving a silent one.
+// That node would otherwise use up a short timeout. Or it is running a slow query, which would be no faster on the next.
 import { Rejected, Unavailable } from "./errors.js";
-import { Scope, sleep } from "./scope.js";
+import { Scope } from "./scope.js";
 
-/** @typedef {import("./transport.js").Success | Rejected} Outcome A success, or a rejection that is in the log. It settles all attempts. */
+/** @typedef {import("./transport.js").Success | Rejected} Outcome Settles all attempts: a success, or a rejection of a query or in the log. */
 
-/** The regular attempts of one call, and its hedge: a second series of attempts, which begins after a delay. */
+/** The regular attempts of one call, and its hedge: a second series of attempts, which begins after a delay or on demand. */
 export class Race {
+  /** @type {Outcome | undefined} */
+  #best;
+  /** @type {Promise<unknown> | undefined} The end of the hedge, with its error. */
+  #hedging;
+
   /** @param {(AbortSignal | undefined)[]} signals */
   constructor(...signals) {
     /** Aborts the attempts in progress. The owner must do so when the call has ended. */
@@ -19,23 +25,37 @@ export class Race {
    * @param {() => Promise<Outcome>} regular @param {() => Promise<Outcome | undefined>} hedge @param {number} delayMs
    */
   async run(regular, hedge, delayMs) {
-    if (delayMs === Infinity) return regular();
-    /** @type {Outcome | undefined} */
-    let best;
-    /** @param {Outcome | undefined} outcome */
-    const onOutcome = (outcome) => {
-      if (outcome && !isComplete(best)) best = outcome;
-      if (isComplete(best)) this.attempts.abort();
-    };
-    const { signal } = this.retries;
-    const ends = await Promise.allSettled([
-      regular().then(onOutcome).finally(() => this.retries.abort()),
-      sleep(delayMs, signal).then(() => (signal.aborted ? undefined : hedge())).then(onOutcome),
-    ]);
-    if (best) return best;
-    const [error, hedgeError] = ends.map((end) => (end.status === "rejected" ? end.reason : undefined));
+    const timer = delayMs === Infinity ? undefined : setTimeout(() => this.startHedge(hedge), delayMs);
+    const error = await this.#runSeries(regular);
+    clearTimeout(timer);
+    if (this.#hedging) this.retries.abort();
+    const hedgeError = await this.#hedging;
+    if (this.#best) return this.#best;
     const wasSilent = error instanceof Unavailable && error.status === undefined;
     throw wasSilent && hedgeError instanceof Rejected && hedgeError.status !== undefined ? hedgeError : error;
+  }
+
+  /**
+   * Starts the hedge at most once.
+   * @param {() => Promise<Outcome | undefined>} hedge
+   */
+  startHedge(hedge) {
+    if (!this.retries.signal.aborted) this.#hedging ??= this.#runSeries(hedge);
+  }
+
+  /**
+   * Records the outcome of a series of attempts. Returns its error, if it fails.
+   * @param {() => Promise<Outcome | undefined>} series
+   */
+  async #runSeries(series) {
+    try {
+      const outcome = await series();
+      if (outcome && !isComplete(this.#best)) this.#best = outcome;
+      if (this.#hedging && isComplete(this.#best)) this.attempts.abort();
+      return undefined;
+    } catch (error) {
+      return error;
+    }
   }
 }
 

@@ -55,11 +55,14 @@ export class Retry {
     return this.#fixedAttemptMs === undefined && delayMs < Math.min(FIRST_ATTEMPT_MS, this.leftMs) ? delayMs : Infinity;
   }
 
-  /** Returns the attempts for the nodes after the present one. A single URL stays, because it may lead to several nodes. */
-  makeHedge() {
+  /**
+   * Returns the attempts for the nodes after the present one. A single URL stays, because it may lead to several nodes.
+   * @param {boolean} includesPresent The present node follows the others.
+   */
+  makeHedge(includesPresent) {
     const { urls } = this.#nodes;
     const others = [...urls.slice(this.#node + 1), ...urls.slice(0, this.#node)];
-    return new Retry({ urls: others.length > 0 ? others : urls, preferred: 0 }, this.leftMs);
+    return new Retry({ urls: includesPresent || others.length === 0 ? [...others, this.url] : others, preferred: 0 }, this.leftMs);
   }
 
   beginAttempt() {
@@ -71,7 +74,16 @@ export class Retry {
 
   /** How long to wait from now for the response, or its next part. The node's own error should arrive first, since it has the outcome. */
   get hangUpMs() {
-    return Math.min(this.attemptMs, this.leftMs) + Math.max(this.attemptMs / 4, GRACE_MIN_MS);
+    return Math.min(this.attemptMs, this.leftMs) + this.graceMs;
+  }
+
+  get graceMs() {
+    return Math.max(this.attemptMs / 4, GRACE_MIN_MS);
+  }
+
+  /** The time that the node gets if the attempt stays open beside a hedge. */
+  get extendedMs() {
+    return Math.ceil(Math.min(this.leftMs, ATTEMPT_MAX_MS));
   }
 
   get #round() {

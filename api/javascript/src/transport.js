@@ -31,7 +31,9 @@ import { Scope } from "./scope.js";
  * @typedef {object} Call The state that all attempts of a request share.
  * @property {HttpRequest} request
  * @property {Race} race
- * @property {boolean} isWaiting The response to an attempt has not begun yet. Only the start of the hedge reads it.
+ * @property {Scope | undefined} awaited The attempt whose response has not begun yet. Only the hedge reads it, before its first attempt.
+ * @property {boolean} isQuery
+ * @property {boolean} isOverdue An attempt of a query has stayed open beyond its usual timeout.
  * @property {boolean} isUnknown An attempt may have applied a write. Only a success or a recorded rejection settles that.
  */
 
@@ -99,7 +101,7 @@ export class Transport {
     const retry = new Retry(this.nodes, timeoutMs, options.attemptMs);
     const race = new Race(options.signal, sameCluster, options.role === "release" ? undefined : this.closed);
     const ticket = { name: chooseQueue(options) };
-    const call = { request, race, isWaiting: false, isUnknown: false };
+    const call = { request, race, awaited: undefined, isQuery: path === "/v1/query", isOverdue: false, isUnknown: false };
     let outcome;
     try {
       if (options.role !== "renewal" && !((await this.#waitForAdmission(ticket, retry, race.retries.signal)) && retry.leftMs > 0)) {
@@ -138,7 +140,7 @@ export class Transport {
         return await this.#postOnce(call, retry);
       } catch (thrown) {
         const failure = classifyException(retry.url, thrown);
-        if (failure.isRecorded) return failure.error;
+        if (failure.isRecorded || (call.isQuery && !(failure.error instanceof Unavailable))) return failure.error;
         call.isUnknown ||= failure.isUnknown;
         if (failure.error.code === "unreachable" && !signal.aborted) this.#abortStreams(retry.url);
         retry.throwIfFinal(failure);
@@ -152,15 +154,18 @@ export class Transport {
    * @param {Call} call @param {Retry} regular
    */
   async #hedge(call, regular) {
-    if (!call.isWaiting) return undefined;
+    const { awaited, isOverdue } = call;
+    if (!awaited) return undefined;
     const silentUrl = regular.url;
-    const retry = regular.makeHedge();
+    const retry = regular.makeHedge(isOverdue); // Perhaps only the connection is dead.
     const ticket = { name: "calls" };
     try {
-      // A browser has too few connections to give each call two.
-      const isAdmitted = !IS_BROWSER || (await this.#calls.wait(ticket, retry.leftMs, call.race.retries.signal));
+      // A browser has too few connections to give each call two. If none is free, an overdue attempt makes way for the next.
+      const waitMs = isOverdue ? regular.graceMs : retry.leftMs;
+      const isAdmitted = !IS_BROWSER || (await this.#calls.wait(ticket, waitMs, call.race.retries.signal));
+      if (!isAdmitted && isOverdue && call.awaited === awaited) awaited.abort();
       if (!isAdmitted || retry.leftMs <= 0) return undefined;
-      if (retry.url === silentUrl) retireConnections(silentUrl);
+      if (isOverdue || retry.url === silentUrl) retireConnections(silentUrl);
       const outcome = await this.#repeat(call, retry);
       if (retry.url !== silentUrl) {
         this.nodes.preferred = this.nodes.urls.indexOf(retry.url);
@@ -190,10 +195,21 @@ export class Transport {
     const attempt = new Scope(signal);
     const restartTimer = () => attempt.abortAfter(retry.hangUpMs);
     retry.beginAttempt();
+    // A slow query and a dead node look alike. So the first attempt that is overdue stays open, and the hedge does the retries.
+    const isExtended = call.isQuery && !call.isOverdue && retry.extendedMs > retry.attemptMs;
+    const onOverdue = () => {
+      call.isOverdue = true;
+      attempt.abortAfter(retry.leftMs + retry.graceMs);
+      call.race.startHedge(() => this.#hedge(call, retry));
+    };
+    const timer = isExtended ? setTimeout(onOverdue, retry.attemptMs) : undefined;
     restartTimer();
     try {
-      call.isWaiting = true;
-      const response = await this.open(call.request, retry, attempt.signal).finally(() => (call.isWaiting = false));
+      call.awaited = attempt;
+      const response = await this.open(call.request, retry, attempt.signal, isExtended ? retry.extendedMs : retry.attemptMs).finally(() => {
+        call.awaited = undefined;
+        clearTimeout(timer);
+      });
       const { index, term, result, result_omitted: isOmitted } = decode(await readText(response, restartTimer));
       if (typeof index !== "number") throw new SyntaxError("the response has no index");
       if (!signal.aborted) this.recordIndex(index); // Otherwise it may be an index of the former cluster.
@@ -211,15 +227,15 @@ export class Transport {
 
   /**
    * Sends one request. Returns a successful response with its body unread; throws a `Failure` for any other.
-   * @param {HttpRequest} request @param {Retry} retry @param {AbortSignal} signal
+   * @param {HttpRequest} request @param {Retry} retry @param {AbortSignal} signal @param {number} timeoutMs The time that the node gets.
    */
-  async open(request, retry, signal) {
+  async open(request, retry, signal, timeoutMs = retry.attemptMs) {
     const cluster = this.#cluster;
     const headers = new Headers(this.#headers);
     for (const [name, value] of Object.entries(request.headers)) headers.set(name, value);
     if (cluster.id) headers.set("Raft-Cluster", cluster.id);
     const parameters = new URLSearchParams(request.parameters);
-    if (!request.omitsTimeout) parameters.set("timeout", `${retry.attemptMs}ms`);
+    if (!request.omitsTimeout) parameters.set("timeout", `${timeoutMs}ms`);
 
     const response = await this.#send(retry.url, `${request.path}?${parameters}`, {
       method: request.body === undefined ? "GET" : "POST",

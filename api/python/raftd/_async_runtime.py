@@ -81,7 +81,8 @@ async def _run_operation(operation: Awaitable[T], timeout: float, scope: Scope) 
     """Returns the result of an operation, or raises OSError. Before Python 3.12, `wait_for` could swallow a cancellation."""
     task = asyncio.ensure_future(operation)
     try:
-        with scope.on_cancel(task.cancel), _on_timeout(timeout, task.cancel):
+        # The timeout takes effect one iteration later, so that the task can return the bytes that it has already received.
+        with scope.on_cancel(task.cancel), _on_timeout(timeout, lambda: task.get_loop().call_soon(task.cancel)):
             await asyncio.wait([task])
     except asyncio.CancelledError:
         task.cancel()

@@ -1,7 +1,11 @@
-"""Hedged requests. One silent node would use up a short timeout, so the call also tries the others, without leaving that node."""
+"""Hedged requests: a call also tries the other nodes, without leaving a silent one.
+
+That node would otherwise use up a short timeout. Or it is running a slow query, which would be no faster on the next.
+"""
 
 import math
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from dataclasses import dataclass
 
 from ._errors import RaftdError, Rejected, ResultOmitted, Unavailable
@@ -11,22 +15,23 @@ from ._types import Response
 
 
 @dataclass(frozen=True)
-class RecordedRejection:
-    """A rejection that is in the log. Like a success, it settles all attempts of its call."""
+class FinalRejection:
+    """A rejection of a query, or one that is in the log. Like a success, it settles all attempts of its call."""
 
     error: Rejected
 
 
-Outcome = Response | RecordedRejection
+Outcome = Response | FinalRejection
 
 
 class Race:
-    """The regular attempts of one call, and its hedge: a second series of attempts, which begins after a delay."""
+    """The regular attempts of one call, and its hedge: a second series of attempts, which begins after a delay or on demand."""
 
     def __init__(self, runtime: Runtime) -> None:
         self.retries = Scope()  # Cancelled when no further attempt may begin.
         self.attempts = Scope()  # Cancelled to abort those in progress.
         self._runtime = runtime
+        self._join: Job | None = None  # Waits for the hedge, if it was started.
         self._hedging = Scope()  # Cancelled when the hedge has ended.
         self._outcome: Outcome | Exception | None = None  # The outcome of the hedge, if it has sent anything.
 
@@ -36,25 +41,26 @@ class Race:
 
     async def run(self, regular: Callable[[], Awaitable[Outcome]], hedge: Callable[[], Awaitable[Outcome | None]], delay: float) -> Outcome:
         """Returns the first outcome. Fails only after all attempts have ended, since any of them may apply a write."""
-        join = None
         try:
-            join = self._start_hedge(hedge, delay)
+            if delay < math.inf:
+                self.start_hedge(hedge, delay)
             return await regular()
         except RaftdError as error:
             self.retries.cancel()
-            if join is not None:
+            if self._join is not None:
                 await self._runtime.wait(math.inf, self._hedging)
-            if isinstance(self._outcome, (Response, RecordedRejection)):
+            if isinstance(self._outcome, (Response, FinalRejection)):
                 return self._outcome
             if self._outcome is not None and _explains_more(self._outcome, error):
                 raise self._outcome from None
             raise
         finally:
             self.abort()
-            if join is not None:
-                await join()
+            if self._join is not None:
+                await self._join()
 
-    def _start_hedge(self, hedge: Callable[[], Awaitable[Outcome | None]], delay: float) -> Job | None:
+    def start_hedge(self, hedge: Callable[[], Awaitable[Outcome | None]], delay: float = 0) -> bool:
+        """Starts the hedge at most once. Returns False if no thread can start, for example while the interpreter exits."""
         async def run_hedge() -> None:
             try:
                 await self._runtime.wait(delay, self.retries)
@@ -66,10 +72,10 @@ class Race:
             finally:
                 self._hedging.cancel()
 
-        try:
-            return self._runtime.start(run_hedge, "raftd-hedge") if delay < math.inf else None
-        except RuntimeError:  # No thread can start, for example while the interpreter exits.
-            return None
+        if self._join is None:
+            with suppress(RuntimeError):
+                self._join = self._runtime.start(run_hedge, "raftd-hedge")
+        return self._join is not None
 
 
 def _explains_more(hedge_error: Exception, error: RaftdError) -> bool:

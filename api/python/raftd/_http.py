@@ -26,8 +26,8 @@ class Exchange:
         self._left: int | None = None  # Unread bytes of the body or its present chunk. None if the connection's end delimits it.
         self._keep_alive = False
 
-    async def request(self, target: str, headers: Mapping[str, str], body: bytes | None, deadline: float) -> None:
-        """Sends a POST, or a GET if there is no body, and reads the head of the response. That must begin by this deadline."""
+    async def send_request(self, target: str, headers: Mapping[str, str], body: bytes | None, deadline: float) -> None:
+        """Sends a POST, or a GET if there is no body."""
         node = self._connection.node
         fields = {"Host": node.authority, "Accept-Encoding": "identity", **headers}
         if body is not None:
@@ -38,10 +38,23 @@ class Exchange:
         # A node or proxy may reject a large body and close the connection without reading it. Its response has the reason.
         with suppress(ConnectionError):
             await self._connection.send(head.encode("latin-1") + b"\r\n" + (body or b""), deadline)
-        with suppress(ConnectionResetError):
-            self._buffer += await self._connection.receive(deadline)
+
+    async def wait_response(self, deadline: float) -> bool:
+        """Returns True once the response has begun or the connection has ended, and False at this deadline."""
+        try:
+            with suppress(ConnectionResetError):
+                if not self._buffer:
+                    self._buffer += await self._connection.receive(deadline)
+        except TimeoutError:
+            return False
+        return True
+
+    async def begin_response(self, deadline: float) -> None:
+        """Reads the head of the response, which must begin by this deadline."""
+        if not await self.wait_response(deadline):
+            raise TimeoutError("timed out")
         if not self._buffer:
-            hint = "" if node.tls else "; if the node uses TLS, its URL must begin with https://"
+            hint = "" if self._connection.node.tls else "; if the node uses TLS, its URL must begin with https://"
             raise ConnectionError(f"the connection was closed without a response{hint}")
         while self.status < 200:
             await self._read_head()

@@ -65,16 +65,18 @@ class Rotation:
     nodes: list[Node]
     position: int = 0
 
-    def exclude(self, node: Node) -> "Rotation":
-        """Returns a rotation of the nodes after this one. A single URL stays, because it may lead to several nodes."""
+    def start_after(self, node: Node, *, include: bool) -> "Rotation":
+        """Returns a rotation of the other nodes, and with `include` then this one. A single URL stays, as it may lead to several nodes."""
         position = self.nodes.index(node)
-        return Rotation(self.nodes[position + 1:] + self.nodes[:position] or [node])
+        others = self.nodes[position + 1:] + self.nodes[:position]
+        return Rotation([*others, node] if include or not others else others)
 
 
 @dataclass(frozen=True)
 class Attempt:
     node: Node
     timeout_ms: int  # How long the node may work on the request.
+    extended_ms: int  # Replaces `timeout_ms` if the attempt stays open beside a hedge.
     silence: float  # How long the client waits for the response, and then for each further part of it.
     deadline: float  # When the client hangs up even on a response that is arriving.
 
@@ -120,7 +122,8 @@ class Retry:
         rounds = min(self._failures // len(self._rotation.nodes), 10)
         timeout = min(self._attempt_timeout or FIRST_TIMEOUT * 2**rounds, MAX_TIMEOUT, left)
         grace = max(timeout / 4, MIN_GRACE)
-        return Attempt(self.node, math.ceil(timeout * 1000), timeout + grace, time.monotonic() + left + grace)
+        extended = min(MAX_TIMEOUT, left)
+        return Attempt(self.node, math.ceil(timeout * 1000), math.ceil(extended * 1000), timeout + grace, time.monotonic() + left + grace)
 
     def raise_if_final(self, failure: Failure) -> None:
         """Raises Rejected if no other attempt can succeed."""

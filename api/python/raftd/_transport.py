@@ -7,7 +7,7 @@ import secrets
 import ssl
 import threading
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal, TypeAlias, get_args
 from urllib.parse import urlencode
@@ -15,7 +15,7 @@ from urllib.parse import urlencode
 from ._arguments import check_header, check_write_timeout, encode_json
 from ._connection import Connection, Pool, Trust
 from ._errors import Rejected, ResultOmitted, Unavailable, UnknownOutcome
-from ._hedge import Outcome, Race, RecordedRejection
+from ._hedge import Outcome, Race, FinalRejection
 from ._http import Exchange
 from ._queue import Queues, Ticket
 from ._retry import Attempt, Failure, Retry, Rotation
@@ -55,6 +55,7 @@ class Request:
     headers: Mapping[str, str] = field(default_factory=dict)
     queue: Queue = "calls"
     takes_timeout: bool = True  # False if the path does not have the parameter `timeout`.
+    is_query: bool = False
 
 
 @dataclass
@@ -66,6 +67,7 @@ class Call:
     race: Race
     awaited: Node | None = None  # The node whose response has not begun yet. Only the start of the hedge reads it.
     hedged: bool = False
+    overdue: bool = False  # True once an attempt of a query has stayed open beyond its usual timeout.
     unknown: bool = False  # True if an attempt may have applied a write. Only a success or a recorded rejection settles that.
 
 
@@ -118,7 +120,7 @@ class Transport:
 
     async def query(self, query: object, timeout: float, consistency: Consistency = "linearizable", cluster: Cluster | None = None) -> Response:
         queue: Queue = "stale reads" if consistency == "stale" else "calls"
-        request = Request("/v1/query", encode_json(query), encode_consistency(consistency), queue=queue)
+        request = Request("/v1/query", encode_json(query), encode_consistency(consistency), queue=queue, is_query=True)
         return await self.call(request, Retry(self.rotation, timeout), self.scope, cluster)
 
     async def propose(self, command: object, timeout: float, idempotency_key: str | None = None, cluster: Cluster | None = None) -> Response:
@@ -150,26 +152,34 @@ class Transport:
             if call.unknown and "Idempotency-Key" in call.request.headers:
                 raise UnknownOutcome(call.request.headers["Idempotency-Key"], str(error)) from None
             raise
-        if isinstance(outcome, RecordedRejection):
+        if isinstance(outcome, FinalRejection):
             raise outcome.error
         return outcome
 
     async def _repeat(self, call: Call, retry: Retry) -> Outcome:
+        def on_overdue() -> bool:
+            call.overdue = True
+            return call.race.start_hedge(lambda: self._hedge(call, retry.left))
+
         scope = call.race.retries
         while True:
             scope.raise_if_cancelled()
             attempt = retry.begin_attempt()
+            # A slow query and a dead node look alike. So the first attempt that is overdue stays open, and the hedge does the retries.
+            extended = call.request.is_query and not call.overdue and attempt.extended_ms > attempt.timeout_ms
             try:
-                return await self._exchange(call, attempt)
+                return await self._exchange(call, attempt, on_overdue if extended else None)
             except Failure as error:
                 failure = error
             if failure.recorded:
-                return RecordedRejection(failure.build_error())
+                return FinalRejection(failure.build_error())
             if failure.unknown:
                 call.unknown = True
             scope.raise_if_cancelled()
             if isinstance(failure, OutdatedParent) and not ((call.unknown or call.hedged) and "Idempotency-Key" in call.request.headers):
                 continue
+            if call.request.is_query and not failure.transient:
+                return FinalRejection(failure.build_error())
             if failure.code == "unreachable":
                 self._abort_streams(attempt.node)
             retry.raise_if_final(failure)
@@ -180,8 +190,9 @@ class Transport:
         if (silent := call.awaited) is None:
             return None
         call.hedged = True
-        retry = Retry(self.rotation.exclude(silent), timeout)
-        if retry.node == silent:
+        rotation = self.rotation.start_after(silent, include=call.overdue)  # Perhaps only the connection is dead.
+        retry = Retry(rotation, timeout)
+        if silent in rotation.nodes:
             self.pool.retire(silent)
         outcome = await self._repeat(call, retry)
         if retry.node != silent:
@@ -196,13 +207,13 @@ class Transport:
             if node == failed:
                 connection.abort()
 
-    async def _exchange(self, call: Call, attempt: Attempt) -> Response:
+    async def _exchange(self, call: Call, attempt: Attempt, on_overdue: Callable[[], bool] | None) -> Response:
         cluster = call.cluster
         try:
             with self.pool.borrow(attempt.node, call.race.attempts) as connection:
                 call.awaited = attempt.node
                 try:
-                    response = await self.send(call.request, cluster, attempt, connection)
+                    response = await self.send(call.request, cluster, attempt, connection, on_overdue)
                 finally:
                     call.awaited = None
                 body = parse_object(await response.read_body())
@@ -217,8 +228,12 @@ class Transport:
                 return Response(index, term, result)
         raise Failure("bad_response", f"{attempt.node.url}: the response is not from raftd", unknown=True)
 
-    async def send(self, request: Request, cluster: Cluster, attempt: Attempt, connection: Connection) -> Exchange:
-        """Makes one attempt, and returns a 200 with its body unread. Raises OSError if the connection breaks, and else Failure."""
+    async def send(self, request: Request, cluster: Cluster, attempt: Attempt, connection: Connection,
+                   on_overdue: Callable[[], bool] | None = None) -> Exchange:
+        """Makes one attempt, and returns a 200 with its body unread. Raises OSError if the connection breaks, and else Failure.
+
+        Calls `on_overdue` if no response has begun within the attempt's timeout. If that returns True, waits until the call's deadline.
+        """
         deadline = _compute_deadline(attempt) if connection.idle else await self._connect(connection, attempt)
         with self._mutex:
             own_id, parent_id, index = cluster.id, cluster.parent_id, cluster.index
@@ -226,7 +241,7 @@ class Transport:
         if parameters.get("consistency") == "stale" and index:  # Even a stale read includes all that this client has seen.
             parameters["min_index"] = str(index)
         if request.takes_timeout:
-            parameters["timeout"] = f"{attempt.timeout_ms}ms"
+            parameters["timeout"] = f"{attempt.extended_ms if on_overdue else attempt.timeout_ms}ms"
         headers = {**self._headers, **request.headers}
         if request.body is not None:
             headers["Content-Type"] = "application/json"
@@ -234,7 +249,12 @@ class Transport:
             headers["Raft-Cluster"] = expected_id
 
         response = Exchange(connection, attempt.silence, attempt.deadline)
-        await response.request(f"{request.path}?{urlencode(parameters)}", headers, request.body, deadline)
+        await response.send_request(f"{request.path}?{urlencode(parameters)}", headers, request.body, deadline)
+        if on_overdue is not None:
+            due = min(time.monotonic() + attempt.timeout_ms / 1000, deadline)
+            if not await response.wait_response(due) and on_overdue():
+                deadline = attempt.deadline
+        await response.begin_response(deadline)
         if response.status == 200:
             if cluster.id is None and re.fullmatch("[0-9a-f]{32}", response.headers.get("raft-cluster", "")):
                 cluster.id = response.headers["raft-cluster"]

@@ -1,4 +1,4 @@
-"""Short timeouts with slow and silent nodes."""
+"""Short timeouts and slow queries, with slow and silent nodes."""
 
 from collections.abc import Callable
 from unittest import mock
@@ -92,3 +92,39 @@ class OverlapTest(ClientTest):
     def test_single_url_gets_a_second_connection(self) -> None:
         self.rig.fault(0, stall_after=0)
         self.assertEqual(self.client(self.rig.proxied[:1]).add("n"), 1)
+
+
+@mock.patch("raftd._retry.FIRST_TIMEOUT", 0.3)
+class SlowQueryTest(ClientTest):
+    options = {"count": 2}
+
+    def test_first_attempt_outlasts_the_retries(self) -> None:
+        self.rig.fault(0, hold=True, status=200, forward=False, body={"index": 1, "term": 1, "result": "slow"})
+        self.rig.fault(stall_after=0, times=None)
+        response = start(self.client([dead_url(), *self.rig.proxied]).query, 1, timeout=600)
+        self.wait_requests("query", 3)
+        self.rig.clear(0)
+        self.assertEqual(response().result, "slow")
+        self.assertIn("timeout=60000ms", self.rig.requests()[0]["path"])
+        self.wait_disconnected()
+
+    def test_client_leaves_a_silent_node(self) -> None:
+        self.rig.fault(0, stall_after=0, times=None)
+        self.assertIsNone(start(self.db.get, "k", timeout=600)())
+        wait_for(lambda: self.rig.connections(0) == 0, "the first attempt is closed")
+        self.db.put("k", 1)
+        self.assertEqual(self.rig.requests("propose")[0]["node"], 1)
+
+    def test_rejection_does_not_wait_for_a_silent_node(self) -> None:
+        self.rig.fault(0, stall_after=0, times=None)
+        self.fails(raftd.Rejected, "invalid_command", self.db.query, {"op": "none"}, timeout=600)
+
+    def test_only_live_node_gets_a_second_connection(self) -> None:
+        self.rig.fault(0, stall_after=0)
+        self.assertIsNone(start(self.client([self.rig.proxied[0], dead_url()]).get, "k", timeout=600)())
+
+    @only_for_threads
+    def test_client_leaves_a_silent_node_if_no_thread_can_start(self) -> None:
+        self.rig.fault(0, stall_after=0, times=None)
+        with mock.patch("raftd._runtime.ThreadRuntime.start", side_effect=RuntimeError):
+            self.assertIsNone(start(self.db.get, "k", timeout=600)())

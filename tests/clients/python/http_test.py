@@ -69,7 +69,8 @@ class FuzzTest(unittest.TestCase):
         """Returns None after an OSError."""
         exchange = Exchange(ScriptedConnection(response, generator), math.inf, math.inf)
         try:
-            run_blocking(exchange.request("/", {}, None, math.inf))
+            run_blocking(exchange.send_request("/", {}, None, math.inf))
+            run_blocking(exchange.begin_response(math.inf))
             return run_blocking(exchange.read_body())
         except OSError:
             return None

@@ -1,5 +1,5 @@
-// Short timeouts with slow and silent nodes. The tests of overlapping attempts supply the responses, to control their order.
-import { equal, parameter, Rejected, rejects, UnknownOutcome, waitFor } from "../support.mjs";
+// Short timeouts, slow queries and silent nodes. The tests of overlapping attempts supply the responses, to control their order.
+import { equal, parameter, Rejected, rejects, repeat, UnknownOutcome, waitFor } from "../support.mjs";
 
 export const rigOptions = { count: 1 };
 const SUCCESS = [200, { index: 1, term: 1, result: 7 }];
@@ -8,18 +8,23 @@ const REJECTED = [507, { code: "storage_full", detail: "", outcome: "rejected" }
 const UNKNOWN = [507, { code: "storage_full", detail: "", outcome: "unknown" }];
 const RECORDED = [422, { code: "invalid_command", detail: "", outcome: "rejected", recorded: true }];
 
-/** Starts a write, and returns once two of its attempts are open. */
-async function startOverlap(connect, urls = ["http://127.0.0.1:1", "http://127.0.0.1:2"]) {
+/** Returns a client whose attempts stay open until the test responds. `overlap` resolves when the second begins. */
+function connectToMock(connect, urls = ["http://127.0.0.1:1", "http://127.0.0.1:2"]) {
   const attempts = [];
   let onOverlap;
   const fetch = (url, { signal, headers }) => new Promise((resolve, reject) => {
     signal.addEventListener("abort", () => reject(signal.reason));
     const respond = ([status, body]) => resolve(new Response(JSON.stringify(body), { status }));
-    if (attempts.push({ port: new URL(url).port, key: headers["idempotency-key"], signal, respond }) === 2) onOverlap();
+    if (attempts.push({ path: url, port: new URL(url).port, key: headers["idempotency-key"], signal, respond }) === 2) onOverlap();
   });
-  const db = connect({ urls, fetch });
+  return { db: connect({ urls, fetch }), attempts, overlap: new Promise((resolve) => (onOverlap = resolve)) };
+}
+
+/** Starts a write, and returns once two of its attempts are open. */
+async function startOverlap(connect, urls) {
+  const { db, attempts, overlap } = connectToMock(connect, urls);
   const write = db.propose(1, { timeoutMs: 2000 });
-  await Promise.race([write, new Promise((resolve) => (onOverlap = resolve))]);
+  await Promise.race([write, overlap]);
   equal([attempts[0].signal.aborted, attempts[0].key], [false, attempts[1].key]);
   return { db, write, attempts };
 }
@@ -59,6 +64,29 @@ export const tests = {
       rejects(respondInOrder(first, REJECTED, UNKNOWN), UnknownOutcome),
       rejects(respondInOrder(first, REJECTED, REJECTED), Rejected, "storage_full"),
     ]));
+  },
+
+  async "the first attempt of a slow query outlasts the retries"({ connect }) {
+    const { db, attempts } = connectToMock(connect);
+    const read = db.query(1, { timeoutMs: Infinity });
+    await waitFor(() => attempts.length >= 3);
+    equal([attempts[0].signal.aborted, parameter(attempts[0], "timeout"), attempts[1].port, attempts[2].port], [false, "60000ms", "2", "1"]);
+    attempts[0].respond(SUCCESS);
+    equal([(await read).result, attempts.every(({ signal }) => signal.aborted)], [7, true]);
+  },
+
+  async "the rejection of a query does not wait for a silent node"({ connect }) {
+    const { db, attempts, overlap } = connectToMock(connect);
+    const read = db.query(1, { timeoutMs: 600_000 });
+    await overlap;
+    attempts[1].respond([422, { code: "invalid_command", detail: "" }]);
+    await rejects(read, Rejected, "invalid_command");
+  },
+
+  async "more queries than a browser has connections leave a silent node"({ connect, proxied, urls, rig }) {
+    await rig("fault", { match: "POST /", stall_after: 0, times: null });
+    const db = connect({ urls: [...proxied, ...urls], timeoutMs: 600_000 });
+    await repeat(8, () => db.get("k"));
   },
 
   async "close ends both attempts at a single URL"({ connect }) {

@@ -39,9 +39,9 @@ export const tests = {
     equal((await requests()).length, 1);
   },
 
-  async "the timeout doubles with each round"({ db, rig, requests }) {
+  async "the timeout of a write doubles with each round"({ db, rig, requests }) {
     await rig("fault", problem(503, "no_leader", { times: 2 }));
-    await db.get("k", { timeoutMs: Infinity });
+    await db.put("k", 1, { timeoutMs: 600_000 });
     equal((await requests()).map((request) => parameter(request, "timeout")), [2, 2, 2, 4, 4, 4, 8].map((s) => `${s}000ms`));
   },
 
