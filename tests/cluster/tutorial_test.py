@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 import manual
-from harness import ROOT, Client
+from harness import ROOT, Client, wait_for
 from node_logs import LoggedTest
 from raftctl import ctl
 from three_nodes import SCRIPT, three_free_ports
@@ -103,6 +103,19 @@ class TutorialTest(LoggedTest):
         for _ in range(2):
             self.run_shell(f"PYTHONPATH=api/python RAFTD_URLS={self.url} python3 loop.py")
             self.assertEqual(self.post("query", op="dump")["result"], [{"balance": n} for n in range(2500)])
+
+    def test_the_worker_wakes_for_an_expired_lease_and_for_each_new_job(self) -> None:
+        shutil.copy(Path(ROOT, JOBS), self.folder)
+        self.start_cluster("jobs.py")
+        self.post("propose", op="add", task="abandoned")
+        self.post("propose", op="take", seconds=1)
+        environment = self.environment | {"PYTHONPATH": f"{ROOT}/api/python", "RAFTD_URLS": self.url}
+        worker = subprocess.Popen(["python3", Path(ROOT, JOBS).with_name("worker.py")], env=environment, stdout=subprocess.DEVNULL)
+        self.addCleanup(worker.wait)
+        self.addCleanup(worker.kill)
+        for task in range(20):
+            wait_for(lambda: self.post("query", op="show")["result"] == [], "the worker has finished the job")
+            self.post("propose", op="add", task=task)
 
     def test_the_data_of_the_released_job_queue_opens_and_moves(self) -> None:
         released = subprocess.run(["sh", "-c", f"git show {LAST_RELEASE_AS_MACHINE}:{JOBS}"], cwd=ROOT, capture_output=True, check=False)

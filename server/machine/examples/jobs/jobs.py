@@ -78,6 +78,12 @@ def discard(state: State, job: int) -> None:
 
 
 @jobs.query
+def waiting(state: State) -> bool:
+    """Returns whether any job has no lease. Workers wait for that before they call `take`."""
+    return any(key.replace("job/", "lease/") not in state for key in state.keys("job/"))
+
+
+@jobs.query
 def show(state: State, failed: bool = False, after: int = 0) -> list[Any]:
     """Returns a page of the unfinished jobs, or of the failed ones. For the next page, pass the last ID as `after`."""
     kind = "failed" if failed else "job"

@@ -30,6 +30,12 @@ class JobsTest(unittest.TestCase):
         self.box.propose({"op": "finish", "job": self.job, "lease": second["lease"]})
         self.assertEqual(self.box.query({"op": "show"}), [])
 
+    def test_a_job_is_waiting_while_it_has_no_lease(self) -> None:
+        self.box.propose(TAKE)
+        self.assertFalse(self.box.query({"op": "waiting"}))
+        self.box.advance(30)
+        self.assertTrue(self.box.query({"op": "waiting"}))
+
     def test_a_renewed_lease_keeps_the_job(self) -> None:
         taken = self.box.propose(TAKE)
         self.box.advance(20)
