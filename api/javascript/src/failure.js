@@ -54,6 +54,9 @@ export function classifyException(url, thrown) {
 /** @param {string} url @param {unknown} thrown @param {any} cause */
 function suggestCause(url, thrown, cause) {
   if (IS_BROWSER && thrown instanceof TypeError) return "; is the node running, and this site in its --allow-origin?";
+  if (IS_BROWSER && cause?.name === "AbortError") {
+    return "; all tabs share six connections to a node, and each watch holds one: close some, or start the nodes with TLS and --prefer-http2";
+  }
   const wasClosed = ["UND_ERR_SOCKET", "ECONNRESET", "EPIPE"].includes(cause?.code) && !cause.socket?.bytesRead;
   return wasClosed && url.startsWith("http:") ? "; if the node uses TLS, its URL must begin with https://" : "";
 }
