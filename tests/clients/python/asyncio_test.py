@@ -41,6 +41,10 @@ async def read_watch(db: raftd.AsyncClient) -> None:
             break
 
 
+async def wait_for_result(db: raftd.AsyncClient) -> None:
+    await db.wait_for({"op": "get", "key": "k"}, mock.AsyncMock(side_effect=[False, True]))
+
+
 class SteppingLoop(asyncio.SelectorEventLoop):
     """Cancels a task after a number of callbacks were scheduled. With `insist`, repeats that in each turn, as AnyIO does."""
 
@@ -99,7 +103,7 @@ class AsyncioTest(ClientTest):
 
     def test_cancelling_at_each_step_leaks_no_key_task_or_socket(self) -> None:
         async def run(db: raftd.AsyncClient) -> None:
-            for job, insist in itertools.product((hold_lock, register, hedge_write, sync_mirror, read_watch), (False, True)):
+            for job, insist in itertools.product((hold_lock, register, hedge_write, sync_mirror, read_watch, wait_for_result), (False, True)):
                 for steps in itertools.count(1):
                     if not await self.cancel_and_check(db, job, steps, insist):
                         break
@@ -131,6 +135,24 @@ class AsyncioTest(ClientTest):
             self.assertEqual(((await anext(watch)).value, await anext(changes)), (1, {"k": 1}))
             self.assertEqual([await asyncio.wait_for(mirror.changed(0), DEADLINE) for _ in range(2)], [True, False])
         self.run_async(run)
+
+    def test_query_watch_survives_a_cancelled_wait_and_the_end_of_its_loop(self) -> None:
+        watch = raftd.AsyncClient(self.rig.proxied).watch_query({"op": "get", "key": "k"})
+
+        async def begin() -> None:
+            await anext(watch)
+            with self.assertRaises(asyncio.TimeoutError):
+                await asyncio.wait_for(anext(watch), 0.01)
+
+        async def resume() -> None:
+            async with watch:
+                self.assertEqual((await asyncio.wait_for(anext(watch), DEADLINE)).result["value"], 1)
+            self.assertEqual(asyncio.all_tasks(), {asyncio.current_task()})
+
+        asyncio.run(begin())
+        self.direct.put("k", 1)
+        asyncio.run(resume())
+        self.wait_disconnected()
 
     def test_blocking_client_works_inside_a_loop(self) -> None:
         async def run(_: raftd.AsyncClient) -> None:
