@@ -15,6 +15,17 @@ export function loadNodeModule(name) {
   return Reflect.get(globalThis, "process")?.getBuiltinModule?.(name);
 }
 
+/** Lets pending events run. It avoids a timer, which a hidden tab would delay, and a test's fake clock would never fire. */
+export async function yieldToEventLoop() {
+  if (typeof MessageChannel === "undefined") return;
+  const { port1, port2 } = new MessageChannel();
+  await new Promise((resolve) => {
+    port1.onmessage = resolve;
+    port2.postMessage(null);
+  });
+  port1.close();
+}
+
 /** Returns 128 random bits as hex digits. Pages without TLS have no `randomUUID`. */
 export function makeRandomId() {
   return Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, "0")).join("");

@@ -1,7 +1,7 @@
 // The calls that follow the result of a query.
 import { Unavailable } from "./errors.js";
-import { startStopwatch } from "./platform.js";
-import { Scope, sleep } from "./scope.js";
+import { startStopwatch, yieldToEventLoop } from "./platform.js";
+import { Scope } from "./scope.js";
 import { Stream } from "./stream.js";
 import { makeQueryTopic } from "./topics.js";
 
@@ -38,7 +38,7 @@ export async function* watchNewest(transport, query, options) {
   try {
     for (;;) {
       if (!unread && !hasEnded) await new Promise((resolve) => (wake = () => resolve(undefined)));
-      await sleep(0, scope.signal); // If the caller has blocked the event loop, the reader has to catch up.
+      await yieldToEventLoop(); // If the caller has blocked the event loop, the reader has to catch up.
       if (!unread || scope.signal.aborted) return await reader;
       const response = unread;
       unread = undefined;

@@ -46,6 +46,20 @@ export const tests = {
     await rejects(watch.next(), Rejected, "invalid_command");
   },
 
+  async "a result does not wait for a timer"({ connect }) {
+    const event = 'event: result\nid: 1-1-c\ndata: {"index":1,"term":1,"result":{"value":1}}\n\n';
+    const body = new ReadableStream({ start: (controller) => controller.enqueue(new TextEncoder().encode(event)) });
+    const watch = connect({ fetch: async () => new Response(body) }).watchQuery(GET);
+    const original = globalThis.setTimeout;
+    const delays = [];
+    globalThis.setTimeout = (callback, ms, ...rest) => {
+      if (new Error().stack.includes("watchNewest")) delays.push(ms); // Other suites run at the same time.
+      return original(callback, ms, ...rest);
+    };
+    equal(await readValue(watch).finally(() => (globalThis.setTimeout = original)), 1);
+    check(!delays.includes(0));
+  },
+
   async "the end of a loop or its signal stops the reader"({ connect }) {
     const signals = [];
     const db = connect({ fetch: (url, init) => (signals.push(init.signal), fetch(url, init)) });
