@@ -90,7 +90,9 @@ static void freeze_leader(struct simulation *simulation) {
     }
     /* With another version of the state machine than the leader's, a follower's own results prove nothing. And if the new
      * leader began a lineage, the follower was suspended when it had to decide, although it may have resumed since. */
-    const bool can_decide = !fitness_forwards_queries(&follower->fitness) && follower->lineage->record.id == lineage;
+    const bool can_decide = !fitness_forwards_queries(&follower->fitness) &&
+                            !fitness_is_unconfirmed(&follower->fitness.version, follower->applier.applied.index) &&
+                            follower->lineage->record.id == lineage;
     if (is_replaced && can_decide && next_term == term + 1 && keyed->lines[0].problem.code == PROBLEM_LEADERSHIP_LOST) {
         CLUSTER_STUCK("node %zu has not resent a write with an idempotency key", followers[0] + 1);
     }
