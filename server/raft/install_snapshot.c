@@ -8,7 +8,8 @@
 /* -- Leader -- */
 
 bool install_snapshot_is_needed(const struct raft *raft, const struct progress *peer) {
-    return peer->next_index <= raft->log.base.index;
+    return peer->next_index <= raft->log.base.index ||
+           (peer->state == RAFT_PROBE && peer->next_index <= raft->snapshot_preferred);
 }
 
 void install_snapshot_begin(struct raft *raft, struct progress *peer) {

@@ -295,6 +295,11 @@ void raft_compact(struct raft *raft, raft_index through) {
     output_compact(&raft->output, raft->log.base);
 }
 
+void raft_prefer_snapshot(struct raft *raft, raft_index through) {
+    assert(through <= raft->commit_index);
+    raft->snapshot_preferred = through;
+}
+
 bool raft_install(struct raft *raft, const struct raft_snapshot *snapshot) {
     return install_snapshot_take(raft, snapshot);
 }

@@ -334,6 +334,9 @@ void raft_persisted(struct raft *raft, raft_write write);
  * commit index; what is not on this server's disk yet (raft_persisted_index) stays, so look at raft_base. No-op when not
  * above the base. This turn's actions carry it out. */
 void raft_compact(struct raft *raft, raft_index through);
+/* Sends a snapshot to a follower whose probe shows that it lacks the entry `through`, even if the log still has it. A
+ * snapshot that covers it is on disk. 0 withdraws that: after a failed transfer, such a follower then gets the entries. */
+void raft_prefer_snapshot(struct raft *raft, raft_index through);
 /* A whole, verified snapshot from the leader is on disk: takes it in the place of the log it covers (Figure 5.3). False,
  * and nothing happens: the commit index has reached it already, this server leads (then its log has it all), or it is of a
  * term later than any that was heard of. Else the commit index becomes its index, and where the log has that very entry,

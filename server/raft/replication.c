@@ -125,6 +125,10 @@ static void send_entries(struct raft *raft, struct progress *peer) {
 /* With nothing on the way the follower's state is known, as far as it ever will be. What is on the way may still show that
  * it needs no snapshot. */
 static void settle(struct raft *raft, struct progress *peer) {
+    if (peer->state == RAFT_SNAPSHOT && peer->snapshot_round == 0 && peer->next_index > raft->log.base.index &&
+        peer->next_index > raft->snapshot_preferred) {
+        peer->state = RAFT_PROBE; /* The host has withdrawn its preference. */
+    }
     if (progress_entries_in_flight(peer) > 0 || peer->state == RAFT_SNAPSHOT) {
         return;
     }

@@ -54,7 +54,8 @@ struct raft {
      * it has left out a moment ago and that have to learn of it (membership.c). */
     size_t peer_count;
     struct progress peers[RAFT_MEMBERS_MAX];
-    raft_index term_first_index; /* The no-op of this leader's term. */
+    raft_index term_first_index;   /* The no-op of this leader's term. */
+    raft_index snapshot_preferred; /* The index of raft_prefer_snapshot; 0: none. */
     uint64_t heartbeat_due_ms;
     uint64_t commit_notice_due_ms; /* Tell idle followers of a commit then; UINT64_MAX: nothing to tell. */
     struct read_waiting *reads;    /* Owned; oldest first. The first `reads_confirming` belong to the round under way. */
