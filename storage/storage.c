@@ -74,6 +74,11 @@ bool storage_compact(struct storage *storage) {
     return storage->operations->compact(storage);
 }
 
+bool storage_compact_lazily(struct storage *storage) {
+    const bool is_gathering = storage->operations->gather != NULL && storage->operations->gather(storage);
+    return !is_gathering && storage_compact(storage);
+}
+
 const char *storage_directory(const struct storage *storage) {
     return storage->directory;
 }

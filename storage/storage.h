@@ -147,6 +147,9 @@ enum storage_error storage_read(struct storage *storage, raft_index first, raft_
  * Returns false if the caller should try again later: the disk is too full even for deletions, a write has failed, or
  * LevelDB is still busy. */
 bool storage_compact(struct storage *storage);
+/* Like storage_compact, for a caller that expects further compactions soon. Returns false, too, if the store lets the
+ * entries gather, because it frees many at once more cheaply. */
+bool storage_compact_lazily(struct storage *storage);
 
 /* The directory in which snapshot files lie (storage/snapshot/snapshot_file.h); NULL: the twin in memory, which has none.
  */

@@ -52,6 +52,8 @@ struct store_operations {
                                   struct storage_message *out_message);
     struct storage_check (*check)(struct storage *storage, bool may_copy); /* May be NULL. */
     bool (*compact)(struct storage *storage);
+    /* Frees only what is cheap to free. Returns true if the rest should wait for further compactions. May be NULL. */
+    bool (*gather)(struct storage *storage);
     uint64_t (*size_bytes)(const struct storage *storage);
 };
 

@@ -513,6 +513,17 @@ static bool leveldb_store_compact(struct storage *storage) {
     return done;
 }
 
+static bool leveldb_store_gather(struct storage *storage) {
+    struct leveldb_store *store = self(storage);
+    table_drop_delete_files(store->directory);
+    pthread_rwlock_rdlock(&store->lock);
+    const bool is_ahead =
+        store->database != NULL && table_drop_is_ahead(store->database, atomic_load(&store->base_on_disk));
+    pthread_rwlock_unlock(&store->lock);
+    release_memory(store);
+    return is_ahead;
+}
+
 static uint64_t leveldb_store_size_bytes(const struct storage *storage) {
     return directory_size_bytes(((const struct leveldb_store *)storage)->directory);
 }
@@ -525,6 +536,7 @@ static const struct store_operations operations = {.close = leveldb_store_close,
                                                    .term_of = leveldb_store_term_of,
                                                    .check = leveldb_store_check,
                                                    .compact = leveldb_store_compact,
+                                                   .gather = leveldb_store_gather,
                                                    .size_bytes = leveldb_store_size_bytes};
 
 /* What LevelDB holds against the two files beside it; of `floor` the commit index is taken over. */

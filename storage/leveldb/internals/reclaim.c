@@ -242,11 +242,18 @@ bool reclaim_space(struct database *database, int directory, raft_index base, si
 
 /* -- Dropping tables -- */
 
+enum { FIRST_LAYOUT_BYTES_MAX = 1 << 20 }; /* Every log begins with a few entries in that layout. */
+
 uint64_t table_drop_bytes_min = 64 << 20;
 
 bool table_drop_is_due(const struct database *database, raft_index base) {
     return database_is_tested() &&
            database_measure(database, record_sequential_key(0), record_sequential_key(base + 1)) >= table_drop_bytes_min;
+}
+
+bool table_drop_is_ahead(const struct database *database, raft_index base) {
+    return database_is_tested() && !table_drop_is_due(database, base) &&
+           database_measure(database, record_entry_key(0), record_entry_key(base + 1)) < FIRST_LAYOUT_BYTES_MAX;
 }
 
 /* Removes from the list every table that may hold anything but entries up to `base`. */

@@ -58,6 +58,10 @@ extern uint64_t table_drop_bytes_min;
 /* Returns true if the version of LevelDB is tested, and the sequential entries up to `base` are worth dropping. */
 bool table_drop_is_due(const struct database *database, raft_index base);
 
+/* Returns true if a later base will drop the tables up to `base`. It will not if they have entries of the first layout,
+ * or if a drop was due and has left them. */
+bool table_drop_is_ahead(const struct database *database, raft_index base);
+
 /* Removes these tables from the MANIFEST, and renames their files so that LevelDB does not delete them while it opens.
  * LevelDB must be closed, and `base` must be on disk. After an error or a crash, either all or none are dropped. */
 enum storage_error table_drop_run(const struct directory *directory, raft_index base, struct storage_message *out_message);

@@ -69,6 +69,30 @@ START_TEST(an_intact_store_drops_tables) {
 }
 END_TEST
 
+START_TEST(lazy_compaction_leaves_tables_for_a_later_drop) {
+    open_store_with_tables();
+    const uint64_t bytes = storage_size_bytes(storage);
+    table_drop_bytes_min = UINT64_MAX;
+    fixture_compact(storage, 4, (struct raft_entry_id){4, 1});
+    ck_assert(!storage_compact_lazily(storage));
+    ck_assert_uint_ge(storage_size_bytes(storage), bytes);
+    table_drop_bytes_min = 1;
+    ck_assert_uint_gt(move_base(), 0);
+    close_store();
+}
+END_TEST
+
+START_TEST(lazy_compaction_merges_the_tables_that_a_drop_has_left) {
+    open_store_with_tables();
+    const uint64_t bytes = storage_size_bytes(storage);
+    inject_space(1 << 30, 0);
+    ck_assert_uint_eq(move_base(), 0);
+    ck_assert(storage_compact_lazily(storage));
+    ck_assert_uint_lt(storage_size_bytes(storage), bytes / 2);
+    close_store();
+}
+END_TEST
+
 /* The node must stay up, so that the operator can still save the state. */
 START_TEST(no_table_is_dropped_if_files_were_deleted) {
     const char *const patterns[] = {"*", "log.db/CURRENT", "log.db/MANIFEST-*", "log.db/*.log", "log.db/*.ldb"};
@@ -148,6 +172,8 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_intact_store_drops_tables);
+    tcase_add_test(tcase, lazy_compaction_leaves_tables_for_a_later_drop);
+    tcase_add_test(tcase, lazy_compaction_merges_the_tables_that_a_drop_has_left);
     tcase_add_loop_test(tcase, no_table_is_dropped_if_files_were_deleted, 0, 5);
     tcase_add_test(tcase, no_table_is_dropped_if_the_log_was_emptied);
     tcase_add_test(tcase, no_table_is_dropped_while_the_manifest_ends_within_a_record);
