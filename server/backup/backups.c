@@ -180,6 +180,7 @@ static void look_at_work(struct backups *backups) {
         } else {
             failed(backups, backups->job->message.text);
         }
+        node_snapshot_closed(backups->node, backups->job->snapshot.id.index);
         detached_leave(backups->work);
         backups->work = NULL;
     } else if (backups->now_ms >= backups->next_ms) {
@@ -212,6 +213,7 @@ static void begin_job(struct backups *backups, struct snapshot_file *file, const
     backups->job = job;
     backups->work = detached_begin(&work);
     if (backups->work == NULL) {
+        node_snapshot_closed(backups->node, file != NULL ? snapshot->id.index : 0);
         failed(backups, "cannot start a thread");
     }
 }

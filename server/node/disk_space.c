@@ -48,6 +48,10 @@ bool disk_space_is_unwritable(const struct node *node) {
     return disk_space_is_full(node) || get_own_error(node) != 0;
 }
 
+bool disk_space_stays_unwritable(const struct node *node) {
+    return (disk_space_is_full(node) && !node->disk_space->is_freeable) || get_own_error(node) != 0;
+}
+
 /* Returns false if there is an error. The code is that of a full disk, because clients know it as a rejection. */
 static bool check_error(const struct node *node, struct message_disk_error error, struct problem *out_problem) {
     if (error.number == ENOENT) {
@@ -82,6 +86,7 @@ void node_room(struct node *node, const struct storage_room *room) {
         log_error(node, room->error);
     }
     space->room = *room;
+    space->measured_ms = node->now_ms;
     node->work = true;
     bool full = disk_space_is_full(node);
     if (full != space->full) {
@@ -126,7 +131,12 @@ bool disk_space_take(struct node *node, const struct raft_append_entries *append
     if (append->entry_count == 0 || space->room.for_entries == UINT64_MAX || !has_command(node, append)) {
         return true;
     }
-    space->refuses = !fits(node, space->room.for_entries, bytes);
+    const bool has_space = fits(node, space->room.for_entries, bytes);
+    if (!has_space && disk_space_defer(node, 0, bytes)) { /* The leader sends them again, and rejects no command. */
+        return problem_reject(out_problem, PROBLEM_NOT_READY, "node %s is freeing disk space",
+                              node_label(node, node->options.id).text);
+    }
+    space->refuses = !has_space;
     if (space->refuses) {
         return problem_reject(out_problem, PROBLEM_STORAGE_FULL, "node %s has no room on its disk for more entries",
                               node_label(node, node->options.id).text);
@@ -328,6 +338,30 @@ void disk_space_turn(struct node *node) {
     raft_node_id to = have_majority(node, &status) ? furthest_with_room(node, &status) : 0;
     if (to != 0 && handover_begin(node, to)) {
         space->handed_over_ms = node->now_ms;
+    }
+}
+
+bool disk_space_is_awaited(const struct node *node) {
+    const struct disk_space *space = node->disk_space;
+    return space->is_freeable && space->awaited_bytes > 0 && get_own_error(node) == 0 &&
+           !fits(node, space->room.for_commands, space->awaited_bytes);
+}
+
+bool disk_space_defer(struct node *node, size_t count, uint64_t bytes) {
+    struct disk_space *space = node->disk_space;
+    space->awaited_bytes = bytes + count * ENTRY_BYTES;
+    if (!disk_space_is_awaited(node)) {
+        space->awaited_bytes = 0;
+    }
+    return space->awaited_bytes > 0;
+}
+
+void disk_space_set_freeable(struct node *node, bool is_freeable) {
+    struct disk_space *space = node->disk_space;
+    space->is_freeable = is_freeable;
+    if (space->awaited_bytes > 0 && !disk_space_is_awaited(node)) {
+        space->awaited_bytes = 0;
+        node->work = true;
     }
 }
 

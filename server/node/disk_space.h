@@ -23,6 +23,9 @@ struct disk_space_peer {
 
 struct disk_space {
     struct storage_room room;      /* As the disk told last. */
+    uint64_t measured_ms;          /* The time of the last turn before that. */
+    bool is_freeable;              /* The node can free space that it holds for an undo or a backup, or is doing so. */
+    uint64_t awaited_bytes;        /* The size of the commands that wait for that space; 0: none do. */
     uint64_t admitted;             /* Bytes let in that are not handed to the disk yet. */
     bool full;                     /* And that was reported. */
     bool refuses;                  /* The last entries from the leader found no room. */
@@ -48,6 +51,12 @@ void disk_space_handed_over(struct disk_space *space);
 void disk_space_turn(struct node *node);
 /* On the leader: is there room for these commands? False: *out_problem is storage_full. */
 bool disk_space_admit(struct node *node, size_t count, uint64_t bytes, struct problem *out_problem);
+/* Returns true if these commands do not fit, and must wait for the space that the node can free. */
+bool disk_space_defer(struct node *node, size_t count, uint64_t bytes);
+/* Returns true while deferred commands do not fit. */
+bool disk_space_is_awaited(const struct node *node);
+/* Records whether the node can free space. Call it in every turn. */
+void disk_space_set_freeable(struct node *node, bool is_freeable);
 /* On the leader: even a small command would be refused now. */
 bool disk_space_bars_commands(const struct node *node);
 /* So many disks are full that no leader could take commands. A follower knows it from its leader. */
@@ -62,6 +71,8 @@ bool disk_space_lacks(const struct node *node);
 bool disk_space_is_full(const struct node *node);
 /* Returns true if the disk is full, or has an error. */
 bool disk_space_is_unwritable(const struct node *node);
+/* Like disk_space_is_unwritable, but returns false for a full disk on which the node can free space. */
+bool disk_space_stays_unwritable(const struct node *node);
 /* On the leader: returns false if the member's disk is known to be full, or to have an error. */
 bool disk_space_is_writable_at(const struct node *node, raft_node_id id);
 /* Returns the error of a member's disk, as in struct message_disk_error. Only the leader knows those of the others. */

@@ -438,6 +438,8 @@ bool node_snapshot_read(struct node *node, const struct node_snapshot_piece *pie
 /* Closes it on a disk thread: the last one to close a large file that was removed waits until its space is given back. NULL
  * is a no-op. */
 void node_snapshot_close(struct node *node, struct snapshot_file *file);
+/* Reports that the caller has closed the file of that index itself. */
+void node_snapshot_closed(struct node *node, raft_index index);
 /* The disk's threads have ended: what is to be closed from here on is closed at once. */
 void node_disk_ended(struct node *node);
 

@@ -17,8 +17,9 @@
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
-enum { STARTS_MAX = 3 }; /* The empty state, the snapshot and the checkpoint. */
+enum { STARTS_MAX = 4 }; /* The empty state, the start of the undo, the snapshot and the checkpoint. */
 
 struct plan {
     struct node *node;
@@ -40,6 +41,44 @@ struct plan {
 
 /* -- The possible starts -- */
 
+static void format_own_path(const struct plan *plan, const struct storage_snapshot *file, char out_path[PATH_MAX]) {
+    char name[SNAPSHOT_NAME_SIZE];
+    snapshot_name_whole(file, name);
+    snprintf(out_path, PATH_MAX, "%s/" DIRECTORY_SNAPSHOTS "/%s", storage_directory(plan->copy->storage), name);
+}
+
+/* Adds a file from before the snapshot, unless it is gone or the log no longer reaches it. */
+static void add_older_start(struct plan *plan, const struct storage_snapshot *file) {
+    char path[PATH_MAX];
+    format_own_path(plan, file, path);
+    if (file->id.index >= plan->state.base.index && file->id.index < plan->state.snapshot.id.index &&
+        access(path, F_OK) == 0) {
+        plan->starts[plan->start_count++] = *file;
+    }
+}
+
+/* Adds the files that the node retains after a large delete, if the request needs them. Returns false with a message. */
+static bool find_undo_starts(struct plan *plan, const struct storage_snapshot *checkpoint) {
+    const struct storage_snapshot *current = &plan->state.snapshot;
+    struct snapshot_directory *directory;
+    struct storage_snapshot start;
+    if (snapshot_directory_open_uncleaned(storage_directory(plan->copy->storage), current, &directory, plan->message) !=
+        STORAGE_OK) {
+        return false;
+    }
+    const bool has_undo = snapshot_directory_find_undo(directory, current, &start);
+    snapshot_directory_close(directory);
+    if (has_undo && plan->request->output != NULL && plan->request->until >= current->id.index) {
+        plan->start_count = 0; /* The node has not checked that today's code replays the earlier commands faithfully. */
+    } else if (has_undo) {
+        add_older_start(plan, &start);
+        if (checkpoint->id.index > start.id.index) {
+            add_older_start(plan, checkpoint);
+        }
+    }
+    return true;
+}
+
 static bool find_own_starts(struct plan *plan) {
     const struct storage_state *state = &plan->state;
     struct node_checkpoint checkpoint;
@@ -48,6 +87,9 @@ static bool find_own_starts(struct plan *plan) {
     }
     if (state->base.index == 0) {
         plan->starts[plan->start_count++] = (struct storage_snapshot){.length = 0};
+    }
+    if (!find_undo_starts(plan, &checkpoint.file)) {
+        return false;
     }
     if (state->snapshot.length != 0) {
         plan->starts[plan->start_count++] = state->snapshot;
@@ -182,11 +224,9 @@ static bool find_last(struct plan *plan, raft_index *out_last) {
 /* -- The state -- */
 
 static bool open_own_file(struct plan *plan, const struct storage_snapshot *start) {
-    char name[SNAPSHOT_NAME_SIZE];
     char path[PATH_MAX];
     struct storage_snapshot found;
-    snapshot_name_whole(start, name);
-    snprintf(path, sizeof path, "%s/" DIRECTORY_SNAPSHOTS "/%s", storage_directory(plan->copy->storage), name);
+    format_own_path(plan, start, path);
     return snapshot_file_open_path(path, &plan->file, &found, plan->message) == STORAGE_OK &&
            (snapshot_same(&found, start) || fail(plan->message, "%.400s is not the snapshot that the node wrote", path));
 }

@@ -59,7 +59,7 @@ static bool is_immutable(const char *name) {
 
 static bool is_needed(const char *name) {
     return is_immutable(name) || has_pattern(name, "*.log") || has_pattern(name, "MANIFEST-*") ||
-           has_pattern(name, "CURRENT");
+           has_pattern(name, "CURRENT") || has_pattern(name, "*.undo");
 }
 
 /* Records errno as the cause, unless an earlier call has failed. */

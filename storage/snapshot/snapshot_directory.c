@@ -30,6 +30,19 @@ void snapshot_name_writing(unsigned number, char out_name[SNAPSHOT_NAME_SIZE]) {
     snprintf(out_name, SNAPSHOT_NAME_SIZE, "%u.writing", number);
 }
 
+/* The checksum of the current snapshot ties the record to it, so the write that names another one also ends the undo. */
+static void put_undo_name(const struct storage_snapshot *start, uint32_t current_crc, char out_name[SNAPSHOT_NAME_SIZE]) {
+    char ending[sizeof "ffffffff.undo"];
+    snprintf(ending, sizeof ending, "%08" PRIx32 ".undo", current_crc);
+    put_name(start, ending, out_name);
+}
+
+static bool is_undo_name(const char *name, const struct storage_snapshot *start, uint32_t current_crc) {
+    char expected[SNAPSHOT_NAME_SIZE];
+    put_undo_name(start, current_crc, expected);
+    return strcmp(name, expected) == 0;
+}
+
 enum snapshot_name snapshot_name_parse(const char *name, struct storage_snapshot *out_snapshot) {
     unsigned number = 0;
     struct storage_snapshot found = {.length = 0};
@@ -49,12 +62,54 @@ enum snapshot_name snapshot_name_parse(const char *name, struct storage_snapshot
     if (strcmp(name, again) == 0) {
         return SNAPSHOT_WHOLE;
     }
+    const char *dot = strchr(name, '.');
+    if (dot != NULL && is_undo_name(name, &found, (uint32_t)strtoul(dot + 1, NULL, 16))) {
+        return SNAPSHOT_UNDO;
+    }
     snapshot_name_incoming(&found, again);
     return strcmp(name, again) == 0 ? SNAPSHOT_INCOMING : SNAPSHOT_FOREIGN;
 }
 
 bool snapshot_same(const struct storage_snapshot *a, const struct storage_snapshot *b) {
     return a->id.index == b->id.index && a->id.term == b->id.term && a->length == b->length && a->crc == b->crc;
+}
+
+/* -- The record of an undo -- */
+
+bool snapshot_directory_record_undo(struct snapshot_directory *directory, const struct storage_snapshot *current,
+                                    const struct storage_snapshot *start) {
+    struct snapshot_medium *medium = directory->medium;
+    char name[SNAPSHOT_NAME_SIZE];
+    put_undo_name(start, current->crc, name);
+    struct snapshot_blob *blob = medium->operations->create(medium, name);
+    if (blob == NULL) {
+        return false;
+    }
+    blob->operations->close_blob(blob);
+    return medium->operations->sync_names(medium);
+}
+
+struct undo_search {
+    const struct storage_snapshot *current;
+    struct storage_snapshot start; /* The oldest one so far; at first `current`. */
+};
+
+static void on_undo_candidate(void *context, const char *name, uint64_t size) {
+    struct undo_search *search = context;
+    struct storage_snapshot start;
+    (void)size;
+    if (snapshot_name_parse(name, &start) == SNAPSHOT_UNDO && is_undo_name(name, &start, search->current->crc) &&
+        start.id.index < search->start.id.index) {
+        search->start = start;
+    }
+}
+
+bool snapshot_directory_find_undo(struct snapshot_directory *directory, const struct storage_snapshot *current,
+                                  struct storage_snapshot *out_start) {
+    struct undo_search search = {.current = current, .start = *current};
+    directory->medium->operations->for_each(directory->medium, on_undo_candidate, &search);
+    *out_start = search.start;
+    return search.start.id.index < current->id.index;
 }
 
 /* -- The directory -- */
@@ -92,26 +147,21 @@ void snapshot_directory_remove(struct snapshot_directory *directory,
     free(removing.names);
 }
 
-struct kept {
-    const struct storage_snapshot *current;
-    const struct storage_snapshot *others;
-    size_t count;
-};
-
 static bool is_superseded(void *context, enum snapshot_name kind, const struct storage_snapshot *snapshot) {
-    const struct kept *kept = context;
-    for (size_t i = 0; i < kept->count; i++) {
-        if (snapshot_same(snapshot, &kept->others[i]) && snapshot->id.index > kept->current->id.index) {
-            return false;
-        }
+    const struct needed_snapshots *needed = context;
+    const bool starts_undo = snapshot_same(snapshot, &needed->oldest) && snapshot->id.index < needed->current.id.index;
+    if (kind != SNAPSHOT_WHOLE) {
+        return kind == SNAPSHOT_UNDO && !starts_undo;
     }
-    return kind == SNAPSHOT_WHOLE && !snapshot_same(snapshot, kept->current);
+    const bool is_checkpoint = snapshot_same(snapshot, &needed->checkpoint) && snapshot->id.index > needed->oldest.id.index;
+    return !starts_undo && !is_checkpoint && !snapshot_same(snapshot, &needed->current) &&
+           !snapshot_same(snapshot, &needed->backup);
 }
 
 /* At startup no writer is active, and a partly received snapshot is useful only if it is newer than the current one. */
 static bool is_left_over(void *context, enum snapshot_name kind, const struct storage_snapshot *snapshot) {
-    const struct kept *kept = context;
-    return kind == SNAPSHOT_WRITING || (kind == SNAPSHOT_INCOMING && snapshot->id.index <= kept->current->id.index);
+    const struct needed_snapshots *needed = context;
+    return kind == SNAPSHOT_WRITING || (kind == SNAPSHOT_INCOMING && snapshot->id.index <= needed->current.id.index);
 }
 
 struct snapshot_directory *snapshot_directory_create(struct snapshot_medium *medium) {
@@ -129,9 +179,9 @@ enum storage_error snapshot_directory_open_uncleaned(const char *storage_directo
         return failure_tell(out_message, STORAGE_FAILED, "cannot use %.300s/" DIRECTORY_SNAPSHOTS ": %s", storage_directory,
                             strerror(errno));
     }
-    struct kept kept = {.current = current};
+    struct needed_snapshots needed = {.current = *current};
     *out_directory = snapshot_directory_create(medium);
-    snapshot_directory_remove(*out_directory, is_left_over, &kept);
+    snapshot_directory_remove(*out_directory, is_left_over, &needed);
     return STORAGE_OK;
 }
 
@@ -158,13 +208,17 @@ void snapshot_directory_close(struct snapshot_directory *directory) {
 
 void snapshot_directory_clean(struct snapshot_directory *directory, const struct storage_snapshot *keep,
                               const struct storage_snapshot *checkpoint) {
-    snapshot_directory_clean_except(directory, keep, checkpoint, checkpoint != NULL ? 1 : 0);
+    struct needed_snapshots needed = {.current = *keep};
+    if (checkpoint != NULL) {
+        needed.checkpoint = *checkpoint;
+    }
+    (void)snapshot_directory_find_undo(directory, keep, &needed.oldest);
+    snapshot_directory_clean_except(directory, &needed);
 }
 
-void snapshot_directory_clean_except(struct snapshot_directory *directory, const struct storage_snapshot *keep,
-                                     const struct storage_snapshot *others, size_t count) {
-    struct kept kept = {keep, others, count};
-    snapshot_directory_remove(directory, is_superseded, &kept);
+void snapshot_directory_clean_except(struct snapshot_directory *directory, const struct needed_snapshots *needed) {
+    struct needed_snapshots context = *needed;
+    snapshot_directory_remove(directory, is_superseded, &context);
 }
 
 bool snapshot_directory_has_lost(struct snapshot_directory *directory, const struct storage_snapshot *snapshot) {

@@ -21,13 +21,14 @@ enum storage_error snapshot_directory_open_uncleaned(const char *storage_directo
                                                      struct snapshot_directory **out_directory,
                                                      struct storage_message *out_message);
 
-/* INDEX-TERM-LENGTH-CRC.snapshot is whole, .incoming is being received, NUMBER.writing is being written. */
-enum snapshot_name { SNAPSHOT_WHOLE, SNAPSHOT_INCOMING, SNAPSHOT_WRITING, SNAPSHOT_FOREIGN };
+/* INDEX-TERM-LENGTH-CRC.snapshot is whole, .incoming is being received, NUMBER.writing is being written.
+ * INDEX-TERM-LENGTH-CRC.CRC.undo is the record of an undo. */
+enum snapshot_name { SNAPSHOT_WHOLE, SNAPSHOT_INCOMING, SNAPSHOT_UNDO, SNAPSHOT_WRITING, SNAPSHOT_FOREIGN };
 
 void snapshot_name_whole(const struct storage_snapshot *snapshot, char out_name[SNAPSHOT_NAME_SIZE]);
 void snapshot_name_incoming(const struct storage_snapshot *snapshot, char out_name[SNAPSHOT_NAME_SIZE]);
 void snapshot_name_writing(unsigned number, char out_name[SNAPSHOT_NAME_SIZE]);
-/* `out_snapshot` is set for the first two. */
+/* `out_snapshot` is set for the first three. */
 enum snapshot_name snapshot_name_parse(const char *name, struct storage_snapshot *out_snapshot);
 
 /* Removes every file that `is_unwanted`; failures are ignored: what stays is removed another time. */
@@ -36,9 +37,24 @@ void snapshot_directory_remove(struct snapshot_directory *directory,
                                                    const struct storage_snapshot *snapshot),
                                void *context);
 
-/* Like snapshot_directory_clean, but keeps each of `count` other files that is newer than `keep`. */
-void snapshot_directory_clean_except(struct snapshot_directory *directory, const struct storage_snapshot *keep,
-                                     const struct storage_snapshot *others, size_t count);
+/* Records that a replay may begin at the older `start` while the store names `current`. A start of length 0 is the empty
+ * state. Returns false with errno. */
+bool snapshot_directory_record_undo(struct snapshot_directory *directory, const struct storage_snapshot *current,
+                                    const struct storage_snapshot *start);
+/* Finds the start that is recorded for `current`; the caller checks that the log still reaches it. Returns false, and
+ * `current` as the start, if there is none. */
+bool snapshot_directory_find_undo(struct snapshot_directory *directory, const struct storage_snapshot *current,
+                                  struct storage_snapshot *out_start);
+
+struct needed_snapshots {
+    struct storage_snapshot current;
+    struct storage_snapshot oldest;     /* The start of the undo, or else `current`. */
+    struct storage_snapshot checkpoint; /* Needed only if it is newer than `oldest`. */
+    struct storage_snapshot backup;
+};
+
+/* Removes all other whole files, and the records of other undos. */
+void snapshot_directory_clean_except(struct snapshot_directory *directory, const struct needed_snapshots *needed);
 
 enum snapshot_versions { SNAPSHOT_KNOWN_VERSION, SNAPSHOT_ANY_VERSION };
 

@@ -50,7 +50,7 @@ enum storage_error snapshot_directory_open(const char *storage_directory, const 
                                            const struct storage_snapshot *checkpoint,
                                            struct snapshot_directory **out_directory, struct storage_message *out_message);
 void snapshot_directory_close(struct snapshot_directory *directory); /* NULL is a no-op. */
-/* Removes every whole file but `keep`, which counts now, and a newer `checkpoint`. */
+/* Removes every whole file but `keep`, which counts now, the start of its undo, and a newer `checkpoint`. */
 void snapshot_directory_clean(struct snapshot_directory *directory, const struct storage_snapshot *keep,
                               const struct storage_snapshot *checkpoint);
 uint64_t snapshot_directory_size_bytes(const struct snapshot_directory *directory);

@@ -145,6 +145,23 @@ class RecipeTest(ReplayTest):
         node.stop()
         self.assertGreater(len(replay_state(node, index - 1)), 80_000_000)
 
+    def test_restart_loads_the_small_snapshot_and_replay_the_large_one(self) -> None:
+        node = self.start_node()
+        for number in range(50):
+            put(node, f"old/{number}", "x" * 800_000)
+        large = json.loads(node.ask("POST", "/v1/snapshot").body)["index"]
+        index = commit(node, {"op": "delete", "prefix": "old/"})
+        wait_for(lambda: node.status()["snapshot"]["index"] >= index, "the idle node takes a snapshot")
+        node.kill()
+        wait_for(node.start().ready, "the node has started")
+        self.assertLess(node.status()["snapshot"]["size_bytes"], 10_000)
+        self.assertGreater(len(replay_state(node, index - 1)), 40_000_000)
+
+        node.stop()
+        flip_byte(next(pathlib.Path(node.directory).glob(f"snapshots/{large}-*.snapshot")), 1000)
+        wait_for(node.start().ready, "the node has started without the older snapshot")
+        self.assertLess(len(replay_state(node, index)), 10_000)
+
     def test_wait_ends_if_the_side_node_fails(self) -> None:
         start_side, wait = RECIPE_BLOCKS[2].splitlines()[:2]
         self.assertIn("undo.snapshot", self.run_script(self.start_node(), f"exec 2>&1\n{start_side}\n{wait}"))

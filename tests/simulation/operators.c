@@ -71,7 +71,18 @@ static void transfer(struct simulation *simulation) {
 
 static void snapshot(struct simulation *simulation) {
     size_t at = (size_t)draw(simulation, FAULT_SNAPSHOT, simulation->cluster->count);
-    if (simulation->cluster->members[at].node != NULL) {
+    const uint64_t kind = draw(simulation, FAULT_SNAPSHOT, 4);
+    struct node *node = simulation->cluster->members[at].node;
+    if (node == NULL) {
+        return;
+    }
+    if (kind == 0) { /* The states of these runs are too small for a large delete. */
+        snapshots_request(node, SNAPSHOT_FOR_SHRUNK_STATE, SNAPSHOTS_STANDING);
+        TELL(simulation, "node %zu takes a snapshot as after a large delete", at + 1);
+    } else if (kind == 1) {
+        cluster_snapshot_with(simulation->cluster, at, true, NODE_TIMEOUT_DEFAULT_MS);
+        TELL(simulation, "operator begins an endless download of a backup from node %zu", at + 1);
+    } else {
         cluster_snapshot(simulation->cluster, at);
         TELL(simulation, "operator asks node %zu: take a snapshot", at + 1);
     }

@@ -338,6 +338,9 @@ static bool append_first(struct node *node, uint64_t time_ms, struct proposal_li
         return true;
     }
     uint64_t bytes = proposal_next_bytes(proposal, decision.count);
+    if (disk_space_defer(node, decision.count, bytes)) {
+        return false;
+    }
     if (!disk_space_admit(node, decision.count, bytes, &problem)) {
         proposals_fail(node, proposal_list_pop(&proposals->queued), &problem);
         return true;

@@ -122,7 +122,8 @@ static void end_batch(struct node *node, struct service_batch *batch, bool is_ap
 
 /* Appends the prepared entries. Returns false if it drops them, with a problem if their commands must be rejected. */
 static bool append_batch(struct node *node, const struct service_batch *batch, struct problem *out_problem) {
-    if (!is_draft_valid(node) || raft_last_index(node->core) + 1 != batch->first_index) {
+    if (!is_draft_valid(node) || raft_last_index(node->core) + 1 != batch->first_index ||
+        disk_space_defer(node, batch->prepared, batch->text.size)) {
         return false;
     }
     node->preparer->unapplied_bytes += batch->text.size;
@@ -283,7 +284,7 @@ void preparer_turn(struct node *node) {
     kept_places_turn(node);
     expire_keys(node);
     if (node->service_program->runner.process == NULL || !is_draft_valid(node) ||
-        node->preparer->unapplied_bytes >= UNAPPLIED_BYTES_MAX) {
+        node->preparer->unapplied_bytes >= UNAPPLIED_BYTES_MAX || disk_space_is_awaited(node)) {
         return;
     }
     if (!continue_forward(node) && node->proposals->queued.head != NULL) {

@@ -168,7 +168,7 @@ static void installed(void *context, bool ran) {
         restoring_discard_elsewhere(node, &installation->state);
     }
     if (ran && !used) {
-        snapshots_schedule_cleaning(node); /* The file has its last name already. */
+        cleanup_schedule_files(node); /* The file has its last name already. */
     }
     node->work = true;
     snapshot_file_close(installation->file);
@@ -279,6 +279,7 @@ static void stored(void *context, bool ran) {
     if (!ran) {
         refuse_piece(node, piece, PROBLEM_SHUTTING_DOWN, "the node is shutting down");
     } else if (storing->error != STORAGE_OK) {
+        snapshots_record_error(node, &storing->message);
         refuse_piece(node, piece, PROBLEM_STORAGE_FULL, storing->message.text);
     } else {
         if (piece->install.done && storing->stored == piece->install.snapshot.length) {

@@ -64,6 +64,9 @@ static void on_opened(void *context, bool ran) {
     struct problem problem;
     (void)ran; /* If the job did not run, the node has shut down and no request waits. */
     node->snapshot_requests->is_opening = false;
+    if (opening->file != NULL) {
+        retention_count_reader(node, opening->snapshot.id.index, true);
+    }
     if (request == NULL || request->pending.state == PENDING_ENDED) {
         node_snapshot_close(node, opening->file);
     } else if (opening->file == NULL && !request->retried) {
@@ -137,6 +140,9 @@ static void advance_request(struct node *node, struct snapshot_request *request)
         pending_fail(&request->pending, &problem);
         return;
     }
+    if (request->opening) {
+        retention_await_backup(node, true);
+    }
     if (request->opening || (request->index == 0 && reads_is_catching_up(node->reads, request->mark))) {
         return;
     }
@@ -158,15 +164,16 @@ static void advance_request(struct node *node, struct snapshot_request *request)
         node_wake(node, request->pending.deadline_ms);
     }
     const struct snapshots *snapshots = node->snapshots;
-    if (request->open && request->index <= snapshots->unnamed.backup.id.index) {
-        snapshots_await_backup(node, true);
-        begin_opening(node, request, &snapshots->unnamed.backup);
+    if (request->open && request->index <= snapshots->retention.backup.file.id.index) {
+        retention_await_backup(node, true);
+        begin_opening(node, request, &snapshots->retention.backup.file);
     } else if (request->index > snapshots_current(node)->id.index || snapshots->lost) {
         const enum snapshot_reason reason = request->open ? SNAPSHOT_FOR_BACKUP : SNAPSHOT_FOR_CLIENT;
         snapshots_request(node, reason, MAX(request->index, snapshots->requested[reason]));
     } else if (request->open) {
         begin_opening(node, request, snapshots_current(node));
-    } else {
+    } else if (snapshots_are_settled(node) || !snapshots->retention.undo.is_active) {
+        retention_end_undo(node); /* The client wants the space, although the snapshot is up to date. */
         request->pending.state = PENDING_ENDED;
         request->response.snapshot = *snapshots_current(node);
     }
@@ -187,7 +194,7 @@ static void fail_covered(struct node *node, const struct snapshot_taken *taken) 
 }
 
 void snapshot_requests_turn(struct node *node) {
-    snapshots_await_backup(node, false);
+    retention_await_backup(node, false);
     const struct snapshot_taken *failure = snapshots_pop_failure(node);
     if (failure != NULL) {
         fail_covered(node, failure);
@@ -254,9 +261,17 @@ static void on_closed(void *context, bool ran) {
     }
 }
 
+void node_snapshot_closed(struct node *node, raft_index index) {
+    retention_count_reader(node, index, false);
+}
+
 void node_snapshot_close(struct node *node, struct snapshot_file *file) {
+    if (file == NULL) {
+        return;
+    }
+    node_snapshot_closed(node, snapshot_file_head(file)->id.index);
     const struct disk_job job = {.context = file, .work = close_file, .done = on_closed};
-    if (file != NULL && !node_run_disk_job(node, DISK_LANE_LONG, &job)) {
+    if (!node_run_disk_job(node, DISK_LANE_LONG, &job)) {
         snapshot_file_close(file);
     }
 }

@@ -240,10 +240,11 @@ void snapshot_sends_mend(struct node *node, raft_node_id to, raft_index index_mi
  * the newest is being named by a write that is under way. */
 static bool choose(struct node *node, struct snapshot_send *send) {
     raft_index base = raft_base(node->core).index;
-    if (send->file != NULL && send->file->snapshot.id.index >= base) {
+    const struct storage_snapshot *current = snapshots_current(node);
+    const bool has_shrunk = node->snapshots->retention.undo.is_active; /* An older file has deleted data. */
+    if (send->file != NULL && send->file->snapshot.id.index >= (has_shrunk ? current->id.index : base)) {
         return true;
     }
-    const struct storage_snapshot *current = snapshots_current(node);
     if (current->length == 0 || current->id.index < base) {
         assert(node->snapshots->naming_write != 0); /* The log is never cut but with a snapshot of what is cut. */
         return false;
@@ -334,6 +335,7 @@ static void opened(struct node *node, const struct snapshot_sends_file *file, co
             const bool is_current = snapshot_same(&file->snapshot, snapshots_current(node)); /* An older one is deleted. */
             report(node, is_current ? DIAGNOSTICS_WARNING : DIAGNOSTICS_DEBUG, send, why);
             fail(node, send, "its file cannot be opened");
+            sends->unusable = send->index;
             let_go(node, send);
             if (is_current) { /* Otherwise the next attempt has a newer file. */
                 snapshots_request(node, SNAPSHOT_FOR_UNREADABLE_FILE, node->applier.applied.index);
@@ -416,6 +418,9 @@ void snapshot_sends_answered(struct node *node, uint64_t serial, const struct me
     if (answer->problem.code != PROBLEM_NONE) {
         complain(node, send, answer->problem.detail);
         fail(node, send, "refused");
+        if (send->sent == NULL && answer->problem.code == PROBLEM_CONFLICT) {
+            node->snapshot_sends->unusable = send->index;
+        }
         if (send->sent != NULL && answer->problem.code == PROBLEM_CONFLICT) {
             let_go(node, send);
             send->sent(node, send->to, false);

@@ -71,6 +71,7 @@ struct snapshot_sends {
     struct snapshot_send list[RAFT_MEMBERS_MAX];
     size_t count;
     struct snapshot_sends_file *files; /* Owned. */
+    raft_index unusable; /* The index of the last snapshot that could not be opened, or that a follower could not use. */
 };
 
 /* All jobs have ended. */

@@ -4,8 +4,10 @@
 #include "server/base/memory.h"
 #include "server/machine/registry.h"
 #include "server/node/node_state.h"
+#include "storage/snapshot/snapshot_directory.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +18,8 @@ struct snapshot_taking {
     struct snapshot_directory *directory;
     const struct machine *machine;
     struct snapshot_head head;
+    bool has_undo;
+    struct storage_snapshot undo_start;
     struct json_writer members;
     void *state; /* Whose view is frozen: the node may get another one meanwhile. */
     struct sessions *sessions;
@@ -67,7 +71,10 @@ static void work(void *context) {
     /* After a write that failed, this says why. */
     enum storage_error error = snapshot_file_finish(taking->writer, &snapshot, &taken->why);
     assert(whole || error != STORAGE_OK);
-    if (whole && error == STORAGE_OK) {
+    if (error == STORAGE_OK && taking->has_undo &&
+        !snapshot_directory_record_undo(taking->directory, &snapshot, &taking->undo_start)) {
+        fail(&taken->why, "cannot record the previous snapshot for an undo: %s", strerror(errno));
+    } else if (whole && error == STORAGE_OK) {
         taken->snapshot = snapshot;
     }
 }
@@ -130,10 +137,14 @@ static struct snapshot_taking *freeze_views(struct node *node) {
     return taking;
 }
 
-struct snapshot_taking *snapshot_taking_begin(struct node *node,
+struct snapshot_taking *snapshot_taking_begin(struct node *node, const struct storage_snapshot *undo_start,
                                               void (*done)(struct node *node, const struct snapshot_taken *taken)) {
     struct snapshot_taking *taking = freeze_views(node);
     taking->done = done;
+    if (undo_start != NULL) {
+        taking->has_undo = true;
+        taking->undo_start = *undo_start;
+    }
     const struct disk_job job = {.context = taking, .work = work, .done = end};
     node->io.disk.run(node->io.disk.context, DISK_LANE_LONG, &job);
     return taking;

@@ -20,8 +20,8 @@ struct snapshot_taken {
 };
 
 /* Begins with what is applied now, at least one entry. `done` is called on the reactor's thread, never from here; the
- * handle is gone after it. */
-struct snapshot_taking *snapshot_taking_begin(struct node *node,
+ * handle is gone after it. Unless `undo_start` is NULL, it is recorded as the start of the new snapshot's undo. */
+struct snapshot_taking *snapshot_taking_begin(struct node *node, const struct storage_snapshot *undo_start,
                                               void (*done)(struct node *node, const struct snapshot_taken *taken));
 /* Takes the snapshot on the calling thread, and returns the result. Only for a node without an event loop. */
 struct snapshot_taken snapshot_taking_run(struct node *node);

@@ -1,23 +1,23 @@
 #include "server/node/snapshots/snapshots.h"
 
-#include "server/base/memory.h"
 #include "server/base/min_max.h"
 #include "server/machine/registry.h"
 #include "server/node/disk_space.h"
 #include "server/node/handover.h"
 #include "server/node/node_state.h"
 #include "server/node/snapshots/snapshot_delay.h"
-#include "server/node/snapshots/snapshot_receipt.h"
-#include "storage/snapshot/snapshot_directory.h"
+#include "server/node/snapshots/snapshot_sends.h"
+#include "storage/failure.h"
+#include "storage/space.h"
 #include "storage/start_progress.h"
 
 #include <assert.h>
 #include <inttypes.h>
-#include <stdlib.h>
 
-void snapshots_init(struct node *node, struct storage *storage, const struct storage_snapshot *current) {
-    *node->snapshots = (struct snapshots){.storage = storage, .current = *current, .fitting = UINT64_MAX};
-    node->snapshots->compact_due = current->length > 0 && storage_size_bytes(storage) > SNAPSHOTS_RESUME_BYTES;
+void snapshots_init(struct node *node, struct storage *storage, const struct storage_state *state) {
+    *node->snapshots = (struct snapshots){.current = state->snapshot, .fitting = UINT64_MAX};
+    cleanup_init(node, storage);
+    retention_init(node, state->base.index);
 }
 
 const struct storage_snapshot *snapshots_current(const struct node *node) {
@@ -90,6 +90,16 @@ void snapshots_release(struct node *node) {
     node->work = true;
 }
 
+/* Returns the index after which the log is kept. The rules for a long log count from there, so they bound an undo, too. */
+static raft_index get_oldest_index(const struct snapshots *snapshots) {
+    return snapshots->retention.undo.is_active ? snapshots->retention.undo.start.id.index : covered(snapshots);
+}
+
+/* Returns the size of the applied entries after that index. */
+static uint64_t measure_log(const struct snapshots *snapshots) {
+    return snapshots->retention.undo.log_bytes + snapshots->bytes;
+}
+
 /* How much of the log there may be between two snapshots, if the state takes that much. */
 static uint64_t log_bytes_max(const struct node *node, uint64_t state_bytes) {
     uint64_t least = node->options.snapshot_log_bytes;
@@ -133,15 +143,16 @@ static uint64_t measure_peak(const struct node *node) {
     return MAX(node->snapshots->peak_bytes, measure_state(node));
 }
 
-/* A start from a checkpoint has not seen the earlier states, so it estimates their sizes from the files and the log. */
-static void estimate_earlier_sizes(struct node *node) {
+/* A start from a checkpoint, or during an undo, has not seen the earlier states. It estimates their sizes from the files
+ * and the log. */
+static void estimate_earlier_sizes(struct node *node, const struct storage_snapshot *loaded) {
     struct snapshots *snapshots = node->snapshots;
-    const uint64_t shrinkage = snapshots->current.length - MIN(snapshots->current.length, snapshots->checkpoint.length);
+    const uint64_t shrinkage = snapshots->current.length - MIN(snapshots->current.length, loaded->length);
     if (shrinkage > 0) {
         snapshots->state_bytes = MAX(snapshots->state_bytes, measure_state(node) + shrinkage);
     }
     snapshots->peak_bytes =
-        MIN(snapshots->current.length + snapshots->bytes, discount_turn(node, SNAPSHOT_DELAY_STATE_BYTES));
+        MIN(retention_get_oldest(node)->length + measure_log(snapshots), discount_turn(node, SNAPSHOT_DELAY_STATE_BYTES));
 }
 
 static void postpone_idle(struct node *node) {
@@ -156,12 +167,20 @@ void snapshots_applied(struct node *node, const struct raft_entry *entry) {
     if (entry->id.index > snapshots->current.id.index) {
         snapshots->bytes += bytes;
         if (entry->id.index == snapshots->checkpoint.id.index && node->applier.pause_at == 0) {
-            estimate_earlier_sizes(node);
+            estimate_earlier_sizes(node, &snapshots->checkpoint);
         } else if (snapshots->bytes % SNAPSHOTS_SAMPLE_BYTES < bytes) {
             snapshots->peak_bytes = measure_peak(node);
         }
+    } else if (entry->id.index > retention_get_oldest(node)->id.index) {
+        retention_keep_undo(node, bytes);
+        if (entry->id.index == snapshots->current.id.index) { /* The last process was idle at this entry. */
+            estimate_earlier_sizes(node, &snapshots->current);
+            snapshots->idle_first = snapshots->recent.first;
+        }
     }
-    if (log_window_add(&snapshots->recent, entry->id.index, bytes, get_step_bytes(node)) || snapshots->idle_ms == 0) {
+    const bool has_advanced = log_window_add(&snapshots->recent, entry->id.index, bytes, get_step_bytes(node));
+    snapshots->is_loaded |= has_advanced;
+    if (has_advanced || snapshots->idle_ms == 0) {
         postpone_idle(node);
     }
 }
@@ -179,43 +198,57 @@ static void on_idle(struct node *node) {
     uint64_t shrinkage = MAX(snapshots->state_bytes, state_bytes) - state_bytes;
     /* A snapshot may be much larger than the size that the state machine reports. */
     uint64_t cost = MAX(state_bytes + shrinkage, snapshots->current.length) - shrinkage;
-    if (log_bytes > MAX(measure_peak(node), snapshots->current.length) + log_bytes_max(node, 0)) {
+    if (measure_log(snapshots) > MAX(measure_peak(node), retention_get_oldest(node)->length) + log_bytes_max(node, 0)) {
         snapshots_request(node, SNAPSHOT_FOR_IDLE_LOG, node->applier.applied.index);
     }
-    const bool has_shrunk =
-        log_bytes + shrinkage > cost + log_bytes_max(node, 0) && snapshots->unnamed.deferred.file.length == 0;
+    const bool has_shrunk = log_bytes + shrinkage > cost + log_bytes_max(node, 0);
     snapshots_request(node, SNAPSHOT_FOR_SHRUNK_STATE, has_shrunk ? SNAPSHOTS_STANDING : 0);
     snapshots->idle_first = snapshots->recent.first;
     snapshots->idle_ms = 0;
+    snapshots->is_loaded = false;
     node->work = true; /* The next turn cuts the log. */
 }
 
 static bool log_is_long(const struct node *node) {
     const struct snapshots *snapshots = node->snapshots;
-    uint64_t state_bytes = snapshots->current.length;
-    uint64_t entries = node->applier.applied.index - covered(snapshots);
+    uint64_t state_bytes = retention_get_oldest(node)->length;
+    uint64_t entries = node->applier.applied.index - get_oldest_index(snapshots);
     return (entries >= in_turn(node, node->options.snapshot_entries) &&
-            snapshots->bytes >= state_bytes / SNAPSHOTS_SIZE_DIVISOR) ||
-           snapshots->bytes >= in_turn(node, log_bytes_max(node, state_bytes));
+            measure_log(snapshots) >= state_bytes / SNAPSHOTS_SIZE_DIVISOR) ||
+           measure_log(snapshots) >= in_turn(node, log_bytes_max(node, state_bytes));
 }
 
-/* Returns true if a long log should grow further. It does not if the options request a short one. */
+/* Returns true if the options request a short log, as the manual advises under a disk quota. */
+static bool wants_short_log(const struct node *node) {
+    return node->options.snapshot_entries < SNAPSHOT_DELAY_ENTRIES_MIN || node->options.snapshot_log_bytes != 0;
+}
+
+/* Returns true if a long log should grow further. */
 static bool is_delayed(const struct node *node) {
     const struct snapshots *snapshots = node->snapshots;
-    if (node->options.snapshot_entries < SNAPSHOT_DELAY_ENTRIES_MIN || node->options.snapshot_log_bytes != 0) {
+    if (wants_short_log(node)) {
         return false;
     }
     const struct snapshot_cost cost = {.state_bytes = measure_peak(node),
                                        .state_bytes_max = discount_turn(node, SNAPSHOT_DELAY_STATE_BYTES),
-                                       .entries = discount_turn(node, node->applier.applied.index - covered(snapshots)),
-                                       .log_bytes = discount_turn(node, snapshots->bytes),
+                                       .entries =
+                                           discount_turn(node, node->applier.applied.index - get_oldest_index(snapshots)),
+                                       .log_bytes = discount_turn(node, measure_log(snapshots)),
                                        .free_bytes = node->disk_space->room.for_commands};
     return snapshot_delay_applies(&cost);
 }
 
+/* Returns the space that the next snapshot may need. */
+static uint64_t estimate_next_file(const struct snapshots *snapshots) {
+    return snapshots->current.length + snapshots->bytes;
+}
+
+static bool lacks_space(const struct node *node, uint64_t bytes) {
+    return node->disk_space->room.for_commands < SNAPSHOTS_EARLY_BYTES + bytes;
+}
+
 static bool is_disk_short(const struct node *node) {
-    const struct snapshots *snapshots = node->snapshots;
-    return node->disk_space->room.for_commands < SNAPSHOTS_EARLY_BYTES + snapshots->current.length + snapshots->bytes;
+    return lacks_space(node, estimate_next_file(node->snapshots));
 }
 
 /* Before the next file, of at most the last one's size and all that was written since, would not fit any more; and on a
@@ -241,21 +274,27 @@ static enum snapshot_purpose find_purpose(const struct node *node) {
     if (node->now_ms < snapshots->retry_ms && !has_request(snapshots, IGNORES_DELAY)) {
         return SNAPSHOT_NOT_DUE;
     }
-    if (has_request(snapshots, COMPACTS) || (log_is_long(node) && !is_delayed(node)) || disk_wants_one(node)) {
+    if (has_request(snapshots, COMPACTS) || (log_is_long(node) && !is_delayed(node)) ||
+        (disk_wants_one(node) && !retention_takes_space(node))) {
         return SNAPSHOT_TO_COMPACT;
     }
-    const bool needs_backup = is_requested(snapshots, SNAPSHOT_FOR_BACKUP);
-    if (!needs_backup && !is_requested(snapshots, SNAPSHOT_FOR_SHRUNK_STATE)) {
+    if (!is_requested(snapshots, SNAPSHOT_FOR_BACKUP) && !is_requested(snapshots, SNAPSHOT_FOR_SHRUNK_STATE)) {
         return SNAPSHOT_NOT_DUE;
     }
     if (is_disk_short(node) || snapshots->lost) {
         return SNAPSHOT_TO_COMPACT;
     }
-    return needs_backup ? SNAPSHOT_TO_BACK_UP : SNAPSHOT_TO_DEFER;
+    return is_requested(snapshots, SNAPSHOT_FOR_SHRUNK_STATE) ? SNAPSHOT_TO_SHRINK : SNAPSHOT_TO_BACK_UP;
 }
 
 static bool is_due(const struct node *node) {
     return find_purpose(node) != SNAPSHOT_NOT_DUE;
+}
+
+void snapshots_record_error(struct node *node, const struct storage_message *error) {
+    if (failure_lacks_room(error) && snapshots_are_settled(node)) {
+        retention_give_way(node);
+    }
 }
 
 static void fail(struct node *node, const struct snapshot_taken *taken) {
@@ -270,6 +309,8 @@ static void fail(struct node *node, const struct snapshot_taken *taken) {
                       taken->why.text);
     snapshots->failure = *taken;
     snapshots->is_failure_new = true;
+    snapshots_record_error(node, &taken->why);
+    cleanup_schedule_files(node); /* The file is whole if only the record of its undo has failed. */
 }
 
 bool snapshots_end_taking(struct node *node, const struct snapshot_taken *taken) {
@@ -305,21 +346,31 @@ void snapshots_reset_failures(struct node *node) {
 }
 
 /* Lets the next write name a file of this node, which covers `log_bytes` more of the log. */
-static void name_own(struct snapshots *snapshots, const struct storage_snapshot *file, uint64_t log_bytes,
-                     uint64_t state_bytes) {
+static void name_own(struct node *node, const struct storage_snapshot *file, uint64_t log_bytes, uint64_t state_bytes) {
+    struct snapshots *snapshots = node->snapshots;
     snapshots->fresh = *file;
     snapshots->bytes -= log_bytes;
     snapshots->state_bytes = state_bytes;
     snapshots->look_ms = 0;
-    snapshots->requested[SNAPSHOT_FOR_SHRUNK_STATE] = 0;
-    unnamed_snapshots_drop_all(&snapshots->unnamed);
+    retention_drop_backup(node);
+}
+
+/* Like name_own, and lets the file replace the log. */
+static void name_and_compact(struct node *node, const struct storage_snapshot *file, uint64_t log_bytes,
+                             uint64_t state_bytes) {
+    struct snapshots *snapshots = node->snapshots;
+    const uint64_t entry_bytes =
+        (snapshots->retention.undo.log_bytes + log_bytes) / (file->id.index - get_oldest_index(snapshots)) + 1;
+    snapshots->fitting = log_bytes_max(node, file->length) / entry_bytes;
+    retention_end_undo(node);
+    name_own(node, file, log_bytes, state_bytes);
 }
 
 /* Returns true if a replay could still begin at the first entry after a snapshot of `index` was named. */
 static bool keeps_whole_log(const struct node *node, raft_index index) {
     const struct snapshots *snapshots = node->snapshots;
     return raft_base(node->core).index == 0 && index <= entries_max(node) / SNAPSHOTS_TAIL_DIVISOR && !snapshots->pressed &&
-           snapshots->recent.step == 0 && snapshots->checkpoint.length == 0;
+           snapshots->recent.step == 0 && snapshots->checkpoint.length == 0 && !snapshots->retention.undo.is_active;
 }
 
 static void taken(struct node *node, const struct snapshot_taken *taken) {
@@ -332,24 +383,21 @@ static void taken(struct node *node, const struct snapshot_taken *taken) {
     snapshots->taken++;
     /* One from the leader was quicker; or it is of a wrong state, and was whole before that was known. */
     if (taken->id.index <= covered(snapshots) || fitness_has_diverged(&node->fitness)) {
-        snapshots->clean_due = true;
+        cleanup_schedule_files(node);
         return;
     }
+    snapshots->requested[SNAPSHOT_FOR_SHRUNK_STATE] = 0;
     if (snapshots->purpose == SNAPSHOT_TO_COMPACT) {
-        uint64_t entry_bytes = snapshots->taking_bytes / (taken->id.index - covered(snapshots)) + 1;
-        snapshots->fitting = log_bytes_max(node, taken->snapshot.length) / entry_bytes;
-        name_own(snapshots, &taken->snapshot, snapshots->taking_bytes, snapshots->taking_state_bytes);
-    } else if (snapshots->purpose == SNAPSHOT_TO_DEFER) {
-        snapshots->requested[SNAPSHOT_FOR_SHRUNK_STATE] = 0;
-        snapshots->unnamed.deferred = (struct deferred_snapshot){.file = taken->snapshot,
-                                                                 .due_ms = node->now_ms + UNNAMED_SNAPSHOTS_DEFER_MS,
-                                                                 .log_bytes = snapshots->taking_bytes,
-                                                                 .state_bytes = snapshots->taking_state_bytes};
+        name_and_compact(node, &taken->snapshot, snapshots->taking_bytes, snapshots->taking_state_bytes);
+    } else if (snapshots->purpose == SNAPSHOT_TO_SHRINK) {
+        retention_keep_undo(node, snapshots->taking_bytes);
+        name_own(node, &taken->snapshot, snapshots->taking_bytes, snapshots->taking_state_bytes);
     } else if (keeps_whole_log(node, taken->id.index)) {
-        name_own(snapshots, &taken->snapshot, snapshots->taking_bytes, snapshots->taking_state_bytes);
+        name_own(node, &taken->snapshot, snapshots->taking_bytes, snapshots->taking_state_bytes);
     } else {
-        unnamed_snapshots_drop_backup(&snapshots->unnamed);
-        snapshots->unnamed.backup = taken->snapshot;
+        retention_keep_backup(node, &(struct retained_backup){.file = taken->snapshot,
+                                                              .log_bytes = snapshots->taking_bytes,
+                                                              .state_bytes = snapshots->taking_state_bytes});
     }
 }
 
@@ -364,12 +412,14 @@ static void begin(struct node *node) {
     snapshots->taking_bytes = snapshots->bytes;
     snapshots->taking_since_ms = node->now_ms;
     snapshots->taking_replaced_bytes = node->replaced_bytes;
-    snapshots->taking = snapshot_taking_begin(node, taken);
+    snapshots->taking =
+        snapshot_taking_begin(node, snapshots->purpose == SNAPSHOT_TO_SHRINK ? retention_get_oldest(node) : NULL, taken);
 }
 
 void snapshots_begin_checkpoint(struct node *node,
                                 void (*on_taken)(struct node *node, const struct snapshot_taken *taken)) {
-    node->snapshots->taking = snapshot_taking_begin(node, on_taken);
+    node->snapshots->purpose = SNAPSHOT_NOT_DUE;
+    node->snapshots->taking = snapshot_taking_begin(node, NULL, on_taken);
 }
 
 bool snapshots_blocks_applier(const struct node *node) {
@@ -382,9 +432,8 @@ bool snapshots_blocks_applier(const struct node *node) {
 
 /* -- Cutting the log -- */
 
-/* How far the log may be cut once the newest snapshot covers it. */
-static raft_index cut_goal(const struct node *node) {
-    raft_index index = covered(node->snapshots);
+/* How far the log may be cut once a snapshot covers `index`. */
+static raft_index cut_goal(const struct node *node, raft_index index) {
     raft_index tail = entries_max(node) / SNAPSHOTS_TAIL_DIVISOR;
     if (node->snapshots->pressed && tail > SNAPSHOTS_EARLY_TAIL) {
         tail = SNAPSHOTS_EARLY_TAIL;
@@ -398,8 +447,8 @@ static raft_index cut_goal(const struct node *node) {
 
 /* The same, less what others still need. */
 static raft_index cut_now(const struct node *node, raft_index kept) {
-    raft_index goal = cut_goal(node);
-    raft_index index = covered(node->snapshots);
+    raft_index index = get_oldest_index(node->snapshots);
+    raft_index goal = cut_goal(node, index);
     raft_index most = SNAPSHOTS_HOLD_FACTOR * entries_max(node);
     raft_index least = index > most ? index - most : 0;
     raft_index through = kept < goal ? kept : goal;
@@ -418,11 +467,19 @@ static raft_index cut_now(const struct node *node, raft_index kept) {
     return through;
 }
 
+/* Spares a follower the entries that only the undo keeps, and a new member all of them, if the snapshot can be sent. */
+static void prefer_snapshot(struct node *node) {
+    const raft_index index = node->snapshots->current.id.index;
+    const bool is_preferred = node->snapshots->retention.undo.is_active && index > node->snapshot_sends->unusable &&
+                              !fitness_is_unconfirmed(&node->fitness.version, index);
+    raft_prefer_snapshot(node->core, is_preferred ? MAX(cut_goal(node, index), 1) : 0);
+}
+
 static void cut(struct node *node, raft_index kept) {
     struct snapshots *snapshots = node->snapshots;
     raft_index base = raft_base(node->core).index;
-    raft_index goal = cut_goal(node);
-    if (goal <= base || node->now_ms < snapshots->look_ms) {
+    raft_index goal = cut_goal(node, get_oldest_index(snapshots));
+    if (goal <= base || (node->now_ms < snapshots->look_ms && !snapshots->cleanup.expects_space)) {
         return;
     }
     raft_index through = cut_now(node, kept);
@@ -448,10 +505,10 @@ bool snapshots_may_name(const struct node *node, const struct storage_snapshot *
 void snapshots_distrust(struct node *node) {
     struct snapshots *snapshots = node->snapshots;
     snapshots_shut_down(node);
-    unnamed_snapshots_drop_all(&snapshots->unnamed);
+    retention_drop_backup(node);
     if (snapshots->fresh.length != 0 && raft_base(node->core).index < snapshots->fresh.id.index) {
         snapshots->fresh.length = 0;
-        snapshots->clean_due = true;
+        cleanup_schedule_files(node);
     }
 }
 
@@ -459,12 +516,13 @@ void snapshots_name(struct node *node, const struct storage_snapshot *snapshot) 
     struct snapshots *snapshots = node->snapshots;
     assert(snapshot->length > 0 && snapshots_may_name(node, snapshot));
     if (snapshots->fresh.length != 0) {
-        snapshots->clean_due = true; /* What was about to be named is not needed any more. */
+        cleanup_schedule_files(node); /* What was about to be named is not needed any more. */
     }
     snapshots->fresh = *snapshot;
     snapshots->bytes = 0;
     snapshots->requested[SNAPSHOT_FOR_SHRUNK_STATE] = 0;
-    unnamed_snapshots_drop_all(&snapshots->unnamed);
+    retention_drop_backup(node);
+    retention_end_undo(node);
     snapshots->look_ms = 0;
     node->work = true;
 }
@@ -501,115 +559,30 @@ void snapshots_written(struct node *node) {
         snapshots->current = snapshots->naming;
         snapshots->lost = false;
         snapshots->naming_write = 0;
-        snapshots->clean_due = true;
+        cleanup_schedule_files(node);
         diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "snapshot",
                           "of index %" PRIu64 ", %" PRIu64 " bytes; the log begins after %" PRIu64,
                           snapshots->current.id.index, snapshots->current.length, raft_base(node->core).index);
     }
     if (snapshots->cut_write != 0 && node->writes_done >= snapshots->cut_write) {
         snapshots->cut_write = 0;
-        snapshots->compact_due = true;
+        cleanup_schedule_entries(node);
     }
 }
 
-/* -- Removing what nobody needs -- */
+/* -- Other files -- */
 
 void snapshots_keep_checkpoint(struct node *node, const struct storage_snapshot *file) {
     node->snapshots->checkpoint = *file;
-}
-
-void snapshots_await_backup(struct node *node, bool is_awaited) {
-    node->snapshots->unnamed.is_backup_awaited = is_awaited;
 }
 
 void snapshots_record_loss(struct node *node, const struct storage_snapshot *file) {
     struct snapshots *snapshots = node->snapshots;
     if (snapshot_same(file, &snapshots->current)) {
         snapshots->lost = true;
-    } else if (snapshot_same(file, &snapshots->unnamed.backup)) {
-        unnamed_snapshots_drop_backup(&snapshots->unnamed);
+    } else if (snapshot_same(file, &snapshots->retention.backup.file)) {
+        retention_drop_backup(node);
     }
-}
-
-void snapshots_schedule_cleaning(struct node *node) {
-    node->snapshots->clean_due = true;
-}
-
-enum { OTHER_FILES = 3 }; /* The checkpoint, the backup and the deferred snapshot. */
-
-struct cleaning {
-    struct node *node;
-    struct snapshot_directory *directory; /* NULL: no files. */
-    struct storage_snapshot keep;
-    struct storage_snapshot others[OTHER_FILES];
-    struct storage *storage; /* NULL: no space to be given back. */
-    bool compacted;
-    uint64_t begin_ms; /* The delay of a retry counts from here, so a job that ran out of time continues at once. */
-};
-
-static void clean(void *context) {
-    struct cleaning *cleaning = context;
-    if (cleaning->directory != NULL) {
-        snapshot_directory_clean_except(cleaning->directory, &cleaning->keep, cleaning->others, OTHER_FILES);
-    }
-    if (cleaning->storage != NULL) {
-        cleaning->compacted = storage_compact(cleaning->storage);
-    }
-}
-
-static void cleaned(void *context, bool ran) {
-    struct cleaning *cleaning = context;
-    struct snapshots *snapshots = cleaning->node->snapshots;
-    snapshots->cleaning = false;
-    if (ran && cleaning->storage != NULL && !cleaning->compacted) { /* Not ran: another process will. */
-        snapshots->compact_ms = cleaning->begin_ms + SNAPSHOTS_RETRY_MS;
-    }
-    cleaning->node->work = true;
-    free(cleaning);
-}
-
-struct dropping {
-    struct snapshot_directory *directory;
-    raft_index through;
-};
-
-static void drop(void *context) {
-    const struct dropping *dropping = context;
-    snapshot_incoming_drop(dropping->directory, dropping->through);
-}
-
-static void dropped(void *context, bool ran) {
-    (void)ran; /* The next start removes it. */
-    free(context);
-}
-
-/* What was being received is of the short lane's while pieces are stored (server/node/snapshots/snapshot_receipt), and of
- * the long lane's while it is put into effect: neither is the case now, and further pieces come after this. */
-static void drop_overtaken(struct node *node) {
-    struct dropping *dropping = memory_alloc(sizeof *dropping);
-    *dropping = (struct dropping){.directory = node->io.snapshots, .through = node->snapshots->current.id.index};
-    node->snapshots->drop_due = false;
-    const struct disk_job job = {.context = dropping, .work = drop, .done = dropped};
-    node->io.disk.run(node->io.disk.context, DISK_LANE_SHORT, &job);
-}
-
-/* The lane does one job after the other, and no file is on its way to being named: none of those removed is needed. */
-static void begin_cleaning(struct node *node) {
-    struct snapshots *snapshots = node->snapshots;
-    struct cleaning *cleaning = memory_alloc(sizeof *cleaning);
-    *cleaning = (struct cleaning){
-        .node = node,
-        .directory = snapshots->clean_due ? node->io.snapshots : NULL,
-        .keep = snapshots->current,
-        .others = {snapshots->checkpoint, snapshots->unnamed.backup, snapshots->unnamed.deferred.file},
-        .storage = snapshots->compact_due ? snapshots->storage : NULL,
-        .begin_ms = node->now_ms,
-    };
-    snapshots->drop_due = cleaning->directory != NULL;
-    snapshots->cleaning = true;
-    snapshots->clean_due = snapshots->compact_due = false;
-    const struct disk_job job = {.context = cleaning, .work = clean, .done = cleaned};
-    node->io.disk.run(node->io.disk.context, DISK_LANE_LONG, &job);
 }
 
 /* -- The turn -- */
@@ -620,13 +593,11 @@ static void look_at_disk(struct node *node) {
     bool full = disk_space_is_full(node);
     if (full && !snapshots->was_full) {
         snapshots->look_ms = 0;
-        snapshots->compact_due = raft_base(node->core).index > 0;
+        if (raft_base(node->core).index > 0) {
+            cleanup_schedule_entries(node);
+        }
     }
     snapshots->was_full = full;
-    if (snapshots->compact_ms != 0 && node->now_ms >= snapshots->compact_ms) {
-        snapshots->compact_ms = 0;
-        snapshots->compact_due = true;
-    }
 }
 
 /* Whatever holds now: what is applied later in this turn may make any of them matter. */
@@ -635,7 +606,6 @@ static void wait_for_all(const struct node *node) {
     node_is_due(node, snapshots->look_ms);
     node_is_due(node, snapshots->retry_ms);
     node_is_due(node, snapshots->again_ms);
-    node_is_due(node, snapshots->compact_ms);
 }
 
 bool snapshots_are_settled(const struct node *node) {
@@ -663,26 +633,43 @@ bool snapshots_is_taking_needed(const struct node *node) {
            (snapshots_can_take(node) && is_due(node));
 }
 
+/* Returns true if a snapshot must wait until retained files have given way. */
+static bool waits_for_space(const struct node *node) {
+    return retention_takes_space(node) && is_disk_short(node) && !node->shutting_down;
+}
+
 void snapshots_take_if_due(struct node *node) {
-    if (snapshots_can_take(node) && !has_ended(node) && is_due(node) && applier_poll(node)) {
+    if (snapshots_can_take(node) && !has_ended(node) && is_due(node) && !waits_for_space(node) && applier_poll(node)) {
         begin(node);
     }
 }
 
-static void advance_unnamed(struct node *node) {
+/* Returns true if writes or a snapshot need the space of retained files. A backup can become the next snapshot, so it
+ * counts as space for that. */
+static bool needs_retained_space(const struct node *node) {
+    const struct snapshots *snapshots = node->snapshots;
+    const uint64_t file_bytes = estimate_next_file(snapshots);
+    const uint64_t missing_bytes = file_bytes - MIN(file_bytes, snapshots->retention.backup.file.length);
+    return lacks_space(node, MAX(missing_bytes, retention_get_margin(node))) || disk_space_is_awaited(node) ||
+           (waits_for_space(node) && is_due(node));
+}
+
+static void advance_retention(struct node *node) {
     struct snapshots *snapshots = node->snapshots;
-    struct unnamed_snapshots *unnamed = &snapshots->unnamed;
-    const struct deferred_snapshot *deferred = &unnamed->deferred;
-    unnamed_snapshots_turn(node, unnamed, is_disk_short(node));
-    if (deferred->stage == DEFERRED_DAMAGED) {
-        unnamed_snapshots_drop_all(unnamed);
-        snapshots_request(node, SNAPSHOT_FOR_SHRUNK_STATE, SNAPSHOTS_STANDING);
-    } else if (deferred->stage == DEFERRED_INTACT && snapshots_can_take(node) && !node->shutting_down) {
-        name_own(snapshots, &deferred->file, deferred->log_bytes, deferred->state_bytes);
-        postpone_idle(node); /* The state may have shrunk again in the meantime. */
+    retention_turn(node);
+    const struct retained_backup backup = snapshots->retention.backup;
+    if (backup.stage == BACKUP_INTACT && snapshots_can_take(node) && !node->shutting_down) {
+        snapshots->peak_bytes = backup.state_bytes;
+        name_and_compact(node, &backup.file, backup.log_bytes, backup.state_bytes);
+    } else if (needs_retained_space(node)) {
+        retention_give_way(node);
     }
-    snapshots->clean_due = snapshots->clean_due || unnamed->has_dropped;
-    unnamed->has_dropped = false;
+}
+
+/* Returns true if the store may leave compacted entries on the disk until more of them follow. */
+static bool may_gather(const struct node *node) {
+    return node->snapshots->is_loaded && !wants_short_log(node) && node->disk_space->room.for_commands != UINT64_MAX &&
+           !lacks_space(node, estimate_next_file(node->snapshots) + SPACE_AMPLE_BYTES) && !disk_space_is_awaited(node);
 }
 
 void snapshots_turn(struct node *node, raft_index kept) {
@@ -691,20 +678,18 @@ void snapshots_turn(struct node *node, raft_index kept) {
         return;
     }
     look_at_disk(node);
-    advance_unnamed(node);
-    if (node->disk_space->room.files_deleted) {
-        snapshots->clean_due = false;   /* The other snapshots may be those of another process. */
-        snapshots->compact_due = false; /* Cutting and compacting read the log, and a lost table would end the process. */
-    } else {
+    if (retention_takes_space(node) && snapshots_are_settled(node)) {
+        advance_retention(node);
+    }
+    if (!node->disk_space->room.files_deleted) { /* Cutting reads the log, and a lost table would end the process. */
         cut(node, kept);
     }
+    prefer_snapshot(node);
     bool idle = snapshots_are_settled(node) && !has_ended(node);
-    if (idle && !snapshots->cleaning && (snapshots->clean_due || snapshots->compact_due)) {
-        begin_cleaning(node);
-    }
-    if (snapshots->drop_due && snapshots->holds == 0 && node->snapshot_receipt->storing == 0 && !node->shutting_down) {
-        drop_overtaken(node);
-    }
+    cleanup_turn(node, idle, may_gather(node));
+    const bool is_retaining = snapshots->taking != NULL &&
+                              (snapshots->purpose == SNAPSHOT_TO_BACK_UP || snapshots->purpose == SNAPSHOT_TO_SHRINK);
+    disk_space_set_freeable(node, retention_takes_space(node) || is_retaining || snapshots->cleanup.has_gathered);
     if (idle && snapshots->idle_ms != 0 && node_is_due(node, snapshots->idle_ms)) {
         on_idle(node);
     }

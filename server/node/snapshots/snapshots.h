@@ -11,7 +11,7 @@
  *
  * A load may leave a long log (snapshot_delay.h), or a snapshot of a state that has shrunk since. Once the log has stopped
  * growing quickly, the node cuts it to its most recent bytes, and takes a snapshot if that frees much more than it costs.
- * Neither a state that shrinks nor a backup ends the undo of recent commands (unnamed_snapshots.h).
+ * Neither a state that shrinks nor a backup ends the undo of recent commands (retention.h).
  *
  * A snapshot from the leader (server/node/snapshots/snapshot_receipt) takes the same way from its naming on: whoever
  * receives it calls snapshots_hold before the file gets its name, snapshots_name in the turn in which it takes effect, and
@@ -19,8 +19,9 @@
 #ifndef RAFTD_SNAPSHOTS_H
 #define RAFTD_SNAPSHOTS_H
 
+#include "server/node/snapshots/cleanup.h"
+#include "server/node/snapshots/retention.h"
 #include "server/node/snapshots/snapshot_taking.h"
-#include "server/node/snapshots/unnamed_snapshots.h"
 #include "storage/log_window.h"
 
 enum {
@@ -44,8 +45,6 @@ enum {
     SNAPSHOTS_EARLY_TAIL = 100,          /* Then no more than so many entries before it stay. Of a full disk: none. */
     SNAPSHOTS_RETRY_MS = 5000,           /* After a failure, twice as long after each further one, up to */
     SNAPSHOTS_RETRY_MAX_MS = 300000,
-    /* A node that starts with a larger store frees the space of any entries that the last process compacted. */
-    SNAPSHOTS_RESUME_BYTES = 16 << 20,
     SNAPSHOTS_REPLACED_DIVISOR = 8,   /* Commands may always replace this fraction of the state during a snapshot. */
     SNAPSHOTS_SAMPLE_BYTES = 1 << 20, /* Bytes of log between two samples for `peak_bytes`. */
     SNAPSHOTS_IDLE_MS = 8000          /* The node is idle if `recent` has not advanced for this long. */
@@ -68,23 +67,24 @@ enum snapshot_reason {
 /* The index of a request that no snapshot fulfils, so that it stands until it is withdrawn. */
 #define SNAPSHOTS_STANDING UINT64_MAX
 
-enum snapshot_purpose { SNAPSHOT_NOT_DUE, SNAPSHOT_TO_COMPACT, SNAPSHOT_TO_BACK_UP, SNAPSHOT_TO_DEFER };
+enum snapshot_purpose { SNAPSHOT_NOT_DUE, SNAPSHOT_TO_COMPACT, SNAPSHOT_TO_BACK_UP, SNAPSHOT_TO_SHRINK };
 
-/* Other files may read this, but only snapshots.c writes it. */
+/* Other files may read this, but only snapshots.c writes it. `retention` and `cleanup` belong to their own files. */
 struct snapshots {
-    struct storage *storage;            /* Borrowed: only to be compacted, on the long lane. */
     struct storage_snapshot current;    /* The one that counts; length 0: none. */
     struct storage_snapshot checkpoint; /* Its file stays while it is newer (checkpoint.h). */
     bool lost;                          /* Its file could not be read: another one is taken, also of the same entries. */
     uint64_t bytes;                     /* Of the log, applied since that one. */
     uint64_t fitting;                   /* Entries like those before it, in as much of the log as there may be. */
     raft_index requested[SNAPSHOT_REASON_COUNT]; /* By reason: the index that a snapshot must cover; 0: none. */
-    struct unnamed_snapshots unnamed;
+    struct retention retention;
+    struct cleanup cleanup;
 
     uint64_t state_bytes;     /* The size of the state when the last snapshot was begun or loaded. */
-    uint64_t peak_bytes;      /* The largest size of the state since the last snapshot that was not deferred. */
+    uint64_t peak_bytes;      /* The largest size of the state since the last snapshot that compacted the log. */
     struct log_window recent; /* The entries that an idle node keeps in its log. */
     uint64_t idle_ms;         /* When the node becomes idle; 0 if it has applied nothing since it last did. */
+    bool is_loaded;           /* `recent` has advanced since the node was last idle. */
     raft_index idle_first;    /* The first index of `recent` at that time. */
 
     struct snapshot_taking *taking; /* NULL: none is being written. */
@@ -98,7 +98,6 @@ struct snapshots {
     bool was_full;                 /* At the last turn. */
     bool pressed;                  /* The newest was taken for want of room. */
     uint64_t again_ms;             /* On a full disk, the next one for a small part of its size. */
-    uint64_t compact_ms;           /* The store had no room to give space back: when to try again. 0: no. */
     uint64_t duration_ms;          /* Of the last one; */
     uint64_t taken;                /* how many there were in this life, */
     uint64_t failed;               /* and how many could not be written. */
@@ -110,14 +109,10 @@ struct snapshots {
     uint64_t naming_write;
     uint64_t cut_write; /* The newest that cut the log's beginning; 0: none under way. */
     uint64_t look_ms;   /* The log may be cut further, but somebody needed it: when to look again. */
-    bool clean_due;     /* There may be files that nobody needs, */
-    bool drop_due;      /* a part of one from the leader that was overtaken, */
-    bool compact_due;   /* or space in the log's store. */
-    bool cleaning;
     unsigned holds;
 };
 
-void snapshots_init(struct node *node, struct storage *storage, const struct storage_snapshot *current);
+void snapshots_init(struct node *node, struct storage *storage, const struct storage_state *state);
 /* Requests a snapshot that covers `index`. That replaces the last request with this reason; 0 withdraws it. */
 void snapshots_request(struct node *node, enum snapshot_reason reason, raft_index index);
 /* Counts an entry that was applied, or that a start has found in the log before the snapshot. */
@@ -137,7 +132,7 @@ bool snapshots_can_take(const struct node *node);
 bool snapshots_is_taking_needed(const struct node *node);
 /* Begins `taking` for a checkpoint. `on_taken` must call snapshots_end_taking. */
 void snapshots_begin_checkpoint(struct node *node, void (*on_taken)(struct node *node, const struct snapshot_taken *taken));
-/* Keeps the checkpoint's file, instead of the previous one, for as long as it is newer than the snapshot. */
+/* Keeps the checkpoint's file, instead of the previous one, for as long as it is newer than the oldest snapshot. */
 void snapshots_keep_checkpoint(struct node *node, const struct storage_snapshot *file);
 /* Ends `taking`, and records a failure. Returns true if the file was written. */
 bool snapshots_end_taking(struct node *node, const struct snapshot_taken *taken);
@@ -164,10 +159,8 @@ void snapshots_shut_down(struct node *node);
 const struct storage_snapshot *snapshots_current(const struct node *node);
 /* Records that the file is missing or damaged. If it is the current snapshot, the next one may have the same index. */
 void snapshots_record_loss(struct node *node, const struct storage_snapshot *file);
-/* Records whether a request has yet to open the backup's file. */
-void snapshots_await_backup(struct node *node, bool is_awaited);
-/* Schedules the removal of the files that the node does not need. */
-void snapshots_schedule_cleaning(struct node *node);
+/* Records that a snapshot could not be stored. If space was lacking, retained files give way. */
+void snapshots_record_error(struct node *node, const struct storage_message *error);
 /* Until as many snapshots_release: no snapshot is begun and no file is removed. */
 void snapshots_hold(struct node *node);
 void snapshots_release(struct node *node);

@@ -98,7 +98,7 @@ struct node *node_create(const struct node_options *options, const struct node_i
     node->handover->on_begin = cluster_time_hand_over;
     service_program_init(node);
     key_streams_init(node);
-    snapshots_init(node, storage, &state.snapshot);
+    snapshots_init(node, storage, &state);
     struct raft *core = startup_load(node, storage, &state, out_message);
     if (core == NULL) {
         node_destroy(node);

@@ -25,7 +25,7 @@ static void replace_file(struct node *node, const struct storage_snapshot *file)
     *checkpoint = (struct checkpoint){.stored = {.file = *file, .replay_floor = checkpoint->stored.replay_floor}};
     store_record(node);
     snapshots_keep_checkpoint(node, file);
-    snapshots_schedule_cleaning(node);
+    cleanup_schedule_files(node);
 }
 
 void checkpoint_init(struct node *node, const struct storage_state *state) {

@@ -222,6 +222,11 @@ static void transfer_leadership(struct custom *run, size_t at) {
     cluster_transfer_with(run->cluster, at, to, NODE_TIMEOUT_DEFAULT_MS, true);
 }
 
+static void shrink_state(struct custom *run, size_t at) {
+    CLUSTER_TELL(run->cluster, "node %zu takes a snapshot as after a large delete", at + 1);
+    snapshots_request(cluster_node(run->cluster, at), SNAPSHOT_FOR_SHRUNK_STATE, SNAPSHOTS_STANDING);
+}
+
 /* Applies a fault to one running node, or to all of them. */
 static void strike_nodes(struct custom *run, void (*fault)(struct custom *run, size_t at), bool strikes_all) {
     const size_t chosen = cluster_random(run->cluster, run->cluster->count);
@@ -237,6 +242,9 @@ void custom_inject_faults(struct custom *run) {
     run->newest.fixes = custom_one_in(run, 60) ? run->bugs : run->newest.fixes;
     if (custom_one_in(run, 15)) {
         (void)custom_roll_out(run);
+    }
+    if (fault_begins(run, FAULT_SNAPSHOT, 300)) {
+        strike_nodes(run, shrink_state, custom_one_in(run, 2));
     }
     if (fault_begins(run, FAULT_STOP, 100)) {
         strike_nodes(run, begin_stop, custom_one_in(run, 2));

@@ -236,6 +236,11 @@ bool node_run_disk_job(struct node *node, enum disk_lane lane, const struct disk
     return true;
 }
 
+void node_snapshot_closed(struct node *node, raft_index index) {
+    (void)node;
+    (void)index;
+}
+
 void node_snapshot_close(struct node *node, struct snapshot_file *file) {
     (void)node;
     snapshot_file_close(file);

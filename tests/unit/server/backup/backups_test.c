@@ -34,6 +34,11 @@ void snapshot_file_close(struct snapshot_file *snapshot) {
     }
 }
 
+void node_snapshot_closed(struct node *node, raft_index index) {
+    (void)node;
+    (void)index;
+}
+
 uint64_t node_snapshot(struct node *node, bool open, uint32_t timeout_ms, node_snapshot_done done, void *context) {
     const struct node_snapshot_answer answer = {.snapshot = {.id = {node->applied, 1}, .length = 100},
                                                 .file = (struct snapshot_file *)&file};

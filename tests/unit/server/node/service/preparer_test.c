@@ -15,6 +15,21 @@ START_TEST(handlers_see_uncommitted_changes_and_queries_do_not) {
 }
 END_TEST
 
+START_TEST(no_handler_runs_while_a_command_waits_for_the_space_of_an_undo) {
+    send_commands(STORE("a", "1"), NULL);
+    snapshots_request(cluster_node(cluster, leader), SNAPSHOT_FOR_SHRUNK_STATE, SNAPSHOTS_STANDING);
+    cluster_run(cluster, HEARTBEAT_MS);
+    node_room(cluster_node(cluster, leader), &(struct storage_room){.for_commands = 1});
+    struct client *writer = send_commands(STORE("a", "2"), NULL);
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+    ck_assert_uint_eq(writer->answers, 0);
+    ck_assert_uint_eq(echo.handlers, 2);
+    node_room(cluster_node(cluster, leader), &STORAGE_ROOM_UNKNOWN);
+    assert_problem(client_await(writer), PROBLEM_NONE, false);
+    assert_state(FOUND("2"));
+}
+END_TEST
+
 START_TEST(a_new_leader_applies_its_log_before_it_runs_a_handler) {
     send_commands(STORE("a", "1"), NULL);
     for (size_t i = 0; i < cluster->count; i++) {
@@ -368,6 +383,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, handlers_see_uncommitted_changes_and_queries_do_not);
+    tcase_add_test(tcase, no_handler_runs_while_a_command_waits_for_the_space_of_an_undo);
     tcase_add_test(tcase, a_new_leader_applies_its_log_before_it_runs_a_handler);
     tcase_add_test(tcase, an_entry_with_a_wrong_base_changes_nothing_and_uses_no_key);
     tcase_add_test(tcase, the_deepest_command_and_outcome_pass_through_peers_and_the_disk);

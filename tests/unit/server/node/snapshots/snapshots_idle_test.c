@@ -1,6 +1,8 @@
 /* The disk space of a node after its load has ended. */
 #include "server/node/snapshots/snapshot_delay.h"
+#include "storage/snapshot/snapshot_directory.h"
 #include "tests/unit/server/cluster.h"
+#include "tests/unit/server/cluster_members.h"
 #include "tests/support/check_main.h"
 
 enum {
@@ -154,39 +156,63 @@ static void skip_time(struct cluster *cluster, uint64_t duration_ms) {
     cluster_run(cluster, SETTLE_MS);
 }
 
-static raft_index take_backup(struct cluster *cluster) {
+/* Returns the backup's index. The download lasts until node_snapshot_closed. */
+static raft_index begin_download(struct cluster *cluster) {
     struct client *client = client_await(cluster_snapshot_with(cluster, 0, true, 0));
     assert_problem(client, PROBLEM_NONE, false);
     return client->lines[0].id.index;
+}
+
+static raft_index take_backup(struct cluster *cluster) {
+    const raft_index index = begin_download(cluster);
+    node_snapshot_closed(cluster_node(cluster, 0), index);
+    return index;
 }
 
 static void delete_unnamed_files(struct cluster *cluster) {
     snapshot_directory_clean(cluster->members[0].snapshots, snapshots_current(cluster_node(cluster, 0)), NULL);
 }
 
+static void set_space(struct cluster *cluster, size_t at, uint64_t bytes) {
+    node_room(cluster_node(cluster, at),
+              &(struct storage_room){.free_bytes = 1, .for_commands = bytes, .for_entries = 1 << 30});
+}
+
 static void shorten_disk(struct cluster *cluster) {
-    node_room(cluster_node(cluster, 0),
-              &(struct storage_room){.free_bytes = 1, .for_commands = 1 << 20, .for_entries = 1 << 20});
+    set_space(cluster, 0, 1 << 20);
+}
+
+/* Returns the index of the oldest file on the first node's disk from which a replay can begin. */
+static raft_index find_replay_start(struct cluster *cluster) {
+    const struct member *member = &cluster->members[0];
+    struct storage_snapshot start;
+    (void)snapshot_directory_find_undo(member->snapshots, &member->storage->state.snapshot, &start);
+    ck_assert_uint_le(member->storage->state.base.index, start.id.index);
+    if (start.length != 0) {
+        struct snapshot_file *file;
+        ck_assert_int_eq(snapshot_file_open(member->snapshots, &start, &file, NULL), STORAGE_OK);
+        snapshot_file_close(file);
+    }
+    return start.id.index;
 }
 
 /* Run 1 restarts the nodes. */
-START_TEST(idle_node_replaces_the_snapshot_of_a_state_that_has_shrunk) {
+START_TEST(shrunk_state_is_the_snapshot_at_once_and_the_older_one_stays_for_an_hour) {
     struct cluster *cluster = form_and_shrink();
     const raft_index before = get_snapshot_index(cluster);
     cluster_run(cluster, SETTLE_MS);
+    const raft_index shrunk = cluster_status(cluster, 0).applied_index;
+    ck_assert_uint_eq(get_snapshot_index(cluster), shrunk);
     if (_i == 1) {
         restart_nodes(cluster);
-        cluster_run(cluster, SETTLE_MS);
     }
-    const raft_index shrunk = cluster_status(cluster, 0).applied_index;
-    skip_time(cluster, UNNAMED_SNAPSHOTS_DEFER_MS - (3 * SETTLE_MS));
+    skip_time(cluster, RETENTION_UNDO_MS - (2 * SETTLE_MS));
     put_values(cluster, 1, 1, 4);
     take_backup(cluster);
     put_values(cluster, 1, 1, 4);
-    ck_assert_uint_eq(get_snapshot_index(cluster), before);
-    ck_assert_uint_gt(measure_disk(cluster, 0), 2 * LOG_BYTES);
+    ck_assert_uint_eq(find_replay_start(cluster), before);
     cluster_run(cluster, 2 * SETTLE_MS);
-    ck_assert_uint_eq(get_snapshot_index(cluster), shrunk); /* The commands of the last hour can still be undone. */
+    ck_assert_uint_eq(find_replay_start(cluster), shrunk); /* The commands of the last hour can still be undone. */
     for (size_t i = 0; i < NODES; i++) {
         ck_assert_uint_lt(measure_disk(cluster, i), LOG_BYTES);
     }
@@ -197,37 +223,180 @@ START_TEST(idle_node_replaces_the_snapshot_of_a_state_that_has_shrunk) {
 }
 END_TEST
 
-/* In run 1 the disk becomes short while the snapshot is deferred. */
-START_TEST(short_disk_gets_its_space_back_at_once) {
+/* In run 1 the snapshot cannot be read, so the member gets the log after all. */
+START_TEST(new_member_gets_the_snapshot_although_the_undo_keeps_the_whole_log) {
+    struct cluster *cluster = members_cluster(2, 1, 1);
+    put_values(cluster, 8, 1, VALUE_BYTES);
+    snapshots_request(cluster_node(cluster, 0), SNAPSHOT_FOR_SHRUNK_STATE, SNAPSHOTS_STANDING);
+    cluster_run(cluster, SETTLE_MS);
+    ck_assert_uint_eq(find_replay_start(cluster), 0);
+    if (_i == 1) {
+        snapshot_directory_clean(cluster->members[0].snapshots, &(struct storage_snapshot){0}, NULL);
+        snapshots_hold(cluster_node(cluster, 0));
+    }
+    cluster_start(cluster, 1);
+    cluster_run(cluster, SETTLE_MS);
+    ck_assert_uint_eq(cluster_status(cluster, 1).applied_index, cluster_status(cluster, 0).applied_index);
+    ck_assert_uint_eq(cluster_status(cluster, 1).raft.first_index, _i == 1 ? 1 : get_snapshot_index(cluster) + 1);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+/* Run 1 restarts the nodes after each burst. */
+START_TEST(repeated_deletes_do_not_let_the_log_grow) {
     struct cluster *cluster = form_and_shrink();
-    cluster_run(cluster, _i == 1 ? SETTLE_MS : 0);
+    for (int burst = 0; burst < 20; burst++) {
+        snapshots_request(cluster_node(cluster, 0), SNAPSHOT_FOR_SHRUNK_STATE, SNAPSHOTS_STANDING);
+        cluster_run(cluster, HEARTBEAT_MS);
+        if (_i == 1) {
+            restart_nodes(cluster);
+            cluster_await_leader(cluster);
+        }
+        put_values(cluster, 8, 1, VALUE_BYTES);
+        ck_assert_uint_lt(storage_size_bytes(cluster->members[0].storage), 4 * LOG_BYTES);
+    }
+    cluster_destroy(cluster);
+}
+END_TEST
+
+/* In run 1 the disk becomes short during the undo. In run 2 a client requests the snapshot that the node already has. */
+START_TEST(space_returns_at_once_if_it_is_needed) {
+    struct cluster *cluster = form_and_shrink();
+    cluster_run(cluster, _i > 0 ? SETTLE_MS : 0);
+    if (_i == 2) {
+        take_snapshots(cluster);
+    } else {
+        shorten_disk(cluster);
+    }
+    cluster_run(cluster, SETTLE_MS);
+    ck_assert_uint_lt(measure_disk(cluster, 0), LOG_BYTES);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+/* In run 1 the disk stays full. */
+START_TEST(command_waits_for_the_space_of_the_undo) {
+    struct cluster *cluster = form_and_shrink();
+    cluster_run(cluster, SETTLE_MS);
+    const size_t leader = cluster_leader(cluster);
+    set_space(cluster, leader, 1);
+    struct client *client = cluster_propose(cluster, leader, "{\"op\":\"put\",\"key\":\"a\",\"value\":1}");
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+    ck_assert_uint_eq(client->answers, 0);
+    ck_assert_uint_lt(measure_disk(cluster, leader), LOG_BYTES);
+    if (_i == 0) {
+        set_space(cluster, leader, LOG_BYTES);
+    }
+    assert_problem(client_await(client), _i == 0 ? PROBLEM_NONE : PROBLEM_STORAGE_FULL, false);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(command_waits_for_the_space_of_the_followers) {
+    struct cluster *cluster = form_and_shrink();
+    cluster_run(cluster, SETTLE_MS);
+    const size_t leader = cluster_leader(cluster);
+    for (size_t i = 1; i < NODES; i++) {
+        node_room(cluster_node(cluster, (leader + i) % NODES), &(struct storage_room){0});
+    }
+    struct client *clients[2];
+    for (size_t i = 0; i < 2; i++) {
+        cluster_run(cluster, 2 * HEARTBEAT_MS);
+        clients[i] = cluster_propose(cluster, leader, "{\"op\":\"put\",\"key\":\"a\",\"value\":1}");
+        cluster_settle(cluster);
+    }
+    set_space(cluster, (leader + 1) % NODES, 1 << 30);
+    for (size_t i = 0; i < 2; i++) {
+        assert_problem(client_await(clients[i]), PROBLEM_NONE, false);
+    }
+    cluster_destroy(cluster);
+}
+END_TEST
+
+/* The older file may have a wrong state, as before a repair. */
+START_TEST(crash_before_the_cleanup_does_not_revive_an_undo) {
+    struct cluster *cluster = form_and_shrink();
+    cluster_run(cluster, SETTLE_MS);
+    put_values(cluster, 1, 1, 4);
+    struct node *node = cluster_node(cluster, 0);
+    const struct snapshot_taken other = snapshot_taking_run(node);
+    snapshots_hold(node);
+    snapshots_name(node, &other.snapshot);
+    cluster_run(cluster, HEARTBEAT_MS);
+    cluster_restart(cluster, 0);
+    ck_assert_uint_gt(snapshot_directory_size_bytes(cluster->members[0].snapshots), 2 * LOG_BYTES);
+    ck_assert_uint_eq(find_replay_start(cluster), other.id.index);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(unused_backup_gives_way_before_the_undo) {
+    struct cluster *cluster = form_and_shrink();
+    const raft_index before = get_snapshot_index(cluster);
+    cluster_run(cluster, SETTLE_MS);
+    put_values(cluster, 1, 1, 4);
+    take_backup(cluster);
+    const uint64_t with_backup = measure_disk(cluster, 0);
     shorten_disk(cluster);
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert_uint_lt(measure_disk(cluster, 0), with_backup);
+    set_space(cluster, 0, 1 << 30);
     cluster_run(cluster, SETTLE_MS);
-    ck_assert_uint_lt(measure_disk(cluster, 0), LOG_BYTES);
+    ck_assert_uint_eq(find_replay_start(cluster), before);
     cluster_destroy(cluster);
 }
 END_TEST
 
-START_TEST(deferred_snapshot_that_was_deleted_is_taken_again) {
+/* In run 1 the backup's file has been deleted. */
+START_TEST(backup_in_a_download_becomes_the_snapshot_of_a_short_disk) {
     struct cluster *cluster = form_and_shrink();
     const raft_index before = get_snapshot_index(cluster);
-    cluster_run(cluster, SETTLE_MS);
-    delete_unnamed_files(cluster);
-    skip_time(cluster, UNNAMED_SNAPSHOTS_DEFER_MS);
-    ck_assert_uint_eq(get_snapshot_index(cluster), before);
-    skip_time(cluster, UNNAMED_SNAPSHOTS_DEFER_MS);
-    ck_assert_uint_lt(measure_disk(cluster, 0), LOG_BYTES);
+    const raft_index backup = begin_download(cluster);
+    const uint64_t taken = cluster_status(cluster, 0).snapshots_taken;
+    put_values(cluster, 1, 1, 4);
+    if (_i == 1) {
+        delete_unnamed_files(cluster);
+    }
+    shorten_disk(cluster);
+    cluster_run(cluster, ELECTION_MS);
+    ck_assert_uint_eq(find_replay_start(cluster), _i == 1 ? before : backup);
+    ck_assert_uint_eq(cluster_status(cluster, 0).snapshots_taken, taken);
+    cluster_restart(cluster, 0);
     cluster_destroy(cluster);
 }
 END_TEST
 
-START_TEST(deferred_snapshot_of_a_wrong_state_is_never_named) {
-    struct cluster *cluster = form_and_shrink();
-    const raft_index before = get_snapshot_index(cluster);
-    cluster_run(cluster, SETTLE_MS);
-    snapshots_distrust(cluster_node(cluster, 0));
-    skip_time(cluster, UNNAMED_SNAPSHOTS_DEFER_MS);
-    ck_assert_uint_eq(get_snapshot_index(cluster), before);
+static unsigned compactions;
+
+static bool count_compaction(struct storage *storage) {
+    (void)storage;
+    compactions++;
+    return true;
+}
+
+static bool gather_entries(struct storage *storage) {
+    (void)storage;
+    return true;
+}
+
+/* In run 0 the load ends, and in run 1 the disk becomes short. */
+START_TEST(compacted_entries_gather_only_under_load_and_with_ample_space) {
+    struct cluster *cluster = form_cluster(machine_hashmap(), 0);
+    struct store_operations operations = *cluster->members[0].storage->operations;
+    operations.compact = count_compaction;
+    operations.gather = gather_entries;
+    cluster->members[0].storage->operations = &operations;
+    compactions = 0;
+    set_space(cluster, 0, 1 << 30);
+    for (int burst = 0; burst < 3; burst++) {
+        continue_load(cluster);
+        cleanup_schedule_entries(cluster_node(cluster, 0));
+        cluster_run(cluster, SNAPSHOTS_IDLE_MS - 2000);
+    }
+    ck_assert_uint_eq(compactions, 0);
+    set_space(cluster, 0, _i == 0 ? 1 << 30 : 200 << 20);
+    cluster_run(cluster, _i == 0 ? SETTLE_MS : HEARTBEAT_MS);
+    ck_assert_uint_eq(compactions, 1);
     cluster_destroy(cluster);
 }
 END_TEST
@@ -240,9 +409,9 @@ START_TEST(delete_does_not_end_the_delay_of_a_snapshot) {
     node->options.machine = machine_hashmap();
     put_values(cluster, 1, 1, 4);
     cluster_run(cluster, SETTLE_MS);
-    ck_assert_uint_eq(get_snapshot_index(cluster), 0);
-    skip_time(cluster, UNNAMED_SNAPSHOTS_DEFER_MS);
-    ck_assert_uint_gt(get_snapshot_index(cluster), 0);
+    ck_assert_uint_eq(find_replay_start(cluster), 0);
+    skip_time(cluster, RETENTION_UNDO_MS);
+    ck_assert_uint_gt(find_replay_start(cluster), 0);
     cluster_destroy(cluster);
 }
 END_TEST
@@ -266,14 +435,20 @@ START_TEST(backup_replaces_the_snapshot_only_on_a_short_disk) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_loop_test(tcase, short_disk_gets_its_space_back_at_once, 0, 2);
-    tcase_add_test(tcase, deferred_snapshot_that_was_deleted_is_taken_again);
-    tcase_add_test(tcase, deferred_snapshot_of_a_wrong_state_is_never_named);
-    tcase_add_test(tcase, delete_does_not_end_the_delay_of_a_snapshot);
-    tcase_add_test(tcase, backup_replaces_the_snapshot_only_on_a_short_disk);
     tcase_add_loop_test(tcase, delayed_snapshot_is_taken_once_after_the_load_and_not_in_its_pauses, 0, 2);
     tcase_add_loop_test(tcase, idle_node_keeps_only_the_recent_bytes_of_its_tail, 0, 2);
-    tcase_add_loop_test(tcase, idle_node_replaces_the_snapshot_of_a_state_that_has_shrunk, 0, 2);
+    tcase_add_loop_test(tcase, shrunk_state_is_the_snapshot_at_once_and_the_older_one_stays_for_an_hour, 0, 2);
+    tcase_add_loop_test(tcase, new_member_gets_the_snapshot_although_the_undo_keeps_the_whole_log, 0, 2);
+    tcase_add_test(tcase, command_waits_for_the_space_of_the_followers);
+    tcase_add_loop_test(tcase, repeated_deletes_do_not_let_the_log_grow, 0, 2);
+    tcase_add_loop_test(tcase, space_returns_at_once_if_it_is_needed, 0, 3);
+    tcase_add_loop_test(tcase, command_waits_for_the_space_of_the_undo, 0, 2);
+    tcase_add_test(tcase, crash_before_the_cleanup_does_not_revive_an_undo);
+    tcase_add_test(tcase, unused_backup_gives_way_before_the_undo);
+    tcase_add_loop_test(tcase, backup_in_a_download_becomes_the_snapshot_of_a_short_disk, 0, 2);
+    tcase_add_loop_test(tcase, compacted_entries_gather_only_under_load_and_with_ample_space, 0, 2);
+    tcase_add_test(tcase, delete_does_not_end_the_delay_of_a_snapshot);
+    tcase_add_test(tcase, backup_replaces_the_snapshot_only_on_a_short_disk);
 }
 
 CHECK_MAIN(add_tests)

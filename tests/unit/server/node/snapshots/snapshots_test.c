@@ -190,7 +190,7 @@ START_TEST(no_file_is_removed_while_another_is_being_named) {
     cluster_settle(cluster);
     struct snapshots *snapshots = cluster_node(cluster, 0)->snapshots;
     ck_assert_uint_ne(snapshots->naming_write, 0);
-    snapshots->clean_due = true; /* As when one that came to nothing has left a file. */
+    snapshots->cleanup.has_files = true; /* As when one that came to nothing has left a file. */
     cluster_node(cluster, 0)->work = true;
     cluster_run(cluster, 1000);
     disk_perform_write(&cluster->members[0]);
@@ -555,7 +555,7 @@ START_TEST(a_start_with_a_large_store_resumes_freeing_space) {
     operations.compact = count_compaction;
     cluster->members[0].storage->operations = &operations;
     for (unsigned extra = 0; extra <= 1; extra++) {
-        fake_store_bytes = SNAPSHOTS_RESUME_BYTES + extra;
+        fake_store_bytes = CLEANUP_RESUME_BYTES + extra;
         compactions = 0;
         cluster_restart(cluster, 0);
         cluster_await_leader(cluster);
