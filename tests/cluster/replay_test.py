@@ -138,10 +138,11 @@ class RecipeTest(ReplayTest):
         for _ in range(100):
             commit(node, {"sql": "INSERT INTO lost VALUES (?)", "args": ["x" * 800_000]})
         index = commit(node, {"sql": "DROP TABLE lost"})
-        save_backup(node)
         node.stop()
         wait_for(node.start().ready, "the node has started from its checkpoint")
         wait_for(lambda: b"\nraftd_snapshots_taken_total 1\n" in node.ask("GET", "/metrics").body, "the idle node takes a snapshot")
+        commit(node, {"sql": "CREATE TABLE later (text)"})
+        save_backup(node)
         node.stop()
         self.assertGreater(len(replay_state(node, index - 1)), 80_000_000)
 

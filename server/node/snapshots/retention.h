@@ -16,7 +16,7 @@ struct node;
 
 enum {
     RETENTION_UNDO_MS = 3600000,
-    RETENTION_MARGIN_BYTES = 64 << 20 /* Free space for the writes that arrive while retained files are being freed. */
+    RETENTION_MARGIN_BYTES = 16 << 20 /* Free space for the writes that arrive while retained files are being freed. */
 };
 
 struct undo {

@@ -189,20 +189,26 @@ void snapshots_record_state_size(struct node *node) {
     node->snapshots->state_bytes = node->snapshots->peak_bytes = measure_state(node);
 }
 
-/* Frees the disk space that a load has left behind. After a snapshot, `log_bytes` and `shrinkage` are at their minimum, so
- * the next one needs a new load. */
-static void on_idle(struct node *node) {
-    struct snapshots *snapshots = node->snapshots;
+/* Returns true if a snapshot would replace much more than it costs. After one, `log_bytes` and `shrinkage` are at their
+ * minimum, so the next one needs a new load. */
+static bool is_worth_taking(const struct node *node) {
+    const struct snapshots *snapshots = node->snapshots;
     uint64_t state_bytes = measure_state(node);
     uint64_t log_bytes = MAX(snapshots->bytes, 2 * get_step_bytes(node));
     uint64_t shrinkage = MAX(snapshots->state_bytes, state_bytes) - state_bytes;
     /* A snapshot may be much larger than the size that the state machine reports. */
     uint64_t cost = MAX(state_bytes + shrinkage, snapshots->current.length) - shrinkage;
+    return log_bytes + shrinkage > cost + log_bytes_max(node, 0);
+}
+
+/* Frees the disk space that a load has left behind. */
+static void on_idle(struct node *node) {
+    struct snapshots *snapshots = node->snapshots;
     if (measure_log(snapshots) > MAX(measure_peak(node), retention_get_oldest(node)->length) + log_bytes_max(node, 0)) {
         snapshots_request(node, SNAPSHOT_FOR_IDLE_LOG, node->applier.applied.index);
+        retention_end_undo(node); /* A backup may already cover that index. */
     }
-    const bool has_shrunk = log_bytes + shrinkage > cost + log_bytes_max(node, 0);
-    snapshots_request(node, SNAPSHOT_FOR_SHRUNK_STATE, has_shrunk ? SNAPSHOTS_STANDING : 0);
+    snapshots_request(node, SNAPSHOT_FOR_SHRUNK_STATE, is_worth_taking(node) ? SNAPSHOTS_STANDING : 0);
     snapshots->idle_first = snapshots->recent.first;
     snapshots->idle_ms = 0;
     snapshots->is_loaded = false;
@@ -405,6 +411,11 @@ static void begin(struct node *node) {
     struct snapshots *snapshots = node->snapshots;
     snapshots->purpose = find_purpose(node);
     snapshots->taking_state_bytes = measure_state(node);
+    if (snapshots->purpose == SNAPSHOT_TO_BACK_UP && snapshots->taking_state_bytes < snapshots->peak_bytes / 2 &&
+        is_worth_taking(node)) {
+        snapshots->purpose =
+            SNAPSHOT_TO_SHRINK; /* The backup follows a large delete, and the node has not been idle yet. */
+    }
     if (snapshots->purpose == SNAPSHOT_TO_COMPACT) {
         snapshots->pressed = disk_wants_one(node);
         snapshots->peak_bytes = snapshots->taking_state_bytes;

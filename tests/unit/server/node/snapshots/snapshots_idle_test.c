@@ -138,12 +138,17 @@ START_TEST(idle_node_keeps_only_the_recent_bytes_of_its_tail) {
 }
 END_TEST
 
-static struct cluster *form_and_shrink(void) {
+/* Fills 32 keys, takes a snapshot, and then shrinks the values of `count` keys. */
+static struct cluster *form_and_overwrite(unsigned count) {
     struct cluster *cluster = form_cluster(machine_hashmap(), LOG_BYTES);
     put_values(cluster, 32, 32, VALUE_BYTES);
     take_snapshots(cluster);
-    put_values(cluster, 32, 32, 4);
+    put_values(cluster, count, 32, 4);
     return cluster;
+}
+
+static struct cluster *form_and_shrink(void) {
+    return form_and_overwrite(32);
 }
 
 static raft_index get_snapshot_index(struct cluster *cluster) {
@@ -330,6 +335,17 @@ START_TEST(crash_before_the_cleanup_does_not_revive_an_undo) {
 }
 END_TEST
 
+START_TEST(backup_after_a_large_delete_becomes_the_snapshot_and_keeps_the_undo) {
+    struct cluster *cluster = form_and_shrink();
+    const raft_index before = get_snapshot_index(cluster);
+    const raft_index backup = take_backup(cluster);
+    ck_assert_uint_eq(get_snapshot_index(cluster), backup);
+    cluster_run(cluster, SETTLE_MS);
+    ck_assert_uint_eq(find_replay_start(cluster), before);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(unused_backup_gives_way_before_the_undo) {
     struct cluster *cluster = form_and_shrink();
     const raft_index before = get_snapshot_index(cluster);
@@ -349,7 +365,7 @@ END_TEST
 
 /* In run 1 the backup's file has been deleted. */
 START_TEST(backup_in_a_download_becomes_the_snapshot_of_a_short_disk) {
-    struct cluster *cluster = form_and_shrink();
+    struct cluster *cluster = form_and_overwrite(1);
     const raft_index before = get_snapshot_index(cluster);
     const raft_index backup = begin_download(cluster);
     const uint64_t taken = cluster_status(cluster, 0).snapshots_taken;
@@ -417,7 +433,7 @@ START_TEST(delete_does_not_end_the_delay_of_a_snapshot) {
 END_TEST
 
 START_TEST(backup_replaces_the_snapshot_only_on_a_short_disk) {
-    struct cluster *cluster = form_and_shrink();
+    struct cluster *cluster = form_and_overwrite(1);
     const struct node_status before = cluster_status(cluster, 0);
     ck_assert_uint_eq(take_backup(cluster), before.applied_index);
     ck_assert_uint_eq(take_backup(cluster), before.applied_index);
@@ -444,6 +460,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, space_returns_at_once_if_it_is_needed, 0, 3);
     tcase_add_loop_test(tcase, command_waits_for_the_space_of_the_undo, 0, 2);
     tcase_add_test(tcase, crash_before_the_cleanup_does_not_revive_an_undo);
+    tcase_add_test(tcase, backup_after_a_large_delete_becomes_the_snapshot_and_keeps_the_undo);
     tcase_add_test(tcase, unused_backup_gives_way_before_the_undo);
     tcase_add_loop_test(tcase, backup_in_a_download_becomes_the_snapshot_of_a_short_disk, 0, 2);
     tcase_add_loop_test(tcase, compacted_entries_gather_only_under_load_and_with_ample_space, 0, 2);
