@@ -329,7 +329,7 @@ raft_node_id disk_space_choose_successor(const struct node *node) {
 void disk_space_turn(struct node *node) {
     struct disk_space *space = node->disk_space;
     /* Once per election time-out: after that an attempt has succeeded or is over. */
-    if (!node_is_leader(node) || !disk_space_is_unwritable(node) || handover_is_pending(node) ||
+    if (!node_is_leader(node) || !disk_space_stays_unwritable(node) || handover_is_pending(node) ||
         (space->handed_over_ms != 0 && node->now_ms < space->handed_over_ms + node->options.election_timeout_ms)) {
         return;
     }

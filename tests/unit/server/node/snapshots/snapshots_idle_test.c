@@ -279,15 +279,16 @@ START_TEST(space_returns_at_once_if_it_is_needed) {
 }
 END_TEST
 
-/* In run 1 the disk stays full. */
+/* In run 0 the disk is full, but the leader stays. In run 1 the command does not fit even afterwards. */
 START_TEST(command_waits_for_the_space_of_the_undo) {
     struct cluster *cluster = form_and_shrink();
     cluster_run(cluster, SETTLE_MS);
     const size_t leader = cluster_leader(cluster);
-    set_space(cluster, leader, 1);
+    set_space(cluster, leader, _i == 0 ? 0 : 1);
     struct client *client = cluster_propose(cluster, leader, "{\"op\":\"put\",\"key\":\"a\",\"value\":1}");
     cluster_run(cluster, 2 * HEARTBEAT_MS);
     ck_assert_uint_eq(client->answers, 0);
+    ck_assert_uint_eq(cluster_leader(cluster), leader);
     ck_assert_uint_lt(measure_disk(cluster, leader), LOG_BYTES);
     if (_i == 0) {
         set_space(cluster, leader, LOG_BYTES);
