@@ -2,6 +2,6 @@
 #ifndef RAFTD_LEVEL_H
 #define RAFTD_LEVEL_H
 
-enum { LEVEL_NEWEST = 6 };
+enum { LEVEL_NEWEST = 7 };
 
 #endif

@@ -47,6 +47,7 @@ struct hashmap_view {
 struct hashmap {
     struct hashmap_view now;
     struct hashmap_expiry dues;
+    struct hashmap_expiry timers; /* Only a service schedules timers. */
     struct hashmap_changes news;
     struct cow_garbage garbage; /* Keys that were deleted by prefix. Later writes free them. */
     struct hashmap_undo *undo;  /* While a transaction runs. */
@@ -65,6 +66,12 @@ struct hashmap *hashmap_begin_entry(void *state, uint64_t index);
 uint64_t hashmap_modified(const struct hashmap_view *view, const struct pair *pair);
 /* When it ends, in cluster time; 0: never. */
 uint64_t hashmap_expires_ms(const struct pair *pair);
+/* Returns true if the key is a timer of a service. A timer never expires. */
+bool hashmap_is_timer(const struct pair *pair);
+/* Returns the time at which a timer is due, in milliseconds since 1970. */
+uint64_t hashmap_timer_ms(const struct pair *pair);
+/* Returns the `expires_ms` with which hashmap_pair_of keeps the key's expiry or timer. */
+uint64_t hashmap_raw_expiry(const struct pair *pair);
 
 /* A pair for a key with that time to live, changed by the entry that is being applied; `ttl_ms` 0: it stays. */
 struct pair *hashmap_pair(const struct hashmap *map, const char *key, size_t key_size, struct json_span value,

@@ -45,6 +45,15 @@ static void sift_down(struct hashmap_expiry *queue, size_t at, struct hashmap_ex
     set_slot(queue, at, item);
 }
 
+/* Stores `item` in the free slot `at`, or wherever the heap order requires. */
+static void sift_item(struct hashmap_expiry *queue, size_t at, struct hashmap_expiry_item item) {
+    if (at > 0 && is_before(&item, &queue->heap[(at - 1) / 2])) {
+        sift_up(queue, at, item);
+    } else {
+        sift_down(queue, at, item);
+    }
+}
+
 void hashmap_expiry_clear(struct hashmap_expiry *queue) {
     free(queue->heap);
     *queue = (struct hashmap_expiry){0};
@@ -53,22 +62,23 @@ void hashmap_expiry_clear(struct hashmap_expiry *queue) {
 void hashmap_expiry_add(struct hashmap_expiry *queue, struct pair *pair) {
     queue->heap = memory_grow(queue->heap, &queue->capacity, queue->count + 1, sizeof *queue->heap);
     queue->count++;
-    sift_up(queue, queue->count - 1,
-            (struct hashmap_expiry_item){.expires_ms = ttl_head_of(pair)->expires_ms, .pair = pair});
+    const uint64_t time_ms = ttl_head_of(pair)->expires_ms & ~HASHMAP_TIMER_BIT;
+    sift_up(queue, queue->count - 1, (struct hashmap_expiry_item){.expires_ms = time_ms, .pair = pair});
 }
 
 void hashmap_expiry_remove(struct hashmap_expiry *queue, const struct pair *pair) {
     size_t at = ttl_head_of(pair)->position;
     assert(at < queue->count && queue->heap[at].pair == pair);
     struct hashmap_expiry_item last = queue->heap[--queue->count];
-    if (at == queue->count) {
-        return;
+    if (at < queue->count) {
+        sift_item(queue, at, last);
     }
-    if (at > 0 && is_before(&last, &queue->heap[(at - 1) / 2])) {
-        sift_up(queue, at, last);
-    } else {
-        sift_down(queue, at, last);
-    }
+}
+
+void hashmap_expiry_move(struct hashmap_expiry *queue, const struct pair *pair, uint64_t slot_ms) {
+    size_t at = ttl_head_of(pair)->position;
+    assert(at < queue->count && queue->heap[at].pair == pair);
+    sift_item(queue, at, (struct hashmap_expiry_item){.expires_ms = slot_ms, .pair = queue->heap[at].pair});
 }
 
 void hashmap_expiry_mark(struct hashmap_expiry *queue, const struct pair *pair) {

@@ -16,12 +16,26 @@ uint64_t hashmap_modified(const struct hashmap_view *view, const struct pair *pa
     return pair->head_size == 0 ? view->raised_at : *(const uint64_t *)pair_head(pair);
 }
 
-static bool has_ttl(const struct pair *pair) {
-    return pair->head_size == sizeof(struct hashmap_ttl_head);
+uint64_t hashmap_raw_expiry(const struct pair *pair) {
+    const bool has_time = pair->head_size == sizeof(struct hashmap_ttl_head);
+    return has_time ? ((const struct hashmap_ttl_head *)pair_head(pair))->expires_ms : 0;
+}
+
+bool hashmap_is_timer(const struct pair *pair) {
+    return (hashmap_raw_expiry(pair) & HASHMAP_TIMER_BIT) != 0;
+}
+
+uint64_t hashmap_timer_ms(const struct pair *pair) {
+    assert(hashmap_is_timer(pair));
+    return hashmap_raw_expiry(pair) & ~HASHMAP_TIMER_BIT;
 }
 
 uint64_t hashmap_expires_ms(const struct pair *pair) {
-    return has_ttl(pair) ? ((const struct hashmap_ttl_head *)pair_head(pair))->expires_ms : 0;
+    return hashmap_is_timer(pair) ? 0 : hashmap_raw_expiry(pair);
+}
+
+static bool has_ttl(const struct pair *pair) {
+    return hashmap_expires_ms(pair) > 0;
 }
 
 struct pair *hashmap_pair_of(const char *key, size_t key_size, struct json_span value, uint64_t modified,
@@ -94,15 +108,25 @@ static void record_change(struct hashmap *map, struct pair *before, struct pair 
     }
 }
 
+static void enqueue_pair(struct hashmap *map, struct pair *pair) {
+    if (hashmap_raw_expiry(pair) != 0) {
+        hashmap_expiry_add(hashmap_is_timer(pair) ? &map->timers : &map->dues, pair);
+    }
+}
+
+static void dequeue_pair(struct hashmap *map, const struct pair *pair) {
+    if (hashmap_raw_expiry(pair) != 0) {
+        hashmap_expiry_remove(hashmap_is_timer(pair) ? &map->timers : &map->dues, pair);
+    }
+}
+
 struct pair *hashmap_put(struct hashmap *map, struct pair *pair_take) {
     cow_garbage_collect(&map->garbage, 1 + pair_take->value_size / PUT_BYTES_PER_NODE);
     struct pair *before = cow_tree_put(&map->now.tree, pair_take);
-    if (before != NULL && has_ttl(before)) {
-        hashmap_expiry_remove(&map->dues, before);
+    if (before != NULL) {
+        dequeue_pair(map, before);
     }
-    if (has_ttl(pair_take)) {
-        hashmap_expiry_add(&map->dues, pair_take);
-    }
+    enqueue_pair(map, pair_take);
     record_change(map, before, pair_take);
     return before;
 }
@@ -112,9 +136,7 @@ struct pair *hashmap_take(struct hashmap *map, const char *key, size_t key_size)
     if (before == NULL) {
         return NULL;
     }
-    if (has_ttl(before)) {
-        hashmap_expiry_remove(&map->dues, before);
-    }
+    dequeue_pair(map, before);
     record_change(map, before, NULL);
     return before;
 }
@@ -163,8 +185,10 @@ static void commit_deletion(struct hashmap *map, struct hashmap_step *step, bool
     struct cow_cursor cursor = cow_cursor_seek(&step->tree, step->before->bytes, step->before->key_size, false);
     for (uint64_t i = 0; i < step->count; i++) {
         struct pair *pair = (struct pair *)(uintptr_t)cow_cursor_next(&cursor);
-        if (has_ttl(pair)) {
-            (sweeps ? hashmap_expiry_mark : hashmap_expiry_remove)(&map->dues, pair);
+        if (sweeps && has_ttl(pair)) {
+            hashmap_expiry_mark(&map->dues, pair);
+        } else {
+            dequeue_pair(map, pair);
         }
         record_change(map, pair, NULL);
     }

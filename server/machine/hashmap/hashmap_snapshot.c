@@ -35,7 +35,7 @@ bool hashmap_write(const void *frozen, struct machine_output snapshot) {
         snapshot_write_number(writer, value.size, VALUE_SIZE_WIDTH);
         if (view->raised) {
             snapshot_write_number(writer, hashmap_modified(view, pair), NUMBER_WIDTH);
-            snapshot_write_number(writer, hashmap_expires_ms(pair), NUMBER_WIDTH);
+            snapshot_write_number(writer, hashmap_raw_expiry(pair), NUMBER_WIDTH);
         }
         snapshot_write_bytes(writer, pair->bytes, pair->key_size);
         snapshot_write_bytes(writer, value.data, value.size);

@@ -33,6 +33,10 @@ bool effects_parse(struct json_span object, struct effects *out_effects) {
             out_effects->deletes = value;
         } else if (is_named(name, "expire")) {
             out_effects->expiries = value;
+        } else if (is_named(name, "schedule")) {
+            out_effects->schedules = value;
+        } else if (is_named(name, "timer")) {
+            out_effects->timer = value;
         } else if (is_named(name, "refused")) {
             out_effects->refused = value;
         } else if (is_named(name, "refusal")) {
@@ -41,7 +45,7 @@ bool effects_parse(struct json_span object, struct effects *out_effects) {
     }
     return is_absent_or(out_effects->refused, JSON_STRING) && is_absent_or(out_effects->refusal, JSON_OBJECT) &&
            is_absent_or(out_effects->deletes, JSON_ARRAY) && is_absent_or(out_effects->puts, JSON_OBJECT) &&
-           is_absent_or(out_effects->expiries, JSON_OBJECT);
+           is_absent_or(out_effects->expiries, JSON_OBJECT) && is_absent_or(out_effects->schedules, JSON_OBJECT);
 }
 
 static void write_optional(struct json_writer *writer, const char *name, struct json_span value) {
@@ -56,12 +60,14 @@ void effects_write(const struct effects *effects, struct json_writer *writer) {
     if (effects->has_base) {
         json_write_member_uint64(writer, "base", effects->base);
     }
+    write_optional(writer, "timer", effects->timer);
     write_optional(writer, "result", effects->result);
     write_optional(writer, "refused", effects->refused);
     write_optional(writer, "refusal", effects->refusal);
     write_optional(writer, "delete", effects->deletes);
     write_optional(writer, "put", effects->puts);
     write_optional(writer, "expire", effects->expiries);
+    write_optional(writer, "schedule", effects->schedules);
     json_write_object_end(writer);
 }
 
@@ -82,6 +88,14 @@ bool effects_decode_key(struct json_span literal, struct operation_text *out_key
     }
     out_key->size = json_string_decode(literal, out_key->bytes);
     return out_key->size <= PAIR_KEY_SIZE_MAX;
+}
+
+static bool has_handler_changes(const struct effects *effects) {
+    return effects->deletes.size + effects->puts.size + effects->expiries.size + effects->schedules.size > 0;
+}
+
+bool effects_has_changes(const struct effects *effects) {
+    return effects->timer.size > 0 || has_handler_changes(effects);
 }
 
 /* -- Validation -- */
@@ -124,6 +138,12 @@ static const char *check_changes(const struct effects *effects) {
             return "an expiry that is neither null nor a whole number from 0 to 10^15";
         }
     }
+    for (struct json_cursor cursor = json_open_optional(effects->schedules); json_next_member(&cursor, &name, &value);) {
+        uint64_t at_ms;
+        if (!json_number_uint64(value, EFFECTS_AT_MS_MAX, &at_ms)) {
+            return "a timer whose time is not a whole number from 0 to 10^15";
+        }
+    }
     return NULL;
 }
 
@@ -131,7 +151,7 @@ const char *effects_check(const struct effects *effects) {
     if ((effects->result.size > 0) == (effects->refused.size > 0)) {
         return "an outcome that does not have either \"result\" or \"refused\"";
     }
-    if (effects->refused.size > 0 && effects_has_changes(effects)) {
+    if (effects->refused.size > 0 && has_handler_changes(effects)) {
         return "a refusal that has changes";
     }
     if (is_too_deep(effects->result) || is_too_deep(effects->refusal)) {
@@ -151,29 +171,49 @@ static void apply_put(const struct effects_target *target, uint64_t index, struc
     struct operation_text key;
     if (effects_decode_key(name, &key) && !is_too_deep(value)) {
         const struct pair *previous = target->get(target->context, (struct json_span){key.bytes, key.size});
-        const uint64_t expires_ms = previous != NULL ? hashmap_expires_ms(previous) : 0;
+        const uint64_t expires_ms = previous != NULL ? hashmap_raw_expiry(previous) : 0;
         target->put(target->context, previous, hashmap_pair_of(key.bytes, key.size, value, index, expires_ms));
+    }
+}
+
+static void apply_delete(const struct effects_target *target, struct json_span name) {
+    const struct pair *previous = find_pair(target, name);
+    if (previous != NULL) {
+        target->remove(target->context, previous);
+    }
+}
+
+/* Replaces the expiry or timer of a key, if the key exists. */
+static void apply_time(const struct effects_target *target, uint64_t index, struct json_span name, uint64_t expires_ms) {
+    const struct pair *previous = find_pair(target, name);
+    if (previous != NULL) {
+        target->put(target->context, previous,
+                    hashmap_pair_of(previous->bytes, previous->key_size, pair_value(previous), index, expires_ms));
     }
 }
 
 void effects_apply(const struct effects *effects, uint64_t index, uint64_t time_ms, const struct effects_target *target) {
     struct json_span name;
     struct json_span value;
+    if (effects->timer.size > 0) {
+        apply_delete(target, effects->timer);
+    }
     for (struct json_cursor cursor = json_open_optional(effects->deletes); json_next_element(&cursor, &name);) {
-        const struct pair *previous = find_pair(target, name);
-        if (previous != NULL) {
-            target->remove(target->context, previous);
-        }
+        apply_delete(target, name);
     }
     for (struct json_cursor cursor = json_open_optional(effects->puts); json_next_member(&cursor, &name, &value);) {
         apply_put(target, index, name, value);
     }
     for (struct json_cursor cursor = json_open_optional(effects->expiries); json_next_member(&cursor, &name, &value);) {
-        const struct pair *previous = find_pair(target, name);
         uint64_t expires_ms;
-        if (previous != NULL && find_expiry(value, time_ms, &expires_ms)) {
-            target->put(target->context, previous,
-                        hashmap_pair_of(previous->bytes, previous->key_size, pair_value(previous), index, expires_ms));
+        if (find_expiry(value, time_ms, &expires_ms)) {
+            apply_time(target, index, name, expires_ms);
+        }
+    }
+    for (struct json_cursor cursor = json_open_optional(effects->schedules); json_next_member(&cursor, &name, &value);) {
+        uint64_t at_ms;
+        if (json_number_uint64(value, EFFECTS_AT_MS_MAX, &at_ms)) {
+            apply_time(target, index, name, at_ms | HASHMAP_TIMER_BIT);
         }
     }
 }

@@ -30,7 +30,7 @@ START_TEST(new_cluster_has_the_newest_level_before_its_first_noop) {
     struct cluster *cluster = cluster_create((size_t)_i, (uint64_t)_i);
     size_t leader = cluster_form(cluster);
     struct client *log = client_await(cluster_read_log(cluster, leader, 0, 10));
-    ck_assert_str_eq(log->lines[1].text, "{\"level\":6}");
+    ck_assert_str_eq(log->lines[1].text, "{\"level\":7}");
     ck_assert_int_eq(log->lines[2].type, RAFT_NOOP);
     assert_reaches(cluster, CLUSTER_LEVEL_NEWEST);
     ck_assert_ptr_null(cluster_status(cluster, leader).upgrade_adds);

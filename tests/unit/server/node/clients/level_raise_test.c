@@ -5,7 +5,7 @@
 
 #define HOLD       "{\"op\":\"hold\",\"lease\":1,\"ttl_ms\":60000}"
 #define HOLD_LATER "{\"op\":\"hold\",\"lease\":2,\"ttl_ms\":60000}"
-#define RAISE      "{\"level\":6}"
+#define RAISE      "{\"level\":7}"
 
 static struct cluster *leases_cluster(size_t count, uint64_t seed) {
     struct cluster *cluster = cluster_create(count, seed);
