@@ -33,10 +33,9 @@ class Model(dict):
         if seconds is not None:
             self.delays[key] = seconds * 1000
 
-    def items(self, prefix: str, start: str) -> Iterator[tuple[str, Any]]:
-        while (key := min((key for key in self if key >= start and key.startswith(prefix)), default=None)) is not None:
-            yield key, self[key]
-            start = key + "\0"
+    def items(self, prefix: str, start: str, reverse: bool) -> Iterator[tuple[str, Any]]:
+        ahead = [key for key in sorted(KEYS, reverse=reverse) if not start or (key <= start if reverse else key >= start)]
+        return ((key, self[key]) for key in ahead if key.startswith(prefix) and key in self)
 
 
 def take_step(state: Any, random: Random, key: str, may_scan: bool = True) -> Any:
@@ -56,7 +55,8 @@ def take_step(state: Any, random: Random, key: str, may_scan: bool = True) -> An
         case "expire" if key in state:
             state.expire(key, random.choice([None, 0, 7]))
         case "scan" if may_scan:
-            entries = islice(state.items(key[:random.randrange(3)], random.choice(["", key])), random.choice([1, 3, 50]))
+            entries = state.items(key[:random.randrange(3)], random.choice(["", key]), reverse=random.random() < 0.5)
+            entries = islice(entries, random.choice([1, 3, 50]))
             return [[name, deepcopy(value), take_step(state, random, random.choice([name, random.choice(KEYS)]), random.random() < 0.1)]
                     for name, value in entries]
 
@@ -96,7 +96,8 @@ class PythonTest(unittest.TestCase):
         for seed in range(SEEDS):
             random = Random(seed)
             limits = {"MAX_BYTES": random.choice([500, 8000, 10**8]), "MIN_SCAN_KEYS": random.choice([2, 4, 16]),
-                      "MAX_PAGE_KEYS": random.choice([2, 100]), "MAX_CACHED_WRITES": random.choice([5, 100])}
+                      "MAX_PAGE_KEYS": random.choice([2, 100]), "MAX_CACHED_WRITES": random.choice([5, 100]),
+                      "KEYS_PER_MISS": random.choice([1, 40])}
             with self.subTest(seed=seed), patch.multiple(_cache, **limits), patch.object(_service_state, "MAX_INSERTIONS", seed % 3):
                 self.check_history(random)
 

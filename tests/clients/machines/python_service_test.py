@@ -217,7 +217,7 @@ class PythonCacheTest(ServiceTest):
 
     def test_random_lookups_share_reads(self) -> None:
         Random(1).shuffle(self.keys)
-        self.check_reads(lambda state: sum(key + "x" in state for key in self.keys), 0, 1500)
+        self.check_reads(lambda state: sum(key + "x" in state for key in self.keys), 0, 350)
 
     def test_taking_the_first_key_repeatedly(self) -> None:
         self.check_reads(lambda state: sum(state.pop(next(state.keys("key/"))) for _ in self.keys), 10_000, 25)

@@ -4,6 +4,7 @@ from bisect import bisect_left, bisect_right, insort
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 
+from ._keys import END
 from ._lookahead import Lookahead
 from ._state import Message
 from ._values import encode_value, quote
@@ -17,6 +18,7 @@ MAX_PAGE_KEYS = 1024
 MAX_GET_KEYS = 1024
 MAX_CACHED_WRITES = 20_000  # Caching more would delay the response.
 PROBE_INTERVAL = 16  # Misses.
+KEYS_PER_MISS = 40  # Fetching this many keys in large pages takes less time than one miss.
 LARGE = ""  # Stands for a value that a scan has omitted.
 
 
@@ -25,7 +27,7 @@ class _Page:
     """All keys of a range, sorted."""
 
     keys: list[str]
-    end: str | None  # Exclusive. None is the end of all keys.
+    end: str  # Exclusive.
 
 
 class Cache:
@@ -36,7 +38,6 @@ class Cache:
         self.lookahead = Lookahead([])
         self._read = read
         self._hits = 0  # Since the last miss.
-        self._misses = 0
         self._last_miss = ""
         self._entry_bytes = ENTRY_OVERHEAD_BYTES  # The average in the last scan.
         self._last_count = 0
@@ -48,6 +49,7 @@ class Cache:
         self._texts: dict[str, str | None] = {}  # A scan in progress keeps the previous dict.
         self._count: int | None = None
         self._size = 0
+        self._misses = 0  # Of lookups.
 
     @property
     def count(self) -> int:
@@ -83,15 +85,27 @@ class Cache:
         return texts
 
     def scan(self, start: str) -> Iterator[tuple[str, str]]:
-        cursor: str | None = start
-        while cursor is not None:
-            number = self._find_page(cursor)
-            page = self._pages[number] if number >= 0 else self._fetch_page(cursor, self._choose_limit())
-            keys, texts = page.keys, self._texts
-            for slot in range(bisect_left(keys, cursor), len(keys)):
+        """Yields the entries from `start` on."""
+        while start != END:
+            while (number := self._find_page(start)) < 0:
+                self._fetch_page(start, self._choose_limit())
+            page, texts = self._pages[number], self._texts
+            keys = page.keys
+            for slot in range(bisect_left(keys, start), len(keys)):
                 self._hits += 1
                 yield keys[slot], texts[keys[slot]] or LARGE
-            cursor = page.end
+            start = page.end
+
+    def scan_down(self, end: str) -> Iterator[tuple[str, str]]:
+        """Yields the entries below `end`, in descending order."""
+        while end:
+            while (number := self._find_page_below(end)) < 0:
+                self._fetch_page_below(end, self._choose_limit(2 * MIN_SCAN_KEYS))
+            start, keys, texts = self._starts[number], self._pages[number].keys, self._texts
+            for slot in reversed(range(bisect_left(keys, end))):
+                self._hits += 1
+                yield keys[slot], texts[keys[slot]] or LARGE
+            end = start
 
     def commit(self, writes: Sequence[tuple[str, str | None]]) -> None:
         """Records changes that the node's next read will reflect. No scan may be in progress."""
@@ -141,9 +155,17 @@ class Cache:
     def _find_page(self, key: str) -> int:
         """Returns the number of the page whose range has the key, or -1."""
         number = bisect_right(self._starts, key) - 1
-        if number >= 0 and (end := self._pages[number].end) is not None and key >= end:
-            return -1
-        return number
+        return number if number >= 0 and key < self._pages[number].end else -1
+
+    def _find_page_below(self, end: str) -> int:
+        """Returns the number of the page whose range has the keys just below `end`, or -1."""
+        number = bisect_left(self._starts, end) - 1
+        return number if number >= 0 and end <= self._pages[number].end else -1
+
+    def _find_gap_start(self, key: str) -> str:
+        """Returns the end of the last page below a key that is in no page."""
+        number = bisect_left(self._starts, key)
+        return self._pages[number - 1].end if number else ""
 
     def _list_unknown(self, keys: list[str]) -> list[str]:
         return [key for key in dict.fromkeys(keys) if key not in self._texts and self._find_page(key) < 0]
@@ -155,10 +177,11 @@ class Cache:
         """Fetches a page for a miss, if that is likely to pay. Returns whether the key is in a page now."""
         previous, self._last_miss = self._last_miss, key
         self._misses += 1
-        if key < previous and key[:-2] == previous[:-2]:  # The handler seems to count down, but the node only scans up.
-            number = bisect_right(self._starts, key) - 1
-            gap_start = self._pages[number].end if number >= 0 else None
-            self._fetch_page(max(key[:-2], gap_start or ""), 101)  # All values of two digits, and the end of the page.
+        if key < previous and key[:-2] == previous[:-2]:  # The handler seems to count down. Nodes before 0.8.0 only scan up.
+            self._fetch_page(max(key[:-2], self._find_gap_start(key)), 101)  # All values of two digits, and the end of the page.
+            return self._find_page(key) >= 0
+        if self._may_fit_all() and self._misses > MIN_SCAN_KEYS + self._last_count // KEYS_PER_MISS:
+            self._fetch_all()
             return self._find_page(key) >= 0
         if self._may_fit_all() or self._hits >= MIN_SCAN_KEYS // 2 or self._misses % PROBE_INTERVAL == 0:
             self._fetch_page(key, self._choose_limit())
@@ -166,10 +189,18 @@ class Cache:
         self._hits = 0  # The keys seem random, so a page would be evicted before its next use.
         return False
 
-    def _choose_limit(self) -> int:
+    def _fetch_all(self) -> None:
+        """Replaces the small pages of scattered lookups, whose gaps would take several misses each."""
+        self.clear()
+        start = ""
+        while start != END and self._may_fit_all():
+            self._fetch_page(start, self._choose_limit(MAX_PAGE_KEYS))
+            start = self._pages[-1].end
+
+    def _choose_limit(self, wanted: int = 0) -> int:
         """Returns the size of the next page, which doubles as long as pages are used up."""
         hits, self._hits = self._hits, 0
-        return max(MIN_SCAN_KEYS, min(2 * hits, MAX_SCAN_BYTES // self._entry_bytes))
+        return max(MIN_SCAN_KEYS, min(max(wanted, 2 * hits), MAX_SCAN_BYTES // self._entry_bytes))
 
     def _fetch_values(self, keys: list[str]) -> list[str | None]:
         """Returns the texts of one or more of the first keys."""
@@ -179,29 +210,39 @@ class Cache:
             self._size += ENTRY_OVERHEAD_BYTES + _measure_text(key + (text or ""))
         return texts
 
-    def _fetch_page(self, start: str, limit: int) -> _Page:
-        """Returns a new page from `start` on, which must be in no page."""
-        response = self._fetch(f'"scan":{{"prefix":"","start":{quote(start)},"limit":{limit}}}')
+    def _fetch_page(self, start: str, limit: int) -> None:
+        """Adds a page from `start` on, which must be in no page."""
+        keys, has_more = self._fetch_entries(f'"start":{quote(start)}', limit)
+        end = keys[-1] if has_more else END
+        number = bisect_right(self._starts, start)
+        self._insert_page(start, min([end, *self._starts[number:number + 1]]), keys)
+
+    def _fetch_page_below(self, end: str, limit: int) -> None:
+        """Adds a page up to `end`. The keys just below it must be in no page."""
+        keys, has_more = self._fetch_entries(f'"before":{"null" if end == END else quote(end)}', limit)
+        start = keys[-1] if has_more else ""
+        self._insert_page(max(start, self._find_gap_start(end)), end, keys[::-1])
+
+    def _fetch_entries(self, bound: str, limit: int) -> tuple[list[str], bool]:
+        """Stores the values of a scan. Returns its keys, and whether more follow."""
+        response = self._fetch(f'"scan":{{"prefix":"",{bound},"limit":{limit}}}')
         entries = {key: text or LARGE for key, text in response["entries"]}
-        end = entries.popitem()[0] if response.get("more") else None
-        keys = list(entries)
-        if keys:
-            self._entry_bytes = ENTRY_OVERHEAD_BYTES + _measure_text("".join([*keys, *entries.values()])) // len(keys)
+        if entries:
+            self._entry_bytes = ENTRY_OVERHEAD_BYTES + _measure_text("".join([*entries, *entries.values()])) // len(entries)
         known = len(self._texts)
         self._texts.update(entries)
-        self._size += PAGE_OVERHEAD_BYTES + (len(self._texts) - known) * self._entry_bytes
+        self._size += (len(self._texts) - known) * self._entry_bytes
+        return list(entries), bool(response.get("more"))
 
+    def _insert_page(self, start: str, end: str, keys: list[str]) -> None:
+        """Adds a page in a gap, with those of the sorted keys that are in its range."""
         number = bisect_right(self._starts, start)
-        if number < len(self._starts) and (end is None or end > self._starts[number]):
-            end = self._starts[number]
-            del keys[bisect_left(keys, end):]
-        page = _Page(keys, end)
-        self._pages.insert(number, page)
+        self._pages.insert(number, _Page(keys[bisect_left(keys, start):bisect_left(keys, end)], end))
         self._starts.insert(number, start)
+        self._size += PAGE_OVERHEAD_BYTES
         self._merge_empty_page(number)
         if number:
             self._merge_empty_page(number - 1)
-        return page
 
     def _fetch(self, member: str) -> Message:
         self._enforce_budget()

@@ -56,7 +56,8 @@ class ServiceProtocol:
             case "query":
                 if not message.get("cached"):
                     self._applied.clear()
-                return b'{"outcomes":[%b]}' % self._run(self._queries, self._applied, message["query"], {"do": "query", "time_ms": 0})
+                stamp = {"do": "query", "time_ms": 0, "may_reverse": message.get("may_reverse")}
+                return b'{"outcomes":[%b]}' % self._run(self._queries, self._applied, message["query"], stamp)
             case "hello":
                 samples: dict[type, object] = {str: "example", int: 1, float: 1}  # Many handlers reject "" and 0.
                 operations = {"commands": self._commands.make_examples(samples), "queries": self._queries.make_examples(samples)}
@@ -72,7 +73,8 @@ class ServiceProtocol:
         size = 0
         lookahead = self._prepared.lookahead = Lookahead(message["commands"])
         for index, command in enumerate(message["commands"], message["index"]):
-            outcome = self._run(self._commands, self._prepared, command, {"do": "prepare", "time_ms": 0, "index": index})
+            stamp = {"do": "prepare", "time_ms": 0, "index": index, "may_reverse": message.get("may_reverse")}
+            outcome = self._run(self._commands, self._prepared, command, stamp)
             self._outcomes.append(outcome)
             lookahead.position += 1
             size += len(outcome)

@@ -18,7 +18,7 @@ class ServiceSandbox(Sandbox):
     def _call(self, handlers: Handlers, request: str, stamp: Message) -> tuple[str, Changes]:
         handler, arguments = handlers.bind(decode(request))
         is_query = handlers is self._queries
-        state = ServiceState(self._store.values, stamp | {"time_ms": 0, "utc_ms": START_UTC_MS + self._time_ms})
+        state = ServiceState(self._store.values, stamp | {"time_ms": 0, "utc_ms": START_UTC_MS + self._time_ms, "may_reverse": True})
         watchdog = Watchdog()
         with ExitStack() as cleanup:
             cleanup.callback(watchdog.borrow_alarm())

@@ -2,7 +2,7 @@
 
 import os
 import time
-from bisect import insort
+from bisect import bisect_left, insort
 from collections.abc import Iterator
 from threading import get_ident
 from typing import Any
@@ -10,19 +10,20 @@ from typing import Any
 from ._cache import Cache
 from ._errors import explain
 from ._json import InvalidValue
+from ._keys import MAX_KEY_BYTES, find_prefix_end
 from ._state import ABSENT, Message, State, Values
 from ._values import ALWAYS_VALID, check_types, describe_value
 
-MAX_KEY_BYTES = 4096
 MAX_INSERTIONS = 1000  # Sorting is faster than inserting more keys than these.
 
 
 class ServiceState(State):
-    __slots__ = ("_blind", "_thread")
+    __slots__ = ("_blind", "_skip_down_to", "_thread")
 
     def __init__(self, values: Values, message: Message) -> None:
         State.__init__(self, values, message)
         self._blind: list[str] = []  # The written keys that `_added` and `_growth` do not reflect yet.
+        self._skip_down_to: dict[str, str] = {}  # For a stored key that was deleted, the lowest in a run of such keys.
         self._thread: int | None = get_ident()  # None after the handler has ended.
 
     def __setitem__(self, key: str, value: Any) -> None:
@@ -54,6 +55,45 @@ class ServiceState(State):
         for entry in super()._scan(prefix, start):
             yield entry
             self._resolve_blind_writes()
+
+    def _scan_down(self, prefix: str, start: str) -> Iterator[tuple[str, str]]:
+        if not self._message["may_reverse"]:
+            raise explain(RuntimeError("reverse=True needs a newer node; upgrade this node to raftd 0.8.0"))
+        prefix, start = self._normalize_key(prefix), self._normalize_key(start)
+        end = find_prefix_end(prefix)
+        return self._merge_down(prefix, min(end, start + "\0") if start else end)
+
+    def _merge_down(self, prefix: str, end: str) -> Iterator[tuple[str, str]]:
+        """Merges the store's keys below `end` with the added ones, as `State._scan` does in ascending order."""
+        self._resolve_blind_writes()
+        entries = self._values.scan_down(end)
+        entry = next(entries, None)
+        while True:
+            if entry is not None and entry[0] in self._skip_to:
+                entries = self._values.scan_down(self._skip_deleted_down(entry[0]))
+                entry = next(entries, None)
+            slot = bisect_left(self._added, end) - 1
+            if slot >= 0 and (entry is None or self._added[slot] > entry[0]):
+                key, text = self._added[slot], ""
+            elif entry is not None:
+                key, text = entry
+                entry = next(entries, None)
+            else:
+                return
+            if not key.startswith(prefix):
+                return
+            end = key
+            yield key, text
+            self._resolve_blind_writes()
+
+    def _skip_deleted_down(self, end: str) -> str:
+        """Returns the lowest in a run of deleted keys. Records it, or deleting the last key in a loop would take quadratic time."""
+        skipped = []
+        while (entry := next(self._values.scan_down(end), None)) and entry[0] in self._skip_to:
+            skipped.append(entry[0])
+            end = self._skip_down_to.get(entry[0], entry[0])
+        self._skip_down_to.update(dict.fromkeys(skipped, end))
+        return end
 
     def _resolve_blind_writes(self) -> None:
         """Determines which of the written keys are new."""

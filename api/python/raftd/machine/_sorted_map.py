@@ -72,6 +72,13 @@ class SortedMap:
             for slot in range(bisect_left(page.keys, start), len(page.keys)):
                 yield page.keys[slot], page.values[slot]
 
+    def scan_down(self, end: str) -> Iterator[tuple[str, str]]:
+        """Yields the entries below `end`, in descending order. The map must not change meanwhile."""
+        for number in reversed(range(bisect_left(self._bounds, end))):
+            page = self._pages[number]
+            for slot in reversed(range(bisect_left(page.keys, end))):
+                yield page.keys[slot], page.values[slot]
+
     def freeze(self) -> Iterator[tuple[str, str]]:
         """Returns an iterator over the current entries, which later writes do not affect."""
         for page in self._pages:

@@ -28,6 +28,9 @@ class Values(Protocol):
     def scan(self, start: str) -> Iterator[tuple[str, str]]:
         """Yields the entries from `start` on. A value may be "", and then needs a `get`."""
 
+    def scan_down(self, end: str) -> Iterator[tuple[str, str]]:
+        """Yields the entries below `end`, in descending order."""
+
 
 class State:
     """A sorted map from strings to JSON values. A command may change the values that it gets in place."""
@@ -98,18 +101,18 @@ class State:
         del self[key]
         return value
 
-    def keys(self, prefix: str = "", start: str = "") -> Iterator[str]:
-        """Yields the keys with the prefix in sorted order, from `start` on. The caller may write and delete meanwhile."""
-        return (key for key, _ in self._scan(prefix, start))
+    def keys(self, prefix: str = "", start: str = "", *, reverse: bool = False) -> Iterator[str]:
+        """Yields the keys with the prefix in sorted order, from `start` on. The caller may write and delete meanwhile.
 
-    def values(self, prefix: str = "", start: str = "") -> Iterator[Any]:
-        return (value for _, value in self.items(prefix, start))
+        With `reverse`, which only a `Service` has, the keys descend from `start`, or from the last one if that is "".
+        """
+        return (key for key, _ in self._open_range(prefix, start, reverse))
 
-    def items(self, prefix: str = "", start: str = "") -> Iterator[tuple[str, Any]]:
-        is_query = self._message["do"] == "query"
-        for key, text in self._scan(prefix, start):
-            # A query stores nothing, so its scan need not keep the whole state decoded.
-            yield key, decode(text) if is_query and text and key not in self._touched else self.get(key)
+    def values(self, prefix: str = "", start: str = "", *, reverse: bool = False) -> Iterator[Any]:
+        return (value for _, value in self.items(prefix, start, reverse=reverse))
+
+    def items(self, prefix: str = "", start: str = "", *, reverse: bool = False) -> Iterator[tuple[str, Any]]:
+        return self._decode_entries(self._open_range(prefix, start, reverse))
 
     def __getitem__(self, key: str) -> Any:
         value = self.get(key, ABSENT)
@@ -169,6 +172,20 @@ class State:
         if name not in self._message:
             raise explain(RuntimeError("only a command has state.now, state.random and state.index"))
         return self._message[name]
+
+    def _open_range(self, prefix: str, start: str, reverse: bool) -> Iterator[tuple[str, str]]:
+        if type(reverse) is not bool:
+            raise explain(TypeError(f"reverse must be a bool, not {type(reverse).__name__}"))
+        return self._scan_down(prefix, start) if reverse else self._scan(prefix, start)
+
+    def _decode_entries(self, entries: Iterator[tuple[str, str]]) -> Iterator[tuple[str, Any]]:
+        is_query = self._message["do"] == "query"
+        for key, text in entries:
+            # A query stores nothing, so its scan need not keep the whole state decoded.
+            yield key, decode(text) if is_query and text and key not in self._touched else self.get(key)
+
+    def _scan_down(self, prefix: str, start: str) -> Iterator[tuple[str, str]]:
+        raise explain(RuntimeError("only a Service has reverse=True"))
 
     def _scan(self, prefix: str, start: str) -> Iterator[tuple[str, str]]:
         """Merges the store's keys with the added ones. Yields each with the store's text, or "" if it has none."""
