@@ -54,7 +54,29 @@ START_TEST(pairs_expire_in_order_after_arbitrary_removals) {
 }
 END_TEST
 
+START_TEST(moved_pairs_come_in_the_order_of_their_slots) {
+    enum { PAIRS = 101 };
+    struct hashmap_expiry queue = {0};
+    struct pair *pairs[PAIRS]; /* By their final slot. */
+    for (unsigned i = 0; i < PAIRS; i++) {
+        pairs[i] = pair_with_ttl(PAIRS - i, (i * 37) % PAIRS);
+        hashmap_expiry_add(&queue, pairs[i]);
+    }
+    for (unsigned i = 0; i < PAIRS; i++) {
+        const unsigned slot = (i * 59) % PAIRS;
+        hashmap_expiry_move(&queue, pairs[slot], slot);
+    }
+    for (unsigned i = 0; i < PAIRS; i++) {
+        ck_assert(queue.heap[0].pair == pairs[i] && queue.heap[0].expires_ms == i);
+        hashmap_expiry_remove(&queue, pairs[i]);
+        pair_release(pairs[i]);
+    }
+    hashmap_expiry_clear(&queue);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, moved_pairs_come_in_the_order_of_their_slots);
     tcase_add_loop_test(tcase, pairs_expire_in_order_after_arbitrary_removals, 0, 5);
 }
 

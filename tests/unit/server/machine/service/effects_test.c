@@ -32,6 +32,19 @@ static void assert_key(const char *value, uint64_t expires_ms) {
     const struct pair *pair = cow_tree_get(&state->map.now.tree, "a", 1);
     ck_assert(value == NULL ? pair == NULL : pair != NULL && json_span_is(pair_value(pair), value));
     ck_assert_uint_eq(driver.machine->due(state), expires_ms);
+    ck_assert_uint_eq(state->map.timers.count, 0);
+}
+
+/* Checks that the key "a" is the only timer, and does not expire. */
+static void assert_timer(const char *value, uint64_t at_ms) {
+    const struct service_state *state = driver.state;
+    const struct pair *pair = cow_tree_get(&state->map.now.tree, "a", 1);
+    ck_assert(pair != NULL && json_span_is(pair_value(pair), value) && hashmap_is_timer(pair));
+    ck_assert_uint_eq(hashmap_timer_ms(pair), at_ms);
+    ck_assert_uint_eq(hashmap_expires_ms(pair), 0);
+    ck_assert_uint_eq(driver.machine->due(state), UINT64_MAX);
+    ck_assert_uint_eq(state->map.timers.count, 1);
+    ck_assert(state->map.timers.heap[0].pair == pair && state->map.timers.heap[0].expires_ms == at_ms);
 }
 
 static const struct {
@@ -43,6 +56,7 @@ static const struct {
     {"{\"command\":1,\"base\":0,\"refused\":\"taken\",\"refusal\":{\"code\":\"seat\"}}", "1"},
     {"{\"command\":{\"base\":0,\"put\":{\"a\":1}}}", "{\"base\":0,\"put\":{\"a\":1}}"},
     {"{\"base\":12,\"delete\":[\"a\"]}", NULL},
+    {"{\"command\":2,\"base\":13,\"timer\":\"a\",\"result\":1,\"put\":{\"a\":2},\"schedule\":{\"a\":5}}", "2"},
 };
 
 START_TEST(entries_keep_their_bytes) {
@@ -57,8 +71,14 @@ START_TEST(entries_keep_their_bytes) {
 END_TEST
 
 START_TEST(members_of_the_wrong_type_do_not_parse) {
-    static const char *const texts[] = {
-        "", "[]", "{\"refused\":1}", "{\"refusal\":[]}", "{\"put\":[]}", "{\"delete\":{}}", "{\"expire\":null}"};
+    static const char *const texts[] = {"",
+                                        "[]",
+                                        "{\"refused\":1}",
+                                        "{\"refusal\":[]}",
+                                        "{\"put\":[]}",
+                                        "{\"delete\":{}}",
+                                        "{\"expire\":null}",
+                                        "{\"schedule\":[]}"};
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
         struct effects effects;
         ck_assert_msg(!effects_parse(json_span_of(texts[i]), &effects), "%s", texts[i]);
@@ -79,6 +99,11 @@ START_TEST(invalid_outcomes_are_rejected) {
     ck_assert(!is_valid("{\"result\":1,\"expire\":{\"a\":-1}}"));
     ck_assert(!is_valid("{\"result\":1,\"expire\":{\"a\":1000000000000001}}"));
     ck_assert(is_valid("{\"result\":1,\"expire\":{\"a\":1000000000000000}}"));
+    ck_assert(!is_valid("{\"refused\":\"\",\"schedule\":{\"a\":1}}"));
+    ck_assert(!is_valid("{\"result\":1,\"schedule\":{\"a\":null}}"));
+    ck_assert(!is_valid("{\"result\":1,\"schedule\":{\"a\":1000000000000001}}"));
+    ck_assert(is_valid("{\"result\":1,\"schedule\":{\"a\":1000000000000000}}"));
+    ck_assert(is_valid("{\"refused\":\"\",\"timer\":5}"));
 }
 END_TEST
 
@@ -110,6 +135,39 @@ START_TEST(a_put_keeps_the_expiry_and_a_deletion_or_null_ends_it) {
     assert_key("3", 0x100);
     ck_assert(apply_text(5, "{\"base\":4,\"expire\":{\"a\":null}}"));
     assert_key("3", UINT64_MAX);
+}
+END_TEST
+
+START_TEST(a_put_keeps_a_timer_and_an_expiry_replaces_it) {
+    ck_assert(apply_text(1, "{\"base\":0,\"schedule\":{\"a\":0,\"missing\":1},\"expire\":{\"a\":5},\"put\":{\"a\":1}}"));
+    assert_timer("1", 0);
+    ck_assert(apply_text(2, "{\"base\":1,\"schedule\":{\"a\":9}}"));
+    ck_assert(apply_text(3, "{\"base\":2,\"put\":{\"a\":2}}"));
+    assert_timer("2", 9);
+    ck_assert(apply_text(4, "{\"base\":3,\"expire\":{\"a\":5}}"));
+    assert_key("2", 0x105);
+    ck_assert(apply_text(5, "{\"base\":4,\"schedule\":{\"a\":9}}"));
+    assert_timer("2", 9);
+    ck_assert(apply_text(6, "{\"base\":5,\"expire\":{\"a\":null}}"));
+    assert_key("2", UINT64_MAX);
+}
+END_TEST
+
+START_TEST(the_entry_of_a_timer_first_deletes_its_key) {
+    ck_assert(apply_text(1, "{\"base\":0,\"put\":{\"a\":1},\"schedule\":{\"a\":5}}"));
+    ck_assert(apply_text(2, "{\"base\":1,\"timer\":\"a\",\"put\":{\"a\":2},\"schedule\":{\"a\":6}}"));
+    assert_timer("2", 6);
+    ck_assert(apply_text(3, "{\"base\":2,\"timer\":\"a\",\"put\":{\"a\":3}}"));
+    assert_key("3", UINT64_MAX);
+}
+END_TEST
+
+START_TEST(a_refusal_ends_a_timer_once) {
+    static const char refusal[] = "{\"base\":1,\"timer\":\"a\",\"refused\":\"late\",\"refusal\":{}}";
+    ck_assert(apply_text(1, "{\"base\":0,\"put\":{\"a\":1},\"schedule\":{\"a\":5}}"));
+    ck_assert(apply_text(2, refusal));
+    assert_key(NULL, UINT64_MAX);
+    ck_assert(!apply_text(3, refusal));
 }
 END_TEST
 
@@ -153,6 +211,33 @@ START_TEST(a_restored_state_has_its_base_and_expiries) {
 }
 END_TEST
 
+START_TEST(a_snapshot_has_the_time_of_a_timer_but_not_its_postponement) {
+    struct service_state *state = driver.state;
+    ck_assert(apply_text(7, "{\"base\":0,\"put\":{\"a\":[1]},\"schedule\":{\"a\":261}}"));
+    hashmap_expiry_move(&state->map.timers, state->map.timers.heap[0].pair, 999);
+    struct bytes snapshot = driver_snapshot(&driver);
+    ck_assert_uint_eq(snapshot.size, sizeof stored - 1);
+    ck_assert_mem_eq(snapshot.data + snapshot.size - 12,
+                     "\x80\0\0\0\0\0\1\5"
+                     "a[1]",
+                     12);
+    driver_destroy(&driver);
+    set_up();
+    ck_assert(driver_restore(&driver, snapshot.data, snapshot.size, 1));
+    assert_timer("[1]", 261);
+    bytes_free(&snapshot);
+}
+END_TEST
+
+/* Only a crafted snapshot gives `hashmap` a timer. */
+START_TEST(a_deletion_by_prefix_removes_timers_from_their_queue) {
+    struct service_state *state = driver.state;
+    ck_assert(apply_text(1, "{\"base\":0,\"put\":{\"a\":1,\"ab\":2},\"expire\":{\"ab\":5},\"schedule\":{\"a\":5}}"));
+    ck_assert_uint_eq(hashmap_take_prefix(&state->map, json_span_of("a")), 2);
+    assert_key(NULL, UINT64_MAX);
+}
+END_TEST
+
 START_TEST(unusual_keys_and_values_survive_a_snapshot) {
     ck_assert(apply_text(
         1, expand_text("{\"base\":0,\"put\":{\"\":null,\"\\u0000\":1e999,\"\\ud800\":\"\\udc00\",\"a\":@}}", 512)));
@@ -169,9 +254,14 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, invalid_outcomes_are_rejected);
     tcase_add_loop_test(tcase, limits_are_exact, 0, sizeof limits / sizeof *limits);
     tcase_add_test(tcase, a_put_keeps_the_expiry_and_a_deletion_or_null_ends_it);
+    tcase_add_test(tcase, a_put_keeps_a_timer_and_an_expiry_replaces_it);
+    tcase_add_test(tcase, the_entry_of_a_timer_first_deletes_its_key);
+    tcase_add_test(tcase, a_refusal_ends_a_timer_once);
     tcase_add_test(tcase, effects_apply_only_to_their_base);
     tcase_add_test(tcase, a_snapshot_keeps_its_bytes_and_damage_is_detected);
     tcase_add_test(tcase, a_restored_state_has_its_base_and_expiries);
+    tcase_add_test(tcase, a_snapshot_has_the_time_of_a_timer_but_not_its_postponement);
+    tcase_add_test(tcase, a_deletion_by_prefix_removes_timers_from_their_queue);
     tcase_add_test(tcase, unusual_keys_and_values_survive_a_snapshot);
 }
 
