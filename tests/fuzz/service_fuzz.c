@@ -135,6 +135,24 @@ static size_t read_bytes(void *context, void *out_bytes, size_t capacity) {
     return size;
 }
 
+/* Requires that the queue has each timer with its time, and that a descending scan finds all keys. */
+static void check_timers(const struct service_state *state) {
+    const struct hashmap_expiry *queue = &state->map.timers;
+    const struct draft draft = draft_of(state);
+    struct draft_cursor cursor;
+    uint64_t keys = 0;
+    size_t timers = 0;
+    draft_seek_before(&draft, json_span_of(""), (struct json_span){0}, &cursor);
+    for (const struct pair *pair = draft_next(&cursor); pair != NULL; pair = draft_next(&cursor)) {
+        keys++;
+        timers += hashmap_is_timer(pair) ? 1 : 0;
+    }
+    require_true(keys == draft.count && timers == queue->count);
+    for (size_t i = 0; i < queue->count; i++) {
+        require_true(queue->heap[i].expires_ms == hashmap_timer_ms(queue->heap[i].pair));
+    }
+}
+
 static void check_snapshot(const struct machine *machine, struct service_state *state) {
     struct json_writer snapshot = {0};
     struct json_writer why = {0};
@@ -146,7 +164,7 @@ static void check_snapshot(const struct machine *machine, struct service_state *
     require_true(machine->restore(restored, (struct machine_input){.read = read_bytes, .context = &rest},
                                   (struct machine_output){.append = append_bytes, .context = &why}));
     require_true(restored->changed_index == state->changed_index && machine->size(restored) == machine->size(state) &&
-                 machine->due(restored) == machine->due(state));
+                 machine->due(restored) == machine->due(state) && restored->map.timers.count == state->map.timers.count);
     machine->destroy(restored);
     json_writer_discard(&snapshot);
 }
@@ -158,6 +176,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     run_responses(&replica);
     unread = (struct json_span){(const char *)data, size};
     run_entries(&replica);
+    check_timers(replica.state);
     check_snapshot(machine, replica.state);
     machine->destroy(replica.state);
     return 0;

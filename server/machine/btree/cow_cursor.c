@@ -80,3 +80,35 @@ const struct pair *cow_cursor_next(struct cow_cursor *cursor) {
     }
     return NULL;
 }
+
+/* Enters the nodes from `node` down to the leaf in which the keys below `key` end. A NULL key is above all keys. */
+static void enter_below(struct cow_cursor *cursor, const struct cow_node *node, const char *key, size_t key_size) {
+    while (node != NULL) {
+        bool found;
+        const size_t at = key != NULL ? cow_node_search(node, key, key_size, &found) : node->count;
+        enter(cursor, node, at);
+        node = node->leaf ? NULL : node->children[at];
+    }
+}
+
+struct cow_cursor cow_cursor_seek_below(const struct cow_tree *tree, const char *key, size_t key_size) {
+    struct cow_cursor cursor = {.depth = 0};
+    enter_below(&cursor, tree->root, key, key_size);
+    return cursor;
+}
+
+const struct pair *cow_cursor_previous(struct cow_cursor *cursor) {
+    while (cursor->depth > 0 && cursor->places[cursor->depth - 1] == 0) {
+        cursor->depth--;
+    }
+    if (cursor->depth == 0) {
+        return NULL;
+    }
+    const struct cow_node *node = cursor->nodes[cursor->depth - 1];
+    const size_t at = --cursor->places[cursor->depth - 1];
+    if (!node->leaf) {
+        enter_below(cursor, node->children[at], NULL, 0);
+    }
+    work_count(1, 0);
+    return node->pairs[at];
+}

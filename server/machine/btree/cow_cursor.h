@@ -18,4 +18,10 @@ struct cow_cursor cow_cursor_seek(const struct cow_tree *tree, const char *key, 
 /* The next pair, borrowed from the tree; NULL at the end. */
 const struct pair *cow_cursor_next(struct cow_cursor *cursor);
 
+/* Returns a cursor for cow_cursor_previous only. It begins at the last key below `key`, or at the last of all if `key` is
+ * NULL. Its `places` count the pairs that remain in each node. */
+struct cow_cursor cow_cursor_seek_below(const struct cow_tree *tree, const char *key, size_t key_size);
+/* Returns the next pair in descending order, or NULL at the end. */
+const struct pair *cow_cursor_previous(struct cow_cursor *cursor);
+
 #endif

@@ -1,6 +1,7 @@
 #include "server/machine/service/draft.h"
 
 #include "server/base/min_max.h"
+#include "server/machine/btree/key_walk.h"
 
 enum { EXPIRED_KEYS_MAX = 2000, EXPIRED_BYTES_MAX = 256 * 1024 };
 
@@ -48,41 +49,68 @@ static bool has_prefix(const struct pair *pair, struct json_span prefix) {
     return pair != NULL && pair->key_size >= prefix.size && memcmp(pair->bytes, prefix.data, prefix.size) == 0;
 }
 
-static struct json_span find_later(struct json_span left, struct json_span right) {
+static bool is_below(struct json_span left, struct json_span right) {
     const int order = memcmp(left.data, right.data, MIN(left.size, right.size));
-    return order > 0 || (order == 0 && left.size > right.size) ? left : right;
+    return order < 0 || (order == 0 && left.size < right.size);
+}
+
+static void advance_layer(struct draft_cursor *cursor, size_t layer) {
+    struct cow_cursor *position = &cursor->layers[layer];
+    cursor->heads[layer] = cursor->is_descending ? cow_cursor_previous(position) : cow_cursor_next(position);
 }
 
 void draft_seek(const struct draft *draft, struct json_span prefix, struct json_span start,
                 struct draft_cursor *out_cursor) {
-    start = find_later(prefix, start);
+    start = is_below(start, prefix) ? prefix : start;
     out_cursor->prefix = prefix;
+    out_cursor->is_descending = false;
     for (size_t i = 0; i < DRAFT_LAYERS; i++) {
         out_cursor->layers[i] = cow_cursor_seek(get_layer(draft, i), start.data, start.size, false);
-        out_cursor->heads[i] = cow_cursor_next(&out_cursor->layers[i]);
+        advance_layer(out_cursor, i);
     }
 }
 
-/* Returns the newest pair of the lowest key, and moves all layers past that key. */
-static const struct pair *take_lowest(struct draft_cursor *cursor) {
-    const struct pair *lowest = NULL;
+void draft_seek_before(const struct draft *draft, struct json_span prefix, struct json_span before,
+                       struct draft_cursor *out_cursor) {
+    char bytes[PAIR_KEY_SIZE_MAX];
+    struct json_span end = {.data = bytes};
+    const struct json_span shortened = {prefix.data, MIN(prefix.size, sizeof bytes)}; /* No key has a longer prefix. */
+    if (key_walk_find_prefix_end(shortened, bytes, &end.size) && (before.data == NULL || is_below(end, before))) {
+        before = end;
+    }
+    out_cursor->prefix = prefix;
+    out_cursor->is_descending = true;
+    for (size_t i = 0; i < DRAFT_LAYERS; i++) {
+        out_cursor->layers[i] = cow_cursor_seek_below(get_layer(draft, i), before.data, before.size);
+        advance_layer(out_cursor, i);
+    }
+}
+
+static bool comes_before(const struct draft_cursor *cursor, const struct pair *left, const struct pair *right) {
+    const int order = pair_compare(left->bytes, left->key_size, right);
+    return cursor->is_descending ? order > 0 : order < 0;
+}
+
+/* Returns the newest pair of the next key, and moves all layers past that key. */
+static const struct pair *take_first(struct draft_cursor *cursor) {
+    const struct pair *first = NULL;
     for (size_t i = 0; i < DRAFT_LAYERS; i++) {
         const struct pair *head = cursor->heads[i];
-        if (head != NULL && (lowest == NULL || pair_compare(head->bytes, head->key_size, lowest) < 0)) {
-            lowest = head;
+        if (head != NULL && (first == NULL || comes_before(cursor, head, first))) {
+            first = head;
         }
     }
-    for (size_t i = 0; lowest != NULL && i < DRAFT_LAYERS; i++) {
+    for (size_t i = 0; first != NULL && i < DRAFT_LAYERS; i++) {
         const struct pair *head = cursor->heads[i];
-        if (head != NULL && pair_compare(head->bytes, head->key_size, lowest) == 0) {
-            cursor->heads[i] = cow_cursor_next(&cursor->layers[i]);
+        if (head != NULL && pair_compare(head->bytes, head->key_size, first) == 0) {
+            advance_layer(cursor, i);
         }
     }
-    return lowest;
+    return first;
 }
 
 const struct pair *draft_next(struct draft_cursor *cursor) {
-    for (const struct pair *pair = take_lowest(cursor); has_prefix(pair, cursor->prefix); pair = take_lowest(cursor)) {
+    for (const struct pair *pair = take_first(cursor); has_prefix(pair, cursor->prefix); pair = take_first(cursor)) {
         if (pair->value_size > 0) {
             return pair;
         }

@@ -39,11 +39,16 @@ struct draft_cursor {
     struct json_span prefix;                /* Borrowed. */
     struct cow_cursor layers[DRAFT_LAYERS]; /* Newest first. */
     const struct pair *heads[DRAFT_LAYERS];
+    bool is_descending;
 };
 
 /* Positions the cursor at the first key with the prefix that is not below `start`. */
 void draft_seek(const struct draft *draft, struct json_span prefix, struct json_span start,
                 struct draft_cursor *out_cursor);
+/* Positions a descending cursor at the last key with the prefix that is below `before`, whose `data` may be NULL for no
+ * bound. */
+void draft_seek_before(const struct draft *draft, struct json_span prefix, struct json_span before,
+                       struct draft_cursor *out_cursor);
 /* Returns the next pair with the prefix, or NULL at the end. */
 const struct pair *draft_next(struct draft_cursor *cursor);
 
