@@ -19,10 +19,11 @@ const fineMs = 60000;
 const linksShown = 5;
 // The members of a status that change the findings about the state machine.
 const machineMembers = ["halted_at", "rebuilding", "service_down", "suspended", "machine_failures", "replay_differs_at", "repairs",
-    "checkpoint_preferred_at", "checkpoint_ignored_at", "results_replaced_at"];
+    "checkpoint_preferred_at", "checkpoint_ignored_at", "results_replaced_at", "timer_error", "shared_process"];
 const tones = { problem: "bad", warning: "warn", hint: "idle" };
 // The evidence of these findings quotes a program or a path, so its numbers are not formatted.
-const quoting = ["halted", "service_down", "machine_failed", "backup_failed", "files_deleted", "files_repaired"];
+const quoting = ["halted", "service_down", "machine_failed", "timer_fails", "shared_process",
+    "backup_failed", "files_deleted", "files_repaired"];
 
 export class DoctorPanel {
     constructor() {

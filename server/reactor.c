@@ -367,10 +367,12 @@ static void read_signal(struct reactor *reactor) {
 }
 
 static void await(struct reactor *reactor, int timeout_ms) {
-    enum { OWN_DESCRIPTORS = 2 };
+    enum { OWN_DESCRIPTORS = 3 };
+    const struct pollfd query = node_get_query_event(reactor->node);
     struct curl_waitfd waits[OWN_DESCRIPTORS + REACTOR_API_DESCRIPTORS] = {
         {.fd = reactor->signal_descriptor, .events = CURL_WAIT_POLLIN}, /* -1 is passed over. */
         {.fd = reactor->wake_descriptor, .events = CURL_WAIT_POLLIN},
+        {.fd = query.fd, .events = query.events == POLLOUT ? CURL_WAIT_POLLOUT : CURL_WAIT_POLLIN},
     };
     int descriptors[REACTOR_API_DESCRIPTORS];
     unsigned count = api_descriptors(reactor->api, descriptors, REACTOR_API_DESCRIPTORS);

@@ -116,9 +116,10 @@ static void on_start_turn(void *context, uint64_t busy_ms) {
     nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL); /* Short, because the end of the call waits for it. */
 }
 
+/* A running query must not wait for the call with each of its reads. */
 static void on_call_begins(void *context) {
     const struct reactor *reactor = context;
-    standby_begin_call(reactor->standby);
+    standby_begin_call(reactor->standby, reactor->node != NULL && node_get_query_event(reactor->node).fd >= 0);
 }
 
 static bool on_call_ends(void *context, uint64_t *out_now_ms) {

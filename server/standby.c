@@ -14,6 +14,7 @@ struct standby {
     pthread_cond_t changed;
     uint64_t calls;   /* The number of calls that have begun. */
     bool is_in_call;  /* The loop's thread is in the newest call. */
+    bool is_urgent;   /* The standby takes over without waiting for the call to become long. */
     bool is_running;  /* The standby has taken over during this call, and not yet handed back. */
     bool is_sleeping; /* The standby waits without a timeout, so that an idle node does not wake up. */
     bool is_stopping;
@@ -32,16 +33,22 @@ static void take_over(struct standby *standby) {
     pthread_cond_broadcast(&standby->changed);
 }
 
+/* Waits for one tick, or for an urgent call. The caller holds the mutex. */
+static void await_tick(struct standby *standby) {
+    const uint64_t end_us = now_us(CLOCK_MONOTONIC) + (UINT64_C(1000) * STANDBY_TICK_MS);
+    const struct timespec end = {.tv_sec = (time_t)(end_us / 1000000), .tv_nsec = (long)(end_us % 1000000 * 1000)};
+    while (!standby->is_urgent && pthread_cond_timedwait(&standby->changed, &standby->mutex, &end) == 0) {
+    }
+}
+
 static void *watch_calls(void *context) {
     struct standby *standby = context;
     plain_locale();
     pthread_mutex_lock(&standby->mutex);
     while (!standby->is_stopping) {
         const uint64_t calls = standby->calls;
-        pthread_mutex_unlock(&standby->mutex);
-        nanosleep(&(struct timespec){.tv_nsec = STANDBY_TICK_MS * 1000000L}, NULL);
-        pthread_mutex_lock(&standby->mutex);
-        if (standby->calls == calls && standby->is_in_call) {
+        await_tick(standby);
+        if (standby->is_urgent || (standby->calls == calls && standby->is_in_call)) {
             take_over(standby);
         } else if (standby->calls == calls && !standby->is_stopping) {
             standby->is_sleeping = true;
@@ -55,7 +62,12 @@ static void *watch_calls(void *context) {
 
 struct standby *standby_create(const struct standby_loop *loop) {
     struct standby *standby = memory_alloc(sizeof *standby);
-    *standby = (struct standby){.loop = *loop, .mutex = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
+    *standby = (struct standby){.loop = *loop, .mutex = PTHREAD_MUTEX_INITIALIZER};
+    pthread_condattr_t attributes;
+    pthread_condattr_init(&attributes);
+    pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
+    pthread_cond_init(&standby->changed, &attributes);
+    pthread_condattr_destroy(&attributes);
     if (pthread_create(&standby->thread, NULL, watch_calls, standby) != 0) {
         free(standby);
         return NULL;
@@ -79,11 +91,12 @@ void standby_destroy(struct standby *standby) {
     free(standby);
 }
 
-void standby_begin_call(struct standby *standby) {
+void standby_begin_call(struct standby *standby, bool is_urgent) {
     pthread_mutex_lock(&standby->mutex);
     standby->calls++;
     standby->is_in_call = true;
-    if (standby->is_sleeping) {
+    standby->is_urgent = is_urgent;
+    if (standby->is_sleeping || is_urgent) {
         pthread_cond_broadcast(&standby->changed);
     }
     pthread_mutex_unlock(&standby->mutex);
@@ -92,7 +105,7 @@ void standby_begin_call(struct standby *standby) {
 bool standby_end_call(struct standby *standby) {
     pthread_mutex_lock(&standby->mutex);
     const bool has_run = standby->is_running;
-    standby->is_in_call = false;
+    standby->is_in_call = standby->is_urgent = false;
     if (has_run) {
         standby->loop.wake(standby->loop.context);
         pthread_cond_broadcast(&standby->changed);

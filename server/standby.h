@@ -23,8 +23,9 @@ struct standby *standby_create(const struct standby_loop *loop);
 void standby_attach(struct standby *standby, const struct standby_loop *loop);
 void standby_destroy(struct standby *standby); /* NULL is a no-op. */
 
-/* Offers the loop to the standby. The caller must not use the node until standby_end_call has returned. */
-void standby_begin_call(struct standby *standby);
+/* Offers the loop to the standby, which takes it at once if `is_urgent`. The caller must not use the node until
+ * standby_end_call has returned. */
+void standby_begin_call(struct standby *standby, bool is_urgent);
 /* Takes the loop back. Returns true if the standby has run it. */
 bool standby_end_call(struct standby *standby);
 

@@ -246,9 +246,8 @@ static void hide_hashes(char *json, size_t size) {
     }
 }
 
-/* Returns the new size. `json` must be valid. */
-static size_t remove_machine_errors(char *json, size_t size) {
-    static const char member[] = ",\"machine_error\":\"";
+/* Removes the members that begin with `member`. Returns the new size. `json` must be valid. */
+static size_t remove_strings(char *json, size_t size, const char *member) {
     const char *end = json + size;
     char *at = json;
     while ((at = memmem(at, (size_t)(end - at), member, strlen(member))) != NULL) {
@@ -265,7 +264,8 @@ static size_t remove_machine_errors(char *json, size_t size) {
 
 void permission_redact_status(const struct access_principal *principal, struct json_writer *writer, size_t begin) {
     if (principal->prefixes != NULL) {
-        writer->size = begin + remove_machine_errors(writer->data + begin, writer->size - begin);
+        writer->size = begin + remove_strings(writer->data + begin, writer->size - begin, ",\"machine_error\":\"");
+        writer->size = begin + remove_strings(writer->data + begin, writer->size - begin, ",\"timer_error\":\"");
         hide_hashes(writer->data + begin, writer->size - begin);
     }
 }

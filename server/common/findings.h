@@ -104,6 +104,11 @@ static const struct finding_kind finding_idempotency_keys_dropped = {"idempotenc
 static const struct finding_kind finding_halted = {"halted", CHECKUP_PROBLEM};
 /* A node [cannot start the program of its service](troubleshooting.md#when-your-service-fails), and is not ready. */
 static const struct finding_kind finding_service_down = {"service_down", CHECKUP_PROBLEM};
+/* A [timer](own-state-machine.md#act-later) of the service fails. It stays, and runs again. */
+static const struct finding_kind finding_timer_fails = {"timer_fails", CHECKUP_WARNING};
+/* The leader has no second process for a service's queries, because memory is short, or the program does not start twice.
+ */
+static const struct finding_kind finding_shared_process = {"shared_process", CHECKUP_HINT};
 /* The state machine has failed since the node started. */
 static const struct finding_kind finding_machine_failed = {"machine_failed", CHECKUP_WARNING};
 /* A replay gave other results: the state machine is not deterministic, or [was

@@ -40,6 +40,8 @@
 #include "server/peers/transport.h"
 #include "storage/snapshot/snapshot_file.h"
 
+#include <poll.h>
+
 struct node;
 
 /* Limits, all named, documented in docs/limits.md and tested at their edge. */
@@ -151,7 +153,7 @@ struct node_io {
     /* Microseconds on a clock that only runs forward, never 0; for what is measured, and for how much is applied at once.
      * NULL: nothing is measured, and all is applied at once. */
     uint64_t (*clock_us)(void *context);
-    uint64_t (*utc_ms)(void *context); /* Returns the time of day for a stamp. Only a machine with `stamp` needs it. */
+    uint64_t (*utc_ms)(void *context); /* Returns the time of day, for stamps and timers. */
     void *clock_context;
     struct node_standby standby;
     /* Returns true if the process is close to its memory limit. The disk's jobs call it too. May be NULL. */
@@ -192,6 +194,8 @@ void node_turn(struct node *node, uint64_t now_ms);
 uint64_t node_next_deadline_ms(const struct node *node);
 /* True: something was gathered that node_turn has not seen yet. */
 bool node_has_work(const struct node *node);
+/* Returns the event that needs a turn, while a service's program runs a query. Otherwise its `fd` is -1. */
+struct pollfd node_get_query_event(const struct node *node);
 
 /* -- From disk and network -- */
 

@@ -64,6 +64,9 @@ enum { NODE_SHUT_DOWN_GRACE_MS = 2000 };
     PART(machine_failures)                                                                                                 \
     PART(rebuild)                                                                                                          \
     PART(service_program)                                                                                                  \
+    PART(service_queries)                                                                                                  \
+    PART(read_sets)                                                                                                        \
+    PART(timers)                                                                                                           \
     PART(preparer)                                                                                                         \
     PART(events)                                                                                                           \
     PART(node_metrics)                                                                                                     \

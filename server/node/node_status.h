@@ -70,14 +70,16 @@ enum { NODE_VERSION_SIZE = 65, NODE_FAILURE_SIZE = 512 };
 
 /* The condition of a library or a program. */
 struct node_machine_status {
-    char version[NODE_VERSION_SIZE]; /* The running version; empty if it has none. */
-    bool is_rebuilding;              /* The program has lost its state, and the node is restoring it. */
-    bool is_halted;                  /* The state machine has failed repeatedly, so the node applies nothing. */
-    bool is_service_down;            /* The program of a service cannot be started. */
-    raft_index halted_at;            /* The entry at which it fails; 0 if it fails to start or to restore a snapshot. */
-    uint64_t failures;               /* The number of failures since the node started. */
-    char failure[NODE_FAILURE_SIZE]; /* The last error, as one line of UTF-8; empty if there was none. */
-    raft_index replay_differs_at;    /* A replay up to this index gave other results than the first run; 0: none did. */
+    char version[NODE_VERSION_SIZE];     /* The running version; empty if it has none. */
+    bool is_rebuilding;                  /* The program has lost its state, and the node is restoring it. */
+    bool is_halted;                      /* The state machine has failed repeatedly, so the node applies nothing. */
+    bool is_service_down;                /* The program of a service cannot be started. */
+    raft_index halted_at;                /* The entry at which it fails; 0 if it fails to start or to restore a snapshot. */
+    uint64_t failures;                   /* The number of failures since the node started. */
+    char failure[NODE_FAILURE_SIZE];     /* The last error, as one line of UTF-8; empty if there was none. */
+    char timer_error[NODE_FAILURE_SIZE]; /* The key and the error of a service's timer that fails; empty if none does. */
+    char shared_process[NODE_FAILURE_SIZE]; /* The reason why a leader has no second process for queries, or empty. */
+    raft_index replay_differs_at; /* A replay up to this index gave other results than the first run; 0: none did. */
     /* The choices between two states. Each is 0 if the node has made none. */
     raft_index checkpoint_preferred_at; /* A checkpoint has replaced the replay up to this index. */
     raft_index checkpoint_ignored_at;   /* The index of a checkpoint that the node cannot use. */

@@ -3,7 +3,6 @@
 #include "server/base/min_max.h"
 #include "server/node/machine_failures.h"
 #include "server/node/node_state.h"
-#include "server/node/outcomes.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -11,7 +10,10 @@
 enum {
     CHECK_MS = 1000,
     START_CHECK_MS = 5,
-    SLOW_START_MS = 5000 /* After this long, a process that is still starting counts as down. */
+    SLOW_START_MS = 5000, /* After this long, a process that is still starting counts as down. */
+    QUICK_START_MS = 500, /* Queries wait this long for a second process that has never run. */
+    /* The memory that must stay free beside both processes, for their caches and the growth of the state. */
+    SPARE_BYTES = 96 * 1024 * 1024
 };
 
 /* The standby thread may change `node->now_ms` during a call. */
@@ -22,8 +24,14 @@ static uint64_t read_clock_ms(void *context) {
 }
 
 void service_program_init(struct node *node) {
-    node->service_program->runner = (struct runner){
+    struct service_program *program = node->service_program;
+    program->runner = program->query_runner = (struct runner){
         .driver = machine_traits_of(node->options.machine)->driver, .read_clock_ms = read_clock_ms, .clock_context = node};
+}
+
+void service_program_clear(struct service_program *program) {
+    runner_clear(&program->query_runner);
+    runner_clear(&program->runner);
 }
 
 bool service_program_is_down(const struct node *node) {
@@ -55,44 +63,54 @@ static void record_error(struct node *node, const char *text) {
     char error[sizeof "the program " + PROGRAM_MESSAGE_SIZE];
     snprintf(error, sizeof error, "the program %s", text);
     machine_failures_record_error(node, error);
-    node->machine_failures->count = node->service_program->runner.failures;
+    node->machine_failures->count = node->service_program->failures;
     node->work = true;
 }
 
-static void report_failure(struct node *node) {
-    const struct runner *runner = &node->service_program->runner;
+void service_program_report_failure(struct node *node, struct runner *runner) {
     const struct machine_failures *failures = node->machine_failures;
-    if (failures->count != runner->failures) {
+    if (runner->failures > 0) {
+        node->service_program->failures += runner->failures;
+        runner->failures = 0;
         record_error(node, runner->failure.text);
         diagnostics_write(node->io.diagnostics, node_log_level(node, DIAGNOSTICS_ERROR, "machine", failures->error),
                           "machine", "the service failed, so this node starts it again: %s", failures->error);
     }
 }
 
-void service_program_begin_call(struct node *node) {
+void service_program_sync(struct node *node) {
     struct service_program *program = node->service_program;
     if (program->replaced != node->applier.replaced) {
         program->replaced = node->applier.replaced;
         runner_invalidate_caches(&program->runner);
+        runner_invalidate_caches(&program->query_runner);
     }
-    program->call_ms = node->now_ms;
+    const uint64_t now_ms = MAX(node->now_ms, program->query_runner.is_querying ? read_clock_ms(node) : 0);
+    program->call_ms = now_ms; /* The clock of a running query must not go back. */
     program->call_us = node_metrics_now_us(node);
+}
+
+void service_program_begin_call(struct node *node) {
+    service_program_sync(node);
     applier_begin_wait(node);
 }
 
 void service_program_end_call(struct node *node) {
     applier_end_call(node);
-    report_failure(node);
+    service_program_report_failure(node, &node->service_program->runner);
 }
 
-/* -- Starts -- */
+/* -- The first process -- */
+
+static uint64_t get_usual_start_ms(const struct runner *runner) {
+    return MAX(runner->driver->first_start_ms, runner->start_ms);
+}
 
 /* Returns true if the start takes too long. If requests must run again, the node also waits for the program's usual start:
  * otherwise they would go to the next leader, and might end the programs of all nodes in turn. */
 static bool is_start_overdue(const struct node *node) {
     const struct runner *runner = &node->service_program->runner;
-    const uint64_t usual_ms = MAX(runner->driver->first_start_ms, runner->start_ms);
-    const uint64_t extra_ms = suspects_exist(&runner->suspects, node->now_ms) ? 2 * usual_ms : 0;
+    const uint64_t extra_ms = suspects_exist(&runner->suspects, node->now_ms) ? 2 * get_usual_start_ms(runner) : 0;
     return node->now_ms >= runner->begun_ms + SLOW_START_MS + extra_ms;
 }
 
@@ -125,9 +143,88 @@ static void start_process(struct node *node) {
         node->fitness.service.is_down = false;
         diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "machine", "the service runs again");
     }
+    program->starts += is_ready ? 1 : 0;
     program->check_ms = node->now_ms + CHECK_MS;
     node->work = true;
 }
+
+/* -- The second process -- */
+
+static uint64_t measure_bytes(const struct runner *runner) {
+    return runner->process != NULL ? runner->driver->measure_bytes(runner->process) : 0;
+}
+
+/* Returns true if both processes fit beside the node. A start needs more, so that its process is not ended at once. */
+static bool has_memory_for_second(const struct node *node) {
+    const struct service_program *program = node->service_program;
+    if (node->io.free_memory_bytes == NULL) {
+        return true;
+    }
+    const uint64_t bytes = measure_bytes(&program->runner) + measure_bytes(&program->query_runner) + SPARE_BYTES;
+    return node->io.free_memory_bytes() >= (int64_t)(program->query_runner.process != NULL ? bytes : 2 * bytes);
+}
+
+static void record_obstacle(struct node *node, const char *subject, const char *text) {
+    char *obstacle = node->service_program->second.obstacle;
+    const bool is_new = obstacle[0] == '\0';
+    snprintf(obstacle, NODE_FAILURE_SIZE, "%s%s", subject, text);
+    if (is_new) {
+        diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "machine",
+                          "queries share a process with commands, and may delay them: %s", obstacle);
+        node->work = true;
+    }
+}
+
+static void start_second(struct node *node) {
+    struct service_program *program = node->service_program;
+    struct runner *runner = &program->query_runner;
+    struct second_process *second = &program->second;
+    if (runner->starting == NULL) {
+        /* A query that has ended the last process must not get to end the first one. */
+        second->awaited_until_ms =
+            node->now_ms + (second->has_run ? SLOW_START_MS + (2 * get_usual_start_ms(runner)) : QUICK_START_MS);
+    }
+    if (runner_start(runner)) {
+        *second = (struct second_process){.is_wanted = true, .has_run = true};
+        program->starts++;
+        node->work = true;
+    } else if (runner->starting != NULL) {
+        node_wake(node, node->now_ms + START_CHECK_MS);
+    } else {
+        runner->failures = 0; /* The service works without it. */
+        second->cannot_start = true;
+        second->obstacle[0] = '\0';
+        record_obstacle(node, "a second process of the program ", runner->failure.text);
+    }
+}
+
+static void keep_second(struct node *node, bool is_check_due) {
+    struct service_program *program = node->service_program;
+    struct runner *runner = &program->query_runner;
+    struct second_process *second = &program->second;
+    if (program->runner.process == NULL || (!node_is_leader(node) && !runner->is_querying)) {
+        node->work |= runner->is_querying;
+        runner_clear(runner);
+        *second = (struct second_process){0};
+        return;
+    }
+    if (is_check_due) {
+        runner_poll(runner);
+        service_program_report_failure(node, runner);
+    }
+    const bool is_absent = runner->process == NULL && runner->starting == NULL;
+    if (second->cannot_start || node->shutting_down || (is_absent && second->obstacle[0] != '\0' && !is_check_due)) {
+        return;
+    }
+    if ((is_absent || (is_check_due && runner->process != NULL)) && !has_memory_for_second(node)) {
+        runner_clear(runner);
+        record_obstacle(node, "", "memory is too short for a second process");
+    } else if (runner->process == NULL) {
+        start_second(node);
+    }
+}
+
+/* -- Both -- */
 
 void service_program_turn(struct node *node) {
     struct service_program *program = node->service_program;
@@ -136,7 +233,10 @@ void service_program_turn(struct node *node) {
         program->check_ms = node->now_ms + CHECK_MS;
         node_wake(node, program->check_ms);
         runner_poll(&program->runner);
-        report_failure(node);
+        service_program_report_failure(node, &program->runner);
+    }
+    if (program->second.is_wanted) {
+        keep_second(node, is_due);
     }
     const bool may_start = is_due || program->runner.starting != NULL || !service_program_is_down(node);
     if (program->runner.process == NULL && may_start) {
@@ -144,41 +244,37 @@ void service_program_turn(struct node *node) {
     }
 }
 
-/* -- Requests -- */
-
-bool service_program_delays(const struct node *node, struct json_span request) {
-    const struct quarantine *quarantine = &node->service_program->runner.quarantine;
-    if (request.size == 0 || service_program_is_down(node)) {
-        return false;
-    }
-    return service_program_is_absent(node) ||
-           (quarantine_delays(quarantine, request, node->now_ms) && !node_is_due(node, quarantine->delay_until_ms));
+static bool is_quarantined(const struct node *node, const struct runner *runner, struct json_span request) {
+    return quarantine_delays(&runner->quarantine, request, node->now_ms) &&
+           !node_is_due(node, runner->quarantine.delay_until_ms);
 }
 
-struct query_outcome {
-    struct json_writer *result;
-    struct problem problem;
-};
-
-static void on_query_outcome(void *context, struct effects *effects) {
-    struct query_outcome *query = context;
-    const struct json_span result = outcomes_read_effects(effects, &query->problem);
-    json_write_bytes(query->result, result.data, result.size);
-}
-
-bool service_program_query(struct node *node, struct json_span query, struct json_writer *out_result,
-                           struct problem *out_problem) {
-    const struct draft applied = draft_of(node->applier.state);
-    struct query_outcome outcome = {.result = out_result};
-    const struct runner_client client = {&applied, on_query_outcome, &outcome};
-    if (service_program_is_down(node)) {
-        service_program_set_problem(node, out_problem);
+bool service_program_delays(const struct node *node, struct json_span command) {
+    if (command.size == 0 || service_program_is_down(node)) {
         return false;
     }
-    service_program_begin_call(node);
-    const bool has_outcome = runner_query(&node->service_program->runner, query, &client);
-    service_program_end_call(node);
-    node->work |= !has_outcome;
-    *out_problem = outcome.problem;
-    return has_outcome && outcome.problem.code == PROBLEM_NONE;
+    return service_program_is_absent(node) || is_quarantined(node, &node->service_program->runner, command);
+}
+
+/* Returns true if queries wait for a second process, which then is wanted. */
+static bool awaits_second(struct node *node) {
+    struct service_program *program = node->service_program;
+    if (!program->runner.features.is_parallel || program->second.obstacle[0] != '\0' || node->shutting_down) {
+        return false;
+    }
+    if (program->query_runner.starting != NULL) {
+        return !node_is_due(node, program->second.awaited_until_ms);
+    }
+    program->second.is_wanted = node->work = true;
+    return true;
+}
+
+struct runner *service_program_find_runner(struct node *node, struct json_span query) {
+    struct service_program *program = node->service_program;
+    const bool has_second = node_is_leader(node) && program->query_runner.process != NULL;
+    if (program->runner.process == NULL || (node_is_leader(node) && !has_second && awaits_second(node))) {
+        return NULL;
+    }
+    struct runner *runner = has_second ? &program->query_runner : &program->runner;
+    return is_quarantined(node, runner, query) ? NULL : runner;
 }

@@ -1,36 +1,56 @@
-/* Keeps the program of a service running, and passes queries to it.
+/* Keeps the processes of a service's program running.
  *
  * While a new process starts, only the requests for it wait. If the start fails or takes long, as after a faulty edit, the
  * service is down: the node still applies entries and takes snapshots, but is not ready, leaves leadership to others
- * (fitness.h), and keeps trying. */
+ * (fitness.h), and keeps trying.
+ *
+ * With its first query, a leader starts a second process for all queries, if the program allows it. While that does not
+ * start or memory is short, queries share the first process with the commands. The second never outlives the first, whose
+ * successor may need a port or a lock that it has taken. */
 #ifndef RAFTD_SERVICE_PROGRAM_H
 #define RAFTD_SERVICE_PROGRAM_H
 
 #include "server/machine/service/runner.h"
 #include "server/node/node.h"
 
+/* The plan for the second process. It ends with the leadership, and with the first process. */
+struct second_process {
+    bool is_wanted;
+    bool has_run;
+    bool cannot_start;
+    uint64_t awaited_until_ms;        /* The time until which queries wait for its current start. */
+    char obstacle[NODE_FAILURE_SIZE]; /* The reason why there is none; empty if there is no obstacle. */
+};
+
 struct service_program {
-    struct runner runner; /* While the node is busy, only the call may use it. */
-    uint64_t check_ms;    /* The time of the next poll, or of the next start after a failed one. */
-    uint64_t replaced;    /* `replaced` of the applier at the last call. */
-    uint64_t call_ms;     /* The node's time at the start of the last call. */
-    uint64_t call_us;     /* The measuring clock at that moment. */
+    struct runner runner;       /* The first process. While the node is busy, only the call may use it. */
+    struct runner query_runner; /* The second process. */
+    struct second_process second;
+    uint64_t starts;   /* The number of processes that have become ready. Each may have other code. */
+    uint64_t failures; /* The number of failures that were reported. */
+    uint64_t check_ms; /* The time of the next poll, or of the next start after a failed one. */
+    uint64_t replaced; /* `replaced` of the applier at the last call. */
+    uint64_t call_ms;  /* The node's time at the start of the last call. */
+    uint64_t call_us;  /* The measuring clock at that moment. */
 };
 
 void service_program_init(struct node *node);
-/* Replaces a process that has failed. The node must not be busy. */
+void service_program_clear(struct service_program *program);
+/* Starts and ends processes. The node must not be busy. */
 void service_program_turn(struct node *node);
 
+/* Updates the runners' clock and caches. Call it before a request. The node must not be busy. */
+void service_program_sync(struct node *node);
+/* Logs and counts the runner's new failures. */
+void service_program_report_failure(struct node *node, struct runner *runner);
 /* These enclose all uses of the runner that wait for the program, like applier_begin_call and applier_end_call. */
 void service_program_begin_call(struct node *node);
 void service_program_end_call(struct node *node);
 
-/* Returns true, and schedules a turn, if the command or query must wait. */
-bool service_program_delays(const struct node *node, struct json_span request);
-/* Runs a query that need not wait, and writes its result. If it fails, returns false with a problem, and writes only a
- * deliberate refusal. If it must run again, returns false with PROBLEM_NONE. */
-bool service_program_query(struct node *node, struct json_span query, struct json_writer *out_result,
-                           struct problem *out_problem);
+/* Returns true, and schedules a turn, if the command must wait. */
+bool service_program_delays(const struct node *node, struct json_span command);
+/* Returns the runner for a query. Returns NULL, and schedules a turn, if the query must wait. */
+struct runner *service_program_find_runner(struct node *node, struct json_span query);
 
 /* Returns true if the node runs a service, and has no process that is ready. */
 bool service_program_is_absent(const struct node *node);

@@ -41,17 +41,26 @@ static void *start_process(struct program_message *out_message) {
     return &unread;
 }
 
-static enum driver_start check_start(void *process, struct program_message *out_message) {
+static enum driver_status check_start(void *process, struct driver_features *out_features,
+                                      struct program_message *out_message) {
     (void)process;
+    (void)out_features;
     (void)out_message;
     return DRIVER_READY;
 }
 
-static bool call_process(void *process, struct json_span request, uint32_t deadline_ms, struct json_span *out_response,
-                         struct program_message *out_message) {
+static void send_request(void *process, struct json_span request) {
     (void)process;
-    require_true(deadline_ms > 0 && json_scan_message(request.data, request.size, &request, NULL));
-    return (read_line(out_response) && json_type(*out_response) == JSON_OBJECT) || fail(out_message, "has exited");
+    require_true(json_scan_message(request.data, request.size, &request, NULL));
+}
+
+static enum driver_status receive_response(void *process, uint32_t wait_ms, struct json_span *out_response,
+                                           struct program_message *out_message) {
+    (void)process;
+    require_true(wait_ms > 0);
+    const bool has_response =
+        (read_line(out_response) && json_type(*out_response) == JSON_OBJECT) || fail(out_message, "has exited");
+    return has_response ? DRIVER_READY : DRIVER_FAILED;
 }
 
 static bool has_unread_input(void *process) {
@@ -93,16 +102,22 @@ static void on_outcome(void *context, struct effects *outcome) {
 static void run_responses(struct replica *replica) {
     static const struct service_driver driver = {.start = start_process,
                                                  .check_start = check_start,
-                                                 .call = call_process,
+                                                 .send = send_request,
+                                                 .receive = receive_response,
                                                  .has_unread_input = has_unread_input,
                                                  .read_wait_ms = read_wait_ms,
                                                  .end = end_process};
     const struct json_span commands[] = {json_span_of("1"), json_span_of("{}"), json_span_of("{\"op\":\"x\"}")};
-    const struct runner_client client = {&replica->draft, on_outcome, replica};
+    const struct runner_client client = {.draft = &replica->draft, .on_outcome = on_outcome, .context = replica};
     struct runner runner = {.driver = &driver, .read_clock_ms = read_clock_ms};
     replica->draft = draft_of(replica->state);
     while (unread.size > 0 && runner_start(&runner)) {
-        runner_prepare(&runner, commands, sizeof commands / sizeof *commands, replica->index + 1, &client);
+        runner_prepare(&runner,
+                       (struct runner_commands){.list = commands,
+                                                .count = sizeof commands / sizeof *commands,
+                                                .index = replica->index + 1,
+                                                .may_schedule = true},
+                       &client);
         runner.quarantine.until_ms = 0; /* A command in quarantine would consume no input. */
     }
     runner_clear(&runner);

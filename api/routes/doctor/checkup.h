@@ -134,6 +134,8 @@ struct checkup_node {
     raft_index halted_at; /* 0 if the state machine fails to start or to restore a snapshot. */
     uint64_t machine_failures;
     char machine_error[CHECKUP_TEXT_SIZE];
+    char timer_error[CHECKUP_TEXT_SIZE];
+    char shared_process[CHECKUP_TEXT_SIZE]; /* The reason why its queries have no process of their own. */
     raft_index replay_differs_at;
     raft_index checkpoint_preferred_at;
     raft_index checkpoint_ignored_at;

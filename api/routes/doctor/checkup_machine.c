@@ -151,6 +151,26 @@ static void check_failures(const struct checkup *checkup, const struct checkup_n
     }
 }
 
+static void check_timers(const struct checkup_node *node, struct checkup_findings *findings) {
+    if (node->timer_error[0] != '\0') {
+        struct checkup_finding *found = checkup_add(findings, &finding_timer_fails, node->id);
+        checkup_say(found->problem, "a timer of the service fails, and runs again at least once a minute");
+        checkup_say(found->evidence, "the timer %s", node->timer_error);
+        checkup_advise_text(found, "remove the cause, or cancel the timer with a command that deletes its key");
+    }
+}
+
+static void check_shared_process(const struct checkup_node *node, struct checkup_findings *findings) {
+    if (node->shared_process[0] != '\0') {
+        struct checkup_finding *found = checkup_add(findings, &finding_shared_process, node->id);
+        checkup_say(found->problem, "on node %s, a slow query delays writes, because both share one process",
+                    node->label.text);
+        checkup_say(found->evidence, "%s", node->shared_process);
+        checkup_advise_text(found, "if that matters, give the node more memory, or let the program start twice on one "
+                                   "machine, without a fixed port or lock");
+    }
+}
+
 /* -- States that differ -- */
 
 /* Returns advice with its separator. The user's code cannot make the states of a service or a built-in state machine
@@ -316,6 +336,8 @@ void checkup_machine(const struct checkup *checkup, struct checkup_findings *fin
             check_halt(checkup, node, findings);
             check_service_start(checkup, node, findings);
             check_failures(checkup, node, findings);
+            check_timers(node, findings);
+            check_shared_process(node, findings);
             check_replay(checkup, node, findings);
             check_preferred_checkpoint(checkup, node, findings);
             check_ignored_checkpoint(checkup, node, findings);

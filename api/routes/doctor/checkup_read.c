@@ -70,6 +70,8 @@ static void read_machine(const cJSON *status, struct checkup_node *node) {
     node->machine_failures = response_json_uint64(status, "machine_failures");
     /* Unlike read_text, this keeps the letters of any language. response_json_print removes control characters. */
     checkup_say(node->machine_error, "%s", response_json_text(status, "machine_error"));
+    checkup_say(node->timer_error, "%s", response_json_text(status, "timer_error"));
+    checkup_say(node->shared_process, "%s", response_json_text(status, "shared_process"));
 }
 
 /* Replaces `phrase` in another node's message with the counterpart of the option `name`. Nodes name raftd's flags. */

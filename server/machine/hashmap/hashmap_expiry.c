@@ -81,6 +81,45 @@ void hashmap_expiry_move(struct hashmap_expiry *queue, const struct pair *pair, 
     sift_item(queue, at, (struct hashmap_expiry_item){.expires_ms = slot_ms, .pair = queue->heap[at].pair});
 }
 
+/* Inserts the item into a sorted list, whose last item it may push out. Returns the new count. */
+static size_t insert_sorted(struct hashmap_expiry_item *list, size_t count, size_t count_max,
+                            const struct hashmap_expiry_item *item) {
+    size_t low = 0;
+    for (size_t high = count; low < high;) {
+        const size_t middle = low + ((high - low) / 2);
+        if (is_before(&list[middle], item)) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    if (low == count_max) {
+        return count;
+    }
+    count += count < count_max ? 1 : 0;
+    memmove(list + low + 1, list + low, (count - low - 1) * sizeof *list);
+    list[low] = *item;
+    return count;
+}
+
+/* The children of an item follow it in the order, so they never displace one that was visited. */
+size_t hashmap_expiry_list_first(const struct hashmap_expiry *queue, uint64_t until_ms,
+                                 struct hashmap_expiry_item *out_items, size_t count_max) {
+    size_t count = 0;
+    if (queue->count > 0 && queue->heap[0].expires_ms <= until_ms) {
+        count = insert_sorted(out_items, 0, count_max, &queue->heap[0]);
+    }
+    for (size_t visited = 0; visited < count; visited++) {
+        const size_t first_child = (2 * ttl_head_of(out_items[visited].pair)->position) + 1;
+        for (size_t child = first_child; child <= first_child + 1 && child < queue->count; child++) {
+            if (queue->heap[child].expires_ms <= until_ms) {
+                count = insert_sorted(out_items, count, count_max, &queue->heap[child]);
+            }
+        }
+    }
+    return count;
+}
+
 void hashmap_expiry_mark(struct hashmap_expiry *queue, const struct pair *pair) {
     size_t at = ttl_head_of(pair)->position;
     assert(at < queue->count);

@@ -41,6 +41,9 @@ void hashmap_expiry_add(struct hashmap_expiry *queue, struct pair *pair);
 void hashmap_expiry_remove(struct hashmap_expiry *queue, const struct pair *pair);
 /* Changes the time of the pair's item, but not the pair. */
 void hashmap_expiry_move(struct hashmap_expiry *queue, const struct pair *pair, uint64_t slot_ms);
+/* Copies the first items, up to `count_max` and the time `until_ms`, in order. Returns their number. */
+size_t hashmap_expiry_list_first(const struct hashmap_expiry *queue, uint64_t until_ms,
+                                 struct hashmap_expiry_item *out_items, size_t count_max);
 
 /* Removes many pairs in linear time: mark each, then sweep once. No other function may be called in between. */
 void hashmap_expiry_mark(struct hashmap_expiry *queue, const struct pair *pair);

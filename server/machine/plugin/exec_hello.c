@@ -49,6 +49,8 @@ bool exec_hello_parse(struct json_span response, struct exec_hello *out_hello, s
         .has_digest = json_member_true(response, "digest"),
         .has_pipeline = json_member_true(response, "pipeline"),
         .has_chunks = json_member_true(response, "chunks"),
+        .features = {.is_parallel = json_member_true(response, "parallel"),
+                     .runs_timers = json_member_true(response, "timers")},
     };
     const int name_size_max = out_hello->is_service ? MACHINE_SERVICE_NAME_SIZE_MAX : MACHINE_NAME_SIZE_MAX;
     if (!read_name(response, "name", out_hello->name) || strlen(out_hello->name) > (size_t)name_size_max) {

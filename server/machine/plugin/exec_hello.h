@@ -5,6 +5,7 @@
 #include "server/machine/plugin/exec_response.h"
 #include "server/machine/plugin/frame.h"
 #include "server/machine/registry.h"
+#include "server/machine/service/driver.h"
 
 enum {
     MACHINE_EXEC_VERSION = 1,         /* The version of the protocol. */
@@ -31,6 +32,7 @@ struct exec_hello {
     bool has_digest;
     bool has_pipeline;
     bool has_chunks;
+    struct driver_features features; /* Those of a service. */
 };
 
 /* Parses the response. Returns false with a message if it is invalid. */

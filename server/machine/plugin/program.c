@@ -4,6 +4,7 @@
 #include "server/base/memory.h"
 #include "server/base/now.h"
 #include "server/machine/plugin/lifeline.h"
+#include "server/machine/plugin/process_memory.h"
 #include "server/machine/plugin/response_pipe.h"
 
 #include <assert.h>
@@ -201,6 +202,10 @@ void program_end(struct program *program) {
     free(program);
 }
 
+uint64_t program_measure_bytes(const struct program *program) {
+    return process_memory_measure(program->process);
+}
+
 /* It says nothing more, or listens no more: how did it end? Its status is left for program_end. */
 static bool tell_end(const struct program *program, struct program_message *out_message) {
     const struct timespec pause = {.tv_nsec = 1000000L};
@@ -391,13 +396,13 @@ static bool consume_frame(struct program *program, const struct frame *frame, st
     return program->consumed == program->size || fail_stray(program, out_message);
 }
 
-bool program_receive(struct program *program, uint32_t deadline_ms, struct json_span *out_response,
-                     struct program_message *out_message) {
-    struct patience patience = {.deadline_ms = deadline_ms, .looked_ms = now_us(CLOCK_MONOTONIC) / 1000};
+enum frame_status program_try_receive(struct program *program, uint32_t wait_ms, struct json_span *out_response,
+                                      struct program_message *out_message) {
+    struct patience patience = {.deadline_ms = wait_ms, .looked_ms = now_us(CLOCK_MONOTONIC) / 1000};
     assert(program->pending > 0);
     program->waited_ms = 0;
     if (program->written == 0 && !program_check_idle(program, out_message)) { /* Older output would pass for a response. */
-        return false;
+        return FRAME_INVALID;
     }
     /* Read as well while writing: both would wait for ever for a program that answers before it has read all. */
     for (bool listening = true, in_time = true;;) {
@@ -405,30 +410,46 @@ bool program_receive(struct program *program, uint32_t deadline_ms, struct json_
         switch (frame_parse(get_unread(program), &frame, out_message)) {
         case FRAME_COMPLETE:
             *out_response = frame.object;
-            return consume_frame(program, &frame, out_message);
+            return consume_frame(program, &frame, out_message) ? FRAME_COMPLETE : FRAME_INVALID;
         case FRAME_STRAY:
             if (await_claim(program, &patience)) {
                 break;
             }
-            return fail_stray(program, out_message);
+            fail_stray(program, out_message);
+            return FRAME_INVALID;
         case FRAME_INVALID:
-            return false;
+            return FRAME_INVALID;
         case FRAME_PARTIAL:
             break;
         }
         if (!in_time) {
-            return fail(out_message, "has not answered within %" PRIu32 " ms", deadline_ms);
+            return FRAME_PARTIAL;
         }
         if (program->written < program->question.size && listening) {
             listening = write_some(program);
         }
         if (wait_for(program, program->written < program->question.size && listening, &patience) &&
             read_some(program) == READING_END) {
-            return tell_end(program, out_message);
+            tell_end(program, out_message);
+            return FRAME_INVALID;
         }
         in_time = has_time(&patience);
         program->waited_ms = patience.passed_ms;
     }
+}
+
+bool program_receive(struct program *program, uint32_t deadline_ms, struct json_span *out_response,
+                     struct program_message *out_message) {
+    const enum frame_status status = program_try_receive(program, deadline_ms, out_response, out_message);
+    if (status == FRAME_PARTIAL) {
+        fail(out_message, "has not answered within %" PRIu32 " ms", deadline_ms);
+    }
+    return status == FRAME_COMPLETE;
+}
+
+struct pollfd program_get_event(const struct program *program) {
+    return program->written < program->question.size ? (struct pollfd){.fd = program->to, .events = POLLOUT}
+                                                     : (struct pollfd){.fd = program->from, .events = POLLIN};
 }
 
 uint32_t program_waited_ms(const struct program *program) {

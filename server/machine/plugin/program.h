@@ -17,6 +17,7 @@
 
 #include "server/machine/plugin/frame.h"
 
+#include <poll.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -33,6 +34,9 @@ void program_end(struct program *program);
 /* The same without a wait or a free: any thread may call it. */
 void program_kill(const struct program *program);
 
+/* Returns the memory of the program and its descendants. */
+uint64_t program_measure_bytes(const struct program *program);
+
 /* Returns false with a message if the program has ended, or has written something, while no request was pending. */
 bool program_check_idle(struct program *program, struct program_message *out_message);
 
@@ -42,6 +46,12 @@ void program_enqueue(struct program *program, const struct json_span *parts, siz
  * Returns false with a message if the program has ended, has missed the deadline, or has written anything else. */
 bool program_receive(struct program *program, uint32_t deadline_ms, struct json_span *out_response,
                      struct program_message *out_message);
+/* Like program_receive, but returns FRAME_PARTIAL if there is no response after `wait_ms`. The caller may then try again.
+ * Any failure is FRAME_INVALID. */
+enum frame_status program_try_receive(struct program *program, uint32_t wait_ms, struct json_span *out_response,
+                                      struct program_message *out_message);
+/* Returns the event at which program_try_receive can proceed. */
+struct pollfd program_get_event(const struct program *program);
 /* Returns the part of its deadline that the last program_receive has used. */
 uint32_t program_waited_ms(const struct program *program);
 /* Sends the first request, and reads without waiting. Returns true if program_receive would not have to wait either. */

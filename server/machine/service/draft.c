@@ -7,6 +7,7 @@ enum { EXPIRED_KEYS_MAX = 2000, EXPIRED_BYTES_MAX = 256 * 1024 };
 
 struct draft draft_of(const struct service_state *state) {
     return (struct draft){.state = state,
+                          .applied = &state->map.now.tree,
                           .changed_index = state->changed_index,
                           .count = cow_tree_count(&state->map.now.tree),
                           .bytes = state->map.bytes};
@@ -31,7 +32,7 @@ void draft_drop_applied(struct draft *draft) {
 /* -- Reading -- */
 
 static const struct cow_tree *get_layer(const struct draft *draft, size_t layer) {
-    const struct cow_tree *const layers[DRAFT_LAYERS] = {&draft->newer, &draft->older, &draft->state->map.now.tree};
+    const struct cow_tree *const layers[DRAFT_LAYERS] = {&draft->newer, &draft->older, draft->applied};
     return layers[layer];
 }
 

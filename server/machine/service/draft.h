@@ -10,7 +10,8 @@
 
 struct draft {
     const struct service_state *state; /* Borrowed. It may change only by the effects that were added here. */
-    struct cow_tree newer;             /* A pair without a value marks a deletion. */
+    const struct cow_tree *applied; /* Borrowed: the state's keys, or a frozen view of them in a draft that only reads. */
+    struct cow_tree newer;          /* A pair without a value marks a deletion. */
     struct cow_tree older;
     uint64_t older_index;   /* The last change in `older`. */
     uint64_t changed_index; /* The base for the next effects. */
@@ -29,6 +30,10 @@ void draft_drop_applied(struct draft *draft);
 
 /* Returns the pair of a key, or NULL. */
 const struct pair *draft_get(const struct draft *draft, struct json_span key);
+/* Returns true if no change has replaced this pair of the state. */
+static inline bool draft_has_pair(const struct draft *draft, const struct pair *pair) {
+    return draft_get(draft, (struct json_span){pair->bytes, pair->key_size}) == pair;
+}
 /* Writes an array of keys that expire by `time_ms`, as many as one entry should delete. Returns their number. It finds a
  * key only once an expiry of that key is applied. */
 size_t draft_write_expired(const struct draft *draft, uint64_t time_ms, struct json_writer *writer);

@@ -5,22 +5,37 @@
 #include "server/json/json.h"
 #include "server/machine/program_message.h"
 
-enum driver_start { DRIVER_STARTING, DRIVER_READY, DRIVER_FAILED };
+#include <poll.h>
+
+enum driver_status { DRIVER_PENDING, DRIVER_READY, DRIVER_FAILED };
+
+/* The optional parts of the protocol that a process has declared in its response to hello. */
+struct driver_features {
+    bool is_parallel; /* A second process of the program may run the queries. */
+    bool runs_timers;
+};
 
 /* A function that fails sets the message. The process is then only good for the last three. */
 struct service_driver {
     /* Starts a process from the program's current files, without waiting for it. Returns NULL if that fails. */
     void *(*start)(struct program_message *out_message);
     /* Checks, without waiting, whether a new process has responded to hello. */
-    enum driver_start (*check_start)(void *process, struct program_message *out_message);
-    /* Sends a request. The response is a scanned object, which is borrowed until the next call. */
-    bool (*call)(void *process, struct json_span request, uint32_t deadline_ms, struct json_span *out_response,
-                 struct program_message *out_message);
+    enum driver_status (*check_start)(void *process, struct driver_features *out_features,
+                                      struct program_message *out_message);
+    /* Queues a copy of the request, which `receive` sends. */
+    void (*send)(void *process, struct json_span request);
+    /* Waits up to `wait_ms` for the response: a scanned object, which is borrowed until the next call. */
+    enum driver_status (*receive)(void *process, uint32_t wait_ms, struct json_span *out_response,
+                                  struct program_message *out_message);
+    /* Returns the event at which a pending `receive` can proceed. Only the reactor needs it. */
+    struct pollfd (*get_event)(void *process);
     /* Checks that an idle process still runs. */
     bool (*poll)(void *process, struct program_message *out_message);
+    /* Returns the memory of the process and its descendants. */
+    uint64_t (*measure_bytes)(void *process);
     /* Returns true if the process has not read all of the last request. */
     bool (*has_unread_input)(void *process);
-    /* Returns the duration of the last `call`, without any time in which this node stood still. */
+    /* Returns the duration of the last `receive`, without any time in which this node stood still. */
     uint32_t (*read_wait_ms)(void *process);
     void (*end)(void *process);
     uint64_t first_start_ms; /* The duration of the first start, which precedes the node. */

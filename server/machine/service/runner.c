@@ -13,6 +13,7 @@ enum {
     PREPARE_BYTES = 60 * 1024, /* A request takes no further command beyond this size. It then mostly fits in a pipe. */
     STANDSTILL_MS = 500,       /* A gap of this length is no work of the node, nor ordinary scheduling. */
     EXPIRED_BYTES_MAX = 1024 * 1024,
+    READS_BYTES_MAX = 64 * 1024,     /* A longer report of a query's reads is ignored. */
     KEPT_BYTES_MAX = 2 * 1024 * 1024 /* A larger buffer for requests is freed. */
 };
 
@@ -44,6 +45,7 @@ void runner_clear(struct runner *runner) {
         runner->driver->end(process);
         runner->process = runner->starting = NULL;
     }
+    runner->is_querying = false;
     runner_invalidate_caches(runner);
     json_writer_discard(&runner->request);
 }
@@ -70,8 +72,9 @@ bool runner_start(struct runner *runner) {
         runner->begun_ms = read_clock_ms(runner);
         runner->starting = runner->driver->start(&runner->failure);
     }
-    const enum driver_start status =
-        runner->starting != NULL ? runner->driver->check_start(runner->starting, &runner->failure) : DRIVER_FAILED;
+    const enum driver_status status =
+        runner->starting != NULL ? runner->driver->check_start(runner->starting, &runner->features, &runner->failure)
+                                 : DRIVER_FAILED;
     if (status == DRIVER_READY) {
         finish_start(runner);
     } else if (status == DRIVER_FAILED) {
@@ -81,30 +84,18 @@ bool runner_start(struct runner *runner) {
 }
 
 void runner_poll(struct runner *runner) {
-    if (runner->process != NULL && !runner->driver->poll(runner->process, &runner->failure)) {
+    if (runner_is_idle(runner) && !runner->driver->poll(runner->process, &runner->failure)) {
         record_failure(runner);
     }
 }
 
 /* -- An exchange: one `prepare` or `query`, with its reads -- */
 
-struct exchange {
-    const struct runner_client *client;
-    const struct json_span *requests;
-    size_t count;
-    size_t outcome_bytes_max;
-    bool has_begun;         /* The program has sent a response. */
-    bool must_repeat;       /* The last outcome was dropped, so its request must run again. */
-    size_t done;            /* The number of requests that have their outcome. */
-    uint64_t counted_ms;    /* The time of the last response or the failure. */
-    uint64_t elapsed_ms;    /* The duration up to then, without `standstill_ms`. */
-    uint64_t standstill_ms; /* The time in which the node stood still, as in a paused container. */
-};
-
 struct response {
     struct json_span outcomes;
     struct json_span get;
     struct json_span scan;
+    struct json_span reads;
 };
 
 static struct response parse_response(struct json_span object) {
@@ -118,6 +109,8 @@ static struct response parse_response(struct json_span object) {
             response.get = value;
         } else if (json_string_is(name, "scan")) {
             response.scan = value;
+        } else if (json_string_is(name, "reads")) {
+            response.reads = value;
         }
     }
     return response;
@@ -133,7 +126,7 @@ static struct json_writer *reset_request(struct runner *runner) {
 }
 
 /* Accounts for the time up to the end of a call of the driver. */
-static void count_time(const struct runner *runner, struct exchange *exchange) {
+static void count_time(const struct runner *runner, struct runner_exchange *exchange) {
     const uint64_t step_ms = read_clock_ms(runner) - exchange->counted_ms;
     const uint64_t gap_ms = step_ms - MIN(step_ms, runner->driver->read_wait_ms(runner->process));
     const uint64_t standstill_ms = gap_ms >= STANDSTILL_MS ? gap_ms : 0;
@@ -144,16 +137,16 @@ static void count_time(const struct runner *runner, struct exchange *exchange) {
 
 /* Returns true if the exchange's last outcome may be the error with which a library ends a slow handler. The library's
  * clock has also run during a standstill. */
-static bool is_library_timeout(const struct exchange *exchange, const struct effects *outcome) {
+static bool is_library_timeout(const struct runner_exchange *exchange, const struct effects *outcome) {
     return exchange->elapsed_ms + exchange->standstill_ms >= RUNNER_HANDLER_MS && outcome->refused.size > 0 &&
            outcome->refusal.size == 0;
 }
 
 /* Quarantines the next request, whose handler the library has ended with the error in `outcome`. */
-static void record_timeout(struct runner *runner, const struct exchange *exchange, const struct effects *outcome) {
+static void record_timeout(struct runner *runner, const struct runner_exchange *exchange, const struct effects *outcome) {
     char *error = memory_alloc(outcome->refused.size);
     error[json_string_decode(outcome->refused, error)] = '\0';
-    quarantine_add(&runner->quarantine, exchange->requests[exchange->done], error, read_clock_ms(runner),
+    quarantine_add(&runner->quarantine, exchange->requests.list[exchange->done], error, read_clock_ms(runner),
                    exchange->elapsed_ms);
     free(error);
 }
@@ -167,19 +160,36 @@ static bool has_next_element(struct json_cursor cursor) {
     return json_next_element(&cursor, &element);
 }
 
+/* Parses the outcome of the exchange's next request. Returns NULL, or an error that follows the words "responds with". */
+static const char *parse_outcome(const struct runner_exchange *exchange, struct json_span text,
+                                 struct effects *out_outcome) {
+    const struct pair *timer = exchange->requests.timers != NULL ? exchange->requests.timers[exchange->done] : NULL;
+    if (!effects_parse(text, out_outcome)) {
+        return "an outcome of the wrong form";
+    }
+    out_outcome->timer = (struct json_span){0};
+    if (out_outcome->schedules.size > 0 && !exchange->requests.may_schedule) {
+        return "a timer, which needs feature level 7: upgrade all nodes, and run `raftctl upgrade`";
+    }
+    if (timer != NULL && !draft_has_pair(exchange->client->draft, timer)) {
+        return "an outcome for a timer that an earlier handler has changed";
+    }
+    return effects_check(out_outcome);
+}
+
 /* Passes the outcomes to the client. Returns false, and sets `failure`, at an invalid one. */
-static bool deliver_outcomes(struct runner *runner, struct exchange *exchange, const struct response *response) {
-    struct effects outcome = {0};
+static bool deliver_outcomes(struct runner *runner, struct runner_exchange *exchange, const struct response *response) {
+    struct effects outcome;
     struct json_span text;
     for (struct json_cursor cursor = json_open_optional(response->outcomes); json_next_element(&cursor, &text);) {
-        if (exchange->done == exchange->count) {
+        if (exchange->done == exchange->requests.count) {
             return fail(&runner->failure, "responds with too many outcomes");
         }
         if (text.size > exchange->outcome_bytes_max) {
             return fail(&runner->failure, "responds with an outcome of %zu bytes, but the limit is %zu", text.size,
                         exchange->outcome_bytes_max);
         }
-        const char *error = effects_parse(text, &outcome) ? effects_check(&outcome) : "an outcome of the wrong form";
+        const char *error = parse_outcome(exchange, text, &outcome);
         if (error != NULL) {
             return fail(&runner->failure, "responds with %s", error);
         }
@@ -196,35 +206,36 @@ static bool deliver_outcomes(struct runner *runner, struct exchange *exchange, c
     return true;
 }
 
-/* Sends `runner->request`, and serves reads until the last response. Returns false, and sets `failure`, at any error. */
-static bool converse(struct runner *runner, struct exchange *exchange) {
-    const struct draft *draft = exchange->client->draft;
-    exchange->counted_ms = read_clock_ms(runner);
-    while (exchange->elapsed_ms < RUNNER_DEADLINE_MS) {
-        const struct json_span request = {runner->request.data, runner->request.size};
-        struct json_span object;
-        const bool has_responded = runner->driver->call(
-            runner->process, request, (uint32_t)(RUNNER_DEADLINE_MS - exchange->elapsed_ms), &object, &runner->failure);
-        count_time(runner, exchange);
-        if (!has_responded) {
-            return false;
-        }
-        exchange->has_begun = true;
-        const struct response response = parse_response(object);
-        if (!deliver_outcomes(runner, exchange, &response)) {
-            return false;
-        }
-        if (!has_read(&response)) {
-            return exchange->done > 0 || exchange->must_repeat ||
-                   fail(&runner->failure, "responds with neither an outcome nor a read");
-        }
-        const bool is_valid = response.get.size > 0 ? handler_reads_get(draft, response.get, reset_request(runner))
-                                                    : handler_reads_scan(draft, response.scan, reset_request(runner));
-        if (!is_valid) {
-            return fail(&runner->failure, "responds with an invalid read");
-        }
+static void send_request(struct runner *runner) {
+    runner->driver->send(runner->process, (struct json_span){runner->request.data, runner->request.size});
+}
+
+/* Delivers the response's outcomes, and serves its read. Returns DRIVER_READY if it was the last response. */
+static enum driver_status handle_response(struct runner *runner, struct runner_exchange *exchange,
+                                          struct json_span object) {
+    const struct runner_client *client = exchange->client;
+    const struct response response = parse_response(object);
+    exchange->responses++;
+    if (!deliver_outcomes(runner, exchange, &response)) {
+        return DRIVER_FAILED;
     }
-    return false;
+    if (has_read(&response)) {
+        if (!(response.get.size > 0 ? handler_reads_get(client->draft, response.get, reset_request(runner))
+                                    : handler_reads_scan(client->draft, response.scan, reset_request(runner)))) {
+            fail(&runner->failure, "responds with an invalid read");
+            return DRIVER_FAILED;
+        }
+        send_request(runner);
+        return DRIVER_PENDING;
+    }
+    if (exchange->done == 0 && !exchange->must_repeat) {
+        fail(&runner->failure, "responds with neither an outcome nor a read");
+        return DRIVER_FAILED;
+    }
+    if (client->reads != NULL && response.reads.size > 0 && response.reads.size <= READS_BYTES_MAX) {
+        json_write_bytes(client->reads, response.reads.data, response.reads.size);
+    }
+    return DRIVER_READY;
 }
 
 static void deliver_error(const struct runner_client *client, const char *error) {
@@ -234,31 +245,52 @@ static void deliver_error(const struct runner_client *client, const char *error)
     json_writer_discard(&text);
 }
 
-/* Runs the exchange. Returns false if a request must run again. If the process has failed, it becomes a suspect. */
-static bool run_exchange(struct runner *runner, struct exchange *exchange, bool is_suspect) {
-    if (converse(runner, exchange)) {
-        return !exchange->must_repeat;
-    }
-    /* A program that has not read the request was stuck for another reason, as in a timer. */
+/* Ends the process. Its unfinished requests become suspects, unless one of them is the known cause. */
+static void fail_exchange(struct runner *runner, const struct runner_exchange *exchange) {
+    /* A program that has not read the request was stuck for another reason, as in a callback of its own. */
     const bool is_timeout = exchange->elapsed_ms >= RUNNER_DEADLINE_MS &&
-                            (exchange->has_begun || !runner->driver->has_unread_input(runner->process));
+                            (exchange->responses > 0 || !runner->driver->has_unread_input(runner->process));
     record_failure(runner);
     if (is_timeout) {
         fail(&runner->failure,
              "has not finished a handler within %d s; split long work (docs/own-state-machine.md: \"Migrate in batches\")",
              RUNNER_HANDLER_MS / 1000);
     }
-    const size_t unfinished = exchange->count - exchange->done;
-    if (unfinished != 1 || !(is_suspect || is_timeout)) {
-        suspects_add(&runner->suspects, exchange->requests + exchange->done, unfinished, read_clock_ms(runner));
-        return false;
+    const struct json_span *unfinished = exchange->requests.list + exchange->done;
+    const size_t count = exchange->requests.count - exchange->done;
+    if (count != 1 || !(exchange->is_suspect || is_timeout)) {
+        suspects_add(&runner->suspects, unfinished, count, read_clock_ms(runner));
+        return;
     }
     char error[sizeof "the program " + PROGRAM_MESSAGE_SIZE];
     snprintf(error, sizeof error, "the program %s", runner->failure.text);
-    quarantine_add(&runner->quarantine, exchange->requests[exchange->done], error, read_clock_ms(runner),
-                   (is_suspect ? 2 : 1) * (exchange->elapsed_ms + runner->start_ms));
+    quarantine_add(&runner->quarantine, *unfinished, error, read_clock_ms(runner),
+                   (exchange->is_suspect ? 2 : 1) * (exchange->elapsed_ms + runner->start_ms));
     deliver_error(exchange->client, error);
-    return true;
+}
+
+/* Sends `runner->request` as the exchange's first. */
+static void begin_exchange(struct runner *runner, struct runner_exchange *exchange) {
+    exchange->counted_ms = read_clock_ms(runner);
+    send_request(runner);
+}
+
+/* Waits up to `wait_ms` for a response, and handles it. Returns false if the exchange has ended. */
+static bool continue_exchange(struct runner *runner, struct runner_exchange *exchange, uint32_t wait_ms) {
+    struct json_span object;
+    enum driver_status status = runner->driver->receive(runner->process, wait_ms, &object, &runner->failure);
+    count_time(runner, exchange);
+    if (status == DRIVER_READY) {
+        status = handle_response(runner, exchange, object);
+    }
+    if (status == DRIVER_PENDING && exchange->elapsed_ms >= RUNNER_DEADLINE_MS) {
+        fail(&runner->failure, "has not answered within %d ms", RUNNER_DEADLINE_MS);
+        status = DRIVER_FAILED;
+    }
+    if (status == DRIVER_FAILED) {
+        fail_exchange(runner, exchange);
+    }
+    return status == DRIVER_PENDING;
 }
 
 /* Returns true, after delivering its outcome, if the request is in quarantine. */
@@ -275,6 +307,7 @@ static struct json_writer *begin_request(struct runner *runner, const char *acti
     json_write_object_begin(writer);
     json_write_member_text(writer, "do", action);
     json_write_member_bool(writer, "cached", is_cached);
+    json_write_member_bool(writer, "may_reverse", true);
     return writer;
 }
 
@@ -286,19 +319,34 @@ static bool must_run_alone(const struct runner *runner, struct json_span command
            quarantine_has_operation(&runner->quarantine, command, now_ms);
 }
 
+static void write_timers(const struct pair *const *timers, size_t count, struct json_writer *writer) {
+    json_write_member_array_begin(writer, "timers");
+    for (size_t i = 0; i < count; i++) {
+        json_write_object_begin(writer);
+        json_write_member_string(writer, "key", timers[i]->bytes, timers[i]->key_size);
+        json_write_member_uint64(writer, "at_ms", hashmap_timer_ms(timers[i]));
+        json_write_object_end(writer);
+    }
+    json_write_array_end(writer);
+}
+
 /* Writes the request `prepare`. Returns the number of commands in it. */
-static size_t write_prepare(struct runner *runner, const struct json_span *commands, size_t count, uint64_t index) {
+static size_t write_prepare(struct runner *runner, const struct runner_commands *commands, bool is_suspect) {
     const uint64_t now_ms = read_clock_ms(runner);
     struct json_writer *writer = begin_request(runner, "prepare", runner->has_command_cache);
-    json_write_member_uint64(writer, "index", index);
+    json_write_member_bool(writer, "may_schedule", commands->may_schedule);
+    json_write_member_uint64(writer, "index", commands->index);
     json_write_member_array_begin(writer, "commands");
-    const bool is_alone = must_run_alone(runner, commands[0], now_ms);
+    const bool is_alone = is_suspect || must_run_alone(runner, commands->list[0], now_ms);
     size_t written = 0;
     do {
-        json_write_value(writer, commands[written++]);
-    } while (!is_alone && written < count && writer->size < PREPARE_BYTES &&
-             !must_run_alone(runner, commands[written], now_ms));
+        json_write_value(writer, commands->list[written++]);
+    } while (!is_alone && written < commands->count && writer->size < PREPARE_BYTES &&
+             !must_run_alone(runner, commands->list[written], now_ms));
     json_write_array_end(writer);
+    if (commands->timers != NULL) {
+        write_timers(commands->timers, written, writer);
+    }
     if (runner->expired.size > 0) {
         json_write_member_array_begin(writer, "expired");
         json_write_bytes(writer, runner->expired.data, runner->expired.size);
@@ -310,35 +358,46 @@ static size_t write_prepare(struct runner *runner, const struct json_span *comma
     return written;
 }
 
-void runner_prepare(struct runner *runner, const struct json_span *commands, size_t count, uint64_t index,
-                    const struct runner_client *client) {
-    assert(runner->process != NULL && count > 0);
-    const bool is_suspect = suspects_take(&runner->suspects, commands[0], read_clock_ms(runner));
-    if (reject_quarantined(runner, commands[0], client)) {
+void runner_prepare(struct runner *runner, struct runner_commands commands, const struct runner_client *client) {
+    assert(runner_is_idle(runner) && commands.count > 0);
+    const bool is_suspect = suspects_take(&runner->suspects, commands.list[0], read_clock_ms(runner));
+    if (reject_quarantined(runner, commands.list[0], client)) {
         return;
     }
-    struct exchange exchange = {.client = client,
-                                .requests = commands,
-                                .count = write_prepare(runner, commands, is_suspect ? 1 : count, index),
-                                .outcome_bytes_max = EFFECTS_BYTES_MAX};
-    (void)run_exchange(runner, &exchange, is_suspect);
+    commands.count = write_prepare(runner, &commands, is_suspect);
+    struct runner_exchange exchange = {
+        .client = client, .requests = commands, .outcome_bytes_max = EFFECTS_BYTES_MAX, .is_suspect = is_suspect};
+    begin_exchange(runner, &exchange);
+    while (continue_exchange(runner, &exchange, (uint32_t)(RUNNER_DEADLINE_MS - exchange.elapsed_ms))) {
+    }
 }
 
 /* -- Queries -- */
 
-bool runner_query(struct runner *runner, struct json_span query, const struct runner_client *client) {
-    assert(runner->process != NULL);
-    const bool is_suspect = suspects_take(&runner->suspects, query, read_clock_ms(runner));
-    if (reject_quarantined(runner, query, client)) {
-        return true;
+void runner_begin_query(struct runner *runner, const struct json_span *query, const struct runner_client *client) {
+    assert(runner_is_idle(runner));
+    const bool is_suspect = suspects_take(&runner->suspects, *query, read_clock_ms(runner));
+    if (reject_quarantined(runner, *query, client)) {
+        return;
     }
     const uint64_t index = client->draft->changed_index;
     struct json_writer *writer = begin_request(runner, "query", runner->has_query_cache && runner->query_index == index);
-    json_write_member_value(writer, "query", query);
+    json_write_optional_bool(writer, "watched", client->reads != NULL);
+    json_write_member_value(writer, "query", *query);
     json_write_object_end(writer);
     runner->has_query_cache = true;
     runner->query_index = index;
-    struct exchange exchange = {
-        .client = client, .requests = &query, .count = 1, .outcome_bytes_max = MACHINE_RESULT_BYTES_MAX};
-    return run_exchange(runner, &exchange, is_suspect);
+    runner->is_querying = true;
+    runner->query = (struct runner_exchange){.client = client,
+                                             .requests = {.list = query, .count = 1},
+                                             .outcome_bytes_max = MACHINE_RESULT_BYTES_MAX,
+                                             .is_suspect = is_suspect};
+    begin_exchange(runner, &runner->query);
+}
+
+bool runner_continue_query(struct runner *runner, uint32_t wait_ms) {
+    const uint64_t responses = runner->query.responses;
+    assert(runner->is_querying);
+    runner->is_querying = continue_exchange(runner, &runner->query, wait_ms);
+    return runner->query.responses > responses;
 }

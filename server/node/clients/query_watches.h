@@ -6,11 +6,15 @@
  * the state machine does not rule out a change. Results are not stored: a paused watcher gets the newest one when it
  * resumes.
  *
+ * A service's query reports what it has read (read_sets.h), and may last across turns (service_queries.h). It may also
+ * have read a clock or a file, so it runs again within 30 s of any change.
+ *
  * The state may be rolled back (server/node/state_differs.h). No results are sent while it differs from the majority's.
  * After the repair, every watcher gets the result again. */
 #ifndef RAFTD_QUERY_WATCHES_H
 #define RAFTD_QUERY_WATCHES_H
 
+#include "server/node/clients/read_sets.h"
 #include "server/node/node.h"
 
 enum { QUERY_WATCHES_REST = 3 /* After a round, queries rest for this multiple of its duration. */ };
@@ -53,7 +57,10 @@ struct query_watches_topic {
     bool wanted;        /* A watcher waits for the result, even if nothing new was applied. */
     raft_index checked; /* The newest index at which the result is known to have `hash`; 0 if none. */
     struct sessions_hash hash;
-    uint64_t next_ms; /* The earliest time at which the query may run again. */
+    uint64_t next_ms;                        /* The earliest time at which the query may run again. */
+    struct read_set reads;                   /* For a service's program. */
+    const struct query_watches_watch *payer; /* The watch whose client is charged for `reads`. */
+    uint64_t refresh_ms; /* The time at which the query runs, though `reads` are unchanged; 0 if no key has changed. */
 };
 
 struct query_watches {
@@ -74,13 +81,20 @@ struct query_watches {
     uint64_t replaced;                /* The value of `applier.replaced` at the last check. */
     uint64_t reads;                   /* The number of queries run since the process started. */
     uint64_t diverged_ms;             /* Since when the state is known to differ; 0 if it does not. */
+
+    struct query_watches_topic *running; /* The topic whose query a service's program runs, or NULL. */
+    bool awaits_program;                 /* The next round begins once the program has finished its current query. */
+    uint64_t starts;                     /* `starts` of the service's program at the last check. */
+    uint64_t refresh_ms;                 /* No topic has an earlier `refresh_ms`; 0 if none has one. */
 };
 
-void query_watches_clear(struct query_watches *watches);
+void query_watches_clear(struct node *node);
 /* Cancels a watch. Returns false if the ticket is unknown. The other client calls are in server/node/node.h. */
 bool query_watches_cancel(struct node *node, uint64_t ticket);
 /* Returns true, with the reason, if the node can no longer serve an open watch that began at `added_ms`. */
 bool query_watches_must_end(const struct node *node, bool stale, uint64_t added_ms, struct problem *out_problem);
+/* Returns true if watches have waited for another client's query, and so go before the next one. */
+bool query_watches_go_first(const struct node *node);
 /* Sends changed results to all open watches. Costs nothing while there are no watches. */
 void query_watches_turn(struct node *node);
 

@@ -7,6 +7,7 @@
 #include "server/common/account.h"
 #include "server/machine/registry.h"
 #include "server/machine/operation.h"
+#include "server/node/clients/service_queries.h"
 #include "server/node/contradiction.h"
 #include "server/node/machine_failures.h"
 #include "server/node/node_state.h"
@@ -361,13 +362,8 @@ static void query_session(struct node *node, const struct reads_query *query) {
     json_writer_discard(&result);
 }
 
-bool reads_ask_machine(struct node *node, struct json_span query, bool reads_keys, struct json_writer *out_result,
+bool reads_ask_machine(struct node *node, struct json_span query, struct json_writer *out_result,
                        struct problem *out_problem) {
-    if (node->is_service && !reads_keys) {
-        const bool is_done = service_program_query(node, query, out_result, out_problem);
-        work_count(1, query.size + out_result->size);
-        return is_done;
-    }
     struct operation_reply reply = {.writer = out_result};
     enum machine_verdict verdict = machine_check_operations(
         node->options.machine, query, (uint32_t)node->options.limits.txn_operations_max, operation_output(&reply));
@@ -397,18 +393,54 @@ static void query_machine(struct node *node, size_t at) {
     const struct raft_entry_id applied = node->applier.applied;
     struct node_query_answer answer = {.index = applied.index, .term = applied.term};
     query->state = READS_RUNNING;
-    const bool is_valid =
-        query->query.size == 0 || reads_ask_machine(node, query->query, query->reads_keys, &result, &answer.problem);
-    if (is_valid || answer.problem.is_deliberate) {
+    if (query->query.size == 0 || reads_ask_machine(node, query->query, &result, &answer.problem)) {
         answer.result = (struct json_span){result.data, result.size};
     }
     query = &node->reads->list[at];
-    query->state = is_valid || answer.problem.code != PROBLEM_NONE ? READS_ENDED : READS_WAITING;
-    if (query->state == READS_ENDED && query->done != NULL) {
+    query->state = READS_ENDED;
+    if (query->done != NULL) {
         query->done(query->context, &answer);
     }
     json_writer_discard(&result);
     buffer_release(body);
+}
+
+static bool needs_program(const struct node *node, const struct reads_query *query) {
+    return node->is_service && query->query.size > 0 && !query->reads_keys;
+}
+
+/* Responds to the query at position `at`, outside of deliver_one. It ends, unless the callback postpones it. */
+static void deliver_response(struct reads *reads, size_t at, const struct node_query_answer *response) {
+    struct reads_query *query = &reads->list[at];
+    const size_t outer = reads->delivering;
+    query->state = READS_ENDED;
+    reads->delivering = at;
+    if (query->done != NULL) {
+        query->done(query->context, response);
+    }
+    reads->delivering = outer;
+    query = &reads->list[at];
+    if (query->state == READS_ENDED) {
+        buffer_release(query->body);
+        query->body = NULL;
+    }
+}
+
+static void on_program_end(struct node *node, uint64_t ticket, const struct service_query_end *end) {
+    struct reads_query *query = find_query(node->reads, ticket);
+    if (query != NULL && end->must_repeat) {
+        query->state = READS_WAITING;
+    } else if (query != NULL) {
+        deliver_response(node->reads, (size_t)(query - node->reads->list), &end->response);
+    }
+}
+
+static void query_program(struct node *node, size_t at) {
+    struct reads_query *query = &node->reads->list[at];
+    query->state = READS_RUNNING;
+    service_queries_begin(
+        node, &(struct service_query){
+                  .body = query->body, .text = query->query, .ticket = query->ticket, .on_end = on_program_end});
 }
 
 static void overdue_problem(const struct node *node, const struct reads_query *query, struct problem *out_problem) {
@@ -418,10 +450,11 @@ static void overdue_problem(const struct node *node, const struct reads_query *q
         own_membership_new_problem(node, PROBLEM_TIMEOUT, out_problem);
     } else if (query->state == READS_WAITING && machine_failures_delays_query(node, query->query)) {
         machine_failures_set_delay_problem(node, query->query, out_problem);
-    } else if (query->state == READS_WAITING && query->query.size > 0 && !query->reads_keys &&
-               service_program_is_absent(node)) {
+    } else if (query->state == READS_WAITING && needs_program(node, query) &&
+               (service_program_is_absent(node) || node->service_program->query_runner.starting != NULL)) {
         service_program_set_problem(node, out_problem);
-    } else if (query->state == READS_WAITING && node_is_busy(node)) {
+    } else if (query->state == READS_WAITING &&
+               (node_is_busy(node) || (needs_program(node, query) && service_queries_is_running(node->service_queries)))) {
         problem_set(out_problem, PROBLEM_TIMEOUT, false,
                     "the state machine of node %" PRIu64 " is busy with a long request", node->options.id);
     } else if (node->core != NULL &&
@@ -496,7 +529,7 @@ static bool is_ready(struct node *node, const struct reads_query *query) {
            query->index <= node->applier.applied.index &&
            (query->served <= node->applier.applied.index || give_up_on_served(node, query)) &&
            (!node->has_custom_machine || machine_failures_admits_query(node, query->query)) &&
-           (!node->is_service || query->reads_keys || !service_program_delays(node, query->query));
+           (!needs_program(node, query) || !service_queries_delay(node, query->query));
 }
 
 bool reads_awaits_memory(const struct node *node, struct account_client *client, size_t bytes) {
@@ -526,6 +559,8 @@ static void deliver_one(struct node *node, size_t at, const struct reads_query *
         node->reads->delivering = at;
         if (query->session != 0) {
             query_session(node, query);
+        } else if (needs_program(node, query)) {
+            query_program(node, at);
         } else {
             query_machine(node, at);
         }
@@ -541,21 +576,11 @@ static void deliver_returned(struct node *node, size_t at) {
     struct reads *reads = node->reads;
     struct reads_query *query = &reads->list[at];
     struct node_query_answer *response = query->response;
-    const size_t outer = reads->delivering;
     query->response = NULL;
-    query->state = READS_ENDED;
-    reads->delivering = at;
-    if (query->done != NULL) {
-        query->done(query->context, response);
-    }
-    reads->delivering = outer;
+    deliver_response(reads, at, response);
     free(response);
-    query = &reads->list[at];
-    if (query->state == READS_ENDED) {
-        buffer_release(query->body);
-        query->body = NULL;
-    } else {
-        query->state = READS_NEW; /* It was postponed, and has no read index. */
+    if (reads->list[at].state != READS_ENDED) {
+        reads->list[at].state = READS_NEW; /* It was postponed, and has no read index. */
     }
 }
 
@@ -600,7 +625,8 @@ static void deliver_queries(struct node *node, bool is_slice_over) {
         }
         struct reads_query query = reads->list[i];
         struct problem problem;
-        if (query.state == READS_RUNNING || query.state == READS_ENDED) {
+        /* A running query may exceed its timeout, but a node that stops does not wait for a service's. */
+        if (query.state == READS_ENDED || (query.state == READS_RUNNING && !(node->is_service && is_ending(node)))) {
             continue;
         }
         bool over = is_over(node, &query, &problem);

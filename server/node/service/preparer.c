@@ -1,5 +1,6 @@
 #include "server/node/service/preparer.h"
 
+#include "server/base/memory.h"
 #include "server/base/min_max.h"
 #include "server/node/clients/cluster_time.h"
 #include "server/node/clients/forwards.h"
@@ -9,7 +10,10 @@
 #include "server/node/membership/admission.h"
 #include "server/node/node_state.h"
 #include "server/node/service/service_batch.h"
+#include "server/node/service/timers.h"
 #include "server/node/service_program.h"
+
+#include <stdlib.h>
 
 enum {
     BATCH_COMMANDS = 1000, /* A batch of this size takes no further proposal. */
@@ -58,8 +62,9 @@ void preparer_applied(struct node *node, const struct raft_entry *entry, const s
         (entry->id.index == preparer->draft.changed_index && entry->id.index != state->changed_index)) {
         preparer_clear(preparer); /* The draft has effects that were not applied. */
     }
-    /* Commands may wait for this entry, or it may have set an earlier expiry. */
-    node->work |= node_is_leader(node) && (node->proposals->queued.head != NULL || state->map.dues.count > 0);
+    /* Commands may wait for this entry, or it may have set an earlier expiry or timer. */
+    node->work |= node_is_leader(node) &&
+                  (node->proposals->queued.head != NULL || state->map.dues.count + state->map.timers.count > 0);
 }
 
 /* -- Commands -- */
@@ -78,7 +83,8 @@ static struct service_batch begin_batch(struct node *node) {
     return (struct service_batch){.draft = &node->preparer->draft,
                                   .first_index = raft_last_index(node->core) + 1,
                                   .time_ms = cluster_time_stamp(node),
-                                  .quota_bytes = state_quota_max_bytes(node)};
+                                  .quota_bytes = state_quota_max_bytes(node),
+                                  .may_schedule = node->applier.level >= MACHINE_LEVEL_TIMERS};
 }
 
 /* Adds the proposal's next chunk to the batch, up to the first command that must wait. Returns their number. */
@@ -103,12 +109,20 @@ static size_t collect_chunk(struct node *node, const struct proposal *proposal, 
     return line - first;
 }
 
-static void run_handlers(struct node *node, struct service_batch *batch) {
+static void begin_handlers(struct node *node) {
     node->applier.is_preparing = true;
     service_program_begin_call(node);
-    service_batch_prepare(batch, &node->service_program->runner);
+}
+
+static void end_handlers(struct node *node) {
     service_program_end_call(node);
     node->applier.is_preparing = false;
+}
+
+static void run_handlers(struct node *node, struct service_batch *batch) {
+    begin_handlers(node);
+    service_batch_prepare(batch, &node->service_program->runner);
+    end_handlers(node);
 }
 
 /* Frees the batch, and removes what it has added to the draft, but not to the log. */
@@ -224,21 +238,30 @@ static bool continue_forward(struct node *node) {
 
 /* -- Expiry -- */
 
+/* Returns true if the proposal's commands from `line` on all belong to one client's batch. */
+static bool is_batch(const struct proposal *proposal, size_t line) {
+    if (line + 1 == proposal->count) {
+        return line > 0 && !proposal_begins_request(proposal, line);
+    }
+    return proposal_request_end(proposal, line) == proposal->count;
+}
+
 /* Returns the earliest arrival of a proposal in the list that still has commands to prepare, or UINT64_MAX. */
-static uint64_t find_first_arrival_ms(const struct proposal_list *list) {
+static uint64_t find_first_arrival_ms(const struct proposal_list *list, bool skips_batches) {
     uint64_t arrived_ms = UINT64_MAX;
     for (const struct proposal *proposal = list->head; proposal != NULL; proposal = proposal->next) {
-        if (proposal->resolved + proposal->in_log < proposal->count) {
-            arrived_ms = MIN(arrived_ms, proposal->arrived_ms);
+        const size_t line = proposal->resolved + proposal->in_log;
+        if (line < proposal->count && proposal->arrived_ms < arrived_ms && !(skips_batches && is_batch(proposal, line))) {
+            arrived_ms = proposal->arrived_ms;
         }
     }
     return arrived_ms;
 }
 
 /* Returns the cluster time before which no command has arrived that is still to be prepared, at any node. */
-static uint64_t find_prepared_until_ms(const struct node *node) {
-    const uint64_t queued_ms = find_first_arrival_ms(&node->proposals->queued);
-    const uint64_t appended_ms = find_first_arrival_ms(&node->proposals->appended);
+static uint64_t find_prepared_until_ms(const struct node *node, bool skips_batches) {
+    const uint64_t queued_ms = find_first_arrival_ms(&node->proposals->queued, skips_batches);
+    const uint64_t appended_ms = find_first_arrival_ms(&node->proposals->appended, skips_batches);
     const uint64_t kept_ms = MIN(forwards_find_kept_since_ms(node), kept_places_find_first_ms(node->kept_places));
     return MIN(MIN(queued_ms, appended_ms), MIN(kept_ms, cluster_time_find_arrival(node, 0)));
 }
@@ -273,8 +296,36 @@ static void expire_keys(struct node *node) {
     node_wake(node, node->now_ms + (due_ms > time_ms ? due_ms - time_ms : 1));
     if (due_ms <= time_ms && preparer->expiry_ms < node->now_ms) {
         preparer->expiry_ms = node->now_ms;
-        append_expiry(node, find_prepared_until_ms(node));
+        append_expiry(node, find_prepared_until_ms(node, false));
     }
+}
+
+/* -- Timers -- */
+
+static void run_timers(struct node *node) {
+    struct service_batch batch = begin_batch(node);
+    struct timer_round *round = memory_zalloc(sizeof *round);
+    round->batch = &batch;
+    timers_collect(node, find_prepared_until_ms(node, true), round);
+    if (round->count > 0) {
+        struct problem problem = {.code = PROBLEM_NONE};
+        begin_handlers(node);
+        timers_prepare(round, &node->service_program->runner);
+        end_handlers(node);
+        const bool is_appended = append_batch(node, &batch, &problem);
+        node->preparer->timers_index = batch.prepared > 0 ? raft_last_index(node->core) : 0;
+        timers_finish(node, round, &problem);
+        end_batch(node, &batch, is_appended);
+        node->work = true;
+    }
+    free(round);
+}
+
+/* -- The turn -- */
+
+static bool may_run_handlers(const struct node *node) {
+    return runner_is_idle(&node->service_program->runner) && is_draft_valid(node) && proposals_may_append(node) &&
+           node->preparer->unapplied_bytes < UNAPPLIED_BYTES_MAX && !disk_space_is_awaited(node);
 }
 
 void preparer_turn(struct node *node) {
@@ -283,11 +334,11 @@ void preparer_turn(struct node *node) {
     }
     kept_places_turn(node);
     expire_keys(node);
-    if (node->service_program->runner.process == NULL || !is_draft_valid(node) ||
-        node->preparer->unapplied_bytes >= UNAPPLIED_BYTES_MAX || disk_space_is_awaited(node)) {
-        return;
+    if (node->preparer->timers_index <= node->applier.applied.index && !node->cluster_time->paused &&
+        may_run_handlers(node) && timers_are_due(node)) {
+        run_timers(node);
     }
-    if (!continue_forward(node) && node->proposals->queued.head != NULL) {
+    if (may_run_handlers(node) && !continue_forward(node) && node->proposals->queued.head != NULL) {
         prepare_queued(node);
     }
 }

@@ -1,4 +1,4 @@
-/* The leader of a service: runs the handlers of queued commands, appends their effects, and expires keys.
+/* The leader of a service: runs the handlers of queued commands and due timers, appends their effects, and expires keys.
  *
  * - Handlers read the draft (server/machine/service/draft.h), which must equal the state at the end of the log. If that is
  *   in doubt, because the term is new or prepared effects were dropped, the leader first applies its whole log.
@@ -9,6 +9,7 @@
  * - A key expires only after the commands that arrived before it fell due, since one of them may renew it. That includes
  *   those that may have waited at a follower (forwards.h) or at the previous leader (cluster_time.h), and retries
  *   (kept_places.h).
+ * - A timer waits for those commands, too, except for a client's batch. Each turn runs timers, and then commands.
  *
  * Safety does not rest on the first rule: an entry names its base, and does nothing on any other state. */
 #ifndef RAFTD_PREPARER_H
@@ -26,6 +27,8 @@ struct preparer {
     uint64_t unapplied_bytes; /* The size of the entries that were appended since then, and are not applied. */
     raft_index expiry_index;  /* The last entry that expires keys. */
     uint64_t expiry_ms;       /* The time of the last search for expired keys. */
+    raft_index
+        timers_index; /* The last entry of a timer. Until it is applied, the state's heap has timers that have run. */
 };
 
 void preparer_clear(struct preparer *preparer);

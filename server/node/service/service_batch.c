@@ -45,9 +45,15 @@ static void on_outcome(void *context, struct effects *effects) {
     }
 }
 
+void service_batch_add_prepared(struct service_batch *batch, struct json_span command, struct effects *effects) {
+    const struct origin plain = origin_plain();
+    service_batch_add(batch, &plain, command, true);
+    on_outcome(batch, effects);
+}
+
 /* Returns the number of lines for the next exchange with the program. */
 static size_t count_runnable(const struct service_batch *batch) {
-    const size_t limit = batch->draft->bytes >= batch->quota_bytes ? batch->prepared + 1 : batch->count;
+    const size_t limit = service_batch_is_full(batch) ? batch->prepared + 1 : batch->count;
     size_t end = batch->prepared;
     while (end < limit && batch->lines[end].needs_handler) {
         end++;
@@ -56,12 +62,16 @@ static size_t count_runnable(const struct service_batch *batch) {
 }
 
 void service_batch_prepare(struct service_batch *batch, struct runner *runner) {
-    const struct runner_client client = {batch->draft, on_outcome, batch};
+    const struct runner_client client = {.draft = batch->draft, .on_outcome = on_outcome, .context = batch};
     const uint64_t end_ms = runner->read_clock_ms(runner->clock_context) + BATCH_MS;
     do {
         const size_t count = count_runnable(batch);
         if (count > 0) {
-            runner_prepare(runner, batch->commands + batch->prepared, count, batch->first_index + batch->prepared, &client);
+            const struct runner_commands commands = {.list = batch->commands + batch->prepared,
+                                                     .count = count,
+                                                     .index = batch->first_index + batch->prepared,
+                                                     .may_schedule = batch->may_schedule};
+            runner_prepare(runner, commands, &client);
         } else {
             finish_line(batch, &(struct effects){0});
         }

@@ -12,12 +12,13 @@ struct service_batch_line {
     size_t end;         /* The end of its key and data in `text`, once it is prepared. */
 };
 
-/* Set the first four members, and zero the others. */
+/* Set the first five members, and zero the others. */
 struct service_batch {
     struct draft *draft;
     raft_index first_index;
     uint64_t time_ms;
     uint64_t quota_bytes; /* A draft of this size must not grow. */
+    bool may_schedule;
 
     struct service_batch_line *lines; /* Owned. */
     size_t count;
@@ -34,6 +35,12 @@ void service_batch_clear(struct service_batch *batch);
 /* Adds a line. The bytes of the origin and the command are borrowed. */
 void service_batch_add(struct service_batch *batch, const struct origin *origin, struct json_span command,
                        bool needs_handler);
+/* Adds the line of a command that has no client, with its outcome. All earlier lines must be prepared. */
+void service_batch_add_prepared(struct service_batch *batch, struct json_span command, struct effects *effects);
+/* Returns true if the draft is at the quota, so that handlers run one at a time. */
+static inline bool service_batch_is_full(const struct service_batch *batch) {
+    return batch->draft->bytes >= batch->quota_bytes;
+}
 /* Prepares lines in order, and adds their effects to the draft. It stops early after about 20 ms, at the quota, or if the
  * program fails. */
 void service_batch_prepare(struct service_batch *batch, struct runner *runner);

@@ -39,11 +39,12 @@ void node_destroy(struct node *node) {
     proposals_clear(node->proposals);
     forwards_clear(node->forwards);
     node->disk_ended = true; /* A replaced state that only a stream still holds is freed on this thread. */
+    service_queries_clear(node->service_queries);
     key_streams_clear(node->key_streams);
     reads_clear(node->reads);
     log_reads_clear(node->log_reads);
     watches_clear(node->watches);
-    query_watches_clear(node->query_watches);
+    query_watches_clear(node);
     pending_clear(&node->leader_transfer->requests);
     snapshot_sends_clear(node->snapshot_sends);
     snapshot_receipt_clear(node->snapshot_receipt);
@@ -54,7 +55,8 @@ void node_destroy(struct node *node) {
     node_metrics_clear(node->node_metrics);
     rebuild_clear(node);
     preparer_clear(node->preparer);
-    runner_clear(&node->service_program->runner);
+    timers_clear(node->timers);
+    service_program_clear(node->service_program);
     applier_clear(&node->applier, node->options.machine);
     free(node);
 }
@@ -237,7 +239,7 @@ static void perform_actions(struct node *node) {
     member_change_leader_note_due(node, actions);
     traces_poll(node);
     snapshots_take_if_due(node);
-    if (!snapshots_blocks_applier(node)) {
+    if (!snapshots_blocks_applier(node) && !service_queries_block_applier(node)) {
         applier_run(node);
     }
     if (node->has_custom_machine && !node_is_busy(node)) {
@@ -321,6 +323,13 @@ static void check_fitness(struct node *node) {
     links_turn(node);
 }
 
+static void run_service(struct node *node, bool is_idle) {
+    service_queries_turn(node);
+    if (is_idle) {
+        service_program_turn(node);
+    }
+}
+
 /* Runs the parts that append or forward commands. */
 static void submit_commands(struct node *node, bool is_idle) {
     node_end_replaced_calls(node); /* It queues commands again, which level_raise_turn must see. */
@@ -337,6 +346,20 @@ static void submit_commands(struct node *node, bool is_idle) {
     proposals_end_overdue(node);
     if (is_idle) {
         cluster_time_expire(node); /* After the renewals that came in this turn. */
+    }
+}
+
+static void serve_reads(struct node *node, bool is_idle) {
+    if (is_idle && query_watches_go_first(node)) {
+        query_watches_turn(node);
+    }
+    reads_deliver(node);
+    if (is_idle) {
+        query_watches_turn(node); /* The first result comes in the turn that confirms its read. */
+        key_streams_turn(node);
+    }
+    if (is_idle && node->has_custom_machine) {
+        reads_resume_deferred(node); /* After the last long call, so that the next turn expires no key that they renew. */
     }
 }
 
@@ -358,8 +381,8 @@ void node_turn(struct node *node, uint64_t now_ms) {
         formation_turn(node, discovery_may_found(node));
         joining_turn(node);
     }
-    if (is_idle && node->is_service && node->core != NULL) {
-        service_program_turn(node);
+    if (node->is_service && node->core != NULL) {
+        run_service(node, is_idle);
     }
     if (is_idle || node->is_service) {
         cluster_time_turn(node);
@@ -393,14 +416,7 @@ void node_turn(struct node *node, uint64_t now_ms) {
     watches_turn(node);
     node_recharge_holds(node); /* Before key_streams_turn, which releases a view that is too large. */
     proposals_deliver(node);
-    reads_deliver(node);
-    if (is_idle) {
-        query_watches_turn(node); /* The first result comes in the turn that confirms its read. */
-        key_streams_turn(node);
-    }
-    if (is_idle && node->has_custom_machine) {
-        reads_resume_deferred(node); /* After the last long call, so that the next turn expires no key that they renew. */
-    }
+    serve_reads(node, is_idle);
     leader_transfer_deliver(node);
     member_requests_deliver(node);
     snapshot_requests_deliver(node);

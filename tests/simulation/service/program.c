@@ -9,7 +9,8 @@ struct process {
     uint64_t ready_ms; /* The time at which its start ends. */
     uint32_t wait_ms;  /* The duration of the last call; 0 if the node was paused at its end. */
     bool has_failed;
-    struct view caches[2]; /* Indexed by `is_query`. */
+    struct view caches[2];   /* Indexed by `is_query`. */
+    struct json_writer sent; /* The request without a response. */
     struct json_writer response;
 
     /* The current exchange. */
@@ -236,7 +237,7 @@ static bool call_process(void *opaque, struct json_span request, uint32_t deadli
     ck_assert(!process->has_failed && json_scan_message(request.data, request.size, &request, NULL));
     (process->request.size > 0 ? receive_page : begin_exchange)(process, request);
     const uint64_t begun_ms = member_now_ms(process->member);
-    const bool is_in_time = take_time(process->member, deadline_ms);
+    const bool is_in_time = process->is_query || take_time(process->member, deadline_ms);
     process->wait_ms = process->member->paused ? 0 : (uint32_t)(member_now_ms(process->member) - begun_ms);
     if (is_in_time && !draw_failure(3) && write_response(process)) {
         *out_response = (struct json_span){process->response.data, process->response.size};
@@ -248,6 +249,19 @@ static bool call_process(void *opaque, struct json_span request, uint32_t deadli
     service->failures++;
     *out_response = json_span_of(invalid[service_draw(service, sizeof invalid / sizeof *invalid)]);
     return service_draw(service, 3) == 0 || fail(out_message, "has exited");
+}
+
+static void send_request(void *opaque, struct json_span request) {
+    struct process *process = opaque;
+    json_writer_discard(&process->sent);
+    json_write_bytes(&process->sent, request.data, request.size);
+}
+
+static enum driver_status receive_response(void *opaque, uint32_t wait_ms, struct json_span *out_response,
+                                           struct program_message *out_message) {
+    struct process *process = opaque;
+    const struct json_span request = {process->sent.data, process->sent.size};
+    return call_process(process, request, wait_ms, out_response, out_message) ? DRIVER_READY : DRIVER_FAILED;
 }
 
 static void *start_process(struct program_message *out_message) {
@@ -271,10 +285,12 @@ static void *start_process(struct program_message *out_message) {
     return process;
 }
 
-static enum driver_start check_start(void *opaque, struct program_message *out_message) {
+static enum driver_status check_start(void *opaque, struct driver_features *out_features,
+                                      struct program_message *out_message) {
     const struct process *process = opaque;
+    *out_features = (struct driver_features){0};
     if (service->simulation->cluster->now_ms < process->ready_ms && !service->is_calm) {
-        return DRIVER_STARTING;
+        return DRIVER_PENDING;
     }
     if (draw_failure(4)) {
         fail(out_message, "has exited");
@@ -302,6 +318,7 @@ static bool poll_process(void *opaque, struct program_message *out_message) {
 
 static void end_process(void *opaque) {
     struct process *process = opaque;
+    json_writer_discard(&process->sent);
     json_writer_discard(&process->response);
     free(process->text);
     free(process);
@@ -310,7 +327,8 @@ static void end_process(void *opaque) {
 const struct service_driver *program_create_driver(struct service *owner) {
     static const struct service_driver driver = {.start = start_process,
                                                  .check_start = check_start,
-                                                 .call = call_process,
+                                                 .send = send_request,
+                                                 .receive = receive_response,
                                                  .poll = poll_process,
                                                  .has_unread_input = has_unread_input,
                                                  .read_wait_ms = read_wait_ms,

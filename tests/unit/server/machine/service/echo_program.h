@@ -4,12 +4,13 @@
  *     "exit":true      the process ends
  *     "respond":R      R is the whole response
  *
- * With "ms":N, the handler first takes that long by `echo.now_ms`. */
+ * With "ms":N, the handler first takes that long by `echo.now_ms`. A query with "held":true gets no response while
+ * `echo.holds_queries`. A query's member "reads" is also that of its last response. */
 #ifndef RAFTD_TESTS_ECHO_PROGRAM_H
 #define RAFTD_TESTS_ECHO_PROGRAM_H
 
 #include "server/base/memory.h"
-#include "server/machine/service/driver.h"
+#include "server/machine/service/runner.h"
 
 #include <check.h>
 #include <stdio.h>
@@ -24,16 +25,22 @@ static struct echo {
     uint64_t standstill_ms; /* The node stands still for this long during the next call. */
     bool cannot_start;
     bool hangs_at_start;
-    bool is_stuck;            /* The next call times out, and its request stays unread. */
-    bool is_killed;           /* The next call or poll fails. */
-    void (*in_handler)(void); /* Called once, during the next handler. */
-    char request[256];        /* The beginning of the last `prepare` or `query`. */
+    bool is_stuck;                   /* The next call times out, and its request stays unread. */
+    bool is_killed;                  /* The next call or poll fails. */
+    void (*in_handler)(void);        /* Called once, during the next handler. */
+    struct driver_features features; /* Those of the next process. */
+    uint64_t process_bytes;
+    unsigned processes; /* The number that have not ended. */
+    bool holds_queries;
+    char request[256]; /* The beginning of the last `prepare` or `query`. */
 } echo;
 
 struct echo_process {
     bool has_unread_input;
     bool has_stood_still;        /* During the last call, which then counts as taking no time. */
+    struct json_writer sent;     /* The request without a response. */
     struct json_writer requests; /* An array. */
+    struct json_span reads;
     struct json_cursor remaining;
     struct json_writer response;
 };
@@ -50,14 +57,22 @@ static inline void *echo_start(struct program_message *out_message) {
         return NULL;
     }
     echo.starts++;
+    echo.processes++;
     echo.now_ms += echo.start_ms;
     return memory_zalloc(sizeof(struct echo_process));
 }
 
-static inline enum driver_start echo_check_start(void *process, struct program_message *out_message) {
+static inline enum driver_status echo_check_start(void *process, struct driver_features *out_features,
+                                                  struct program_message *out_message) {
     (void)process;
     (void)out_message;
-    return echo.hangs_at_start ? DRIVER_STARTING : DRIVER_READY;
+    *out_features = echo.features;
+    return echo.hangs_at_start ? DRIVER_PENDING : DRIVER_READY;
+}
+
+static inline uint64_t echo_measure_bytes(void *process) {
+    (void)process;
+    return echo.process_bytes;
 }
 
 static inline bool echo_has_unread_input(void *opaque) {
@@ -79,13 +94,15 @@ static inline bool echo_poll(void *process, struct program_message *out_message)
 
 static inline void echo_end(void *opaque) {
     struct echo_process *process = opaque;
+    echo.processes--;
+    json_writer_discard(&process->sent);
     json_writer_discard(&process->requests);
     json_writer_discard(&process->response);
     free(process);
 }
 
 /* Begins an exchange, or finishes the handler that has made a read. */
-static inline void echo_receive(struct echo_process *process, struct json_span request) {
+static inline void echo_read_request(struct echo_process *process, struct json_span request) {
     struct json_span value;
     ck_assert(json_scan_message(request.data, request.size, &request, NULL));
     if (json_member(request, "count", &value)) {
@@ -96,6 +113,7 @@ static inline void echo_receive(struct echo_process *process, struct json_span r
     }
     snprintf(echo.request, sizeof echo.request, "%.*s", (int)request.size, request.data);
     json_writer_discard(&process->requests);
+    process->reads = (struct json_span){0};
     if (json_member(request, "commands", &value)) {
         json_write_value(&process->requests, value);
     } else {
@@ -121,9 +139,8 @@ static inline bool echo_begin_handler(struct json_span request, uint32_t deadlin
     return ms < deadline_ms && !json_member_true(request, "exit");
 }
 
-static inline bool echo_call(void *opaque, struct json_span request, uint32_t deadline_ms, struct json_span *out_response,
-                             struct program_message *out_message) {
-    struct echo_process *process = opaque;
+static inline bool echo_respond(struct echo_process *process, struct json_span request, uint32_t deadline_ms,
+                                struct json_span *out_response, struct program_message *out_message) {
     struct json_writer *writer = &process->response;
     struct json_span argument = {0};
     const char *read = NULL;
@@ -139,7 +156,7 @@ static inline bool echo_call(void *opaque, struct json_span request, uint32_t de
     json_writer_discard(writer);
     json_write_object_begin(writer);
     json_write_member_array_begin(writer, "outcomes");
-    echo_receive(process, request);
+    echo_read_request(process, request);
     while (read == NULL && json_next_element(&process->remaining, &request)) {
         if (!echo_begin_handler(request, deadline_ms)) {
             return echo_fail(out_message, "has exited");
@@ -147,6 +164,7 @@ static inline bool echo_call(void *opaque, struct json_span request, uint32_t de
         if (json_member(request, "respond", out_response)) {
             return true;
         }
+        (void)json_member(request, "reads", &process->reads);
         read = json_member(request, "get", &argument) ? "get" : json_member(request, "scan", &argument) ? "scan" : NULL;
         if (read == NULL) {
             json_write_value(writer, request);
@@ -155,17 +173,42 @@ static inline bool echo_call(void *opaque, struct json_span request, uint32_t de
     json_write_array_end(writer);
     if (read != NULL) {
         json_write_member_value(writer, read, argument);
+    } else if (process->reads.size > 0) {
+        json_write_member_value(writer, "reads", process->reads);
     }
     json_write_object_end(writer);
     *out_response = (struct json_span){writer->data, writer->size};
     return echo_poll(process, out_message);
 }
 
+static inline void echo_send(void *opaque, struct json_span request) {
+    struct echo_process *process = opaque;
+    json_writer_discard(&process->sent);
+    json_write_bytes(&process->sent, request.data, request.size);
+}
+
+/* A query takes its time at once, however short the wait is. */
+static inline enum driver_status echo_receive(void *opaque, uint32_t wait_ms, struct json_span *out_response,
+                                              struct program_message *out_message) {
+    struct echo_process *process = opaque;
+    const struct json_span request = {process->sent.data, process->sent.size};
+    struct json_span query;
+    const bool is_query = json_member(request, "query", &query);
+    if (is_query && echo.holds_queries && json_member_true(query, "held")) {
+        process->has_stood_still = false;
+        return DRIVER_PENDING;
+    }
+    const uint32_t deadline_ms = is_query ? RUNNER_DEADLINE_MS : wait_ms;
+    return echo_respond(process, request, deadline_ms, out_response, out_message) ? DRIVER_READY : DRIVER_FAILED;
+}
+
 /* Resets `echo`, and returns the driver. */
 static inline const struct service_driver *echo_open(void) {
     static const struct service_driver driver = {.start = echo_start,
                                                  .check_start = echo_check_start,
-                                                 .call = echo_call,
+                                                 .send = echo_send,
+                                                 .receive = echo_receive,
+                                                 .measure_bytes = echo_measure_bytes,
                                                  .poll = echo_poll,
                                                  .has_unread_input = echo_has_unread_input,
                                                  .read_wait_ms = echo_read_wait_ms,

@@ -7,6 +7,7 @@
 
 #define DONE "{\"result\":1}"
 #define EXIT "{\"exit\":true}"
+#define MAY  "\"may_reverse\":true,\"may_schedule\":false,"
 
 static const struct machine *machine;
 static void *state;
@@ -43,7 +44,20 @@ static void on_outcome(void *context, struct effects *outcome) {
     json_write_bytes(&outcomes, text.data, text.size);
 }
 
-static const struct runner_client client = {&draft, on_outcome, NULL};
+static const struct runner_client client = {.draft = &draft, .on_outcome = on_outcome};
+
+static void prepare(const struct json_span *commands, size_t count) {
+    runner_prepare(&tested, (struct runner_commands){.list = commands, .count = count, .index = next_index}, &client);
+}
+
+/* Returns true if the query has an outcome. */
+static bool try_query(struct json_span query) {
+    const uint64_t index = next_index;
+    for (runner_begin_query(&tested, &query, &client); tested.is_querying;) {
+        runner_continue_query(&tested, RUNNER_DEADLINE_MS);
+    }
+    return next_index > index;
+}
 
 /* Runs an array of commands to its end, and returns `outcomes`. */
 static const char *run_commands(const char *array) {
@@ -55,7 +69,7 @@ static const char *run_commands(const char *array) {
     outcomes.size = 0;
     for (const uint64_t first = next_index; next_index < first + count;) {
         ck_assert(runner_start(&tested));
-        runner_prepare(&tested, commands + (next_index - first), first + count - next_index, next_index, &client);
+        prepare(commands + (next_index - first), first + count - next_index);
     }
     json_write_bytes(&outcomes, "", 1);
     return outcomes.data;
@@ -65,7 +79,7 @@ static const char *run_query(const char *query) {
     outcomes.size = 0;
     do {
         ck_assert(runner_start(&tested));
-    } while (!runner_query(&tested, json_span_of(query), &client));
+    } while (!try_query(json_span_of(query)));
     json_write_bytes(&outcomes, "", 1);
     return outcomes.data;
 }
@@ -99,23 +113,24 @@ END_TEST
 
 START_TEST(the_cache_for_commands_gets_each_expired_key_once) {
     run_commands("[" DONE "]");
-    ck_assert_str_eq(echo.request, "{\"do\":\"prepare\",\"cached\":false,\"index\":1,\"commands\":[" DONE "]}");
+    ck_assert_str_eq(echo.request, "{\"do\":\"prepare\",\"cached\":false," MAY "\"index\":1,\"commands\":[" DONE "]}");
     runner_record_expired(&tested, json_span_of("[\"a\"]"));
     runner_record_expired(&tested, json_span_of("[\"b\",\"c\"]"));
     run_commands("[" DONE "]");
-    assert_contains(echo.request, "\"cached\":true,\"index\":2,\"commands\":[" DONE "],\"expired\":[\"a\",\"b\",\"c\"]}");
+    assert_contains(echo.request,
+                    "\"cached\":true," MAY "\"index\":2,\"commands\":[" DONE "],\"expired\":[\"a\",\"b\",\"c\"]}");
     run_commands("[" DONE "]");
-    assert_contains(echo.request, "\"cached\":true,\"index\":3,\"commands\":[" DONE "]}");
+    assert_contains(echo.request, "\"cached\":true," MAY "\"index\":3,\"commands\":[" DONE "]}");
     runner_record_expired(&tested, json_span_of(expand_text("[\"*\"]", 1 << 20)));
     run_commands("[" DONE "]");
-    assert_contains(echo.request, "\"cached\":false,\"index\":4,\"commands\":[" DONE "]}");
+    assert_contains(echo.request, "\"cached\":false," MAY "\"index\":4,\"commands\":[" DONE "]}");
 }
 END_TEST
 
 START_TEST(the_cache_for_queries_ends_with_a_change_or_the_process) {
     run_query(DONE);
     run_query(DONE);
-    ck_assert_str_eq(echo.request, "{\"do\":\"query\",\"cached\":true,\"query\":" DONE "}");
+    ck_assert_str_eq(echo.request, "{\"do\":\"query\",\"cached\":true,\"may_reverse\":true,\"query\":" DONE "}");
     run_commands(_i == 0 ? "[{\"result\":1,\"put\":{\"a\":1}}]" : "[" EXIT "]");
     run_query(DONE);
     assert_contains(echo.request, "\"cached\":false");
@@ -163,7 +178,7 @@ END_TEST
 
 START_TEST(a_query_fails_at_its_second_exit_also_after_a_slow_start) {
     ck_assert(runner_start(&tested));
-    ck_assert(!runner_query(&tested, json_span_of(EXIT), &client));
+    ck_assert(!try_query(json_span_of(EXIT)));
     echo.start_ms = 50000;
     ck_assert(runner_start(&tested));
     runner_poll(&tested);
@@ -177,7 +192,7 @@ START_TEST(an_abandoned_suspect_leaves_no_suspicion_on_other_commands) {
     const struct json_span abandoned = json_span_of(_i == 0 ? EXIT : DONE);
     ck_assert(runner_start(&tested));
     echo.is_killed = true;
-    runner_prepare(&tested, &abandoned, 1, next_index, &client);
+    prepare(&abandoned, 1);
     echo.now_ms += _i == 0 ? 0 : SUSPECTS_DURATION_MS;
     echo.is_killed = true;
     ck_assert_str_eq(run_commands("[" DONE "]"), "1");
@@ -189,7 +204,7 @@ START_TEST(a_suspect_behind_other_commands_fails_at_its_second_run) {
     const char *guilty = _i == 0 ? EXIT : "{\"ms\":9000}";
     const struct json_span first_batch[] = {json_span_of(guilty), json_span_of(DONE)};
     ck_assert(runner_start(&tested));
-    runner_prepare(&tested, first_batch, 2, next_index, &client);
+    prepare(first_batch, 2);
     char second_batch[64];
     snprintf(second_batch, sizeof second_batch, "[{\"result\":2},%s,{\"result\":3}]", guilty);
     assert_contains(run_commands(second_batch), "2,\"the program has");
@@ -236,10 +251,10 @@ START_TEST(a_timeout_that_a_standstill_has_caused_is_no_outcome) {
     ck_assert(runner_start(&tested));
     const uint64_t index = next_index;
     echo.standstill_ms = RUNNER_HANDLER_MS;
-    runner_prepare(&tested, requests, 2, index, &client);
+    prepare(requests, 2);
     ck_assert_uint_eq(next_index, index + 1);
     echo.standstill_ms = RUNNER_HANDLER_MS;
-    ck_assert(!runner_query(&tested, requests[1], &client));
+    ck_assert(!try_query(requests[1]));
     ck_assert(!quarantine_has_operation(&tested.quarantine, requests[1], echo.now_ms));
     ck_assert_uint_eq(tested.failures, 0);
 }

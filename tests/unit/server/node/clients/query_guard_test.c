@@ -47,8 +47,7 @@ static void run_query(int i, bool changes_state) {
     struct node node = {.options.machine = &faulty, .applier.state = writable_state};
     struct json_writer result = {0};
     struct problem problem;
-    ck_assert(
-        reads_ask_machine(&node, (struct json_span){cases[i].query, strlen(cases[i].query)}, false, &result, &problem));
+    ck_assert(reads_ask_machine(&node, (struct json_span){cases[i].query, strlen(cases[i].query)}, &result, &problem));
     ck_assert_uint_gt(result.size, 0);
     json_writer_discard(&result);
     built_in->destroy(writable_state);

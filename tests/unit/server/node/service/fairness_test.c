@@ -291,25 +291,20 @@ static void linger(void) {
 START_TEST(the_clock_runs_during_a_handler) {
     send_commands(LEASE("3000"), NULL);
     echo.in_handler = linger;
-    assert_result(client_await(_i == 0 ? send_commands(READ, NULL) : QUERY(cluster, leader, .text = READ)), FOUND("1"));
+    assert_result(client_await(send_commands(READ, NULL)), FOUND("1"));
     cluster_run(cluster, 100);
     assert_state(MISSING);
 }
 END_TEST
 
-static void linger_and_transfer(void) {
-    linger();
-    assert_problem(client_await(cluster_transfer(cluster, leader, follower)), PROBLEM_NONE, false);
-}
-
 START_TEST(a_transfer_loses_no_time_and_waits_for_no_query) {
     send_commands(LEASE("5000"), NULL);
-    if (_i == 0) {
-        linger_and_transfer();
-    } else {
-        echo.in_handler = linger_and_transfer;
-        client_await(QUERY(cluster, leader, .text = READ));
+    if (_i == 1) {
+        hold_query(leader);
     }
+    linger();
+    assert_problem(client_await(cluster_transfer(cluster, leader, follower)), PROBLEM_NONE, false);
+    release_queries();
     cluster_run(cluster, 2099);
     assert_state(FOUND("1"));
     cluster_run(cluster, 1);
@@ -351,7 +346,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_renewal_that_has_waited_at_the_previous_leader_holds);
     tcase_add_test(tcase, a_transfer_does_not_time_out_for_a_handler);
     tcase_add_test(tcase, a_leader_that_has_stood_still_first_runs_the_renewals_of_that_time);
-    tcase_add_loop_test(tcase, the_clock_runs_during_a_handler, 0, 2);
+    tcase_add_test(tcase, the_clock_runs_during_a_handler);
     tcase_add_loop_test(tcase, a_transfer_loses_no_time_and_waits_for_no_query, 0, 2);
     tcase_add_test(tcase, the_clock_runs_during_a_start_until_renewals_time_out);
 }

@@ -12,6 +12,7 @@
 #define DELETE            "{\"result\":1,\"delete\":[\"a\"]}"
 #define REFUSE            "{\"refused\":\"taken\",\"refusal\":{\"code\":\"seat\"}}"
 #define READ              "{\"get\":[\"a\"]}"
+#define HELD_READ         "{\"get\":[\"a\"],\"held\":true}"
 /* The results of READ, if there is no other key. */
 #define FOUND(value) "{\"do\":\"continue\",\"count\":1,\"values\":[\"" value "\"]}"
 #define MISSING      "{\"do\":\"continue\",\"count\":0,\"values\":[null]}"
@@ -57,6 +58,25 @@ static inline struct client *send_commands(const char *commands, const char *key
 
 static inline void assert_state(const char *result) {
     assert_result(client_await(QUERY(cluster, leader, .text = READ)), result);
+}
+
+/* Begins a query that runs until release_queries. */
+static inline struct client *hold_query(size_t at) {
+    echo.holds_queries = true;
+    struct client *client = QUERY(cluster, at, .text = HELD_READ);
+    cluster_settle(cluster);
+    ck_assert(service_queries_is_running(cluster_node(cluster, at)->service_queries));
+    return client;
+}
+
+static inline void release_queries(void) {
+    echo.holds_queries = false;
+    for (size_t i = 0; i < cluster->count; i++) {
+        if (cluster->members[i].node != NULL) {
+            cluster_node(cluster, i)->work = true;
+        }
+    }
+    cluster_settle(cluster);
 }
 
 static inline void hold_commits(bool holds) {

@@ -1,0 +1,12 @@
+/* Measures the memory of another process, through /proc. */
+#ifndef RAFTD_MACHINE_PROCESS_MEMORY_H
+#define RAFTD_MACHINE_PROCESS_MEMORY_H
+
+#include <stdint.h>
+#include <sys/types.h>
+
+/* Returns the resident memory without mapped files, or 0 if it is unknown. The descendants count, because the process may
+ * be a wrapper such as npm. */
+uint64_t process_memory_measure(pid_t process);
+
+#endif
