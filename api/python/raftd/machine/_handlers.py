@@ -103,27 +103,30 @@ class Handlers:
 
     def __init__(self, kind: str, plural: str, path: str) -> None:
         self.by_op: dict[str, Handler] = {}
+        self.private_by_op: dict[str, Handler] = {}  # Only timers run these.
         self.other: Handlers | None = None  # The handlers of the other kind.
         self.kind = kind
         self._plural = plural
         self._path = path
 
-    def add(self, function: Callable[..., object]) -> None:
+    def add(self, function: Callable[..., object], is_private: bool = False) -> None:
         handler = Handler(function)
-        if handler.op in self.by_op:
+        if handler.op in self.by_op or handler.op in self.private_by_op:
             raise ValueError(f'there already is a {self.kind} "{handler.op}"')
-        self.by_op[handler.op] = handler
+        (self.private_by_op if is_private else self.by_op)[handler.op] = handler
 
     def make_examples(self, samples: dict[type, object] | None = None) -> list[dict[str, object]]:
         """Returns a request for each handler. An argument has the sample of its type, or else that type's empty value."""
         return [handler.make_example(samples or {}) for handler in self.by_op.values()]
 
-    def bind(self, arguments: Any) -> tuple[Handler, dict[str, object]]:
+    def bind(self, arguments: Any, is_timer: bool = False) -> tuple[Handler, dict[str, object]]:
         """Returns the handler of a request, and its checked arguments. Consumes the request."""
         op = arguments.pop("op", None) if type(arguments) is dict else None
         handler = self.by_op.get(op) if type(op) is str else None
+        if handler is None and is_timer and type(op) is str:
+            handler = self.private_by_op.get(op)
         if handler is None:
-            raise Rejected(self._describe_unknown(op))
+            raise Rejected(self._describe_unknown(op, is_timer))
         handler.check_arguments(arguments)
         if handler.mutable_defaults:
             arguments = deepcopy(handler.mutable_defaults) | arguments
@@ -144,8 +147,9 @@ class Handlers:
         except InvalidValue as error:
             raise Rejected(f"{handler.op}: {error}") from error.__cause__
 
-    def _describe_unknown(self, op: object) -> str:
+    def _describe_unknown(self, op: object, is_timer: bool) -> str:
         if isinstance(op, str) and self.other and op in self.other.by_op:
-            return f"{encode(op)} is a {self.other.kind}: send it to {self.other._path}"
+            cure = "a timer runs a command" if is_timer else f"send it to {self.other._path}"
+            return f"{encode(op)} is a {self.other.kind}: {cure}"
         problem = f"unknown {self.kind} {encode(op[:64])}" if isinstance(op, str) else f'a {self.kind} must be an object with "op"'
         return f"{problem}; the {self._plural} are: {', '.join(sorted(self.by_op))}"

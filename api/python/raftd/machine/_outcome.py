@@ -3,17 +3,19 @@
 from ._errors import MIGRATION_HINT, Refused, Rejected, format_reason
 from ._handlers import Handler
 from ._json import InvalidValue, decode
-from ._service_state import ServiceState
+from ._service_state import DUE_TIMER, ServiceState
 from ._state import ABSENT
-from ._store import Changes
 from ._values import ALWAYS_VALID, check_types, describe_value, encode_result, encode_value, quote
 
 MAX_COMMAND_BYTES = 8 << 20
 MAX_QUERY_BYTES = 16 << 20
 
+# The new texts of keys, their delays until expiry, and the times of timers. None deletes a key, or cancels its expiry or timer.
+Effects = tuple[list[tuple[str, str | None]], dict[str, int | None], dict[str, int]]
 
-def run_handler(handler: Handler, arguments: dict[str, object], state: ServiceState, is_query: bool) -> tuple[bytes, Changes]:
-    """Returns the outcome of a handler that succeeds, and its changes. Their deadlines count from now."""
+
+def run_handler(handler: Handler, arguments: dict[str, object], state: ServiceState, is_query: bool) -> tuple[bytes, Effects]:
+    """Returns the outcome of a handler that succeeds, and its changes."""
     try:
         result = handler.function(state, **arguments)
     finally:
@@ -22,7 +24,7 @@ def run_handler(handler: Handler, arguments: dict[str, object], state: ServiceSt
         text = encode_result(result)
     except InvalidValue as error:
         raise Rejected(f"{handler.op}: the result {error}") from None
-    members, changes = ("", ([], {})) if is_query else _format_changes(handler.op, state)
+    members, changes = ("", ([], {}, {})) if is_query else _format_changes(handler.op, state)
     return _encode_outcome(handler.op, f'{{"result":{text}{members}}}', is_query), changes
 
 
@@ -40,19 +42,21 @@ def encode_error(reason: str) -> bytes:
     return f'{{"refused":{quote(format_reason(reason))}}}'.encode()
 
 
-def _format_changes(op: str, state: ServiceState) -> tuple[str, Changes]:
+def _format_changes(op: str, state: ServiceState) -> tuple[str, Effects]:
     """Returns the handler's changes as members of an outcome, and for a store."""
     writes: list[tuple[str, str | None]] = []
     puts = []
     deletions = []
     deadlines = state._deadlines
+    timers = state._timers and {key: due_ms for key, due_ms in state._timers.items() if key not in deadlines}
     size = 0
     for key, value in state._touched.items():
         if value is ABSENT:
             del deadlines[key]
             if state._stored[key] is not None:
                 writes.append((key, None))
-                deletions.append(quote(key))
+                if state._stored[key] != DUE_TIMER:  # The node deletes that key itself.
+                    deletions.append(quote(key))
             continue
         try:
             if type(value) not in ALWAYS_VALID:
@@ -72,7 +76,9 @@ def _format_changes(op: str, state: ServiceState) -> tuple[str, Changes]:
         members += f',"put":{{{",".join(puts)}}}'
     if deadlines:
         members += f',"expire":{encode_value(deadlines)}'
-    return members, (writes, deadlines)
+    if timers:
+        members += f',"schedule":{encode_value(timers)}'
+    return members, (writes, deadlines, timers)
 
 
 def _has_changed(text: str, stored: str | None) -> bool:

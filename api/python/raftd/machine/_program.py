@@ -28,7 +28,7 @@ class Program:
         return function
 
     def _list_handlers(self) -> list[Handler]:
-        return [*self._commands.by_op.values(), *self._queries.by_op.values()]
+        return [*self._commands.by_op.values(), *self._commands.private_by_op.values(), *self._queries.by_op.values()]
 
 
 def check_identifier(what: str, text: str, max_length: int = 64) -> str:

@@ -4,7 +4,7 @@ import signal
 
 from ._channel import Channel
 from ._process import exit_if_interactive, take_streams
-from ._program import Program, check_identifier
+from ._program import Function, Program, check_identifier
 from ._sandbox import Sandbox
 from ._service_protocol import ServiceProtocol
 from ._service_sandbox import ServiceSandbox
@@ -18,6 +18,11 @@ class Service(Program):
 
     def __init__(self, name: str) -> None:
         super().__init__(check_identifier("name", name, MAX_NAME_LENGTH))
+
+    def private_command(self, function: Function) -> Function:
+        """Registers a command that only a timer can run; see `State.schedule`. Clients do not know it."""
+        self._commands.add(function, is_private=True)
+        return function
 
     def sandbox(self) -> Sandbox:
         """Returns an empty state on which a test can run commands and queries."""

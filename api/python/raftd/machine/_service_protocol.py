@@ -1,9 +1,10 @@
 """Responds to the node's messages, which docs/service-protocol.md describes."""
 
 import os
-from collections.abc import Callable
+import re
+import time
+from collections.abc import Callable, Iterator
 from contextlib import suppress
-from time import monotonic
 from typing import Any
 
 from ._cache import Cache
@@ -12,7 +13,8 @@ from ._errors import Refused, Rejected, TracebackLog
 from ._handlers import Handlers
 from ._json import MAX_DIGITS, decode, encode, limit_digits
 from ._lookahead import Lookahead
-from ._outcome import encode_error, encode_refusal, run_handler
+from ._outcome import Effects, encode_error, encode_refusal, run_handler
+from ._reads import WatchedState, encode_reads
 from ._service_state import ServiceState
 from ._sources import Sources
 from ._state import Message
@@ -20,6 +22,7 @@ from ._watchdog import Watchdog, describe_timeout
 
 BATCH_SECONDS = 0.02
 BATCH_BYTES = 4 << 20
+WRONG_CALL = re.compile(r"(?:Service)?State(\.[a-z]+\(\) .*)")  # Python's message for arguments that do not fit a method.
 
 
 class ServiceProtocol:
@@ -54,51 +57,87 @@ class ServiceProtocol:
                 outcomes, self._outcomes = self._outcomes, []
                 return b'{"outcomes":[%b]}' % b",".join(outcomes)
             case "query":
-                if not message.get("cached"):
-                    self._applied.clear()
-                stamp = {"do": "query", "time_ms": 0, "may_reverse": message.get("may_reverse")}
-                return b'{"outcomes":[%b]}' % self._run(self._queries, self._applied, message["query"], stamp)
+                return self._query(message)
             case "hello":
                 samples: dict[type, object] = {str: "example", int: 1, float: 1}  # Many handlers reject "" and 0.
                 operations = {"commands": self._commands.make_examples(samples), "queries": self._queries.make_examples(samples)}
-                return encode({"name": self._name, "version": 2, "operations": operations}).encode()
+                return encode({"name": self._name, "version": 2, "operations": operations, "parallel": True, "timers": True}).encode()
         return encode_error(f"unknown request {encode(message['do'])}")
+
+    def _query(self, message: Message) -> bytes:
+        if not message.get("cached"):
+            self._applied.clear()
+        stamp = {"do": "query", "time_ms": 0, "may_reverse": message.get("may_reverse")}
+        state = (WatchedState if message.get("watched") else ServiceState)(self._applied, stamp)
+        outcome, effects = self._run(self._queries, self._applied, message["query"], state)
+        # An error, such as a timeout, may have a cause outside of the keys.
+        if isinstance(state, WatchedState) and effects and (reads := encode_reads(state)):
+            return b'{"outcomes":[%b],"reads":%b}' % (outcome, reads)
+        return b'{"outcomes":[%b]}' % outcome
 
     def _prepare(self, message: Message) -> None:
         if not message.get("cached"):
             self._prepared.clear()
         elif "expired" in message:
             self._prepared.commit([(key, None) for key in message["expired"]])
-        end = monotonic() + BATCH_SECONDS
+        end = time.monotonic() + BATCH_SECONDS
         size = 0
         lookahead = self._prepared.lookahead = Lookahead(message["commands"])
-        for index, command in enumerate(message["commands"], message["index"]):
-            stamp = {"do": "prepare", "time_ms": 0, "index": index, "may_reverse": message.get("may_reverse")}
-            outcome = self._run(self._commands, self._prepared, command, stamp)
+        stamp = {"do": "prepare", "time_ms": 0, "index": message["index"], "handlers": self._commands,
+                 "may_reverse": message.get("may_reverse"), "may_schedule": message.get("may_schedule")}
+        for outcome in self._run_timers(message, stamp) if "timers" in message else self._run_commands(message, stamp):
             self._outcomes.append(outcome)
             lookahead.position += 1
             size += len(outcome)
-            if size > BATCH_BYTES or monotonic() > end:
+            if size > BATCH_BYTES or time.monotonic() > end:
                 break
 
-    def _run(self, handlers: Handlers, cache: Cache, request: object, stamp: Message) -> bytes:
-        """Returns the outcome of a command or query, whatever its handler does."""
+    def _run_commands(self, message: Message, stamp: Message) -> Iterator[bytes]:
+        cache = self._prepared
+        for command in message["commands"]:
+            outcome, effects = self._run(self._commands, cache, command, ServiceState(cache, stamp.copy()))
+            if effects and effects[0]:
+                cache.commit(effects[0])
+            stamp["index"] += 1
+            yield outcome
+
+    def _run_timers(self, message: Message, stamp: Message) -> Iterator[bytes]:
+        """Yields the outcomes. Ends before a timer that an earlier one has changed, since it may no longer be due."""
+        cache = self._prepared
+        changed: set[str] = set()
+        for command, timer in zip(message["commands"], message["timers"]):
+            key = timer["key"]
+            if key in changed:
+                return
+            stamp["utc_ms"] = max(time.time_ns() // 1_000_000, timer["at_ms"])
+            state = ServiceState(cache, stamp.copy())
+            state._hide_timer(key)
+            outcome, effects = self._run(self._commands, cache, command, state, is_timer=True)
+            if effects:
+                writes, delays, timers = effects
+                cache.commit(writes or [(key, None)])  # Only a refusal has no write of the timer's key.
+                changed.update(dict(writes), delays, timers)
+                stamp["index"] += 1
+            yield outcome
+
+    def _run(self, handlers: Handlers, cache: Cache, request: object, state: ServiceState, is_timer: bool = False) -> tuple[bytes, Effects | None]:
+        """Returns the outcome of a command or query, whatever its handler does, and its effects. Those are None after an error."""
         if request is UNDECODABLE:
-            return encode_error(f"the {handlers.kind} has an integer of more than {MAX_DIGITS} digits, or too many levels")
+            return encode_error(f"the {handlers.kind} has an integer of more than {MAX_DIGITS} digits, or too many levels"), None
         watchdog = self._watchdog
         is_query = handlers is self._queries
         op = handlers.kind
-        writes = None
+        effects = None
         try:
-            handler, arguments = handlers.bind(request)
+            handler, arguments = handlers.bind(request, is_timer)
             op = handler.op
             try:
                 watchdog.may_interrupt = True
-                outcome, (writes, _) = run_handler(handler, arguments, ServiceState(cache, stamp), is_query)
+                outcome, effects = run_handler(handler, arguments, state, is_query)
             except Rejected:
                 raise
             except Refused as refusal:
-                outcome = encode_refusal(op, refusal, is_query)
+                outcome, effects = encode_refusal(op, refusal, is_query), ([], {}, {})
             finally:
                 watchdog.may_interrupt = False
         except Rejected as error:
@@ -113,16 +152,14 @@ class ServiceProtocol:
             # The exception may have interrupted the `finally` above, or an update of the cache.
             watchdog.may_interrupt = False
             cache.clear()
-            return encode_error(describe_timeout(op, watchdog.timeout, self._sources, is_query))
-        if writes:
-            cache.commit(writes)
-        return outcome
+            return encode_error(describe_timeout(op, watchdog.timeout, self._sources, is_query)), None
+        return outcome, effects
 
     def _report_exception(self, error: BaseException) -> str:
         """Logs a handler's exception. Returns the text for the client."""
         with suppress(Exception):  # The handler may have closed the stream.
             self._log.write(error)
-        return self._sources.describe_exception(error) + _describe_validation(error)
+        return self._sources.describe_exception(error) + _describe_wrong_call(error) + _describe_validation(error)
 
     def _read_keys(self, member: str) -> Message:
         """Sends a "get" or a "scan" for the running handler, and returns the node's response."""
@@ -140,6 +177,13 @@ class ServiceProtocol:
             os._exit(0)  # The node is gone, and the handler could catch SystemExit.
         message: Message = decode(request.decode())
         return message
+
+
+def _describe_wrong_call(error: BaseException) -> str:
+    """Returns the cause if a method of the state got an unknown option, or too many or too few arguments. Otherwise returns ""."""
+    message = error.args[0] if type(error) is TypeError and error.args else None
+    match = WRONG_CALL.fullmatch(message) if isinstance(message, str) else None
+    return f": state{match[1]}" if match else ""
 
 
 def _describe_validation(error: Any) -> str:

@@ -1,6 +1,8 @@
 """The sandbox of a `Service`, with the limits of a node."""
 
+from collections.abc import Iterable
 from contextlib import ExitStack
+from heapq import heappop, heappush
 
 from ._errors import Refused, Rejected
 from ._handlers import Handlers
@@ -13,18 +15,68 @@ from ._state import Message
 from ._store import Changes
 from ._watchdog import Watchdog, describe_timeout
 
+MAX_CHAINED_TIMERS = 100_000  # Timers that other timers may add and run while no time passes.
+
 
 class ServiceSandbox(Sandbox):
-    def _call(self, handlers: Handlers, request: str, stamp: Message) -> tuple[str, Changes]:
-        handler, arguments = handlers.bind(decode(request))
+    def __init__(self, commands: Handlers, queries: Handlers) -> None:
+        super().__init__(commands, queries)
+        self._timers: dict[str, int] = {}  # The time of each, in ms since 1970.
+        self._queue: list[tuple[int, str]] = []  # A heap of times and keys. An entry that differs from `_timers` is obsolete.
+
+    def _advance_to(self, time_ms: int) -> None:
+        failures: dict[tuple[int, str], Exception] = {}  # By the timer's entry in the queue.
+        runs_left = len(self._timers) + MAX_CHAINED_TIMERS
+        try:
+            while self._queue and self._queue[0][0] <= START_UTC_MS + time_ms:
+                due_ms, key = entry = self._queue[0]
+                if self._timers.get(key) != due_ms or entry in failures:
+                    heappop(self._queue)
+                    continue
+                if due_ms > START_UTC_MS + self._time_ms:
+                    runs_left = len(self._timers) + MAX_CHAINED_TIMERS
+                if not runs_left:
+                    raise RuntimeError(f"timers keep scheduling others that are already due, such as {encode(key)}; give them a delay")
+                runs_left -= 1
+                super()._advance_to(max(self._time_ms, due_ms - START_UTC_MS))
+                try:
+                    self._run_timer(key)
+                except Exception as error:
+                    failures[entry] = error
+        finally:
+            for entry in failures:
+                heappush(self._queue, entry)
+        super()._advance_to(time_ms)
+        if failures:
+            raise next(iter(failures.values()))
+
+    def _run_timer(self, key: str) -> None:
+        """Runs a timer and ends it, unless that raises an exception."""
+        command = self._store.values.get(key)
+        assert command is not None
+        try:
+            _, changes = self._call(self._commands, command, self._make_stamp(self._index + 1), key)
+        except Rejected:
+            raise
+        except Refused:
+            changes = [(key, None)], {}
+            del self._timers[key]
+        self._index += 1
+        self._store.commit(changes)
+
+    def _call(self, handlers: Handlers, request: str, stamp: Message, timer_key: str | None = None) -> tuple[str, Changes]:
+        handler, arguments = handlers.bind(decode(request), timer_key is not None)
         is_query = handlers is self._queries
-        state = ServiceState(self._store.values, stamp | {"time_ms": 0, "utc_ms": START_UTC_MS + self._time_ms, "may_reverse": True})
+        stamp = stamp | {"time_ms": 0, "utc_ms": START_UTC_MS + self._time_ms, "handlers": handlers, "may_reverse": True, "may_schedule": True}
+        state = ServiceState(self._store.values, stamp)
+        if timer_key is not None:
+            state._hide_timer(timer_key)
         watchdog = Watchdog()
         with ExitStack() as cleanup:
             cleanup.callback(watchdog.borrow_alarm())
             try:
                 watchdog.may_interrupt = True
-                outcome, (writes, delays) = run_handler(handler, arguments, state, is_query)
+                outcome, (writes, delays, timers) = run_handler(handler, arguments, state, is_query)
             except Refused as refusal:
                 encode_refusal(handler.op, refusal, is_query)  # Checks its code and data.
                 raise
@@ -34,4 +86,12 @@ class ServiceSandbox(Sandbox):
                     raise Rejected(describe_timeout(handler.op, watchdog.timeout, Sources([handler.function]), is_query))
         deadlines = {key: None if delay is None else self._time_ms + delay for key, delay in delays.items()}
         deadlines.update((key, None) for key, text in writes if text is None)
-        return encode(decode(outcome.decode())["result"]), (writes, deadlines)
+        self._update_timers(deadlines, timers)
+        return encode(decode(outcome.decode())["result"]), (writes, deadlines | dict.fromkeys(timers))
+
+    def _update_timers(self, cancelled: Iterable[str], scheduled: dict[str, int]) -> None:
+        for key in cancelled:
+            self._timers.pop(key, None)
+        for key, due_ms in scheduled.items():
+            self._timers[key] = due_ms
+            heappush(self._queue, (due_ms, key))

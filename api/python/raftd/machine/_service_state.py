@@ -3,7 +3,7 @@
 import os
 import time
 from bisect import bisect_left, insort
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from threading import get_ident
 from typing import Any
 
@@ -12,19 +12,32 @@ from ._errors import explain
 from ._json import InvalidValue
 from ._keys import MAX_KEY_BYTES, find_prefix_end
 from ._state import ABSENT, Message, State, Values
+from ._timers import check_support, compute_due_ms, copy_command
 from ._values import ALWAYS_VALID, check_types, describe_value
 
 MAX_INSERTIONS = 1000  # Sorting is faster than inserting more keys than these.
+DUE_TIMER = "due"  # Stands for the stored text of the running timer. It is not JSON, so any write is a change.
 
 
 class ServiceState(State):
-    __slots__ = ("_blind", "_skip_down_to", "_thread")
+    __slots__ = ("_blind", "_skip_down_to", "_timers", "_thread")
 
     def __init__(self, values: Values, message: Message) -> None:
         State.__init__(self, values, message)
         self._blind: list[str] = []  # The written keys that `_added` and `_growth` do not reflect yet.
         self._skip_down_to: dict[str, str] = {}  # For a stored key that was deleted, the lowest in a run of such keys.
+        self._timers: dict[str, int] = {}  # Times in ms since 1970. An entry in `_deadlines` is newer, and replaces the timer.
         self._thread: int | None = get_ident()  # None after the handler has ended.
+
+    def schedule(self, key: str, command: Mapping[str, object], *, after: float | None = None, at: float | None = None) -> None:
+        key = self._normalize_key(key)
+        if self._message["do"] == "query":
+            raise explain(RuntimeError("only a command has state.schedule"))
+        check_support(self._message["may_schedule"])
+        due_ms = compute_due_ms(after, at, lambda: self.now)
+        self[key] = copy_command(self._message["handlers"], command)
+        self._deadlines.pop(key, None)
+        self._timers[key] = due_ms
 
     def __setitem__(self, key: str, value: Any) -> None:
         key = self._normalize_key(key)
@@ -49,6 +62,14 @@ class ServiceState(State):
     def __len__(self) -> int:
         self._resolve_blind_writes()
         return super().__len__()
+
+    def _hide_timer(self, key: str) -> None:
+        """Deletes the key of the timer that is about to run, without reading it."""
+        self._stored[key] = DUE_TIMER
+        self._touched[key] = ABSENT
+        self._skip_to[key] = key + "\0"
+        self._deadlines[key] = None
+        self._growth -= 1
 
     def _scan(self, prefix: str, start: str) -> Iterator[tuple[str, str]]:
         self._resolve_blind_writes()

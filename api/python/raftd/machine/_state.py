@@ -2,7 +2,7 @@
 
 import math
 from bisect import bisect_left, insort
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from hashlib import sha256
 from typing import Any, Protocol
 
@@ -75,6 +75,13 @@ class State:
             self._deadlines[key] = self._message["time_ms"] + round(seconds * 1000)
         else:
             raise explain(ValueError(f"seconds must be a number from 0 to {MAX_EXPIRY_SECONDS}"))
+
+    def schedule(self, key: str, command: Mapping[str, object], *, after: float | None = None, at: float | None = None) -> None:
+        """Sets the key to a command, which runs once: `after` that many seconds, or `at` that value of `now`. That deletes the key.
+
+        Deleting the key before then cancels the timer, and scheduling it again replaces it. Only a `Service` has timers.
+        """
+        raise explain(RuntimeError("only a Service has state.schedule"))
 
     def get(self, key: str, default: Any = None) -> Any:
         key = self._normalize_key(key)
