@@ -9,13 +9,15 @@ export class Service {
   constructor(name: string);
 
   /** Adds the handler of the commands with this `op`. If it throws, the state is unchanged and the client gets 422. */
-  command<Arguments = any>(op: string, handler: Handler<Arguments>): void;
+  command<Arguments = any>(op: string, handler: ServiceHandler<Arguments>): void;
+  /** Adds a command that only a timer can run. Clients do not see it. */
+  privateCommand<Arguments = any>(op: string, handler: ServiceHandler<Arguments>): void;
   /** Adds the handler of the queries with this `op`. Its changes to the state are dropped. */
-  query<Arguments = any>(op: string, handler: Handler<Arguments>): void;
+  query<Arguments = any>(op: string, handler: ServiceHandler<Arguments>): void;
 
   /**
-   * Starts to serve the node, and returns. The process ends when the node stops. Timers and promises run between requests, and cannot
-   * use a `state`. Does nothing in a file that is only imported, for example by a test.
+   * Starts to serve the node, and returns. The process ends when the node stops. Callbacks of `setTimeout` and promises run between
+   * requests, and cannot use a `state`. Does nothing in a file that is only imported, for example by a test.
    */
   run(): void;
   /** Returns an empty state for tests without a node. It has a node's limits, except for the time. */
@@ -53,6 +55,8 @@ export class Machine {
  * without a default is required. Types are not checked at run time.
  */
 export type Handler<Arguments = any> = (state: State, args: Arguments) => unknown;
+/** The handler of a `Service`, whose state has timers and descending loops. */
+export type ServiceHandler<Arguments = any> = (state: ServiceState, args: Arguments) => unknown;
 
 /** Rejects a request. The client gets 422 with the message. */
 export class Refused extends Error {
@@ -105,12 +109,42 @@ export interface State extends Iterable<[string, any]> {
   random(): number;
 }
 
+/** The state of a `Service`. */
+export interface ServiceState extends State {
+  /** Yields the keys that have the prefix, in the order of their code points. The loop may set and delete keys. */
+  keys(prefix?: string, range?: string | RangeOptions): IterableIterator<string>;
+  values<T = any>(prefix?: string, range?: string | RangeOptions): IterableIterator<T>;
+  entries<T = any>(prefix?: string, range?: string | RangeOptions): IterableIterator<[string, T]>;
+
+  /**
+   * Stores a command under the key, as a timer. When it is due, the command runs and the key is deleted, exactly once. A result or a
+   * `Refused` ends the timer; after any other failure, it runs again later.
+   *
+   * Deleting the key cancels the timer, and `expire` replaces it. So does `schedule`, also in the timer's own handler, which makes it
+   * recur. The cluster needs feature level 7. Throws in a query.
+   */
+  schedule(key: string, command: { op: string; [argument: string]: any }, when: ScheduleOptions): void;
+}
+
+export interface RangeOptions {
+  /** The lowest key to visit, or with `reverse` the highest. "" is no bound. */
+  start?: string | undefined;
+  /** Visits the keys in descending order. It needs raftd 0.8.0. */
+  reverse?: boolean | undefined;
+}
+
+/** The time of a timer: milliseconds after `state.now`, or since 1970. A time in the past is due at once. */
+export type ScheduleOptions = { afterMs: number; at?: undefined } | { at: number; afterMs?: undefined };
+
 /** A state without a node. Requests and results pass through JSON. `now` starts at 2030-01-01T00:00:00Z, and `index` at 1. */
 export interface Sandbox {
   /** Applies a command, and returns its result. Throws `Refused` or the handler's exception, with the state unchanged. */
   propose<T = any>(command: unknown): T;
   /** Returns the result of a query. Throws as `propose` does. */
   query<T = any>(query: unknown): T;
-  /** Moves the time forward, and deletes the keys that are due. */
+  /**
+   * Moves the time forward, deletes the keys that expire, and runs each timer that falls due at its own time. A timer that fails
+   * stays until the next call, and lets the others pass. The first such exception is thrown at the end.
+   */
   advance(ms: number): void;
 }

@@ -125,6 +125,15 @@ test("draining a queue from its head takes a linear number of seeks", (context) 
   assert.ok(seeks.callCount() <= 3 * 300);
 });
 
+test("draining a queue from its tail takes a linear number of seeks", (context) => {
+  const store = new Store();
+  for (let number = 0; number < 300; number++) writeEntry(store, String(number), { json: "1", deadline: null });
+  const seeks = context.mock.method(store, "findKeyBefore").mock;
+  const state = new Transaction(store, new Map());
+  while (state.size > 0) state.delete(Transaction.descendKeys(state, "", "a").next().value);
+  assert.ok(seeks.callCount() <= 3 * 300);
+});
+
 test("chunks depend only on the state at the freeze, with records of any size", () => {
   const draw = makeGenerator();
   const model = new Map();

@@ -3,11 +3,11 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { runInNewContext } from "node:vm";
-import { Refused, Service } from "../../../api/javascript/machine.js";
+import { Machine, Refused, Service } from "../../../api/javascript/machine.js";
 import { compareKeys, FakeNode } from "./fake-node.mjs";
 
 const RUN = { op: "run" };
-const PREFIXES = ["", "a/", "\0", "__proto__", "\uffff", "😀"];
+const PREFIXES = ["", "a/", "\0", "__proto__", "\ud7ff", "\uffff", "😀", "\u{10ffff}"];
 
 /** A state that changes its entries directly. */
 class Model {
@@ -22,9 +22,11 @@ class Model {
   set = (key, value) => void this.map.set(key, { value, ttl: this.map.get(key)?.ttl ?? null });
   delete = (key) => this.map.delete(key);
   expire = (key, ttl) => void (this.map.get(key).ttl = ttl);
-  entries(prefix, start) {
-    const keys = [...this.map.keys()].filter((key) => key.startsWith(prefix) && compareKeys(key, start) >= 0);
-    return keys.sort(compareKeys).map((key) => [key, this.get(key)]);
+  *entries(prefix, { start, reverse }) {
+    const compare = reverse ? (first, second) => compareKeys(second, first) : compareKeys;
+    const findKey = (accept) => [...this.map.keys()].filter((key) => key.startsWith(prefix) && accept(key)).sort(compare)[0];
+    let key = findKey((other) => start === "" || compare(other, start) >= 0);
+    for (; key !== undefined; key = findKey((other) => compare(other, key) > 0)) yield [key, this.get(key)];
   }
 }
 
@@ -39,15 +41,19 @@ const STEPS = {
   fill(state, key, number) {
     for (let each = 0; each < number; each++) state.set(key.replace(/\d*$/, each || ""), [each]);
   },
-  scan(state, key, number) {
-    const found = [];
-    for (const entry of state.entries(PREFIXES[number % PREFIXES.length], key)) {
-      if (number % 5 === 0) state.delete(entry[0]);
-      if (found.push(entry) > number) break;
-    }
-    return found;
-  },
+  scan: (state, key, number) => scan(state, { start: key }, number),
+  scanDown: (state, key, number) => scan(state, { start: number % 3 === 0 ? "" : key, reverse: true }, number),
 };
+
+function scan(state, range, number) {
+  const found = [];
+  for (const entry of state.entries(PREFIXES[number % PREFIXES.length], range)) {
+    if (number % 5 === 0) state.delete(entry[0]);
+    if (number % 7 === 0) state.set(entry[0].replace(/\d*$/, found.length), [number]);
+    if (found.push(entry) > number) break;
+  }
+  return found;
+}
 
 function runSteps(state, { steps, fails }) {
   const results = JSON.stringify(steps.map(([name, ...args]) => JSON.stringify(STEPS[name](state, ...args))));
@@ -81,6 +87,10 @@ function getOutcome(handler, command = RUN) {
   return new FakeNode({ run: handler }).propose(command)[0];
 }
 
+function take(iterator, count) {
+  return Array.from({ length: count }, () => iterator.next().value);
+}
+
 function throwValue(value) {
   throw value;
 }
@@ -104,6 +114,28 @@ test("batches, caches, discards and expiry equal direct execution, and queries s
       commit();
       assert.deepEqual(node.entries, expected, `seed ${seed}`);
       for (const [key, { ttl }] of node.entries) if (ttl !== null && draw(4) === 0) node.expire(key);
+    }
+  }
+});
+
+test("changes outside of the reported reads do not change a query's outcome", () => {
+  for (let seed = 1; seed <= 30; seed++) {
+    const { draw, pick, drawRequest } = makeGenerator(seed);
+    const node = new FakeNode({ run: runSteps });
+    const drawKey = () => pick(PREFIXES) + (draw(20) || "");
+    for (let round = 0; round < 50; round++) {
+      const query = drawRequest();
+      if (draw(2) === 0) node.query(query); // It fills the cache.
+      const outcome = node.query(query, true);
+      const { keys, prefixes, count } = node.response.reads;
+      const isUnread = (key) => !keys.includes(key) && !prefixes.some((prefix) => key.startsWith(prefix));
+      const changed = [...new Set(Array.from({ length: 40 }, drawKey))].filter(isUnread);
+      const present = changed.filter((key) => node.entries.has(key));
+      const absent = changed.filter((key) => !node.entries.has(key));
+      if (count) present.length = absent.length = Math.min(present.length, absent.length);
+      const removals = present.map((key) => [count || draw(2) === 0 ? "delete" : "set", key, 1 + round]);
+      node.propose({ op: "run", steps: [...removals, ...absent.map((key) => ["set", key, 1 + round])] });
+      assert.deepEqual(node.query(query), outcome, `seed ${seed}`);
     }
   }
 });
@@ -319,6 +351,10 @@ test("loops over many keys take few round trips", () => {
     [40, (state) => keys.every((key) => state.get(key) === 1)],
     [40, (state) => [...state.keys()].every((key) => state.get(key) === 1)],
     [40, (state) => keys.every(() => state.delete(state.keys().next().value))],
+    [2, (state) => take(state.keys("1", { reverse: true }), 50).at(-1) === "19950"],
+    [2, (state) => take(state.values("1", { start: "15000", reverse: true }), 50).length === 50],
+    [40, (state) => [...state.values("", { reverse: true })].length === keys.length],
+    [40, (state) => keys.every(() => state.delete(state.keys("", { reverse: true }).next().value))],
     [500, (state) => shuffled.every((key) => !state.has(`${key}+`))],
   ];
   for (const [roundTripsMax, run] of cases) {
@@ -327,6 +363,70 @@ test("loops over many keys take few round trips", () => {
     assert.equal(node.propose(RUN)[0].result, true);
     assert.ok(node.roundTrips <= roundTripsMax, `${node.roundTrips} round trips for ${run}`);
   }
+});
+
+test("the pages of a drained queue do not fill the cache", () => {
+  for (const reverse of [false, true]) {
+    const pop = (state) => state.delete(state.keys("queue/", { reverse }).next().value);
+    const node = new FakeNode({ pop, run: (state) => state.get("a") }, { cacheBytes: 10000 });
+    node.listMax = 2;
+    for (const key of ["a", ...Array.from({ length: 100 }, (_, number) => `queue/${number}`)]) node.entries.set(key, { json: "1", ttl: null });
+    node.propose(RUN, ...Array(100).fill({ op: "pop" }));
+    node.roundTrips = 0;
+    node.propose(RUN);
+    assert.equal(node.roundTrips, 0);
+  }
+});
+
+test("a range takes a start or options, and rejects others", () => {
+  const list = (range, features) => {
+    const node = new FakeNode({ run: (state) => [...state.keys("a", range)].join() });
+    for (const key of ["a", "a1", "a2", "b"]) node.entries.set(key, { json: "1", ttl: null });
+    node.features = features ?? node.features;
+    const { result, refused } = node.query(RUN);
+    return result ?? refused;
+  };
+  for (const range of ["a1", { start: "a1" }, { start: "a1", reverse: false }]) assert.equal(list(range, {}), "a1,a2");
+  for (const start of [undefined, "", "a2", "c"]) assert.equal(list({ start, reverse: true }), "a2,a1,a");
+  assert.equal(list({ start: "A", reverse: true }), "");
+  assert.match(list({ reversed: true }), /unknown option "reversed"; the options are: start, reverse/);
+  assert.match(list({ reverse: "false" }), /reverse must be a boolean, not string/);
+  assert.match(list({ start: 1, reverse: true }), /a key must be a string, not number/);
+  assert.match(list(["a1"]), /the options must be an object/);
+  assert.match(list({ reverse: true }, {}), /upgrade this node to raftd 0.8.0/);
+});
+
+test("a Machine has neither descending ranges nor timers", () => {
+  const machine = new Machine("test");
+  machine.query("list", (state) => [...state.keys("", { reverse: true })]);
+  machine.query("schedule", (state) => typeof state.schedule);
+  assert.throws(() => machine.sandbox().query({ op: "list" }), /a key must be a string/);
+  assert.deepEqual([machine.sandbox().query({ op: "schedule" }), machine.privateCommand], ["undefined", undefined]);
+});
+
+test("only a watched query reports reads, and only if nothing else can change its outcome", () => {
+  const run = (state) => [state.get("b"), state.has("😀"), [...state.values("a/")], state.get("a/1"), state.set("c", 1)].length;
+  const refuse = (state) => throwValue(new Refused(String(state.size)));
+  const node = new FakeNode({ run, refuse, fail: (state) => state.get("b").missing, now: (state) => state.now });
+  for (const key of ["a/1", "a/2", "b1"]) node.entries.set(key, { json: "1", ttl: null });
+  node.query(RUN);
+  assert.deepEqual(Object.keys(node.response), ["outcomes"]);
+  assert.deepEqual(node.watch(RUN), { keys: ["b", "😀"], prefixes: ["a/"], count: false });
+  assert.deepEqual(node.watch({ op: "refuse" }), { keys: [], prefixes: [], count: true });
+  for (const op of ["now", "fail"]) assert.equal(node.watch({ op }), undefined);
+  assert.equal(new FakeNode({ run: () => 1 }, { handlerMs: 0 }).watch(RUN), undefined);
+  assert.equal(node.hello().parallel, true);
+});
+
+test("too many reads become prefixes", () => {
+  const node = new FakeNode({ run: (state, { keys }) => keys.map((key) => state.has(key)) });
+  const watch = (length, makeKey) => node.watch({ op: "run", keys: ["a", ...Array.from({ length }, (_, number) => makeKey(number))] });
+  assert.equal(watch(255, (number) => `k/${1000 + number}`).keys.length, 256);
+  assert.deepEqual(watch(256, (number) => `k/${1000 + number}`).prefixes.slice(0, 2), ["k/100", "k/101"]);
+  assert.deepEqual(watch(256, (number) => `k/${String.fromCodePoint(0x1f000 + number)}`), { keys: ["a"], prefixes: ["k/"], count: false });
+  assert.deepEqual(watch(256, (number) => String.fromCodePoint(0x1f000 + number)), { keys: [], prefixes: [""], count: false });
+  const long = watch(5, (number) => `${number}`.repeat(4096));
+  assert.ok(long.prefixes.length === 5 && JSON.stringify(long).length <= 16 * 1024);
 });
 
 test("the cache follows a growing state until it is full", () => {

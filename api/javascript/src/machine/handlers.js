@@ -4,7 +4,7 @@ import { Invalid } from "./refusal.js";
 import { Transaction } from "./transaction.js";
 import { encodeValue, quoteName } from "./values.js";
 
-/** @typedef {import("../../machine.js").Handler} Handler */
+/** @typedef {(state: any, args: any) => unknown} Handler */
 
 /** Converting a much longer integer would exceed the deadline on every node. */
 const DIGITS_MAX = 10000;
@@ -36,7 +36,7 @@ export class Handlers {
   #kind;
   #plural;
   #path;
-  /** @type {Map<string, { handler: Handler, code: string, required: string[] }>} */
+  /** @type {Map<string, { handler: Handler, code: string, required: string[], isPrivate: boolean }>} */
   #byOp = new Map();
 
   /** @param {string} kind @param {string} plural @param {string} path */
@@ -46,15 +46,15 @@ export class Handlers {
     this.#path = path;
   }
 
-  /** @param {string} op @param {Handler} handler */
-  add(op, handler) {
+  /** @param {string} op @param {Handler} handler @param {boolean} isPrivate Only a timer can run it. */
+  add(op, handler, isPrivate = false) {
     if (typeof op !== "string" || typeof handler !== "function") throw new TypeError(`a ${this.#kind} needs a name and a function`);
     if (Symbol.toStringTag in handler) throw new TypeError(`the ${this.#kind} "${op}" must not be async or a generator`);
     if (this.#byOp.has(op)) throw new TypeError(`the ${this.#kind} "${op}" is already defined`);
     const code = stripStringsAndComments(String(handler));
     const required = listRequiredArguments(code);
     if (required.includes("op")) throw new TypeError(`${op}: a request cannot set the parameter "op"`);
-    this.#byOp.set(op, { handler, code, required });
+    this.#byOp.set(op, { handler, code, required, isPrivate });
   }
 
   /**
@@ -66,11 +66,11 @@ export class Handlers {
   }
 
   /**
-   * Returns a request for each handler, for the console of the web page.
+   * Returns a request for each public handler, for the console of the web page.
    * @param {?string} sample The value of each required argument.
    */
   listExamples(sample = null) {
-    return Array.from(this.#byOp, ([op, { required }]) => ({ op, ...Object.fromEntries(required.map((name) => [name, sample])) }));
+    return this.#listPublic().map(([op, { required }]) => ({ op, ...Object.fromEntries(required.map((name) => [name, sample])) }));
   }
 
   /**
@@ -86,28 +86,43 @@ export class Handlers {
   /**
    * Calls the handler of a request, and returns its result.
    * @param {import("../../machine.js").State} state @param {any} request @param {string} hint Follows the name of a missing argument.
+   * @param {boolean} isTimer Only a timer can run a private command.
    */
-  callHandler(state, request, hint = "") {
-    if (typeof request?.op !== "string") throw new Invalid(`a ${this.#kind} must be an object with "op"; ${this.#describeOps()}`);
-    const { op, ...args } = request;
-    const found = this.#byOp.get(op);
-    if (!found) throw new Invalid(this.#describeUnknown(op));
-    const { handler, required } = found;
-    for (const name of required) {
-      if (!Object.hasOwn(args, name)) throw new Invalid(`${op}: missing argument "${name}"${hint}`);
-    }
+  callHandler(state, request, hint = "", isTimer = false) {
+    const { op, ...args } = typeof request?.op === "string" ? request : { op: undefined };
+    const handler = this.findHandler(op, args, hint, isTimer);
     return handler(state, args) ?? null;
   }
 
-  /** @param {string} op */
-  #describeUnknown(op) {
+  /**
+   * Returns the handler of a request. Throws `Invalid` if there is none, or if an argument is missing.
+   * @param {unknown} op @param {object} args @param {string} hint @param {boolean} isTimer
+   */
+  findHandler(op, args, hint, isTimer) {
+    if (typeof op !== "string") throw new Invalid(`a ${this.#kind} must be an object with "op"; ${this.#describeOps()}`);
+    const found = this.#byOp.get(op);
+    if (!found || (found.isPrivate && !isTimer)) throw new Invalid(this.#describeUnknown(op, isTimer));
+    for (const name of found.required) {
+      if (!Object.hasOwn(args, name)) throw new Invalid(`${op}: missing argument "${name}"${hint}`);
+    }
+    return found.handler;
+  }
+
+  /** @param {string} op @param {boolean} isTimer */
+  #describeUnknown(op, isTimer) {
     const other = this.other;
-    if (other && other.#byOp.has(op)) return `${quoteName(op)} is a ${other.#kind}: send it to ${other.#path}`;
+    if (other && other.#byOp.get(op)?.isPrivate === false) {
+      return `${quoteName(op)} is a ${other.#kind}: ${isTimer ? "a timer runs a command" : `send it to ${other.#path}`}`;
+    }
     return `unknown ${this.#kind} ${quoteName(op)}; ${this.#describeOps()}`;
   }
 
   #describeOps() {
-    return `the ${this.#plural} are: ${[...this.#byOp.keys()].sort().join(", ")}`;
+    return `the ${this.#plural} are: ${this.#listPublic().map(([op]) => op).sort().join(", ")}`;
+  }
+
+  #listPublic() {
+    return [...this.#byOp].filter(([, { isPrivate }]) => !isPrivate);
   }
 }
 

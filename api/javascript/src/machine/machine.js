@@ -6,8 +6,9 @@ import { discardCallbacks, warnOfPendingWork } from "./callbacks.js";
 import { makeHandlers } from "./handlers.js";
 import { Protocol } from "./protocol.js";
 import { logException } from "./refusal.js";
-import { makeMachineSandbox, makeServiceSandbox } from "./sandbox.js";
+import { MachineSandbox } from "./sandbox.js";
 import { ServiceProtocol } from "./service-protocol.js";
+import { ServiceSandbox } from "./service-sandbox.js";
 import { hashSources, isCalledFromMainFile } from "./sources.js";
 import { exchangeMessages, listenForMessages, redirectOutput, serveMessages, writeLog } from "./stdio.js";
 
@@ -35,7 +36,7 @@ export class Machine {
   }
 
   sandbox() {
-    return makeMachineSandbox(this.#handlers);
+    return new MachineSandbox(this.#handlers);
   }
 
   run() {
@@ -65,12 +66,17 @@ export class Service {
   }
 
   /** @param {string} op @param {import("./handlers.js").Handler} handler */
+  privateCommand(op, handler) {
+    this.#handlers.commands.add(op, handler, true);
+  }
+
+  /** @param {string} op @param {import("./handlers.js").Handler} handler */
   query(op, handler) {
     this.#handlers.queries.add(op, handler);
   }
 
   sandbox() {
-    return makeServiceSandbox(this.#handlers);
+    return new ServiceSandbox(this.#handlers);
   }
 
   run() {

@@ -1,5 +1,5 @@
 // The node's keys, read through a cache of key ranges. A range has all keys between its bounds, so it also proves that a key is absent.
-import { fromSortable, toSortable } from "./service-keys.js";
+import { END, fromSortable, toSortable } from "./service-keys.js";
 import { Lookahead } from "./service-lookahead.js";
 import { KEPT } from "./service-state.js";
 import { getSuccessor } from "./sorted-map.js";
@@ -10,17 +10,17 @@ import { getSuccessor } from "./sorted-map.js";
  * @property {string} end Exclusive bound.
  * @property {string[]} keys
  * @property {(string | null)[]} values JSON, or null for a large value that has not been read.
- * @property {number} uses Number of reads. It sizes the scan for a miss after this range, so a run of reads gets growing pages.
+ * @property {number} uses Number of reads. It sizes the scan for a miss next to this range, so a run of reads gets growing pages.
  */
 
-/** A bound above all sortable keys, in which it would be a lone surrogate. */
-const END = "\uffff";
 const CACHE_BYTES = 16 * 1024 * 1024;
 const ENTRY_BYTES = 64;
 /** More than a range takes. That keeps the list of ranges short, and insertions into it cheap. */
 const RANGE_BYTES = 1024;
 const PAGE_KEYS_MAX = 512;
 const FIRST_ITERATION_KEYS = 16;
+/** A descending loop usually wants the newest few dozen keys. */
+const FIRST_DESCENT_KEYS = 32;
 /** Number of misses that cost about as much as a full page. */
 const MISSES_PER_PRELOAD = 16;
 
@@ -89,6 +89,20 @@ export class ServiceCache {
     return undefined;
   }
 
+  /**
+   * Returns the last key below `end`, or `undefined`.
+   * @param {string} end
+   */
+  findKeyBefore(end) {
+    while (end !== "") {
+      const { keys, start } = this.#loadRangeBelow(end);
+      const at = seekKey(keys, end);
+      if (at > 0) return keys[at - 1];
+      end = start;
+    }
+    return undefined;
+  }
+
   /** @param {string[]} keys */
   countAbsent(keys) {
     if (keys.length === 1) return this.get(keys[0]) ? 0 : 1; // A loop that checks the size after each write gains from a range.
@@ -137,7 +151,11 @@ export class ServiceCache {
     } else if (existed) {
       keys.splice(at, 1);
       values.splice(at, 1);
-      if (keys.length === 0) this.#mergeEmptyRange(range);
+      if (keys.length === 0) {
+        const index = this.#seekRange(key);
+        this.#mergeEmptyRange(index + 1);
+        this.#mergeEmptyRange(index);
+      }
     }
     this.#evictIfFull();
   }
@@ -172,15 +190,19 @@ export class ServiceCache {
       this.#preloadPage();
       range = this.#findRange(key);
     }
-    if (!range) {
-      const index = this.#seekRange(key);
-      if (index > 0) {
-        const previous = this.#ranges[index - 1];
-        limit = Math.min(Math.max(limit, 2 * previous.uses), PAGE_KEYS_MAX);
-        previous.uses = 0;
-      }
-      range = this.#fetchRange(key, limit);
-    }
+    range ??= this.#fetchRange(key, growLimit(limit, this.#ranges[this.#seekRange(key) - 1]));
+    range.uses++;
+    return range;
+  }
+
+  /**
+   * Returns the range that has the keys just below `end`.
+   * @param {string} end
+   */
+  #loadRangeBelow(end) {
+    const index = this.#seekRange(end);
+    let range = this.#ranges[index - 1]?.end === end ? this.#ranges[index - 1] : this.#ranges.at(index);
+    if (!range || range.start >= end) range = this.#fetchRangeBelow(end, growLimit(FIRST_DESCENT_KEYS, range));
     range.uses++;
     return range;
   }
@@ -218,18 +240,48 @@ export class ServiceCache {
   }
 
   /**
-   * Adds a range that begins in a gap, and returns it. It replaces the ranges that it covers, and ends before any other.
+   * Adds a range that begins in a gap, and returns it.
    * @param {string} start @param {number} limit
    */
   #fetchRange(start, limit) {
+    const { keys, values, more } = this.#fetchEntries(`"start":${JSON.stringify(fromSortable(start))}`, limit);
+    return this.#insertRange({ start, end: more ? getSuccessor(keys[keys.length - 1]) : END, keys, values, uses: 0 });
+  }
+
+  /**
+   * Adds a range that ends in a gap, and returns it.
+   * @param {string} end @param {number} limit
+   */
+  #fetchRangeBelow(end, limit) {
+    const { keys, values, more } = this.#fetchEntries(`"before":${JSON.stringify(end === END ? null : fromSortable(end))}`, limit);
+    keys.reverse();
+    values.reverse();
+    return this.#insertRange({ start: more ? keys[0] : "", end, keys, values, uses: 0 });
+  }
+
+  /** @param {string} bound A member of the `scan`. @param {number} limit */
+  #fetchEntries(bound, limit) {
     /** @type {{ count: number, entries: [string, string | null][], more?: boolean }} */
-    const { count, entries, more } = this.#read(`"scan":{"prefix":"","start":${JSON.stringify(fromSortable(start))},"limit":${limit}}`);
+    const { count, entries, more } = this.#read(`"scan":{"prefix":"",${bound},"limit":${limit}}`);
     this.#evictIfFull();
     this.#count = this.#lastCount = count;
-    const keys = entries.map((entry) => toSortable(entry[0]));
-    const values = entries.map((entry) => entry[1]);
-    const range = { start, end: more ? getSuccessor(keys[keys.length - 1]) : END, keys, values, uses: 0 };
-    const first = this.#seekRange(start);
+    return { keys: entries.map((entry) => toSortable(entry[0])), values: entries.map((entry) => entry[1]), more };
+  }
+
+  /**
+   * Adds a range, and returns it. It replaces the ranges that it covers, and shrinks so that it overlaps no other.
+   * @param {Range} range
+   */
+  #insertRange(range) {
+    const { keys, values } = range;
+    const previous = this.#findRange(range.start);
+    if (previous && previous.start < range.start) {
+      range.start = previous.end;
+      const overlap = seekKey(keys, previous.end);
+      keys.splice(0, overlap);
+      values.splice(0, overlap);
+    }
+    const first = this.#seekRange(range.start);
     const last = this.#seekRange(range.end);
     const next = this.#ranges.at(last);
     if (next && next.start < range.end) {
@@ -261,13 +313,16 @@ export class ServiceCache {
   }
 
   /**
-   * Joins a range to an adjacent one before it. Otherwise the search for a queue's head would pass ever more empty ranges.
-   * @param {Range} range
+   * Joins the range at an index to the one before it, if it is empty and adjacent. Otherwise the search for the end of a queue would
+   * pass ever more empty ranges.
+   * @param {number} index
    */
-  #mergeEmptyRange(range) {
-    const index = this.#seekRange(range.start);
-    if (index === 0 || this.#ranges[index - 1].end !== range.start) return;
-    Object.assign(this.#ranges[index - 1], { end: range.end, uses: range.uses });
+  #mergeEmptyRange(index) {
+    const previous = this.#ranges[index - 1];
+    const range = this.#ranges[index];
+    if (range?.keys.length !== 0 || previous?.end !== range.start) return;
+    previous.end = range.end;
+    previous.uses += range.uses;
     this.#ranges.splice(index, 1);
     this.#bytes -= RANGE_BYTES;
   }
@@ -291,6 +346,17 @@ function seekKey(keys, key) {
     else high = middle;
   }
   return low;
+}
+
+/**
+ * Returns the size of a scan beside a range. It is at least `limit`, and grows with the reads of that range since the last such scan.
+ * @param {number} limit @param {Range | undefined} neighbour
+ */
+function growLimit(limit, neighbour) {
+  if (!neighbour) return limit;
+  const { uses } = neighbour;
+  neighbour.uses = 0;
+  return Math.min(Math.max(limit, 2 * uses), PAGE_KEYS_MAX);
 }
 
 /** @param {string} key @param {string | null} json */

@@ -4,9 +4,15 @@ import { fromSortable } from "./service-keys.js";
 import { KEPT, ServiceState } from "./service-state.js";
 import { describeUnreturnable, encodeStrictly } from "./values.js";
 
-/** @typedef {import("./handlers.js").Handlers} Handlers */
-/** @typedef {import("./service-state.js").Keys} Keys */
-/** @typedef {{ key: string, json: string | undefined, ttl: number | null }} Effect A sortable key after a command. `ttl` may be KEPT. */
+/** @typedef {import("./service-state.js").Call} Call */
+/** @typedef {import("./service-state.js").Host} Host */
+/**
+ * @typedef {object} Effect A key after a command.
+ * @property {string} key In sortable form.
+ * @property {string | undefined} json
+ * @property {number | null} ttl May be KEPT.
+ * @property {number | undefined} dueMs The time of a timer that the command has scheduled.
+ */
 
 export const MIGRATION_HINT = 'see docs/own-state-machine.md: "Migrate in batches"';
 const ARGUMENT_HINT = "; a default in the handler makes it optional";
@@ -19,21 +25,22 @@ const REFUSAL_LIMIT = { bytes: 8 * MIB - 4096, text: "the refusal exceeds 8 MiB"
 
 /**
  * Returns the result and the outcome as JSON, and the effects. Throws the handler's exception.
- * @param {Handlers} handlers @param {Keys} keys @param {any} command @param {import("./transaction.js").Stamp} stamp
+ * @param {Host} host @param {any} command @param {import("./transaction.js").Stamp} stamp
+ * @param {string} [timerKey] The sortable key of the timer that runs the command. The effects follow its deletion.
  */
-export function runCommand(handlers, keys, command, stamp) {
-  const drafts = new Map();
-  const result = runHandler(handlers, keys, command, { drafts, stamp, now: stamp.utc_ms, isOver: false });
-  const { members, effects } = encodeEffects(drafts, command.op);
+export function runCommand(host, command, stamp, timerKey) {
+  const call = { drafts: new Map(), stamp, now: stamp.utc_ms, timerKey, isOver: false };
+  const result = runHandler(host.handlers.commands, host, command, call);
+  const { members, effects } = encodeEffects(call, command.op);
   return { result, outcome: checkSize(`{"result":${result}${members}}`, COMMAND_LIMIT, command.op), effects };
 }
 
 /**
  * Returns the result and the outcome as JSON. Throws the handler's exception.
- * @param {Handlers} handlers @param {Keys} keys @param {any} query @param {number} [now]
+ * @param {Host} host @param {any} query @param {Pick<Call, "now" | "reads">} options
  */
-export function runQuery(handlers, keys, query, now) {
-  const result = runHandler(handlers, keys, query, { drafts: new Map(), stamp: undefined, now, isOver: false });
+export function runQuery(host, query, { now, reads }) {
+  const result = runHandler(host.handlers.queries, host, query, { drafts: new Map(), stamp: undefined, now, reads, isOver: false });
   return { result, outcome: checkSize(`{"result":${result}}`, QUERY_LIMIT, query.op) };
 }
 
@@ -51,6 +58,11 @@ export function encodeFailure(error, op) {
   }
 }
 
+/** @param {string} failure A result of `encodeFailure`. */
+export function isDeliberateRefusal(failure) {
+  return JSON.parse(failure).refusal !== undefined;
+}
+
 /**
  * Returns the fields and rules in an error of zod, or "" for other errors.
  * @param {any} error
@@ -66,10 +78,11 @@ function describeValidation(error) {
   return `: ${fields.join("; ")}`;
 }
 
-/** @param {Handlers} handlers @param {Keys} keys @param {any} request @param {import("./service-state.js").Call} call */
-function runHandler(handlers, keys, request, call) {
+/** @param {import("./handlers.js").Handlers} handlers @param {Host} host @param {any} request @param {Call} call */
+function runHandler(handlers, host, request, call) {
   try {
-    return encodeStrictly(handlers.callHandler(new ServiceState(keys, call), request, ARGUMENT_HINT), request.op);
+    const result = handlers.callHandler(new ServiceState(host, call), request, ARGUMENT_HINT, call.timerKey !== undefined);
+    return encodeStrictly(result, request.op);
   } catch (error) {
     encodeRefusal(error, request?.op); // A refusal with invalid data becomes an error, also in the sandbox.
     throw error;
@@ -97,28 +110,32 @@ function encodeRefusal(error, op) {
 
 /**
  * Returns the effects of a command, and the members of its outcome that describe them.
- * @param {Map<string, import("./transaction.js").Draft>} drafts @param {string} op
+ * @param {Call} call @param {string} op
  */
-function encodeEffects(drafts, op) {
+function encodeEffects({ drafts, dueTimes }, op) {
   /** @type {Effect[]} */
   const effects = [];
   let deletions = "";
   let puts = "";
   let expiries = "";
+  let timers = "";
   for (const [key, { before, exists, value, deadline }] of drafts) {
     const name = fromSortable(key);
     const json = exists ? encodeStrictly(value, op, name) : undefined;
-    const ttl = exists && deadline !== (before ? KEPT : null) ? deadline : KEPT;
-    if (json === before?.json && ttl === KEPT) continue;
-    effects.push({ key, json, ttl });
+    const dueMs = dueTimes?.get(key);
+    const ttl = exists && dueMs === undefined && deadline !== (before ? KEPT : null) ? deadline : KEPT;
+    if (json === before?.json && ttl === KEPT && dueMs === undefined) continue;
+    effects.push({ key, json, ttl, dueMs });
     const quoted = JSON.stringify(name);
     if (!exists) deletions += `${deletions && ","}${quoted}`;
     else if (json !== before?.json) puts += `${puts && ","}${quoted}:${json}`;
     if (ttl !== KEPT) expiries += `${expiries && ","}${quoted}:${ttl}`;
+    if (dueMs !== undefined) timers += `${timers && ","}${quoted}:${dueMs}`;
     if (puts.length > COMMAND_LIMIT.bytes) throw new Invalid(`${op}: ${COMMAND_LIMIT.text}`);
   }
-  const members = (deletions && `,"delete":[${deletions}]`) + (puts && `,"put":{${puts}}`) + (expiries && `,"expire":{${expiries}}`);
-  return { members, effects };
+  const writes = (deletions && `,"delete":[${deletions}]`) + (puts && `,"put":{${puts}}`);
+  const times = (expiries && `,"expire":{${expiries}}`) + (timers && `,"schedule":{${timers}}`);
+  return { members: writes + times, effects };
 }
 
 /** @param {string} json @param {{ bytes: number, text: string }} limit @param {string} op */

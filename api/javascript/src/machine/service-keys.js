@@ -3,6 +3,8 @@
 import { explain } from "./refusal.js";
 import { checkKey } from "./transaction.js";
 
+/** A bound above all sortable keys, in which it would be a lone surrogate. */
+export const END = "\uffff";
 const KEY_BYTES_MAX = 4096;
 const HIGH_UNIT = /[\ud800-\uffff]/;
 const HIGH_UNITS = new RegExp(HIGH_UNIT, "g");
@@ -18,6 +20,18 @@ export function importKey(key) {
   const sortable = toSortable(key);
   if (sortable !== key && /\p{Cs}/u.test(key)) throw explain(new RangeError("a key has a lone surrogate"));
   return sortable;
+}
+
+/**
+ * Returns the lowest bound above all keys with a prefix. Both are sortable. Unless it is END, it is valid Unicode.
+ * @param {string} prefix
+ */
+export function findPrefixEnd(prefix) {
+  const characters = [...fromSortable(prefix)];
+  while (characters.at(-1) === "\u{10ffff}") characters.pop();
+  const last = characters.pop()?.codePointAt(0);
+  if (last === undefined) return END;
+  return toSortable(characters.join("") + String.fromCodePoint(last === 0xd7ff ? 0xe000 : last + 1));
 }
 
 /** @param {string} key */

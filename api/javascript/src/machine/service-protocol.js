@@ -4,9 +4,20 @@ import { decode } from "../json.js";
 import { parseInteger } from "./handlers.js";
 import { Invalid } from "./refusal.js";
 import { ServiceCache } from "./service-cache.js";
-import { encodeFailure, MIGRATION_HINT, runCommand, runQuery } from "./service-call.js";
+import { encodeFailure, isDeliberateRefusal, MIGRATION_HINT, runCommand, runQuery } from "./service-call.js";
 import { toSortable } from "./service-keys.js";
 import { Lookahead } from "./service-lookahead.js";
+import { Reads } from "./service-reads.js";
+
+/** @typedef {import("./service-state.js").Host} Host */
+/** @typedef {{ key: string, at_ms: number }} Timer */
+/** @typedef {{ cached: boolean, may_reverse?: boolean, may_schedule?: boolean }} Request The members that both kinds may have. */
+/**
+ * @typedef {object} Batch The progress of one `prepare`.
+ * @property {Host} host
+ * @property {number} index Log index of the next command.
+ * @property {Set<string>} changed The sortable keys that its timers have changed.
+ */
 
 const BATCH_MS = 20;
 const HANDLER_MS = 3000;
@@ -56,16 +67,17 @@ export class ServiceProtocol {
     const message = this.#decodeMessage(request);
     if (message.do === "hello") {
       const operations = { commands: this.#handlers.commands.listExamples("example"), queries: this.#handlers.queries.listExamples("example") };
-      return JSON.stringify({ name: this.#name, version: 2, operations });
+      return JSON.stringify({ name: this.#name, version: 2, operations, parallel: true, timers: true });
     }
     this.#outcomes = [];
     this.#sentOutcomes = 0;
+    let reads;
     if (message.do === "prepare") this.#prepareBatch(message);
-    else if (message.do === "query") this.#serveQuery(message);
+    else if (message.do === "query") reads = this.#serveQuery(message);
     else throw new Error(`unknown message from the node: ${message.do}`);
     this.#deadline = 0;
     this.#checkNotReading();
-    return `{${this.#takeOutcomes()}}`;
+    return `{${this.#takeOutcomes()}${reads ? `,"reads":${reads}` : ""}}`;
   }
 
   /**
@@ -84,33 +96,50 @@ export class ServiceProtocol {
     });
   }
 
-  /** @param {{ cached: boolean, query: any }} message */
-  #serveQuery({ cached, query }) {
+  /** @param {ServiceCache} keys @param {Request} message @returns {Host} */
+  #makeHost(keys, message) {
+    return { handlers: this.#handlers, keys, maySchedule: message.may_schedule, mayReverse: message.may_reverse };
+  }
+
+  /**
+   * Adds the outcome. Returns the reads of a watched query as JSON, or `undefined` if any change may affect it.
+   * @param {Request & { query: any, watched?: boolean }} message
+   */
+  #serveQuery(message) {
+    const { cached, query, watched } = message;
     if (!cached) this.#queryCache.clear();
     this.#deadline = performance.now() + this.#handlerMs;
+    let reads = watched ? new Reads() : undefined;
     let outcome;
     try {
       if (this.#hasInvalidInteger) throwEmbeddedError(query);
-      outcome = runQuery(this.#handlers.queries, this.#queryCache, query).outcome;
+      outcome = runQuery(this.#makeHost(this.#queryCache, message), query, { reads }).outcome;
     } catch (error) {
       outcome = encodeFailure(error, query?.op);
+      if (reads && !isDeliberateRefusal(outcome)) reads = undefined; // An error may have a cause outside of the keys.
     }
-    this.#outcomes.push(performance.now() < this.#deadline ? outcome : this.#encodeTimeout(query, "read the keys in pages"));
+    const isLate = performance.now() >= this.#deadline;
+    this.#outcomes.push(isLate ? this.#encodeTimeout(query, "read the keys in pages") : outcome);
+    return isLate ? undefined : reads?.encode();
   }
 
-  /** @param {{ index: number, cached: boolean, expired?: string[], commands: any[] }} message */
-  #prepareBatch({ index, cached, expired = [], commands }) {
+  /** @param {Request & { index: number, expired?: string[], commands: any[], timers?: Timer[] }} message */
+  #prepareBatch(message) {
+    const { cached, expired = [], commands, timers } = message;
     if (!cached) this.#commandCache.clear();
     for (const key of expired) this.#commandCache.set(toSortable(key), undefined);
     this.#commandCache.lookahead = new Lookahead(commands);
+    /** @type {Batch} */
+    const batch = { host: this.#makeHost(this.#commandCache, message), index: message.index, changed: new Set() };
     let begun = 0;
     const runCommands = () => {
       let now = performance.now();
       for (const end = now + BATCH_MS; begun < commands.length && now < end; ) {
+        if (timers && batch.changed.has(toSortable(timers[begun].key))) return; // It may be cancelled or replaced.
         this.#deadline = now + this.#handlerMs;
         const at = begun++;
         this.#commandCache.lookahead.position = at;
-        const outcome = this.#prepareCommand(commands[at], index + at);
+        const outcome = timers ? this.#prepareTimer(batch, commands[at], timers[at]) : this.#prepareCommand(batch, commands[at]);
         now = performance.now();
         if (now >= this.#deadline) return;
         this.#outcomes.push(outcome);
@@ -127,17 +156,42 @@ export class ServiceProtocol {
 
   /**
    * Returns the outcome, and stores the changes in the cache.
-   * @param {any} command @param {number} index
+   * @param {Batch} batch @param {any} command
    */
-  #prepareCommand(command, index) {
+  #prepareCommand(batch, command) {
+    const stamp = { index: batch.index++, time_ms: 0 };
     try {
       if (this.#hasInvalidInteger) throwEmbeddedError(command);
-      const { outcome, effects } = runCommand(this.#handlers.commands, this.#commandCache, command, { index, time_ms: 0 });
+      const { outcome, effects } = runCommand(batch.host, command, stamp);
       for (const { key, json } of effects) this.#commandCache.set(key, json);
       return outcome;
     } catch (error) {
       return encodeFailure(error, command?.op);
     }
+  }
+
+  /**
+   * Returns the outcome, and stores the timer's deletion and the changes in the cache. After an error, the timer stays and takes no index.
+   * @param {Batch} batch @param {any} command @param {Timer} timer
+   */
+  #prepareTimer(batch, command, timer) {
+    const timerKey = toSortable(timer.key);
+    const stamp = { index: batch.index, time_ms: 0, utc_ms: Math.max(Date.now(), timer.at_ms) };
+    let outcome, effects;
+    try {
+      if (this.#hasInvalidInteger) throwEmbeddedError(command);
+      ({ outcome, effects } = runCommand(batch.host, command, stamp, timerKey));
+    } catch (error) {
+      outcome = encodeFailure(error, command?.op);
+      if (!isDeliberateRefusal(outcome)) return outcome;
+    }
+    batch.index++;
+    this.#commandCache.set(timerKey, undefined);
+    for (const { key, json } of effects ?? []) {
+      this.#commandCache.set(key, json);
+      batch.changed.add(key);
+    }
+    return outcome;
   }
 
   /** @param {() => void} action */

@@ -1,15 +1,29 @@
 // The state that a service's handler gets: a transaction with the node's limits, whose writes read nothing.
 import { explain } from "./refusal.js";
-import { fromSortable, importKey } from "./service-keys.js";
+import { findPrefixEnd, fromSortable, importKey } from "./service-keys.js";
+import { parseRange } from "./service-options.js";
+import { checkSupport, computeDueMs, copyCommand } from "./service-timers.js";
+import { getSuccessor } from "./sorted-map.js";
 import { guardState, Transaction } from "./transaction.js";
 import { describeLoss } from "./values.js";
 
 /** @typedef {import("./transaction.js").Store & { countAbsent(keys: string[]): number }} Keys The node's keys, in sortable form. */
+/** @typedef {import("./service-options.js").Range} Range */
+/**
+ * @typedef {object} Host The surroundings of a request's handlers, under a node or in a sandbox.
+ * @property {ReturnType<typeof import("./handlers.js").makeHandlers>} handlers
+ * @property {Keys} keys
+ * @property {boolean | undefined} maySchedule A node before 0.8.0 does not send it.
+ * @property {boolean | undefined} mayReverse A node before 0.8.0 does not send it.
+ */
 /**
  * @typedef {object} Call One call of a handler.
  * @property {Map<string, import("./transaction.js").Draft>} drafts
  * @property {import("./transaction.js").Stamp | undefined} stamp A query has none. Its `time_ms` is 0, so deadlines are durations.
- * @property {number | undefined} now Without it, the first use reads the clock.
+ * @property {number} [now] Without it, the first use reads the clock.
+ * @property {string} [timerKey] The sortable key of the timer that runs the command.
+ * @property {Map<string, number>} [dueTimes] The time of each timer that the handler has scheduled, by sortable key.
+ * @property {import("./service-reads.js").Reads} [reads] Only a watched query records its reads.
  * @property {boolean} isOver
  */
 
@@ -20,7 +34,7 @@ const UNREAD = { json: "", deadline: KEPT };
 const TTL_MS_MAX = 1e15;
 
 export class ServiceState {
-  #keys;
+  #host;
   #call;
   #transaction;
   /** @type {string[]} Keys that are assumed to be stored, and that `size` has not checked yet. */
@@ -28,28 +42,34 @@ export class ServiceState {
   /** Number of keys for which that assumption was wrong. */
   #absent = 0;
 
-  /** @param {Keys} keys @param {Call} call */
-  constructor(keys, call) {
-    this.#keys = keys;
+  /** @param {Host} host @param {Call} call */
+  constructor(host, call) {
+    this.#host = host;
     this.#call = call;
-    this.#transaction = new Transaction(keys, call.drafts, call.stamp);
+    this.#transaction = new Transaction(host.keys, call.drafts, call.stamp);
+    if (call.timerKey !== undefined) this.#hideTimer(call.timerKey);
   }
 
   get size() {
     const transaction = this.#getTransaction();
-    this.#absent += this.#keys.countAbsent(this.#unread);
+    const { reads } = this.#call;
+    if (reads) {
+      reads.hasCount = true;
+      for (const key of this.#unread) reads.keys.add(key); // A write adds to the size only if its key is absent.
+    }
+    this.#absent += this.#host.keys.countAbsent(this.#unread);
     this.#unread = [];
     return transaction.size + this.#absent;
   }
 
   /** @param {string} key */
   has(key) {
-    return this.#getTransaction().has(importKey(key));
+    return this.#getTransaction().has(this.#recordRead(key));
   }
 
   /** @param {string} key */
   get(key) {
-    return this.#getTransaction().get(importKey(key));
+    return this.#getTransaction().get(this.#recordRead(key));
   }
 
   /** @param {string} key @param {unknown} value */
@@ -69,30 +89,49 @@ export class ServiceState {
 
   /** @param {string} key */
   delete(key) {
-    return this.#getTransaction().delete(importKey(key));
+    const transaction = this.#getTransaction();
+    const sortable = this.#recordRead(key);
+    this.#call.dueTimes?.delete(sortable);
+    return transaction.delete(sortable);
   }
 
   /** @param {string} key @param {number | null} ms */
   expire(key, ms) {
     if (typeof ms === "number" && ms > TTL_MS_MAX) throw explain(new RangeError("the duration is out of range"));
-    this.#getTransaction().expire(importKey(key), ms);
+    const transaction = this.#getTransaction();
+    const sortable = this.#recordRead(key);
+    transaction.expire(sortable, ms);
+    this.#call.dueTimes?.delete(sortable);
   }
 
-  *keys(prefix = "", start = "") {
-    for (const key of this.#getTransaction().keys(importKey(prefix), importKey(start))) {
+  /** @param {string} key @param {unknown} command @param {{ afterMs?: number, at?: number }} options */
+  schedule(key, command, options = {}) {
+    this.#checkOpen();
+    const sortable = importKey(key);
+    if (!this.#call.stamp) throw explain(new TypeError("state.schedule is available only in a command"));
+    checkSupport(this.#host.maySchedule);
+    const dueMs = computeDueMs(options, this.now);
+    this.set(key, copyCommand(this.#host.handlers.commands, key, command));
+    (this.#call.dueTimes ??= new Map()).set(sortable, dueMs);
+  }
+
+  /** @param {Range} range */
+  *keys(prefix = "", range = "") {
+    for (const key of this.#openLoop(prefix, range)) {
       yield fromSortable(key);
       this.#checkOpen();
     }
   }
 
-  *values(prefix = "", start = "") {
-    for (const [, value] of this.entries(prefix, start)) yield value;
+  /** @param {Range} range */
+  *values(prefix = "", range = "") {
+    for (const [, value] of this.entries(prefix, range)) yield value;
   }
 
-  /** @returns {Generator<[string, any]>} */
-  *entries(prefix = "", start = "") {
-    for (const [key, value] of this.#getTransaction().entries(importKey(prefix), importKey(start))) {
-      yield [fromSortable(key), value];
+  /** @param {Range} range @returns {Generator<[string, any]>} */
+  *entries(prefix = "", range = "") {
+    for (const key of this.#openLoop(prefix, range)) {
+      yield [fromSortable(key), Transaction.readInLoop(this.#transaction, key)];
       this.#checkOpen();
     }
   }
@@ -102,6 +141,7 @@ export class ServiceState {
   }
 
   get now() {
+    if (this.#call.reads) this.#call.reads.hasTime = true;
     return (this.#call.now ??= Date.now());
   }
 
@@ -112,6 +152,41 @@ export class ServiceState {
   random() {
     const { stamp } = this.#call; // Only the sandbox has a seed.
     return stamp && !stamp.seed ? Math.random() : this.#transaction.random();
+  }
+
+  /**
+   * Returns an iterator over the sortable keys of a loop.
+   * @param {string} prefix @param {Range} range
+   */
+  #openLoop(prefix, range) {
+    const transaction = this.#getTransaction();
+    const { start, reverse } = parseRange(range, this.#host.mayReverse);
+    const first = importKey(prefix);
+    this.#call.reads?.prefixes.add(first);
+    if (!reverse) return transaction.keys(first, importKey(start));
+    const end = findPrefixEnd(first);
+    const afterStart = start === "" ? end : getSuccessor(importKey(start));
+    return Transaction.descendKeys(transaction, first, afterStart < end ? afterStart : end);
+  }
+
+  /**
+   * Deletes the key of the running timer, which the node's reads still have. That is no effect of the handler.
+   * @param {string} key
+   */
+  #hideTimer(key) {
+    const draft = Transaction.assumeEntry(this.#transaction, key, UNREAD);
+    this.#transaction.delete(key);
+    draft.before = undefined;
+  }
+
+  /**
+   * Checks a key that the handler reads, and returns its sortable form.
+   * @param {string} key
+   */
+  #recordRead(key) {
+    const sortable = importKey(key);
+    this.#call.reads?.keys.add(sortable);
+    return sortable;
   }
 
   #getTransaction() {

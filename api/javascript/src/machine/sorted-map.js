@@ -58,6 +58,17 @@ export class SortedMap {
   }
 
   /**
+   * Returns the last key below `end`, or `undefined`.
+   * @param {string} end
+   */
+  findKeyBefore(end) {
+    const { index, page, offset } = this.#locateKey(end);
+    if (offset > 0) return page.readKeyBefore(offset);
+    const previous = this.#pages[index - 1];
+    return previous?.readKeyBefore(previous.used);
+  }
+
+  /**
    * Yields the entries from `start` on. The map must not change during the iteration.
    * @param {string} start @returns {Generator<[string, string], undefined>}
    */
@@ -181,6 +192,13 @@ class Page {
   /** @param {number} offset */
   readKey(offset) {
     return this.buffer.toString("utf16le", offset + HEADER_BYTES, this.#findValue(offset));
+  }
+
+  /** @param {number} end The offset at which a record ends. */
+  readKeyBefore(end) {
+    let offset = 0;
+    while (offset + this.readSize(offset) < end) offset += this.readSize(offset);
+    return this.readKey(offset);
   }
 
   /** @param {number} offset */

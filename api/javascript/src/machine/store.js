@@ -34,8 +34,13 @@ export class Store {
   }
 
   get nextDeadline() {
+    return this.findNextDeadline()?.deadline ?? null;
+  }
+
+  /** Returns the earliest deadline with its first key, or `undefined`. */
+  findNextDeadline() {
     const first = this.#schedule.findKey("");
-    return first === undefined ? null : Number(first.slice(0, DEADLINE_DIGITS));
+    return first === undefined ? undefined : { deadline: Number(first.slice(0, DEADLINE_DIGITS)), key: first.slice(DEADLINE_DIGITS) };
   }
 
   /** @param {string} key */
@@ -46,6 +51,11 @@ export class Store {
   /** @param {string} start */
   findKey(start) {
     return this.#entries.findKey(start);
+  }
+
+  /** @param {string} end */
+  findKeyBefore(end) {
+    return this.#entries.findKeyBefore(end);
   }
 
   /**
@@ -73,6 +83,11 @@ export class Store {
       changes.push({ key, before: this.get(key), after: undefined });
     }
     return changes;
+  }
+
+  /** @param {number} time */
+  deleteExpired(time) {
+    for (let changes; (changes = this.listExpired(time)).length > 0; ) this.commit(changes);
   }
 
   freeze() {

@@ -9,6 +9,7 @@ import { getSuccessor, SortedMap } from "./sorted-map.js";
  * @property {number} size
  * @property {(key: string) => import("./store.js").Entry | undefined} get
  * @property {(start: string) => string | undefined} findKey Returns the first key that is at least `start`.
+ * @property {(end: string) => string | undefined} findKeyBefore Returns the last key below `end`.
  */
 /** @typedef {{ index: number, time_ms: number, utc_ms?: number, seed?: string }} Stamp The members of an `apply` message. */
 /**
@@ -18,6 +19,7 @@ import { getSuccessor, SortedMap } from "./sorted-map.js";
  * @property {any} value
  * @property {number | null} deadline
  * @property {string} [skipTo] End of a run of stored keys that begins here and has only drafts.
+ * @property {string} [skipDownTo] Start of a run of stored keys that ends here and has only drafts.
  */
 
 export class Transaction {
@@ -54,11 +56,11 @@ export class Transaction {
   }
 
   /**
-   * Lets a key without a draft count as stored with this entry, so that a write to it reads nothing.
+   * Lets a key without a draft count as stored with this entry, so that a write to it reads nothing. Returns the draft.
    * @param {Transaction} transaction @param {string} key @param {Draft["before"]} entry
    */
   static assumeEntry(transaction, key, entry) {
-    transaction.#addDraft(key, entry);
+    return transaction.#addDraft(key, entry);
   }
 
   /** @param {string} key @param {unknown} value */
@@ -101,8 +103,23 @@ export class Transaction {
 
   /** @returns {Generator<[string, any]>} */
   *entries(prefix = "", start = "") {
-    const isCommand = this.#stamp !== undefined; // A query may scan the whole state, so it does not keep the values.
-    for (const key of this.keys(prefix, start)) yield [key, this.#readValue(key, isCommand)];
+    for (const key of this.keys(prefix, start)) yield [key, Transaction.readInLoop(this, key)];
+  }
+
+  /**
+   * Yields the keys below `end` in descending order, as long as they have the prefix. Only a `Service` offers this.
+   * @param {Transaction} transaction @param {string} prefix @param {string} end
+   */
+  static *descendKeys(transaction, prefix, end) {
+    for (let key = transaction.#findKeyBefore(end); key?.startsWith(prefix); key = transaction.#findKeyBefore(key)) yield key;
+  }
+
+  /**
+   * Returns the value of a key that a loop visits. A query may scan the whole state, so it does not keep the values.
+   * @param {Transaction} transaction @param {string} key
+   */
+  static readInLoop(transaction, key) {
+    return transaction.#readValue(key, transaction.#stamp !== undefined);
   }
 
   [Symbol.iterator]() {
@@ -149,16 +166,20 @@ export class Transaction {
     return draft;
   }
 
+  #getDraftKeys() {
+    if (!this.#draftKeys) {
+      this.#draftKeys = new SortedMap();
+      for (const [key, draft] of this.#drafts) if (draft.exists) this.#draftKeys.set(key, "");
+    }
+    return this.#draftKeys;
+  }
+
   /**
    * Returns the first key that is at least `start`, or `undefined`.
    * @param {string} start
    */
   #findKey(start) {
-    if (!this.#draftKeys) {
-      this.#draftKeys = new SortedMap();
-      for (const [key, draft] of this.#drafts) if (draft.exists) this.#draftKeys.set(key, "");
-    }
-    const drafted = this.#draftKeys.findKey(start);
+    const drafted = this.#getDraftKeys().findKey(start);
     const stored = this.#findKeyWithoutDraft(start);
     return stored === undefined || (drafted !== undefined && drafted < stored) ? drafted : stored;
   }
@@ -176,6 +197,31 @@ export class Transaction {
       start = draft.skipTo ?? getSuccessor(key);
     }
     for (const each of skipped) each.skipTo = start;
+    return key;
+  }
+
+  /**
+   * Returns the last key below `end`, or `undefined`.
+   * @param {string} end
+   */
+  #findKeyBefore(end) {
+    const drafted = this.#getDraftKeys().findKeyBefore(end);
+    const stored = this.#findKeyWithoutDraftBefore(end);
+    return stored === undefined || (drafted !== undefined && drafted > stored) ? drafted : stored;
+  }
+
+  /**
+   * Returns the last stored key below `end` that has no draft.
+   * @param {string} end
+   */
+  #findKeyWithoutDraftBefore(end) {
+    const skipped = [];
+    let key, draft;
+    while ((key = this.#store.findKeyBefore(end)) !== undefined && (draft = this.#drafts.get(key))) {
+      skipped.push(draft);
+      end = draft.skipDownTo ?? key;
+    }
+    for (const each of skipped) each.skipDownTo = end;
     return key;
   }
 }
