@@ -219,6 +219,11 @@ class PythonCacheTest(ServiceTest):
         Random(1).shuffle(self.keys)
         self.check_reads(lambda state: sum(key + "x" in state for key in self.keys), 0, 350)
 
+    def test_random_lookups_do_not_load_keys_that_turn_out_not_to_fit(self) -> None:
+        patch.object(_cache, "MAX_BYTES", 3_000_000).start()
+        self.node.keys.values |= {f"large/{number}": "x" * 4000 for number in range(5000)}
+        self.check_reads(lambda state: sum(state[key] for key in Random(1).sample(self.keys[:9000], 1000)), 1000, 430)
+
     def test_taking_the_first_key_repeatedly(self) -> None:
         self.check_reads(lambda state: sum(state.pop(next(state.keys("key/"))) for _ in self.keys), 10_000, 25)
 

@@ -112,7 +112,7 @@ class PythonScheduleTest(TimerTest):
         self.assertRaisesRegex(RuntimeError, "only a Service", machine.sandbox().propose, {"op": "schedule"})
 
     def test_the_last_call_wins(self) -> None:
-        steps = {"s": self.make_scheduler(t=1), "e": lambda state: state.expire("t", 2), "n": lambda state: state.expire("t", None),
+        steps = {"s": self.make_scheduler(t=3), "e": lambda state: state.expire("t", 2), "n": lambda state: state.expire("t", None),
                  "d": lambda state: state.pop("t"), "p": lambda state: state.__setitem__("t", make_command("other"))}
         self.on_fire = lambda state, name: state.setdefault("fired", name)
         for order, expected in {"se": "expiry", "ses": "timer", "sn": "key", "sd": None, "sdp": "key", "sds": "timer", "sp": "timer"}.items():
@@ -125,7 +125,7 @@ class PythonScheduleTest(TimerTest):
                     keys = self.node.keys
                     self.assertEqual([bool(keys.values), bool(keys.delays), bool(keys.timers)],
                                      [expected is not None, expected == "expiry", expected == "timer"])
-                    box.advance(2)
+                    box.advance(3)
                     self.assertEqual(list(box.query({"op": "dump"})), {"timer": ["fired"], "key": ["t"]}.get(expected, []))
 
     def test_clients_do_not_know_a_private_command(self) -> None:
@@ -177,7 +177,7 @@ class PythonDueTimerTest(TimerTest):
         self.propose(self.make_scheduler(a=1, b=2, c=3, d=4))
         self.node.keys.values["c"] = {"op": "removed"}
         errors = {"a": Refused("no"), "b": KeyError()}
-        self.on_fire = lambda state, name: (len(state), throw(errors[name])) if name in errors else [state.index, list(state)]
+        self.on_fire = lambda state, name: (list(state), throw(errors[name])) if name in errors else [state.index, list(state)]
         outcomes = self.node.run_timers(cached=False)
         self.assertEqual([list(outcome) for outcome in outcomes[:3]], [["refused", "refusal"], ["refused"], ["refused"]])
         self.assertEqual(outcomes[3], {"result": [2, ["b", "c"]]})

@@ -18,7 +18,7 @@ MAX_PAGE_KEYS = 1024
 MAX_GET_KEYS = 1024
 MAX_CACHED_WRITES = 20_000  # Caching more would delay the response.
 PROBE_INTERVAL = 16  # Misses.
-KEYS_PER_MISS = 40  # Fetching this many keys in large pages takes less time than one miss.
+KEYS_PER_MISS = 40  # Fetching this many keys in large pages takes about as long as one miss.
 LARGE = ""  # Stands for a value that a scan has omitted.
 
 
