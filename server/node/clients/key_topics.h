@@ -1,5 +1,5 @@
-/* The keys and prefixes that streams watch, or that watched queries have read. Finding those that a write affects takes a few searches, and does not
- * visit the others. */
+/* The keys and prefixes that streams watch, or that watched queries have read. Finding those that a write affects takes a
+ * few searches, and does not visit the others. */
 #ifndef RAFTD_KEY_TOPICS_H
 #define RAFTD_KEY_TOPICS_H
 

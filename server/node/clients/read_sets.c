@@ -9,7 +9,9 @@
 
 #include <stdlib.h>
 
-enum { TOPIC_BYTES = sizeof(struct key_topic) + 64 /* The memory of a topic without its key, with its place in the table. */ };
+enum {
+    TOPIC_BYTES = sizeof(struct key_topic) + 64 /* The memory of a topic without its key, with its place in the table. */
+};
 
 /* -- Changes -- */
 

@@ -62,16 +62,16 @@ static void on_outcome(void *context, struct effects *effects) {
 
 static void end_query(struct node *node) {
     struct service_queries *queries = node->service_queries;
-    const struct service_query_end end = {
-        /* A replaced state may have differed from the majority's. */
-        .must_repeat = !queries->has_outcome || queries->replaced != node->applier.replaced ||
-                       !fitness_is_usable(&node->fitness),
-        .response = {.problem = queries->problem,
-                     .index = queries->applied.index,
-                     .term = queries->applied.term,
-                     .result = {queries->result.data, queries->result.size}},
-        .reads = {queries->reads.data, queries->reads.size},
-        .duration_ms = node->now_ms - queries->begun_ms};
+    const struct service_query_end end = {/* A replaced state may have differed from the majority's. */
+                                          .must_repeat = !queries->has_outcome ||
+                                                         queries->replaced != node->applier.replaced ||
+                                                         !fitness_is_usable(&node->fitness),
+                                          .response = {.problem = queries->problem,
+                                                       .index = queries->applied.index,
+                                                       .term = queries->applied.term,
+                                                       .result = {queries->result.data, queries->result.size}},
+                                          .reads = {queries->reads.data, queries->reads.size},
+                                          .duration_ms = node->now_ms - queries->begun_ms};
     service_program_report_failure(node, queries->runner);
     work_count(1, queries->query.text.size + queries->result.size);
     node->work |= end.must_repeat;
@@ -101,7 +101,8 @@ static void run_query(struct node *node, uint32_t wait_ms) {
 void service_queries_begin(struct node *node, const struct service_query *query) {
     struct service_queries *queries = node->service_queries;
     if (service_program_is_down(node)) {
-        struct service_query_end end = {.response = {.index = node->applier.applied.index, .term = node->applier.applied.term}};
+        struct service_query_end end = {
+            .response = {.index = node->applier.applied.index, .term = node->applier.applied.term}};
         service_program_set_problem(node, &end.response.problem);
         query->on_end(node, query->ticket, &end);
         return;
@@ -110,7 +111,8 @@ void service_queries_begin(struct node *node, const struct service_query *query)
     queries->runner = service_program_find_runner(node, query->text);
     queries->query = *query;
     buffer_retain(query->body);
-    queries->client = (struct runner_client){&queries->draft, on_outcome, queries, query->is_watched ? &queries->reads : NULL};
+    queries->client =
+        (struct runner_client){&queries->draft, on_outcome, queries, query->is_watched ? &queries->reads : NULL};
     queries->begun_ms = node->now_ms;
     queries->has_outcome = false;
     queries->problem = (struct problem){.code = PROBLEM_NONE};

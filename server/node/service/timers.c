@@ -31,7 +31,8 @@ void timers_clear(struct timers *timers) {
 
 /* -- Choosing -- */
 
-/* Records when cluster time last fell behind the node's time, as in a pause. No earlier arrival shows how long ago it was. */
+/* Records when cluster time last fell behind the node's time, as in a pause. No earlier arrival shows how long ago it was.
+ */
 static void detect_gap(struct node *node) {
     struct timers *timers = node->timers;
     const uint64_t time_ms = cluster_clock_now(&node->clock);
@@ -117,7 +118,8 @@ void timers_prepare(struct timer_round *round, struct runner *runner) {
                                              .count = service_batch_is_full(batch) ? 1 : round->count,
                                              .index = batch->first_index,
                                              .may_schedule = batch->may_schedule};
-    runner_prepare(runner, commands, &(struct runner_client){.draft = batch->draft, .on_outcome = on_outcome, .context = round});
+    runner_prepare(runner, commands,
+                   &(struct runner_client){.draft = batch->draft, .on_outcome = on_outcome, .context = round});
     json_writer_discard(&round->key);
 }
 

@@ -135,7 +135,7 @@ START_TEST(limited_principal_sees_no_machine_error) {
     const struct access_principal limited = {.prefixes = &(struct prefixes){0}};
     struct json_writer writer = {0};
     json_write_raw(&writer, "data: [{\"id\":1,\"machine_error\":\"a\\\",\\\"b\\\\\",\"term\":7},"
-                            "{\"id\":2,\"machine_error\":\"c\"}]");
+                            "{\"id\":2,\"machine_error\":\"c\",\"timer_error\":\"d\"}]");
     permission_redact_status(&limited, &writer, strlen("data: "));
     size_t size;
     char *text = json_writer_take(&writer, &size);

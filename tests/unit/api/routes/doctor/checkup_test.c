@@ -903,6 +903,16 @@ START_TEST(nodes_halted_at_one_entry_share_a_finding) {
 }
 END_TEST
 
+START_TEST(a_failing_timer_is_a_warning_and_a_shared_process_a_hint) {
+    given_a_healthy_cluster();
+    take_members(0, _i == 0 ? "\"timer_error\":\"\\\"close/7\\\": KeyError\"" : "\"shared_process\":\"memory is short\"");
+    const struct checkup_finding *finding =
+        _i == 0 ? found("timer_fails", CHECKUP_WARNING, 1) : found("shared_process", CHECKUP_HINT, 1);
+    ck_assert_str_eq(finding->evidence, _i == 0 ? "the timer \"close/7\": KeyError" : "memory is short");
+    end();
+}
+END_TEST
+
 START_TEST(halt_hides_only_its_consequences) {
     halt_all_nodes();
     checkup->peers[0][0].match_index = checkup->peers[1][0].match_index = 35;
@@ -1591,6 +1601,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, disks_are_judged_by_speed_and_room);
     tcase_add_test(tcase, states_that_differ_are_problems);
     tcase_add_test(tcase, nodes_halted_at_one_entry_share_a_finding);
+    tcase_add_loop_test(tcase, a_failing_timer_is_a_warning_and_a_shared_process_a_hint, 0, 2);
     tcase_add_test(tcase, halt_hides_only_its_consequences);
     tcase_add_test(tcase, applied_entry_is_never_to_be_discarded);
     tcase_add_test(tcase, past_failures_replays_and_repairs_are_warnings);

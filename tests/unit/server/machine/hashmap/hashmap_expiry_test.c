@@ -54,6 +54,29 @@ START_TEST(pairs_expire_in_order_after_arbitrary_removals) {
 }
 END_TEST
 
+START_TEST(the_first_items_are_listed_in_the_order_of_their_removal) {
+    enum { PAIRS = 500 };
+    struct hashmap_expiry queue = {0};
+    struct hashmap_expiry_item items[PAIRS];
+    uint64_t seed = 7 + (uint64_t)_i;
+    for (unsigned i = 0; i < PAIRS; i++) {
+        hashmap_expiry_add(&queue, pair_with_ttl((i * 37) % PAIRS, 1 + draw(&seed) % 50));
+    }
+    const uint64_t until_ms = draw(&seed) % 60;
+    const size_t count_max = 1 + draw(&seed) % PAIRS;
+    const size_t count = hashmap_expiry_list_first(&queue, until_ms, items, count_max);
+    ck_assert_uint_le(count, count_max);
+    for (size_t i = 0; queue.count > 0; i++) {
+        const struct hashmap_expiry_item first = queue.heap[0];
+        ck_assert(i < count ? items[i].pair == first.pair && first.expires_ms <= until_ms
+                            : count == count_max || first.expires_ms > until_ms);
+        hashmap_expiry_remove(&queue, first.pair);
+        pair_release(first.pair);
+    }
+    hashmap_expiry_clear(&queue);
+}
+END_TEST
+
 START_TEST(moved_pairs_come_in_the_order_of_their_slots) {
     enum { PAIRS = 101 };
     struct hashmap_expiry queue = {0};
@@ -76,6 +99,7 @@ START_TEST(moved_pairs_come_in_the_order_of_their_slots) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
+    tcase_add_loop_test(tcase, the_first_items_are_listed_in_the_order_of_their_removal, 0, 20);
     tcase_add_test(tcase, moved_pairs_come_in_the_order_of_their_slots);
     tcase_add_loop_test(tcase, pairs_expire_in_order_after_arbitrary_removals, 0, 5);
 }

@@ -45,6 +45,36 @@ static void answered(struct program *program, const char *text) {
     ck_assert_mem_eq(answer.data, text, answer.size);
 }
 
+START_TEST(a_large_exchange_proceeds_at_its_events_without_a_wait) {
+    enum { SIZE = 1024 * 1024 };
+    static char text[SIZE];
+    memset(text, ' ', SIZE);
+    text[0] = '{';
+    text[SIZE - 1] = '}';
+    struct program *program = started("head -c 1048585 >/dev/null; printf '2\\n{}\\n'; exec cat");
+    struct json_span response;
+    program_enqueue(program, &(struct json_span){text, SIZE}, 1);
+    ck_assert_int_eq(program_try_receive(program, 0, &response, &message), FRAME_PARTIAL);
+    ck_assert_int_eq(program_get_event(program).events, POLLOUT);
+    enum frame_status status;
+    do {
+        struct pollfd event = program_get_event(program);
+        ck_assert_int_eq(poll(&event, 1, -1), 1);
+        status = program_try_receive(program, 0, &response, &message);
+    } while (status == FRAME_PARTIAL);
+    ck_assert(status == FRAME_COMPLETE && response.size == 2);
+    program_end(program);
+}
+END_TEST
+
+START_TEST(the_memory_of_a_program_includes_its_descendants) {
+    struct program *program = started("(text=$(head -c 20000000 /dev/zero | tr '\\0' x); cat; :); :");
+    answered(program, "{}");
+    ck_assert_uint_gt(program_measure_bytes(program), 20000000);
+    program_end(program);
+}
+END_TEST
+
 START_TEST(a_program_is_asked_one_question_after_the_other) {
     struct program *program = started("exec cat");
     answered(program, "{}");
@@ -268,6 +298,8 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, ignore_pipes, remove_script);
+    tcase_add_test(tcase, a_large_exchange_proceeds_at_its_events_without_a_wait);
+    tcase_add_test(tcase, the_memory_of_a_program_includes_its_descendants);
     tcase_add_test(tcase, a_program_is_asked_one_question_after_the_other);
     tcase_add_test(tcase, questions_and_answers_may_be_larger_than_a_pipe);
     tcase_add_test(tcase, command_is_split_into_words_without_expansion);

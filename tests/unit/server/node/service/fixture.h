@@ -40,6 +40,7 @@ static inline void set_up(void) {
         cluster->members[i].options.machine = machine;
         cluster->members[i].clock_us = read_clock_us;
     }
+    pending = NULL;
     leader = cluster_form(cluster);
     follower = cluster_other(cluster, leader);
 }
@@ -64,8 +65,10 @@ static inline void assert_state(const char *result) {
 static inline struct client *hold_query(size_t at) {
     echo.holds_queries = true;
     struct client *client = QUERY(cluster, at, .text = HELD_READ);
-    cluster_settle(cluster);
-    ck_assert(service_queries_is_running(cluster_node(cluster, at)->service_queries));
+    for (cluster_settle(cluster); !service_queries_is_running(cluster_node(cluster, at)->service_queries);) {
+        ck_assert_uint_eq(client->answers, 0);
+        cluster_run(cluster, 1);
+    }
     return client;
 }
 

@@ -1,0 +1,187 @@
+/* The changes after which a service's watched query runs again. The watches are on a follower. */
+#include "fixture.h"
+#include "tests/support/check_main.h"
+
+#define WATCH(reads) "{\"get\":[\"a\"],\"held\":true,\"reads\":" reads "}"
+#define WATCH_A      WATCH("{\"keys\":[\"a\"]}")
+#define LONG_PREFIX  "tenants/0123456789abcdef0123456789abcdef/rooms/"
+
+struct watcher {
+    uint64_t ticket;
+    char result[128];
+    raft_index index;
+    enum problem_code end;
+};
+
+static struct watcher first;
+static struct watcher second;
+
+static bool on_result(void *context, const struct node_query_result *update) {
+    struct watcher *watcher = context;
+    snprintf(watcher->result, sizeof watcher->result, "%.*s", (int)update->result.size, update->result.data);
+    watcher->index = update->index;
+    return true;
+}
+
+static void on_ended(void *context, const struct problem *problem) {
+    ((struct watcher *)context)->end = problem->code;
+}
+
+static void add_watch(struct watcher *watcher, const char *text, struct account_client *client) {
+    struct buffer *body = buffer_copy(text, strlen(text));
+    const struct node_query query = {.body = body, .query = {body->data, body->size}, .wait = CLIENT_WAIT};
+    const struct node_query_watcher callbacks = {.context = watcher, .client = client, .result = on_result, .ended = on_ended};
+    *watcher = (struct watcher){.ticket = node_watch_query(cluster_node(cluster, follower), &query, NULL, &callbacks)};
+    buffer_release(body);
+    cluster_run(cluster, HEARTBEAT_MS);
+}
+
+static uint64_t count_runs(void) {
+    return cluster_status(cluster, follower).query_watch_reads;
+}
+
+static void change(const char *command) {
+    assert_result(client_await(cluster_propose(cluster, follower, command)), "1");
+    cluster_run(cluster, HEARTBEAT_MS);
+}
+
+static void finish_query(void) {
+    release_queries();
+    cluster_run(cluster, ELECTION_MS); /* Watches rest after a slow query. */
+}
+
+static const struct {
+    const char *query;
+    const char *command;
+    bool runs;
+} changes[] = {
+    {WATCH("{\"keys\":[\"b\"]}"), STORE("b", "2"), true},
+    {WATCH("{\"keys\":[\"b\"]}"), "{\"result\":1,\"delete\":[\"b\"]}", true},
+    {WATCH("{\"keys\":[\"b\"]}"), STORE("bb", "2"), false},
+    {WATCH("{\"keys\":[\"c\",\"\\u00e9\",\"c\"]}"), STORE("é", "2"), true},
+    {WATCH("{\"prefixes\":[\"c\",\"b\"]}"), STORE("bb", "2"), true},
+    {WATCH("{\"prefixes\":[\"\"]}"), STORE("z", "2"), true},
+    {WATCH("{\"prefixes\":[\"" LONG_PREFIX "1/\"]}"), STORE(LONG_PREFIX "2/x", "2"), false},
+    {WATCH("{\"count\":true}"), STORE("b", "2"), false},
+    {WATCH("{\"count\":true}"), STORE("c", "2"), true},
+    {WATCH("{}"), STORE("c", "2"), false},
+    {READ, STORE("c", "2"), true},
+    {READ, "{\"result\":1}", false},
+    {WATCH("[]"), STORE("c", "2"), true},
+    {WATCH("{\"keys\":\"b\"}"), STORE("c", "2"), true},
+    {WATCH("{\"keys\":[\"b\",1]}"), STORE("c", "2"), true},
+};
+
+START_TEST(a_change_reruns_only_a_query_that_may_have_read_it) {
+    change(STORE("b", "1"));
+    add_watch(&first, changes[_i].query, NULL);
+    ck_assert_ptr_nonnull(strstr(echo.request, "\"watched\":true"));
+    change(changes[_i].command);
+    ck_assert_uint_eq(count_runs(), changes[_i].runs ? 2 : 1);
+}
+END_TEST
+
+START_TEST(a_change_during_the_query_counts_if_it_was_read) {
+    echo.holds_queries = true;
+    add_watch(&first, WATCH_A, NULL);
+    change(_i == 0 ? STORE("a", "1") : STORE("b", "1"));
+    finish_query();
+    ck_assert_str_eq(first.result, _i == 0 ? FOUND("1") : MISSING);
+    ck_assert_uint_eq(count_runs(), _i == 0 ? 2 : 1);
+}
+END_TEST
+
+START_TEST(an_overflow_of_the_journal_hides_no_change) {
+    cluster->members[follower].options.journal_changes = 2;
+    cluster_restart(cluster, follower);
+    cluster_run(cluster, ELECTION_MS);
+    echo.holds_queries = _i == 1;
+    add_watch(&first, WATCH_A, NULL);
+    change("{\"result\":1,\"put\":{\"a\":1,\"b\":1,\"c\":1,\"d\":1}}");
+    finish_query();
+    ck_assert_ptr_nonnull(strstr(first.result, "[\"1\"]"));
+}
+END_TEST
+
+START_TEST(any_change_reruns_a_query_within_30_s) {
+    add_watch(&first, WATCH_A, NULL);
+    cluster_run(cluster, 60000);
+    change(STORE("b", "1"));
+    ck_assert_uint_eq(count_runs(), 1);
+    cluster_run(cluster, 29000);
+    ck_assert_uint_eq(count_runs(), 2);
+    cluster_run(cluster, 60000);
+    ck_assert_uint_eq(count_runs(), 2);
+}
+END_TEST
+
+START_TEST(a_new_process_reruns_all_queries) {
+    add_watch(&first, WATCH_A, NULL);
+    runner_clear(&cluster_node(cluster, follower)->service_program->runner);
+    cluster_run(cluster, ELECTION_MS);
+    ck_assert_uint_eq(count_runs(), 2);
+}
+END_TEST
+
+START_TEST(a_watch_that_joins_during_a_run_gets_no_older_result) {
+    echo.holds_queries = true;
+    add_watch(&first, WATCH_A, NULL);
+    change(STORE("b", "1"));
+    add_watch(&second, WATCH_A, NULL);
+    finish_query();
+    ck_assert_ptr_nonnull(strstr(second.result, "\"count\":1"));
+}
+END_TEST
+
+START_TEST(a_topic_may_lose_its_last_watch_during_a_run) {
+    echo.holds_queries = true;
+    add_watch(&first, WATCH_A, NULL);
+    node_cancel(cluster_node(cluster, follower), first.ticket);
+    cluster_settle(cluster);
+    add_watch(&second, "{\"result\":2}", NULL);
+    finish_query();
+    ck_assert_str_eq(first.result, "");
+    ck_assert_str_eq(second.result, "2");
+}
+END_TEST
+
+START_TEST(a_watch_goes_before_the_next_query_of_a_client) {
+    hold_query(follower);
+    add_watch(&first, "{\"result\":2}", NULL);
+    struct client *next = QUERY(cluster, follower, .text = "{\"result\":3}");
+    cluster_settle(cluster);
+    release_queries();
+    assert_result(next, "3");
+    ck_assert_str_eq(first.result, "2");
+    ck_assert_ptr_nonnull(strstr(echo.request, "{\"result\":3}"));
+}
+END_TEST
+
+START_TEST(the_reads_are_charged_to_a_client_for_as_long_as_it_watches) {
+    struct account account = {.size = 100 * 1024 * 1024};
+    struct account_client *client = account_add_client(&account, NULL, NULL);
+    add_watch(&first, WATCH_A, client);
+    ck_assert_uint_gt(account_held(client), 0);
+    add_watch(&second, WATCH_A, NULL);
+    node_cancel(cluster_node(cluster, follower), first.ticket);
+    ck_assert_uint_eq(account_held(client), 0);
+    account_remove_client(client);
+    change(STORE("a", "1"));
+    ck_assert_str_eq(second.result, FOUND("1"));
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_checked_fixture(tcase, set_up, tear_down);
+    tcase_add_loop_test(tcase, a_change_reruns_only_a_query_that_may_have_read_it, 0, sizeof changes / sizeof *changes);
+    tcase_add_loop_test(tcase, a_change_during_the_query_counts_if_it_was_read, 0, 2);
+    tcase_add_loop_test(tcase, an_overflow_of_the_journal_hides_no_change, 0, 2);
+    tcase_add_test(tcase, any_change_reruns_a_query_within_30_s);
+    tcase_add_test(tcase, a_new_process_reruns_all_queries);
+    tcase_add_test(tcase, a_watch_that_joins_during_a_run_gets_no_older_result);
+    tcase_add_test(tcase, a_topic_may_lose_its_last_watch_during_a_run);
+    tcase_add_test(tcase, a_watch_goes_before_the_next_query_of_a_client);
+    tcase_add_test(tcase, the_reads_are_charged_to_a_client_for_as_long_as_it_watches);
+}
+
+CHECK_MAIN(add_tests)
