@@ -104,6 +104,34 @@ class TutorialTest(LoggedTest):
             self.run_shell(f"PYTHONPATH=api/python RAFTD_URLS={self.url} python3 loop.py")
             self.assertEqual(self.post("query", op="dump")["result"], [{"balance": n} for n in range(2500)])
 
+    def test_the_fee_recurs_without_drift(self) -> None:
+        self.write_bank(find_blocks("python", "Act later")[0])
+        (self.folder / "fee.py").write_text("from bank import bank\nbox = bank.sandbox()\nbox.propose({'op': 'subscribe', 'account': 'ann'})\n"
+                                            "box.advance(3 * 24 * 3600)\nprint(box.query({'op': 'balance', 'account': 'ann'}))\n")
+        self.assertEqual(self.run_shell("PYTHONPATH=api/python python3 fee.py"), "-4\n")
+
+    def test_the_second_index_lists_the_newest_payments(self) -> None:
+        self.write_bank(find_blocks("python", "Keep a second index")[0])
+        self.start_cluster("bank.py")
+        for amount in range(120):
+            self.post("propose", op="add_payment", account=["ann", "bob"][amount % 2], amount=amount)
+        payments = self.post("query", op="newest_payments", account="ann")["result"]
+        self.assertEqual([payment["amount"] for payment in payments], list(range(118, 18, -2)))
+
+    def test_the_worker_sends_each_mail(self) -> None:
+        handlers, loop = find_blocks("python", "Send mail through a worker")
+        self.write_bank(handlers)
+        self.start_cluster("bank.py")
+        environment = self.environment | {"PYTHONPATH": f"{ROOT}/api/python", "RAFTD_URLS": self.url}
+        with subprocess.Popen(["python3", "-c", loop], env=environment, stdout=subprocess.PIPE, text=True) as worker:
+            try:
+                assert worker.stdout
+                for to in "ann", "bob":
+                    self.post("propose", op="remind", to=to)
+                    self.assertEqual(worker.stdout.readline().split()[0], to)
+            finally:
+                worker.kill()
+
     def test_the_worker_wakes_for_an_expired_lease_and_for_each_new_job(self) -> None:
         shutil.copy(Path(ROOT, JOBS), self.folder)
         self.start_cluster("jobs.py")
