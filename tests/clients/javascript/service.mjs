@@ -133,8 +133,9 @@ test("changes outside of the reported reads do not change a query's outcome", ()
       const present = changed.filter((key) => node.entries.has(key));
       const absent = changed.filter((key) => !node.entries.has(key));
       if (count) present.length = absent.length = Math.min(present.length, absent.length);
-      const removals = present.map((key) => [count || draw(2) === 0 ? "delete" : "set", key, 1 + round]);
-      node.propose({ op: "run", steps: [...removals, ...absent.map((key) => ["set", key, 1 + round])] });
+      const updates = present.map((key) => [count || draw(2) === 0 ? "delete" : "set", key, 1 + round]);
+      const steps = [...updates, ...absent.map((key) => ["set", key, 1 + round])];
+      assert.ok("result" in node.propose({ op: "run", steps, fails: false })[0]);
       assert.deepEqual(node.query(query), outcome, `seed ${seed}`);
     }
   }
@@ -370,7 +371,8 @@ test("the pages of a drained queue do not fill the cache", () => {
     const pop = (state) => state.delete(state.keys("queue/", { reverse }).next().value);
     const node = new FakeNode({ pop, run: (state) => state.get("a") }, { cacheBytes: 10000 });
     node.listMax = 2;
-    for (const key of ["a", ...Array.from({ length: 100 }, (_, number) => `queue/${number}`)]) node.entries.set(key, { json: "1", ttl: null });
+    const queue = Array.from({ length: 100 }, (_, number) => `queue/${number}`);
+    for (const key of [..."abcd", ...queue]) node.entries.set(key, { json: "1", ttl: null });
     node.propose(RUN, ...Array(100).fill({ op: "pop" }));
     node.roundTrips = 0;
     node.propose(RUN);

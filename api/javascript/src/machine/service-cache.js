@@ -269,18 +269,11 @@ export class ServiceCache {
   }
 
   /**
-   * Adds a range, and returns it. It replaces the ranges that it covers, and shrinks so that it overlaps no other.
+   * Adds a range, and returns it. It replaces the ranges that end inside it, and ends before any other.
    * @param {Range} range
    */
   #insertRange(range) {
     const { keys, values } = range;
-    const previous = this.#findRange(range.start);
-    if (previous && previous.start < range.start) {
-      range.start = previous.end;
-      const overlap = seekKey(keys, previous.end);
-      keys.splice(0, overlap);
-      values.splice(0, overlap);
-    }
     const first = this.#seekRange(range.start);
     const last = this.#seekRange(range.end);
     const next = this.#ranges.at(last);
