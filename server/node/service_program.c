@@ -42,6 +42,10 @@ bool service_program_is_absent(const struct node *node) {
     return node->is_service && !node_is_busy(node) && node->service_program->runner.process == NULL;
 }
 
+bool service_program_restarts_second(const struct node *node) {
+    return node->service_program->second.has_run && node->service_program->query_runner.starting != NULL;
+}
+
 bool service_program_stops_time(const struct node *node) {
     const struct runner *runner = &node->service_program->runner;
     return service_program_is_down(node) || (service_program_is_absent(node) && runner->starting != NULL &&

@@ -54,6 +54,8 @@ struct runner *service_program_find_runner(struct node *node, struct json_span q
 
 /* Returns true if the node runs a service, and has no process that is ready. */
 bool service_program_is_absent(const struct node *node);
+/* Returns true while a new second process starts in place of one that has failed. */
+bool service_program_restarts_second(const struct node *node);
 /* Returns true if the node runs a service whose program it cannot start. */
 bool service_program_is_down(const struct node *node);
 /* Returns true if cluster time must pause, because the service is down, or starts so slowly that renewals time out in

@@ -451,7 +451,7 @@ static void overdue_problem(const struct node *node, const struct reads_query *q
     } else if (query->state == READS_WAITING && machine_failures_delays_query(node, query->query)) {
         machine_failures_set_delay_problem(node, query->query, out_problem);
     } else if (query->state == READS_WAITING && needs_program(node, query) &&
-               (service_program_is_absent(node) || node->service_program->query_runner.starting != NULL)) {
+               (service_program_is_absent(node) || service_program_restarts_second(node))) {
         service_program_set_problem(node, out_problem);
     } else if (query->state == READS_WAITING &&
                (node_is_busy(node) || (needs_program(node, query) && service_queries_is_running(node->service_queries)))) {
