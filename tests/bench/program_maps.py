@@ -3,22 +3,25 @@
 import json
 import os
 import re
-import shlex
 import subprocess
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 from bench import cpu_seconds, free_ports, wait_for
 from delay_proxy import DelayProxies
+from large import running
+from program_systems import MAPS, PYTHON, ROOT, System
 from servers import Raftd, load
 
-HERE = Path(__file__).resolve().parent
-PYTHON = "/usr/bin/python3"  # Debian's interpreter has PySyncObj, and both sides use the same one.
 KEYS = 1000
 FILL_KEYS = 5000
 IDLE_SECONDS = 0.1
+
+Figures = dict[str, float]  # The results of one measurement, by their titles.
 
 
 @dataclass(frozen=True)
@@ -29,6 +32,7 @@ class Setup:
     stored_keys: int = 0
     delay_ms: int = 0
     is_keyed: bool = False
+    program: str = "map"
 
 
 @dataclass(frozen=True)
@@ -41,14 +45,15 @@ class Workload:
 
 
 class RaftdMap(Raftd):
-    def __init__(self, program: list[str], setup: Setup, **options: Any) -> None:
+    def __init__(self, system: System, setup: Setup, *flags: str, **options: Any) -> None:
         self.setup = setup
         self.proxies = DelayProxies(setup.delay_ms / 1000)
         if setup.delay_ms:
             options["urls"] = lambda ports: [f"http://127.0.0.1:{self.proxies.to(port)}" for port in ports]
-        super().__init__(flags=["--machine", "exec:" + shlex.join([*program, setup.handler]) if program else "hashmap"], **options)
+        super().__init__(flags=["--machine", system.format_machine(setup.program, setup.handler), *flags], **options)
         for node in self.cluster.nodes:
-            node.environment["PYTHONPATH"] = str(HERE.parents[1] / "api/python")
+            node.program = system.build.raftd
+            node.environment["PYTHONPATH"] = str(system.build.root / "api/python")
 
     def start(self) -> "RaftdMap":
         super().start()
@@ -75,6 +80,9 @@ class RaftdMap(Raftd):
         time.sleep(IDLE_SECONDS)
         return sum(map(cpu_seconds, processes)) - before < IDLE_SECONDS / 4
 
+    def wait_until_idle(self) -> None:
+        wait_for(self.is_idle, "the background work is done", 120)
+
     def measure(self, workload: Workload, seconds: float) -> dict[str, float]:
         options = ["--connections", workload.clients, "--batch", workload.batch, "--keys", self.setup.stored_keys or workload.keys,
                    "--scattered", *(["--keyed"] if self.setup.is_keyed else [])]
@@ -83,7 +91,7 @@ class RaftdMap(Raftd):
         result = load(self, [leader], *options, seconds=seconds)
         # As with PySyncObj, the rate includes the requests that were in progress at the end, and the wait for them.
         rate = (result["all"]["count"] * workload.batch - result["refused"]) / (time.monotonic() - begin)
-        wait_for(self.is_idle, "the background work is done", 120)
+        self.wait_until_idle()
         return {"per_second": rate, "failed": result["failed"] + result["refused"]}
 
     def measure_restart(self) -> tuple[float, float]:
@@ -97,6 +105,15 @@ class RaftdMap(Raftd):
         return 1000 * elapsed, sum(map(int, re.findall(r"VmHWM:\s*(\d+)", statuses))) / 1024
 
 
+@contextmanager
+def start_service(system: System, seconds: float, *flags: str) -> Iterator[RaftdMap]:
+    """Runs maps/service.*, and warms it up for a measurement of that length."""
+    with running(lambda: RaftdMap(system, Setup(program="service"), *flags)) as cluster:
+        load(cluster, [cluster.leader()], "--connections", 64, "--reads", 50, seconds=seconds / 4)
+        cluster.wait_until_idle()
+        yield cluster
+
+
 class SyncObjMap:
     def __init__(self, **settings: float) -> None:
         self.settings = {"connectionRetryTime": 0.1, **settings}  # This only shortens the start.
@@ -105,7 +122,7 @@ class SyncObjMap:
     def start(self) -> "SyncObjMap":
         addresses = {f"127.0.0.1:{port}" for port in free_ports(3)}
         for address in addresses:
-            command = [PYTHON, f"{HERE}/maps/syncobj.py", json.dumps(self.settings), address, *(addresses - {address})]
+            command = [PYTHON, f"{ROOT}/{MAPS}/syncobj.py", json.dumps(self.settings), address, *(addresses - {address})]
             self.processes.append(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
         return self
 

@@ -9,6 +9,7 @@ import tempfile
 import threading
 import unittest
 import xml.dom.minidom
+from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 from unittest import mock
@@ -25,12 +26,15 @@ import machines
 import outages
 import paths
 import plot
+import program_timers
+import program_watches
 import programs
 import releases
 import replay
 import tls
 from cost import ratios
 from program_maps import RaftdMap, Setup
+from program_systems import LANGUAGES, System, list_systems
 from servers import Raftd, fill, get, load
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -364,28 +368,39 @@ class LargeValues(unittest.TestCase):
 
 class Programs(unittest.TestCase):
     def test_every_system_applies_commands(self):
-        samples = list(programs.measure_rates(list(programs.WORKLOADS[:4]), 1, 0.05))
+        samples = list(programs.measure_rates(list_systems(), list(programs.WORKLOADS[:4]), 1, 0.05))
         self.assertEqual(len(samples), 26)
         for title, name, rate in samples:
             self.assertGreater(rate, 0, (title, name))
 
     def test_every_handler_applies_commands(self):
-        for command in programs.LANGUAGES.values():
+        for language in LANGUAGES:
             for setup in (Setup("read", stored_keys=10, is_keyed=True), Setup("work", delay_ms=1)):
-                with large.running(partial(RaftdMap, [*command, "Service"], setup, count=1)) as server:
+                with large.running(partial(RaftdMap, System(language, "Service"), setup, count=1)) as server:
                     result = server.measure(programs.WARM_UP, 0.05)
                 self.assertGreater(result["per_second"], 0, setup)
                 self.assertEqual(result["failed"], 0, setup)
 
     def test_restarts_are_measured(self):
-        figures = {(title, name): figure for title, name, figure in programs.measure_restarts(100, 1)}
+        figures = {(title, name): figure for title, name, figure in programs.measure_restarts(list_systems(), 100, 1)}
         self.assertEqual(len(figures), 10)
         self.assertGreater(figures["restart, peak MiB", "JavaScript `Service`"], figures["restart, peak MiB", "`hashmap`"] + 10)
 
     def test_tables_have_medians_and_ratios(self):
-        tables = programs.format_tables([("row", "`hashmap`", 2000), ("row", "Python `Service`", 1500), ("row", "Python `Machine`", 1000)])
-        for row in ("2,000 | 1,500 | 1,000 | - | - | - | -", "0.75 | 1.50 | - | - | - | -"):
-            self.assertIn(f"| row | {row} |", tables)
+        samples = [("row", "`hashmap`", 2000), ("row", "Python `Service`", 1500), ("row", "Python `Machine`", 1000), ("other", "`hashmap`", 1.5)]
+        lines = programs.format_tables("commands/s", samples, programs.RATIOS).splitlines()
+        for line in ("| row | 2,000 | 1,500 | 1,000 |", "| other | 1.50 | - | - |", "| row | 0.75 | 1.50 |"):
+            self.assertIn(line, lines)
+
+    def test_queries_and_timers_are_measured(self):
+        rows = programs.QUERY_ROWS | programs.TIMER_ROWS | {"delay of a watch": partial(program_watches.measure_watches, count=3),
+                                                            "waiting timers": partial(program_timers.measure_waiting, count=100),
+                                                            "due timers": partial(program_timers.measure_due, count=100)}
+        with ThreadPoolExecutor(4) as pool:  # They mostly wait.
+            futures = {(title, language): pool.submit(measure, System(language, "Service"), 0.2)
+                       for title, measure in rows.items() for language in LANGUAGES}
+        for case, future in futures.items():
+            self.assertGreaterEqual(min(future.result().values()), 0, case)
 
     def test_each_keyed_write_has_its_own_key(self):
         with large.running(lambda: Raftd(1)) as server:

@@ -1,0 +1,43 @@
+// The service whose queries and timers are measured. service.py is its twin.
+import { Service } from "../../../api/javascript/machine.js";
+
+const DAY_MS = 86_400_000;
+const service = new Service("bench");
+
+const pad = (number) => String(number).padStart(11, "0");
+const makePut = (number, value) => ({ op: "put", key: `k${pad(number % 1000)}`, value: pad(number) + value });
+
+service.command("put", (state, { key, value }) => {
+  state.set(key, value);
+});
+
+service.command("fill_expiring", (state, { start, end, value }) => {
+  for (let number = start; number < end; number++) {
+    state.set(`t${pad(number)}`, makePut(number, value));
+    state.expire(`t${pad(number)}`, DAY_MS);
+  }
+});
+
+service.command("fill_timers", (state, { start, end, value, at_ms }) => {
+  for (let number = start; number < end; number++) state.schedule(`t${pad(number)}`, makePut(number, value), { at: at_ms });
+});
+
+service.command("set_alarms", (state, { times_ms }) => {
+  for (const at of times_ms) state.schedule(`alarm/${at}`, { op: "ring", at_ms: at }, { at });
+});
+
+service.command("ring", (state, { at_ms }) => {
+  state.set(`late/${at_ms}`, state.now - at_ms);
+});
+
+service.query("get", (state, { key }) => state.get(key));
+
+service.query("values", (state, { prefix }) => [...state.values(prefix)]);
+
+service.query("report", (state, { seconds }) => {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, seconds * 1000);
+});
+
+service.query("crash", () => process.exit(1));
+
+service.run();
