@@ -61,8 +61,9 @@ $(BUILD)/raftctl: $(CTL_SOURCES:%.c=$(BUILD)/%.o) $(uses_raftctl:%=$(LIB)/lib%.a
 all: $(BUILD)/raftd $(BUILD)/raftctl ## build raftd and raftctl (the default)
 
 .PHONY: cluster
-cluster: all ## start three nodes on ports 8001-8003 (PORT=9001, MACHINE='exec:python3 bank.py'); Ctrl-C stops them
-	@server/make/three-nodes $(BUILD)/raftd '$(if $(filter command,$(origin PORT)),$(PORT))' $(if $(filter command,$(origin MACHINE)),"$$MACHINE")
+cluster: all ## start three nodes on ports 8001-8003 (PORT=9001, MACHINE='exec:python3 bank.py', RELOAD=1); Ctrl-C stops them
+	@server/make/three-nodes $(BUILD)/raftd '$(if $(filter command,$(origin PORT)),$(PORT))' "$(if $(filter command,$(origin MACHINE)),$$MACHINE)" \
+	    '$(if $(filter command,$(origin RELOAD)),$(RELOAD))'
 
 # -- What else there is to make ---------------------------------------------------------------------------------------------
 include server/make/machines.mk
