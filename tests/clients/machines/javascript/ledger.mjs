@@ -25,6 +25,10 @@ ledger.command("transfer", (state, { name, source, target, amount }) => {
   return receipt;
 });
 
+ledger.command("defer", (state, { key, command, seconds }) => {
+  state.schedule(key, command, { afterMs: seconds * 1000 });
+});
+
 ledger.query("dump", (state, { prefix = "" }) => Object.fromEntries(state.entries(prefix)));
 
 ledger.query("describe", (state) => ({ keys: state.size, fee: FEE, pid: process.pid }));

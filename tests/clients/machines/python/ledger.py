@@ -32,6 +32,11 @@ def transfer(state: State, name: str, source: str, target: str, amount: int) -> 
     return receipt
 
 
+@ledger.command
+def defer(state: State, key: str, command: dict[str, Any], seconds: int) -> None:
+    state.schedule(key, command, after=seconds)
+
+
 @ledger.query
 def dump(state: State, prefix: str = "") -> dict[str, Any]:
     return dict(state.items(prefix))
