@@ -122,6 +122,8 @@ static struct kv_entry read_entry(struct json_span element, struct kv_scratch *s
         } else if (json_string_is(name, "key")) {
             scratch->data = memory_grow(scratch->data, &scratch->capacity, value.size, 1);
             entry.key = (struct json_span){scratch->data, json_string_decode(value, scratch->data)};
+        } else if (json_string_is(name, "at_ms")) {
+            entry.is_timer = json_number_uint64(value, UINT64_MAX, &entry.at_ms);
         }
     }
     return entry;

@@ -28,6 +28,9 @@ void kv_write_entry_members(struct json_writer *writer, const struct kv_entry *e
         key_text_write(writer, "value", entry->value);
     }
     json_write_member_uint64(writer, "modified", entry->modified);
+    if (entry->is_timer) {
+        json_write_member_uint64(writer, "at_ms", entry->at_ms);
+    }
 }
 
 void kv_write_entry(struct json_writer *writer, const struct kv_entry *entry, bool one_line) {

@@ -10,6 +10,8 @@ struct kv_entry {
     struct json_span value;
     uint64_t modified; /* The number of the key's last change; 0 if the state machine does not record it yet. */
     bool is_json;      /* The key and the value are `hashmap`'s: text and JSON. Otherwise both are any bytes. */
+    bool is_timer;     /* Only a service has timers. */
+    uint64_t at_ms;    /* The time at which a timer is due, since 1970. */
 };
 
 enum { KV_ETAG_SIZE = sizeof "\"18446744073709551615\"" };
@@ -18,8 +20,8 @@ void kv_write_etag(uint64_t modified, char out_etag[KV_ETAG_SIZE]);
 
 /* Writes the member "key", or "key_base64" for bytes that are not UTF-8. */
 void kv_write_key(struct json_writer *writer, struct json_span key, bool is_json);
-/* Writes {"key":K,"value":V,"modified":M}. Bytes that are not UTF-8 go into "key_base64" or "value_base64". With
- * `one_line`, line breaks between the tokens of a JSON value become spaces. */
+/* Writes {"key":K,"value":V,"modified":M}, and "at_ms" for a timer. Bytes that are not UTF-8 go into "key_base64" or
+ * "value_base64". With `one_line`, line breaks between the tokens of a JSON value become spaces. */
 void kv_write_entry(struct json_writer *writer, const struct kv_entry *entry, bool one_line);
 /* Like kv_write_entry, without the braces. */
 void kv_write_entry_members(struct json_writer *writer, const struct kv_entry *entry, bool one_line);

@@ -45,8 +45,12 @@ static bool open_stream(struct event_stream *stream) {
 }
 
 static void write_put(struct json_writer *out, const struct kv_stream *source, const struct key_entry *entry) {
-    const struct kv_entry shown = {
-        .key = entry->key, .value = entry->value, .modified = entry->modified, .is_json = source->is_json};
+    const struct kv_entry shown = {.key = entry->key,
+                                   .value = entry->value,
+                                   .modified = entry->modified,
+                                   .is_json = source->is_json,
+                                   .is_timer = entry->is_timer,
+                                   .at_ms = entry->at_ms};
     kv_write_entry_members(out, &shown, true);
     if (source->with_meta && entry->ttl_ms != 0) {
         json_write_member_uint64(out, "ttl_ms", entry->ttl_ms);

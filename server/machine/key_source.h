@@ -15,6 +15,8 @@ struct key_entry {
     uint64_t modified;      /* `modified` of `hashmap`, or `mod_revision` of `etcd`. */
     uint64_t ttl_ms;        /* The time left, at least 1; 0 if the key does not expire. */
     int64_t lease;          /* Only `etcd` has leases; 0 for none. */
+    bool is_timer;          /* Only a service has timers. */
+    uint64_t at_ms;         /* The time at which a timer is due, since 1970. */
 };
 
 enum key_change_kind {

@@ -29,6 +29,11 @@ def put_reversed(state: State, key: str, value: str) -> None:
 
 
 @service.command
+def defer(state: State, key: str, command: dict[str, Any], at: int) -> None:
+    state.schedule(key, command, at=at)
+
+
+@service.command
 def fill(state: State, first: int, end: int, value: str) -> None:
     for number in range(first, end):
         state[f"k/{number:07}"] = value

@@ -105,6 +105,7 @@ class RecipeTest(ReplayTest):
         put(node, "app/a", {"guest": "Zoë"})
         commit(node, {"op": "put", "key": "app/b", "value": None, "seconds": 1000})
         put(node, "app/c", "old")
+        commit(node, {"op": "defer", "key": "app/d", "command": {"op": "refuse"}, "at": 10**10})
         commit(node, {"op": "delete", "prefix": "app/"})
         put(node, "app/c", "new")
 
@@ -118,7 +119,8 @@ class RecipeTest(ReplayTest):
         wait_for(node.start().ready, "the node runs the new command")
         self.run_script(node, propose)
         lines = map(json.loads, self.run_script(node, "raftctl export app/").splitlines())
-        self.assertEqual([(line["value"], "ttl_ms" in line) for line in lines], [({"guest": "Zoë"}, False), (None, True), ("new", False)])
+        self.assertEqual([(line["value"], "ttl_ms" in line, line.get("at_ms")) for line in lines],
+                         [({"guest": "Zoë"}, False, None), (None, True, None), ("new", False, None), ({"op": "refuse"}, False, 10**13)])
 
     def test_undo_with_sqlite(self) -> None:
         node = self.start_node("--machine", "sqlite")

@@ -13,7 +13,7 @@ import key_service
 from harness import DEADLINE, Cluster, ClusterTest, Node, wait_for
 from kv_stream import Stream
 from raftctl import FAILED, ctl, url
-from replays import commit
+from replays import commit, list_commands
 
 KEYS = {"a/1": "Zoë", "a/2": {"seats": [1, 2]}, "b": None}
 COUNT = "/v1/kv/?q=" + urllib.parse.quote('{"op":"count"}')
@@ -94,6 +94,16 @@ class ServiceKeysTest(ClusterTest):
         commit(node, {"op": "put", "key": "a/2", "value": 2, "seconds": 0.01})
         while stream.keys:
             stream.next()
+
+    def test_log_and_replay_show_the_commands_of_timers(self) -> None:
+        node = self.start().nodes[0]
+        for command in {"op": "put", "key": "rung", "value": 1}, {"op": "refuse"}:
+            scheduled = commit(node, {"op": "defer", "key": "timer", "command": command, "at": 10**9})
+            watch = self.send(node, f"/v1/watch?from={scheduled + 1}").getresponse()
+            event = next(json.loads(line[5:]) for line in watch if line.startswith(b"data:"))
+            entry = node.ask("GET", f"/v1/log?from={event['index']}").json()["entries"][0]
+            self.assertEqual([shown["command"] for shown in (event, entry, list_commands(node)[event["index"]])], [command] * 3)
+            self.assertNotIn("timer", export_keys(node))
 
     def test_watches_of_keys_and_of_a_handler_share_no_result(self) -> None:
         node = self.start().nodes[0]

@@ -46,8 +46,9 @@ bool entry_parse_int64(struct json_span number, uint64_t *out_number) {
 }
 
 const char *entry_parse(struct json_span object, struct entry_buffers *buffers, struct entry *out_entry) {
-    enum { KEY, VALUE, KEY_BASE64, VALUE_BASE64, TTL, LEASE, MODIFIED, MEMBERS };
-    static const char *const names[MEMBERS] = {"key", "value", "key_base64", "value_base64", "ttl_ms", "lease", "modified"};
+    enum { KEY, VALUE, KEY_BASE64, VALUE_BASE64, TTL, AT, LEASE, MODIFIED, MEMBERS };
+    static const char *const names[MEMBERS] = {"key",    "value", "key_base64", "value_base64",
+                                               "ttl_ms", "at_ms", "lease",      "modified"};
     struct json_span members[MEMBERS] = {0}, name, member;
     if (json_type(object) != JSON_OBJECT) {
         return "an entry must be a JSON object";
@@ -77,6 +78,10 @@ const char *entry_parse(struct json_span object, struct entry_buffers *buffers, 
     if (members[TTL].data != NULL &&
         (!entry_parse_int64(members[TTL], &out_entry->ttl_ms) || (int64_t)out_entry->ttl_ms <= 0)) {
         return "\"ttl_ms\" must be a whole number above 0";
+    }
+    out_entry->is_timer = members[AT].data != NULL;
+    if (out_entry->is_timer && !entry_parse_int64(members[AT], &out_entry->at_ms)) {
+        return "\"at_ms\" must be a whole number";
     }
     if (members[LEASE].data != NULL && !entry_parse_int64(members[LEASE], &out_entry->lease)) {
         return "\"lease\" must be a whole number";
@@ -112,11 +117,18 @@ void entry_write_members(struct json_writer *writer, const struct entry *entry) 
     }
 }
 
+void entry_write_timer(struct json_writer *writer, const struct entry *entry) {
+    if (entry->is_timer) {
+        json_write_member_uint64(writer, "at_ms", entry->at_ms);
+    }
+}
+
 void entry_write_line(struct json_writer *writer, const struct entry *entry) {
     json_write_object_begin(writer);
     json_write_member_text(writer, "op", entry->ttl_ms > 0 ? "set" : "put");
     entry_write_members(writer, entry);
     json_write_optional_uint64(writer, "ttl_ms", entry->ttl_ms);
+    entry_write_timer(writer, entry);
     if (entry->ttl_ms > 0 && entry->lease != 0) {
         char id[sizeof "-9223372036854775808"];
         snprintf(id, sizeof id, "%" PRId64, (int64_t)entry->lease);

@@ -397,6 +397,10 @@ static void print_warnings(const struct import *import) {
     if (reader->consul_flags > 0) {
         fprintf(stderr, "raftctl: warning: keys with Consul's flags (%" PRIu64 ") lose them\n", reader->consul_flags);
     }
+    if (reader->timers > 0) {
+        fprintf(stderr, "raftctl: warning: a service's timers (%" PRIu64 ") become plain keys; they will not run\n",
+                reader->timers);
+    }
     if (reader->format == READER_EMPTY) {
         fprintf(stderr, "raftctl: warning: %s is empty; if a program wrote it, check that it succeeded\n", import->name);
     }

@@ -425,7 +425,8 @@ static bool record_lease(struct reader *reader, struct json_span grant, uint64_t
 
 /* Rejects members that import would ignore, such as a condition or a misspelled TTL. */
 static bool check_members(struct reader *reader, struct json_span object, uint64_t line) {
-    static const char *const names[] = {"key", "value", "ttl_ms", "lease", "key_base64", "value_base64", "modified", NULL};
+    static const char *const names[] = {"key",        "value",        "ttl_ms",   "at_ms", "lease",
+                                        "key_base64", "value_base64", "modified", NULL};
     struct json_span name, member;
     for (struct json_cursor cursor = json_open(object); json_next_member(&cursor, &name, &member);) {
         bool is_known = json_string_is(name, "op");
@@ -469,6 +470,7 @@ static bool emit_export_line(struct reader *reader, struct json_span object, uin
     }
     entry.line = line;
     reader->leases_without_ttl += entry.lease != 0 && entry.ttl_ms == 0;
+    reader->timers += entry.is_timer;
     return reader->on_entry(reader->context, &entry);
 }
 

@@ -30,6 +30,7 @@ struct reader {
     enum reader_format format;
     uint64_t leases_without_ttl; /* Keys that had a lease whose TTL is not in the file. */
     uint64_t consul_flags;       /* Keys whose `flags` are not 0. */
+    uint64_t timers;             /* Keys that were timers of a service. */
     bool has_assignment;         /* Some line of .env has a value. Names alone are not such a file. */
     bool is_partial;             /* The file has only the first keys of a list. */
     bool has_etcd_value;         /* Some pair of etcd has a "value". With --keys-only, etcdctl prints none. */

@@ -80,6 +80,7 @@ void output_print_json(const char *event, const struct entry *entry) {
     }
     entry_write_members(&writer, entry);
     json_write_optional_uint64(&writer, "modified", entry->modified);
+    entry_write_timer(&writer, entry);
     json_write_object_end(&writer);
     fwrite(writer.data, 1, writer.size, stdout);
     putchar('\n');

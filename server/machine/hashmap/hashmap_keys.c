@@ -231,7 +231,9 @@ static struct key_entry decode_pair(const void *state, const struct pair *pair) 
     return (struct key_entry){.key = {pair->bytes, pair->key_size},
                               .value = pair_value(pair),
                               .modified = hashmap_modified(&map->now, pair),
-                              .ttl_ms = has_ttl(pair) ? key_time_left_ms(hashmap_expires_ms(pair), map->now.time_ms) : 0};
+                              .ttl_ms = has_ttl(pair) ? key_time_left_ms(hashmap_expires_ms(pair), map->now.time_ms) : 0,
+                              .is_timer = hashmap_is_timer(pair),
+                              .at_ms = hashmap_is_timer(pair) ? hashmap_timer_ms(pair) : 0};
 }
 
 const struct key_source hashmap_key_source = {.observe = set_observer, .tree = get_tree, .decode = decode_pair};

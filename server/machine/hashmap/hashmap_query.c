@@ -36,6 +36,9 @@ static struct meta_text meta_of(const struct hashmap_view *view, const struct pa
     int size = snprintf(text.bytes, sizeof text.bytes, ",\"modified\":%" PRIu64, hashmap_modified(view, pair));
     if (expires_ms > 0) {
         size += snprintf(text.bytes + size, sizeof text.bytes - (size_t)size, ",\"expires_ms\":%" PRIu64, expires_ms);
+    } else if (hashmap_is_timer(pair)) {
+        size +=
+            snprintf(text.bytes + size, sizeof text.bytes - (size_t)size, ",\"at_ms\":%" PRIu64, hashmap_timer_ms(pair));
     }
     text.size = (size_t)size;
     return text;
