@@ -183,7 +183,8 @@ export class KeyEditor {
             [this.store.versionName, this.view.describeVersion(seen)],
             ["Access", !this.mayWrite && "read only"],
             ["Lease", seen.lease && make("code", {}, leaseHex(seen.lease))],
-            ["Time left", (seen.lease || seen.endsMs) && this.timeLeft],
+            ["Timer", seen.atMs !== undefined && new Date(seen.atMs).toLocaleString()],
+            ["Time left", (seen.lease || seen.endsMs || seen.atMs !== undefined) && this.timeLeft],
         ];
         const pairs = (facts ?? []).filter(([, content]) => content).map(([name, content]) => make("div", {}, make("dt", {}, name), make("dd", {}, content)));
         this.part("pairs").replaceChildren(...pairs);

@@ -63,7 +63,7 @@ function* readDotenv(text, warnings) {
  * @typedef {{op?: string, type?: string, key?: string, key_base64?: string, entries?: unknown, header?: {revision?: number}, put?: {key?: string}}} FirstValue
  */
 
-const lineMember = /^(op|(key|value)(_base64)?|ttl_ms|lease)$/;
+const lineMember = /^(op|(key|value)(_base64)?|ttl_ms|at_ms|lease)$/;
 
 /**
  * @param {string | undefined} base64
@@ -98,7 +98,7 @@ function detectFormat(first, isAlone) {
  * @param {ImportFile} file
  * @returns {ImportItem | undefined}
  */
-function readEntry(json, at, { format, leases }) {
+function readEntry(json, at, { format, leases, warnings }) {
     const entry = JSON.parse(json) ?? {};
     const pair = format.startsWith("etcdctl") ? entry : entry.put;
     if (entry.grant?.TTL > 0) return void leases.set(entry.grant.ID, 1000 * entry.grant.TTL);
@@ -111,6 +111,7 @@ function readEntry(json, at, { format, leases }) {
     if (op !== "put" && op !== "set") fail("an import takes only put and set; use raftctl propose --file", at);
     const isValid = Object.keys(entry).every((one) => lineMember.test(one)) && typeof (key ?? key64) === "string" && ("value" in entry || value64 !== undefined);
     if (!isValid || !/^[1-9]\d*$/.test(ttlMs ?? 1)) fail('expected "key", "value", and perhaps a whole "ttl_ms" above 0', at);
+    if ("at_ms" in entry) warnings.add("The file has timers of a service: they become plain keys, and will not run.");
     const value = "value" in entry ? fromJson(members(json).value) : readBase64(value64, at);
     return { key: key64 ? readBase64(key64, at) : { text: key }, value, ttlMs, lease, at };
 }

@@ -14,7 +14,8 @@ const known = new Map(); // By decimal ID.
 export const leaseHex = (lease) => BigInt(lease).toString(16).padStart(16, "0");
 
 /** @param {Entry} entry */
-export function timeLeft({ endsMs, lease }) {
+export function timeLeft({ endsMs, lease, atMs }) {
+    if (atMs !== undefined) return atMs > Date.now() ? duration((atMs - Date.now()) / 1000) : "due";
     const ends = lease ? known.get(lease)?.endsMs : endsMs;
     return ends ? duration((ends - performance.now()) / 1000) : "";
 }

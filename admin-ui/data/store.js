@@ -199,9 +199,10 @@ class HashmapStore extends Store {
      * @param {string} now
      * @returns {Entry}
      */
-    makeEntry(id, { value, bytes, modified, expires_ms: ends }, now) {
+    makeEntry(id, { value, bytes, modified, expires_ms: ends, at_ms: at }, now) {
         const size = Number(bytes ?? encodeUtf8(value).length);
-        return { id, isFolder: false, json: value, value: value && fromJson(value), size, version: Number(modified ?? 0), endsMs: toPageMs(ends, now) };
+        const times = { endsMs: toPageMs(ends, now), atMs: at && Number(at) };
+        return { id, isFolder: false, json: value, value: value && fromJson(value), size, version: Number(modified ?? 0), ...times };
     }
 
     /** @param {string} id */
@@ -257,6 +258,12 @@ export class ServiceStore extends HashmapStore {
     /** @param {"read" | "write"} access */
     allows(access) {
         return access === "read";
+    }
+
+    /** @param {Entry} entry */
+    exportLines(entry) {
+        const line = super.exportLines(entry);
+        return entry.atMs === undefined ? line : `${line.slice(0, -"}\n".length)},"at_ms":${entry.atMs}}\n`;
     }
 }
 

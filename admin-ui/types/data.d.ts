@@ -24,6 +24,8 @@ interface Entry {
     version?: number;
     /** When the key expires, on the page's clock. */
     endsMs?: number;
+    /** When a service's timer is due, since 1970. */
+    atMs?: number;
     /** The decimal ID of its lease. */
     lease?: string;
 }

@@ -484,6 +484,14 @@ class HashmapData(DataCase):
         self.confirm("Import 3 keys")
         self.assertEqual(["één€".encode(), b"x"], [self.read("many/1"), self.read("many/many/NEW")])
 
+    def test_an_import_warns_of_timers(self):
+        self.open_data()
+        self.press("Import")
+        self.choose_file(b'{"op":"put","key":"close","value":1,"at_ms":0}')
+        self.wait_for_words("dialog[open]", "they become plain keys")
+        self.confirm("Import 1 key")
+        self.wait_for_names(["close"])
+
 
 class EtcdData(DataCase):
     machine = "etcd"

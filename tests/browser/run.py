@@ -54,7 +54,7 @@ STATES += [advice.Findings, advice.UnderCompose, verdicts.Verdicts, verdicts.Adv
 CLUSTERS = [drawing.Drawing, faults.FaultyCluster, past.PastOfCluster, failover.FailoverOfCluster, motion.SlowMotionOfCluster,
             console.ConsoleOfMachines, etcd_members.EtcdMembers,
             access.TokenCluster, foreign.ForeignPages]
-CLUSTERS += [*data.CASES, failing.FailingClients, login.Login, programs.Programs, services.Services]
+CLUSTERS += [*data.CASES, failing.FailingClients, login.Login, programs.Programs, services.Services, services.Timers]
 
 
 def make_suite(browser, url, nodes, pictures):

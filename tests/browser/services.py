@@ -3,7 +3,9 @@
 import json
 import pathlib
 import tempfile
+import time
 
+import effects_service
 from access import TOKENS
 from data import DataCase
 from key_service import ARGUMENT
@@ -72,3 +74,18 @@ class Services(DataCase):
         first = self.browser.text("#console .curl code")
         wait_for(lambda: self.send("propose", '{"op":"refuse"}') and self.browser.text("#console .curl code") != first, PATIENCE,
                  "a new idempotency key, since the old one would repeat the refusal")
+
+
+class Timers(DataCase):
+    machine = effects_service.ARGUMENT
+
+    def test_list_key_and_export_show_when_a_timer_is_due(self) -> None:
+        times = {"close": round(time.time() + 84.5 * 3600) * 1000, "overdue": 0}
+        self.propose({"put": dict.fromkeys([*times, "plain"], {"op": "close", "lot": 7}), "schedule": times})
+        self.open_data()
+        self.wait_until_equal(["3 d 12 h", "due", ""], lambda: [row[3] for row in self.cells()])
+        self.assertEqual([*times.values(), None], [json.loads(line).get("at_ms") for line in self.export(3)])
+        self.open_key("close")
+        self.wait_for_words("#data .editor", self.browser.run("return new Date(arguments[0]).toLocaleString()", times["close"]))
+        self.wait_for_words("#data .editor", "3 d 12 h")
+        self.check_viewports("timer")
