@@ -5,6 +5,7 @@
 #include "server/machine/library_level.h"
 #include "server/machine/plugin/machine_library.h"
 #include "server/machine/registry.h"
+#include "server/subcommands/dry_run.h"
 #include "server/subcommands/local_node.h"
 #include "server/base/memory.h"
 #include "server/base/plain_locale.h"
@@ -174,6 +175,12 @@ static enum raftd_end open_audit(struct raftd *node) {
     }
     audit_close(node->watched.audit);
     bool is_separate = audit_path_check(&node->options, &message);
+    if (is_separate && node->options.dry_run) {
+        const char *path = node->options.audit_log;
+        struct storage_message why;
+        const bool is_writable = strcmp(path, "-") == 0 || dry_run_check_file(path, &why);
+        return is_writable ? RAFTD_ENDED : fail(node, RAFTD_WRONG_OPTION, "--audit-log: %s", why.text);
+    }
     node->watched.audit = is_separate ? audit_open(node->options.audit_log, node->options.id, &message) : NULL;
     return node->watched.audit != NULL ? RAFTD_ENDED : fail(node, RAFTD_WRONG_OPTION, "--audit-log: %s", message.text);
 }
@@ -237,7 +244,8 @@ static enum raftd_end check_marks(struct raftd *node) {
 static enum raftd_end make_backup_directory(struct raftd *node) {
     const char *directory = node->options.backup_dir;
     struct storage_message message;
-    bool made = directory == NULL || backups_prepare(directory, &node->diagnostics, &message);
+    bool made = directory == NULL || (node->options.dry_run ? dry_run_check_directory(directory, &message)
+                                                            : backups_prepare(directory, &node->diagnostics, &message));
     if (made) {
         return RAFTD_ENDED;
     }
@@ -264,9 +272,13 @@ static enum raftd_end restore(struct raftd *node) {
         .check = &node->restore_check,
     };
     struct storage_message message = {.text = ""};
-    switch (node->storage == NULL
-                ? restore_prepare(&request, options->data_dir, &node->diagnostics, &message)
-                : named_member_start(&node->options, request, &node->storage, &node->diagnostics, &message)) {
+    enum restore_end end = node->storage == NULL
+                               ? restore_prepare(&request, options->data_dir, &node->diagnostics, &message)
+                               : named_member_start(&node->options, request, &node->storage, &node->diagnostics, &message);
+    if (end == RESTORE_WELL && options->dry_run && request.file != NULL) { /* Even if a start would ignore the file. */
+        end = restore_check_file(&request, &node->diagnostics, &message);
+    }
+    switch (end) {
     case RESTORE_WELL:
     case RESTORE_LEFT: /* A member with a name may have found its ID only now, and the audit log names it. */
         return options->id == request.id ? RAFTD_ENDED : open_audit(node);
@@ -279,6 +291,24 @@ static enum raftd_end restore(struct raftd *node) {
         break;
     }
     return unusable(node, options->restore_file != NULL ? "restore" : "raftd", message.text);
+}
+
+/* Stands in for the steps from open_storage on, and prints the name of the state machine. */
+static enum raftd_end complete_dry_run(struct raftd *node) {
+    const char *name = node->options.machine->name;
+    struct storage_message message;
+    if (node->cut_short) {
+        return unusable(node, "restore", "stopped before the backup was checked");
+    }
+    if (!dry_run_check_directory(node->options.data_dir, &message) ||
+        !dry_run_check_data(node->options.data_dir, name, &message)) {
+        return unusable(node, "raftd", message.text);
+    }
+    const enum raftd_end end = make_backup_directory(node);
+    if (end == RAFTD_ENDED) {
+        printf("%s %s\n", machine_has_service_prefix(name) ? "service" : "machine", machine_skip_service_prefix(name));
+    }
+    return end;
 }
 
 /* -- Life -- */
@@ -360,6 +390,9 @@ static enum raftd_end read_options(struct raftd *node, const struct raftd_option
     default:
         return fail(node, RAFTD_WRONG_OPTION, "--help and --version are not options of an embedded node");
     }
+    if (node->options.dry_run && !node->parsed) {
+        return fail(node, RAFTD_WRONG_OPTION, "--dry-run is not an option of an embedded node");
+    }
     node->diagnostics = (struct diagnostics){
         .descriptor = STDERR_FILENO,
         .level = node->options.log_level,
@@ -395,7 +428,7 @@ static enum raftd_end begin(struct raftd *node, const struct raftd_options *opti
     if (end == RAFTD_ENDED && signals != NULL) {
         node->supervisor = supervisor_open(getenv("NOTIFY_SOCKET"), getenv("WATCHDOG_USEC"), getenv("WATCHDOG_PID"));
     }
-    start_progress_observe(on_progress, node);
+    start_progress_observe(node->options.dry_run ? NULL : on_progress, node); /* on_progress writes a file. */
     enum raftd_end (*const steps[])(struct raftd *) = {open_tokens, open_tls, open_audit};
     end = end == RAFTD_ENDED ? find_self(node) : end;
     if (end == RAFTD_ENDED) {
@@ -410,6 +443,10 @@ static enum raftd_end begin(struct raftd *node, const struct raftd_options *opti
         end = steps[i](node);
     }
     end = end == RAFTD_ENDED ? restore(node) : end;
+    if (node->options.dry_run) {
+        restore_check_clear(&node->restore_check);
+        return end == RAFTD_ENDED ? complete_dry_run(node) : end;
+    }
     if (node->cut_short) {
         return end;
     }
@@ -515,7 +552,7 @@ static enum raftd_end run_to_end(struct raftd *node, const struct raftd_options 
     pthread_mutex_lock(&beginning);
     enum raftd_end end = begin(node, options, &signals);
     pthread_mutex_unlock(&beginning);
-    while (end == RAFTD_ENDED && !node->cut_short && reactor_run(node->reactor, node->supervisor)) {
+    while (end == RAFTD_ENDED && node->reactor != NULL && reactor_run(node->reactor, node->supervisor)) {
         end = start_over(node, &signals);
     }
     if (node->reactor != NULL && reactor_failure(node->reactor) != NULL) {

@@ -25,7 +25,7 @@ def fill_files(build: pathlib.Path) -> dict[pathlib.Path, str]:
     options = [name for name in re.findall(r"(?m)^  --([a-z0-9-]+)", run(build / "raftd", "--help")) if name not in ("help", "version")]
     files = {}
     for path in [pathlib.Path("docker-compose.yml"), *sorted(pathlib.Path("server/package").glob("docker-compose.*.yml"))]:
-        left_out = SET_BY_ALL | LEFT_OUT.get(str(path), set())
+        left_out = SET_BY_ALL | {"dry-run"} | LEFT_OUT.get(str(path), set())
         if unknown := left_out.difference(options):
             sys.exit(f"{path} leaves out --{min(unknown)}, which is no option")
         variables = ", ".join("RAFTD_" + name.upper().replace("-", "_") for name in options if name not in left_out)

@@ -30,7 +30,7 @@ const char help_doctor[] = DOCTOR CONNECTION
     "  2  no diagnosis: no response, a missing or rejected token, or a wrong option";
 
 const char help_inspect[] = INSPECT
-    "\nPrints the node's identity, term, vote, log range, snapshot and members, verifies all checksums, and changes nothing.\n" DATA_DIR
+    "\nPrints the node's identity, state machine, term, vote, log range, snapshot and members, verifies all checksums, and changes nothing.\n" DATA_DIR
     "  --json             print the summary as JSON\n"
     "\nExit codes:\n  0  the data is sound\n  1  it is damaged, missing, or in use by a running node\n  2  a wrong option";
 
@@ -104,7 +104,7 @@ void help_print_all(FILE *file) {
                              "  --help                     show this help; -h shows a summary with examples\n"
                              "  --version                  show the version\n"
                              "\nExit codes:\n"
-                             "  0  stopped by SIGTERM or SIGINT\n"
+                             "  0  stopped by SIGTERM or SIGINT, or --dry-run has found no error\n"
                              "  1  the data directory or the address cannot be used\n"
                              "  2  a wrong option\n\n" COMMAND_LINE_MANUAL);
 }

@@ -372,6 +372,9 @@ static void settle_memory(const struct given *given, struct options *options) {
 static bool settle(const struct given *given, struct options *options, struct options_message *out_message) {
     settle_command_bytes(given, options);
     settle_memory(given, options);
+    if (options->dry_run && options_follow_etcd(options)) {
+        return fail(out_message, "RAFTD_DRY_RUN cannot be used with etcd's options");
+    }
     if (options->discover == NULL && given_for(given, "expect")->text != NULL) {
         return fail(out_message, "--expect needs --discover");
     }

@@ -83,6 +83,7 @@ struct options {
     char join_url[MEMBERS_URL_SIZE]; /* Empty: not given. */
     char *discover;                  /* Owned; NULL: not given. HOST:PORT. */
     uint64_t expect;                 /* There when discover is. */
+    bool dry_run;
     bool learner;
     bool replace;
     char *restore_file;            /* Owned; NULL: not given. */

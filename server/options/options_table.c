@@ -21,6 +21,8 @@ const struct option options_table[] = {
      "where this node keeps its data; created if it does not exist"},
     {"machine", "NAME", "hashmap", "", true, OPTION_MACHINE, FIELD(machine), 0, 0,
      "the state machine: hashmap, register, etcd, sqlite, a library such as ./mine.so, or 'exec:PROGRAM ARGUMENT...'"},
+    {"dry-run", NULL, NULL, "", false, OPTION_SWITCH, FIELD(dry_run), 0, 0,
+     "check the options, the state machine and any backup, print the state machine's name, and exit; changes nothing"},
     {"cluster", "ID=URL,...", NULL, "--initial-cluster", true, OPTION_CLUSTER, FIELD(cluster), 0, 0,
      "all nodes that create the cluster, the same list on each (this node alone)"},
     {"join", "URL", NULL, "--initial-cluster-state=existing", true, OPTION_URL, FIELD(join_url), 0, 0,

@@ -45,6 +45,14 @@ ${ALLOW_NONE_AUTHENTICATION:-}${ETCD_ROOT_PASSWORD:-}${ETCD_ROOT_PASSWORD_FILE:-
     exec etcd
 fi
 
+if has_any_option backup-every backup-keep -- "$@" && mountpoint -q /backups; then
+    export RAFTD_BACKUP_DIR="${RAFTD_BACKUP_DIR:-/backups}"
+fi
+# A dry run must create no token, and claim no directory.
+case "${RAFTD_DRY_RUN:-}: $* " in
+true:* | 1:* | *" --dry-run "* | *" --dry-run=true "* | *" --dry-run=1 "*) exec raftd "$@" ;;
+esac
+
 # The default address, loopback, is unreachable from outside the container, and any other address needs a token.
 # container-token.sh finds the token by its name, `container`.
 if ! has_any_option listen advertise cluster join discover token-file insecure tls-cert -- "$@"; then
@@ -61,9 +69,6 @@ if ! has_any_option listen advertise cluster join discover token-file insecure t
     echo "    curl -H 'Authorization: Bearer ${token:-TOKEN}' http://localhost:8001/v1/status"
 fi
 
-if has_any_option backup-every backup-keep -- "$@" && mountpoint -q /backups; then
-    export RAFTD_BACKUP_DIR="${RAFTD_BACKUP_DIR:-/backups}"
-fi
 if mountpoint -q /var/lib/raftd-nodes; then
     exec /usr/libexec/raftd/replica "$@"
 fi

@@ -20,6 +20,11 @@ enum options_end inspect_read(const char *const *arguments, const char *const *e
 
 /* -- Telling -- */
 
+static void write_machine(const char *name, struct json_writer *out) {
+    json_write_member_text(out, "machine", machine_skip_service_prefix(name));
+    json_write_optional_bool(out, "service", machine_has_service_prefix(name));
+}
+
 static void write_json(const struct inspect_report *report, struct json_writer *out) {
     const struct storage_state *state = &report->state;
     json_write_object_begin(out);
@@ -42,6 +47,9 @@ static void write_json(const struct inspect_report *report, struct json_writer *
     json_write_member_uint64(out, "sessions", report->sessions);
     json_write_member_uint64(out, "level_and_time", report->own);
     json_write_member_uint64(out, "level", report->level);
+    if (report->machine[0] != '\0') {
+        write_machine(report->machine, out);
+    }
     json_write_name(out, "snapshot");
     if (state->snapshot.length == 0) {
         json_write_null(out);
@@ -50,8 +58,7 @@ static void write_json(const struct inspect_report *report, struct json_writer *
         json_write_member_uint64(out, "index", state->snapshot.id.index);
         json_write_member_uint64(out, "term", state->snapshot.id.term);
         json_write_member_uint64(out, "size_bytes", state->snapshot.length);
-        json_write_member_text(out, "machine", machine_skip_service_prefix(report->head.machine));
-        json_write_optional_bool(out, "service", machine_has_service_prefix(report->head.machine));
+        write_machine(report->head.machine, out);
         json_write_object_end(out);
     }
     json_write_member_uint64(out, "configuration_index", report->members_index);
@@ -111,6 +118,10 @@ static void print_text(const char *data_dir, const struct inspect_report *report
         printf("cluster        none yet\n");
     } else {
         printf("cluster        %s%s\n", state->identity.cluster_id, state->identity.formed ? "" : ", not formed yet");
+    }
+    if (report->machine[0] != '\0') {
+        printf("%-14s %s\n", machine_has_service_prefix(report->machine) ? "service" : "machine",
+               machine_skip_service_prefix(report->machine));
     }
     if (state->hard_state.voted_for == 0) {
         printf("hard state     term %" PRIu64 ", no vote\n", state->hard_state.term);

@@ -144,6 +144,7 @@ static bool read_store(const char *copy, const char *data_dir, struct inspect_re
     }
     storage_state(storage, &report->state);
     report->contradicted_at = marks_read_contradiction(storage).index;
+    marks_read_machine(data_dir, report->machine, sizeof report->machine);
     report->why.text[0] = '\0';
     bool sound = report->state.snapshot.length == 0 || read_snapshot(data_dir, report);
     sound = sound && storage_visit(storage, 0, note_entry, report, &report->why) == STORAGE_OK;

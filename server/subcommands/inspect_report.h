@@ -3,6 +3,7 @@
 #ifndef RAFTD_INSPECT_REPORT_H
 #define RAFTD_INSPECT_REPORT_H
 
+#include "server/machine/registry.h"
 #include "server/members/members.h"
 #include "storage/snapshot/snapshot_file.h"
 
@@ -22,6 +23,7 @@ struct inspect_report {
     raft_index members_index;
     struct members members; /* The newest configuration, committed or not; count 0: none. */
     struct snapshot_head head;
+    char machine[sizeof MACHINE_SERVICE_PREFIX + MACHINE_NAME_SIZE_MAX]; /* The name in the markers; empty without them. */
     raft_index contradicted_at; /* A leader lacks this committed entry; 0: none does. */
     size_t mended_count;        /* What a start would repair. */
     char mended[INSPECT_MENDED_MAX][INSPECT_MENDED_SIZE];

@@ -120,12 +120,14 @@ int main(int count, char **words) {
     const char *first[] = {"--data-dir", data[0], "--listen", listen[0], NULL};
     const char *elsewhere[] = {"--data-dir", data[0], "--listen", listen[1], NULL};
     const char *other[] = {"--data-dir", data[1], "--listen", listen[0], NULL};
-    const char *unknown[] = {"--nonsense", NULL}, *help[] = {"--help", NULL};
+    const char *unknown[] = {"--nonsense", NULL}, *help[] = {"--help", NULL}, *dry[] = {"--dry-run", NULL};
     refused(NULL, RAFTD_WRONG_OPTION, "size");
     refused(&(struct raftd_options){.arguments = first}, RAFTD_WRONG_OPTION, "size");
     refused(&(struct raftd_options){.size = sizeof(struct raftd_options), .arguments = unknown}, RAFTD_WRONG_OPTION,
             "unknown option '--nonsense'");
     refused(&(struct raftd_options){.size = sizeof(struct raftd_options), .arguments = help}, RAFTD_WRONG_OPTION, "--help");
+    refused(&(struct raftd_options){.size = sizeof(struct raftd_options), .arguments = dry}, RAFTD_WRONG_OPTION,
+            "--dry-run");
     refused(&(struct raftd_options){.size = sizeof(struct raftd_options), .arguments = first, .machine = &incomplete},
             RAFTD_WRONG_OPTION, "lacks a function");
     other_versions();
