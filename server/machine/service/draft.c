@@ -46,6 +46,13 @@ const struct pair *draft_get(const struct draft *draft, struct json_span key) {
     return NULL;
 }
 
+/* A generation keeps its copy of an applied pair until all of its changes are applied. */
+bool draft_has_pair(const struct draft *draft, const struct pair *pair) {
+    const struct hashmap_view *view = &draft->state->map.now;
+    const struct pair *newest = draft_get(draft, (struct json_span){pair->bytes, pair->key_size});
+    return newest != NULL && hashmap_modified(view, newest) == hashmap_modified(view, pair);
+}
+
 static bool has_prefix(const struct pair *pair, struct json_span prefix) {
     return pair != NULL && pair->key_size >= prefix.size && memcmp(pair->bytes, prefix.data, prefix.size) == 0;
 }

@@ -31,9 +31,7 @@ void draft_drop_applied(struct draft *draft);
 /* Returns the pair of a key, or NULL. */
 const struct pair *draft_get(const struct draft *draft, struct json_span key);
 /* Returns true if no change has replaced this pair of the state. */
-static inline bool draft_has_pair(const struct draft *draft, const struct pair *pair) {
-    return draft_get(draft, (struct json_span){pair->bytes, pair->key_size}) == pair;
-}
+bool draft_has_pair(const struct draft *draft, const struct pair *pair);
 /* Writes an array of keys that expire by `time_ms`, as many as one entry should delete. Returns their number. It finds a
  * key only once an expiry of that key is applied. */
 size_t draft_write_expired(const struct draft *draft, uint64_t time_ms, struct json_writer *writer);
