@@ -62,16 +62,16 @@ static void on_outcome(void *context, struct effects *effects) {
 
 static void end_query(struct node *node) {
     struct service_queries *queries = node->service_queries;
-    const struct service_query_end end = {/* A replaced state may have differed from the majority's. */
-                                          .must_repeat = !queries->has_outcome ||
-                                                         queries->replaced != node->applier.replaced ||
-                                                         !fitness_is_usable(&node->fitness),
-                                          .response = {.problem = queries->problem,
-                                                       .index = queries->applied.index,
-                                                       .term = queries->applied.term,
-                                                       .result = {queries->result.data, queries->result.size}},
-                                          .reads = {queries->reads.data, queries->reads.size},
-                                          .duration_ms = node->now_ms - queries->begun_ms};
+    const struct service_query_end end = {
+        /* A replaced state may have differed from the majority's. */
+        .must_repeat =
+            !queries->has_outcome || queries->replaced != node->applier.replaced || !fitness_is_usable(&node->fitness),
+        .response = {.problem = queries->problem,
+                     .index = queries->applied.index,
+                     .term = queries->applied.term,
+                     .result = {queries->result.data, queries->result.size}},
+        .reads = {queries->reads.data, queries->reads.size},
+        .duration_ms = MIN(node->now_ms - queries->begun_ms, queries->runner->query.elapsed_ms)};
     service_program_report_failure(node, queries->runner);
     work_count(1, queries->query.text.size + queries->result.size);
     node->work |= end.must_repeat;

@@ -14,7 +14,7 @@ struct service_query_end {
     bool must_repeat;                  /* The process or the state was lost. The other members are meaningless. */
     struct node_query_answer response; /* It has the view's index. With a problem, the result is a deliberate refusal. */
     struct json_span reads;            /* The reads that a watched query has reported; empty if it has reported none. */
-    uint64_t duration_ms;
+    uint64_t duration_ms;              /* Without any time in which the node stood still. */
 };
 
 struct service_query {

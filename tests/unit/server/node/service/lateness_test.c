@@ -23,9 +23,41 @@ START_TEST(an_applied_timer_does_not_wait_for_the_commit_of_later_commands) {
 }
 END_TEST
 
+static bool count_result(void *count, const struct node_query_result *update) {
+    (void)update;
+    ++*(unsigned *)count;
+    return true;
+}
+
+START_TEST(a_standstill_during_a_query_does_not_make_the_watches_rest) {
+    unsigned results = 0;
+    struct node *node = cluster_node(cluster, follower);
+    struct buffer *body = buffer_copy(HELD_READ, strlen(HELD_READ));
+    const struct node_query query = {.body = body, .query = {body->data, body->size}, .wait = CLIENT_WAIT};
+    echo.holds_queries = true;
+    const uint64_t ticket =
+        node_watch_query(node, &query, NULL, &(struct node_query_watcher){.context = &results, .result = count_result});
+    buffer_release(body);
+    cluster_run(cluster, HEARTBEAT_MS / 2);
+    ck_assert(service_queries_is_running(node->service_queries));
+    cluster->members[follower].paused = true;
+    cluster_run(cluster, 60000);
+    cluster->members[follower].paused = false;
+    echo.standstill_ms = 1; /* The driver then reports no wait. */
+    release_queries();
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert_uint_eq(results, 1);
+    client_await(send_commands(STORE("a", "1"), NULL));
+    cluster_run(cluster, ELECTION_MS);
+    ck_assert_uint_eq(results, 2);
+    node_cancel(node, ticket);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, an_applied_timer_does_not_wait_for_the_commit_of_later_commands);
+    tcase_add_test(tcase, a_standstill_during_a_query_does_not_make_the_watches_rest);
 }
 
 CHECK_MAIN(add_tests)
