@@ -78,7 +78,7 @@ struct api {
     bool has_work;         /* The extension API has yielded, so the loop must not sleep. */
     size_t watches;        /* Open watches of this node's clients. */
     size_t doctors;        /* GET /v1/doctor requests in progress. */
-    size_t traces;         /* GET /v1/trace and /v1/failover requests in progress. */
+    size_t traces;         /* GET /v1/trace, /v1/failover and /v1/tracebacks requests in progress. */
     size_t redirects;      /* Redirects that wait for the leader's client URL. */
     uint64_t now_ms;
     bool draining;            /* Responses to clients close their connections. */

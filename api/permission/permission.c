@@ -266,6 +266,7 @@ void permission_redact_status(const struct access_principal *principal, struct j
     if (principal->prefixes != NULL) {
         writer->size = begin + remove_strings(writer->data + begin, writer->size - begin, ",\"machine_error\":\"");
         writer->size = begin + remove_strings(writer->data + begin, writer->size - begin, ",\"timer_error\":\"");
+        writer->size = begin + remove_strings(writer->data + begin, writer->size - begin, ",\"last_message\":\"");
         hide_hashes(writer->data + begin, writer->size - begin);
     }
 }

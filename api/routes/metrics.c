@@ -7,6 +7,7 @@
 #include "api/http/http.h"
 #include "api/metrics/exposition.h"
 #include "api/metrics/process.h"
+#include "api/routes/operations.h"
 #include "api/routes/query.h"
 #include "api/routes/status.h"
 #include "server/machine/registry.h"
@@ -452,6 +453,7 @@ void metrics_handle(struct request *request) {
     write_members(&text, status);
     write_log(&text, status);
     write_machine(&text, api, status);
+    operations_write_metrics(api, &text);
     write_snapshots(&text, status);
     write_disk(&text, api, &status->disk);
     write_proposals(&text, &api->http_metrics);

@@ -4,6 +4,7 @@
 #include "api/http/answer.h"
 #include "api/permission/permission.h"
 #include "api/routes/member_list.h"
+#include "api/routes/operations.h"
 #include "api/routes/snapshot.h"
 
 #include "server/common/service.h"
@@ -342,6 +343,8 @@ static void write_members(const struct api *api, const struct node_status *statu
     json_write_member_text(writer, "machine", machine_skip_service_prefix(api->options.machine->name));
     json_write_optional_bool(writer, "service", machine_traits_of(api->options.machine)->is_service);
     json_write_optional_text(writer, "machine_version", status->machine.version);
+    json_write_optional_text(writer, "sources", status->machine.sources);
+    json_write_optional_text(writer, "query_sources", status->machine.query_sources);
     json_write_member_text(writer, "role", node_role_name(status->role));
     json_write_member_uint64(writer, "term", status->raft.hard_state.term);
     json_write_member_uint64(writer, "voted_for", status->raft.hard_state.voted_for);
@@ -355,6 +358,7 @@ static void write_members(const struct api *api, const struct node_status *statu
     write_quota(&status->quota, writer);
     write_state(status, writer);
     write_machine_failures(&status->machine, writer);
+    operations_write_status(api, writer);
     write_log_terms(status, writer);
     write_proposals(api, status, writer);
     if (status->key_retention_ms < SESSIONS_EXPIRY_MS) {

@@ -109,6 +109,15 @@ static const struct finding_kind finding_timer_fails = {"timer_fails", CHECKUP_W
 /* The leader has no second process for a service's queries, because memory is short, or the program does not start twice.
  */
 static const struct finding_kind finding_shared_process = {"shared_process", CHECKUP_HINT};
+/* An [operation](metrics.md#operations) of the service has failed within the last 5 minutes. */
+static const struct finding_kind finding_operation_fails = {"operation_fails", CHECKUP_HINT};
+/* An operation has kept its process for 250 ms or more within the last 5 minutes. */
+static const struct finding_kind finding_operation_slow = {"operation_slow", CHECKUP_HINT};
+/* A handler has [called an async function](machine-libraries.md#async-functions) within the last 5 minutes, whose changes
+ * are lost. */
+static const struct finding_kind finding_operation_unfinished = {"operation_unfinished", CHECKUP_HINT};
+/* The service's processes run [different code](machine-libraries.md#sources): a deploy is not finished. */
+static const struct finding_kind finding_mixed_sources = {"mixed_sources", CHECKUP_HINT};
 /* The state machine has failed since the node started. */
 static const struct finding_kind finding_machine_failed = {"machine_failed", CHECKUP_WARNING};
 /* A replay gave other results: the state machine is not deterministic, or [was

@@ -525,6 +525,8 @@ void node_status(const struct node *node, struct node_status *out_status);
 
 /* Borrowed until the next turn. */
 const struct node_metrics *node_measures(const struct node *node);
+/* Returns the counts of a service's operations. They are borrowed, and may be read while the node is busy. */
+struct operation_stats *node_get_operation_stats(const struct node *node);
 
 /* What happened to this node in the last day, oldest first; answers how many, and the node's time. */
 size_t node_events(const struct node *node, struct event out_events[EVENTS_MAX], uint64_t *out_now_ms);

@@ -25,13 +25,31 @@ static uint64_t read_clock_ms(void *context) {
 
 void service_program_init(struct node *node) {
     struct service_program *program = node->service_program;
-    program->runner = program->query_runner = (struct runner){
-        .driver = machine_traits_of(node->options.machine)->driver, .read_clock_ms = read_clock_ms, .clock_context = node};
+    program->runner = program->query_runner = (struct runner){.driver = machine_traits_of(node->options.machine)->driver,
+                                                              .read_clock_ms = read_clock_ms,
+                                                              .clock_context = node,
+                                                              .stats = &program->stats};
+    program->query_runner.runs_only_queries = true;
+    operation_stats_init(&program->stats);
 }
 
 void service_program_clear(struct service_program *program) {
     runner_clear(&program->query_runner);
     runner_clear(&program->runner);
+    operation_stats_clear(&program->stats);
+}
+
+struct operation_stats *node_get_operation_stats(const struct node *node) {
+    return &node->service_program->stats;
+}
+
+void service_program_describe_sources(const struct node *node, struct node_machine_status *out_status) {
+    const struct service_program *program = node->service_program;
+    const struct runner *second = &program->query_runner;
+    snprintf(out_status->sources, sizeof out_status->sources, "%s", program->sources);
+    if (second->process != NULL && strcmp(second->features.sources, program->sources) != 0) {
+        snprintf(out_status->query_sources, sizeof out_status->query_sources, "%s", second->features.sources);
+    }
 }
 
 bool service_program_is_down(const struct node *node) {
@@ -137,6 +155,7 @@ static void start_process(struct node *node) {
     service_program_begin_call(node);
     const bool is_ready = runner_start(&program->runner);
     service_program_end_call(node);
+    snprintf(program->sources, sizeof program->sources, "%s", is_ready ? program->runner.features.sources : "");
     if (program->runner.starting != NULL) {
         await_start(node);
         return;

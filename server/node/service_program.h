@@ -26,12 +26,14 @@ struct service_program {
     struct runner runner;       /* The first process. While the node is busy, only the call may use it. */
     struct runner query_runner; /* The second process. */
     struct second_process second;
-    uint64_t starts;   /* The number of processes that have become ready. Each may have other code. */
-    uint64_t failures; /* The number of failures that were reported. */
-    uint64_t check_ms; /* The time of the next poll, or of the next start after a failed one. */
-    uint64_t replaced; /* `replaced` of the applier at the last call. */
-    uint64_t call_ms;  /* The node's time at the start of the last call. */
-    uint64_t call_us;  /* The measuring clock at that moment. */
+    struct operation_stats stats;      /* Both runners count here. */
+    char sources[DRIVER_SOURCES_SIZE]; /* A copy from the first process, which may be read while the node is busy. */
+    uint64_t starts;                   /* The number of processes that have become ready. Each may have other code. */
+    uint64_t failures;                 /* The number of failures that were reported. */
+    uint64_t check_ms;                 /* The time of the next poll, or of the next start after a failed one. */
+    uint64_t replaced;                 /* `replaced` of the applier at the last call. */
+    uint64_t call_ms;                  /* The node's time at the start of the last call. */
+    uint64_t call_us;                  /* The measuring clock at that moment. */
 };
 
 void service_program_init(struct node *node);
@@ -61,6 +63,8 @@ bool service_program_is_down(const struct node *node);
 /* Returns true if cluster time must pause, because the service is down, or starts so slowly that renewals time out in
  * the queue. */
 bool service_program_stops_time(const struct node *node);
+/* Sets the hashes of the processes' sources. */
+void service_program_describe_sources(const struct node *node, struct node_machine_status *out_status);
 /* Sets the error of a request that has found the service down, or has waited in vain for a new process. */
 void service_program_set_problem(const struct node *node, struct problem *out_problem);
 

@@ -44,7 +44,7 @@ static void *start_process(struct program_message *out_message) {
 static enum driver_status check_start(void *process, struct driver_features *out_features,
                                       struct program_message *out_message) {
     (void)process;
-    (void)out_features;
+    out_features->hello = json_span_of("{\"operations\":{\"commands\":[{\"op\":\"x\"}]}}");
     (void)out_message;
     return DRIVER_READY;
 }
@@ -109,7 +109,9 @@ static void run_responses(struct replica *replica) {
                                                  .end = end_process};
     const struct json_span commands[] = {json_span_of("1"), json_span_of("{}"), json_span_of("{\"op\":\"x\"}")};
     const struct runner_client client = {.draft = &replica->draft, .on_outcome = on_outcome, .context = replica};
-    struct runner runner = {.driver = &driver, .read_clock_ms = read_clock_ms};
+    struct operation_stats stats;
+    operation_stats_init(&stats);
+    struct runner runner = {.driver = &driver, .read_clock_ms = read_clock_ms, .stats = &stats};
     replica->draft = draft_of(replica->state);
     while (unread.size > 0 && runner_start(&runner)) {
         runner_prepare(&runner,
@@ -121,6 +123,7 @@ static void run_responses(struct replica *replica) {
         runner.quarantine.until_ms = 0; /* A command in quarantine would consume no input. */
     }
     runner_clear(&runner);
+    operation_stats_clear(&stats);
     draft_clear(&replica->draft);
 }
 

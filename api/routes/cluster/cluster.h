@@ -20,6 +20,11 @@ void failover_handle(struct request *request);
 /* GET /raft/v1/failover: this node's record, for the node that gathers the records. */
 void failover_handle_own(struct request *request);
 
+/* GET /v1/tracebacks: the last traceback of each operation of a service, from all members. */
+void tracebacks_handle(struct request *request);
+/* GET /raft/v1/tracebacks: this node's tracebacks, for the node that gathers them. */
+void tracebacks_handle_own(struct request *request);
+
 /* POST /v1/members/{id}/snapshot: takes a snapshot on a member. The request is forwarded as POST /raft/v1/snapshot, so the
  * client need not reach that member itself. */
 void member_snapshot_handle(struct request *request);

@@ -1,9 +1,10 @@
-/* Gathers the records that all members have of one trace or failover. Each other member gets a request below /raft/v1/ and
- * responds with a JSON object that has a member "steps". This node writes its own record. */
+/* Gathers the records that all members have of one trace, of a failover, or of tracebacks. Each other member gets a request
+ * below /raft/v1/ and responds with a JSON object. This node writes its own record. */
 #include "api/routes/cluster/cluster.h"
 
 #include "api/http/answer.h"
 #include "api/routes/node_requests.h"
+#include "api/routes/operations.h"
 #include "server/base/memory.h"
 #include "server/base/now.h"
 #include "server/base/utc_text.h"
@@ -20,6 +21,7 @@ struct gather_node {
 
 /* The state of one client request. */
 struct gathering {
+    const char *member; /* The name of a member that each record must have. */
     void (*write_own)(const struct request *request, struct json_writer *writer);
     /* Responds to the request. `nodes` is borrowed for the call. */
     void (*respond)(struct request *request, const struct gather_node *nodes, size_t count);
@@ -33,10 +35,10 @@ static void destroy_gathering(struct gathering *gathering) {
     free(gathering);
 }
 
-static struct gather_node read_node(const struct node_request *response) {
-    struct json_span steps;
+static struct gather_node read_node(const struct node_request *response, const char *member) {
+    struct json_span value;
     struct gather_node node = {.id = response->id, .recorded = response->object};
-    if (response->object.size == 0 || !json_member(response->object, "steps", &steps)) {
+    if (response->object.size == 0 || !json_member(response->object, member, &value)) {
         node.state = response->status == 0 ? "silent" : response->status == 404 ? "unsupported" : "refused";
     }
     return node;
@@ -49,7 +51,7 @@ static void on_gathered(void *context) {
     struct json_writer own = {0};
     gathering->write_own(gathering->request, &own);
     for (size_t i = 0; i < requests->count; i++) {
-        nodes[i] = read_node(&requests->list[i]);
+        nodes[i] = read_node(&requests->list[i], gathering->member);
         if (requests->list[i].path[0] == '\0') {
             nodes[i] = (struct gather_node){.id = requests->list[i].id, .recorded = {own.data, own.size}};
         }
@@ -68,9 +70,10 @@ static void gather_begin(struct request *request, const char *path, struct gathe
     struct api *api = request->api;
     if (api->traces == API_TRACES_MAX) {
         api_record_limit(api, LIMIT_REPORTS);
-        answer_reject(request, PROBLEM_OVERLOADED,
-                      "%d other clients are already requesting a trace or a failover report from this node; try again soon",
-                      API_TRACES_MAX);
+        answer_reject(
+            request, PROBLEM_OVERLOADED,
+            "%d other clients are already requesting a trace, tracebacks or a failover report from this node; try again soon",
+            API_TRACES_MAX);
         return;
     }
     api->traces++;
@@ -95,6 +98,18 @@ static void gather_write_node(const struct gather_node *node, struct json_writer
     json_write_member_uint64(writer, "id", node->id);
     json_write_member_text(writer, "state", node->state);
     json_write_object_end(writer);
+}
+
+/* Writes the member "nodes", closes the object, and responds with it. */
+static void respond_with_nodes(struct request *request, const struct gather_node *nodes, size_t count,
+                               struct json_writer *writer) {
+    json_write_member_array_begin(writer, "nodes");
+    for (size_t i = 0; i < count; i++) {
+        gather_write_node(&nodes[i], writer);
+    }
+    json_write_array_end(writer);
+    json_write_object_end(writer);
+    answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON}, writer);
 }
 
 /* Opens the object of this node's record. */
@@ -143,19 +158,14 @@ static void respond_with_trace(struct request *request, const struct gather_node
     struct json_writer writer = {0};
     json_write_object_begin(&writer);
     json_write_member_uint64(&writer, "index", request->path_id);
-    json_write_member_array_begin(&writer, "nodes");
-    for (size_t i = 0; i < count; i++) {
-        gather_write_node(&nodes[i], &writer);
-    }
-    json_write_array_end(&writer);
-    json_write_object_end(&writer);
-    answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON}, &writer);
+    respond_with_nodes(request, nodes, count, &writer);
 }
 
 void trace_handle(struct request *request) {
     char path[48];
     snprintf(path, sizeof path, "/raft/v1/trace/%" PRIu64, request->path_id);
-    gather_begin(request, path, (struct gathering){.write_own = write_own_trace, .respond = respond_with_trace});
+    gather_begin(request, path,
+                 (struct gathering){.member = "steps", .write_own = write_own_trace, .respond = respond_with_trace});
 }
 
 /* -- Failovers -- */
@@ -270,5 +280,31 @@ static void respond_with_failover(struct request *request, const struct gather_n
 
 void failover_handle(struct request *request) {
     gather_begin(request, "/raft/v1/failover",
-                 (struct gathering){.write_own = write_own_failover, .respond = respond_with_failover});
+                 (struct gathering){.member = "steps", .write_own = write_own_failover, .respond = respond_with_failover});
+}
+
+/* -- Tracebacks -- */
+
+static void write_own_tracebacks(const struct request *request, struct json_writer *writer) {
+    begin_own_record(request, "recorded", writer);
+    operations_write_tracebacks(request->api, writer);
+    json_write_object_end(writer);
+}
+
+void tracebacks_handle_own(struct request *request) {
+    struct json_writer writer = {0};
+    write_own_tracebacks(request, &writer);
+    answer_written(request, &(struct answer){.status = 200, .content_type = ANSWER_JSON}, &writer);
+}
+
+static void respond_with_tracebacks(struct request *request, const struct gather_node *nodes, size_t count) {
+    struct json_writer writer = {0};
+    json_write_object_begin(&writer);
+    respond_with_nodes(request, nodes, count, &writer);
+}
+
+void tracebacks_handle(struct request *request) {
+    gather_begin(
+        request, "/raft/v1/tracebacks",
+        (struct gathering){.member = "tracebacks", .write_own = write_own_tracebacks, .respond = respond_with_tracebacks});
 }

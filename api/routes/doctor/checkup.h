@@ -16,6 +16,7 @@
 #include "server/base/command_line.h"
 #include "server/common/findings.h"
 #include "server/common/service.h"
+#include "server/machine/service/operation_stats.h"
 #include "server/node/events.h"
 #include "server/members/members.h"
 
@@ -30,6 +31,7 @@ enum {
     CHECKUP_TEXT_SIZE = 512,
     CHECKUP_COMMAND_SIZE = 2 * SERVICE_COMMAND_SIZE,
     CHECKUP_OPTION_WARNINGS_MAX = 8, /* For one node. Its log has all. */
+    CHECKUP_OPERATIONS_MAX = 4,      /* For one node and one kind of incident. Its status has all. */
     /* What counts as too much or too little. */
     CHECKUP_SILENT_MS = 10000,              /* Since the leader heard a member. */
     CHECKUP_LOST_MS = 5 * 60 * 1000,        /* Silence after which the advice includes giving a member up. */
@@ -44,6 +46,7 @@ enum {
     CHECKUP_KEY_RETENTION_MS = 5 * 60 * 1000,
     CHECKUP_LIMIT_WARNING_MS = 60 * 1000,   /* A hit of a limit of the node is a warning for this long. */
     CHECKUP_LIMIT_HINT_MS = 15 * 60 * 1000, /* Any hit is a hint for this long. */
+    CHECKUP_INCIDENT_MS = 5 * 60 * 1000,    /* An operation's incident is a hint for this long. */
     CHECKUP_DRIFT_PER_MILLE = 10,           /* Clocks worth a look; */
     CHECKUP_DRIFT_BAD_PER_MILLE =
         RAFT_LEASE_DRIFT_PERCENT * 10 / 2 /* half of what leases allow: others may err the other way. */
@@ -91,6 +94,14 @@ struct checkup_trouble {
     bool is_over;
 };
 
+/* An operation of a service that has had a recent incident of one kind. */
+struct checkup_operation {
+    char title[OPERATION_NAME_SIZE + sizeof "the command \"\""];
+    uint64_t count; /* The incidents since the node started; 0 if this entry is unused. */
+    uint64_t ago_ms;
+    char message[OPERATION_MESSAGE_SIZE];
+};
+
 /* The parts of `waiting_for` in a status that decide the advice. */
 struct checkup_wait {
     raft_node_id ids[RAFT_MEMBERS_MAX]; /* The other nodes that the node waits for. */
@@ -136,6 +147,9 @@ struct checkup_node {
     char machine_error[CHECKUP_TEXT_SIZE];
     char timer_error[CHECKUP_TEXT_SIZE];
     char shared_process[CHECKUP_TEXT_SIZE]; /* The reason why its queries have no process of their own. */
+    char sources[65];                       /* Empty if the node reports none. */
+    char query_sources[65];                 /* Empty unless its second process has other sources. */
+    struct checkup_operation operations[OPERATION_INCIDENT_KINDS][CHECKUP_OPERATIONS_MAX];
     raft_index replay_differs_at;
     raft_index checkpoint_preferred_at;
     raft_index checkpoint_ignored_at;
@@ -352,6 +366,15 @@ void checkup_unstarted(const struct checkup *checkup, struct checkup_findings *f
 /* Advises to replace a member that has lost its data, for nodes that run with etcd's options. */
 void checkup_advise_adding_again(const struct checkup_node *node, struct checkup_finding *found);
 void checkup_machine(const struct checkup *checkup, struct checkup_findings *findings);
+void checkup_operations(const struct checkup *checkup, struct checkup_findings *findings);
+struct checkup_culprit {
+    const struct checkup_node *node;
+    const struct checkup_operation *operation;
+};
+/* Returns the node and the operation with the most incidents of that kind, or NULLs if none has had a recent one. Unless
+ * `only` is NULL, considers only that operation. */
+struct checkup_culprit checkup_find_culprit(const struct checkup *checkup, enum operation_incident_kind kind,
+                                            const struct checkup_operation *only);
 void checkup_clocks(const struct checkup *checkup, struct checkup_findings *findings);
 void checkup_clients(const struct checkup *checkup, struct checkup_findings *findings);
 void checkup_limits(const struct checkup *checkup, struct checkup_findings *findings);

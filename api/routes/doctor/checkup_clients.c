@@ -124,6 +124,13 @@ void checkup_clients(const struct checkup *checkup, struct checkup_findings *fin
     checkup_say(found->problem, "%s, for %" PRIu64 " s", found->summary, longest->clients.failing_ms / 1000);
     checkup_say(found->evidence, "%.2f of %.2f requests a second fail; it began on node %s", failed, total,
                 longest->label.text);
+    const struct checkup_culprit culprit = checkup_find_culprit(checkup, OPERATION_ERRORS, NULL);
+    if (cause->status == 422 && culprit.operation != NULL) {
+        checkup_advise_text(found,
+                            "fix %s or its requests: the response has the error, and the log of node %s any traceback",
+                            culprit.operation->title, culprit.node->label.text);
+        return;
+    }
     checkup_advise_text(found, "%s%s", find_advice(cause, checkup->has_token_file, longest->is_service),
                         cause->status == 401 && checkup->has_audit_log ? "; the audit log has their addresses" : "");
 }

@@ -74,6 +74,36 @@ static void read_machine(const cJSON *status, struct checkup_node *node) {
     checkup_say(node->shared_process, "%s", response_json_text(status, "shared_process"));
 }
 
+/* Adds an operation with a recent incident to the list. A full list keeps those with the most incidents. */
+static void read_incidents(const cJSON *row, const cJSON *incidents,
+                           struct checkup_operation list[CHECKUP_OPERATIONS_MAX]) {
+    struct checkup_operation operation = {.count = response_json_uint64(incidents, "count"),
+                                          .ago_ms = response_json_uint64(incidents, "ago_ms")};
+    struct checkup_operation *least = list;
+    for (size_t i = 1; i < CHECKUP_OPERATIONS_MAX; i++) {
+        least = list[i].count < least->count ? &list[i] : least;
+    }
+    if (operation.count > least->count && operation.ago_ms < CHECKUP_INCIDENT_MS) {
+        const bool is_query = strcmp(response_json_text(row, "kind"), operation_kind_name(OPERATION_QUERY)) == 0;
+        text_append(operation.title, sizeof operation.title, "the %s \"%s\"", is_query ? "query" : "command",
+                    response_json_text(row, "op"));
+        text_append(operation.message, sizeof operation.message, "%s", response_json_text(incidents, "last_message"));
+        *least = operation;
+    }
+}
+
+static void read_service(const cJSON *status, struct checkup_node *node) {
+    const cJSON *row;
+    read_text(status, "sources", node->sources, sizeof node->sources);
+    read_text(status, "query_sources", node->query_sources, sizeof node->query_sources);
+    memset(node->operations, 0, sizeof node->operations);
+    cJSON_ArrayForEach(row, response_json_array(status, "operations")) {
+        for (enum operation_incident_kind kind = 0; kind < OPERATION_INCIDENT_KINDS; kind++) {
+            read_incidents(row, response_json_object(row, operation_incident_name(kind)), node->operations[kind]);
+        }
+    }
+}
+
 /* Replaces `phrase` in another node's message with the counterpart of the option `name`. Nodes name raftd's flags. */
 static void translate_flag(const struct checkup *checkup, char why[PROBLEM_DETAIL_SIZE], const char *phrase,
                            const char *name) {
@@ -220,6 +250,7 @@ bool checkup_take_status(struct checkup *checkup, size_t place, size_t time, con
     read_text(status, "incarnation", node->said_incarnation, sizeof node->said_incarnation);
     read_text(status, "version", node->version, sizeof node->version);
     read_machine(status, node);
+    read_service(status, node);
     read_text(status, "url_problem", node->url_problem, sizeof node->url_problem);
     read_text(status, "role", node->role, sizeof node->role);
     read_text(status, "not_ready", node->why_not_ready, sizeof node->why_not_ready);

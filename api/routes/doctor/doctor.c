@@ -35,6 +35,7 @@ void checkup_judge(const struct checkup *checkup, struct checkup_findings *out_f
         checkup_contacts(checkup, out_findings);
         checkup_nodes(checkup, out_findings);
         checkup_machine(checkup, out_findings);
+        checkup_operations(checkup, out_findings);
         checkup_unstarted(checkup, out_findings);
         checkup_clocks(checkup, out_findings);
         checkup_clients(checkup, out_findings);

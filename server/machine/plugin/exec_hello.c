@@ -50,8 +50,12 @@ bool exec_hello_parse(struct json_span response, struct exec_hello *out_hello, s
         .has_pipeline = json_member_true(response, "pipeline"),
         .has_chunks = json_member_true(response, "chunks"),
         .features = {.is_parallel = json_member_true(response, "parallel"),
-                     .runs_timers = json_member_true(response, "timers")},
+                     .runs_timers = json_member_true(response, "timers"),
+                     .hello = response},
     };
+    if (!read_name(response, "sources", out_hello->features.sources)) {
+        out_hello->features.sources[0] = '\0';
+    }
     const int name_size_max = out_hello->is_service ? MACHINE_SERVICE_NAME_SIZE_MAX : MACHINE_NAME_SIZE_MAX;
     if (!read_name(response, "name", out_hello->name) || strlen(out_hello->name) > (size_t)name_size_max) {
         return fail(out_message, "does not report a name of " NAME_RULE, name_size_max);

@@ -7,12 +7,16 @@
 
 #include <poll.h>
 
+enum { DRIVER_SOURCES_SIZE = 65 };
+
 enum driver_status { DRIVER_PENDING, DRIVER_READY, DRIVER_FAILED };
 
 /* The optional parts of the protocol that a process has declared in its response to hello. */
 struct driver_features {
     bool is_parallel; /* A second process of the program may run the queries. */
     bool runs_timers;
+    char sources[DRIVER_SOURCES_SIZE]; /* The hash of its source files, for display only; empty if it reports none. */
+    struct json_span hello;            /* The whole response. It is borrowed until the next call of the driver. */
 };
 
 /* A function that fails sets the message. The process is then only good for the last three. */

@@ -58,6 +58,7 @@ static void record_failure(struct runner *runner) {
 static void finish_start(struct runner *runner) {
     runner->process = runner->starting;
     runner->starting = NULL;
+    operation_stats_declare(runner->stats, runner->features.hello, runner->runs_only_queries);
     runner->start_ms = MAX(read_clock_ms(runner), runner->begun_ms) - runner->begun_ms;
     if (runner->begun_ms < runner->quarantine.delay_until_ms) { /* No other request could pass during the start. */
         runner->quarantine.delay_until_ms += runner->start_ms;
@@ -96,6 +97,7 @@ struct response {
     struct json_span get;
     struct json_span scan;
     struct json_span reads;
+    struct json_span report;
 };
 
 static struct response parse_response(struct json_span object) {
@@ -111,6 +113,8 @@ static struct response parse_response(struct json_span object) {
             response.scan = value;
         } else if (json_string_is(name, "reads")) {
             response.reads = value;
+        } else if (json_string_is(name, "report")) {
+            response.report = value;
         }
     }
     return response;
@@ -177,6 +181,18 @@ static const char *parse_outcome(const struct runner_exchange *exchange, struct 
     return effects_check(out_outcome);
 }
 
+static struct operation_call get_next_call(const struct runner_exchange *exchange) {
+    return (struct operation_call){exchange->requests.list[exchange->done], exchange->kind, exchange->counted_ms};
+}
+
+/* Counts the outcome of the exchange's next request, and passes it to the client. */
+static void deliver_outcome(const struct runner *runner, struct runner_exchange *exchange, struct effects *outcome) {
+    const struct operation_call call = get_next_call(exchange);
+    operation_stats_count(runner->stats, &call, outcome);
+    exchange->done++;
+    exchange->client->on_outcome(exchange->client->context, outcome);
+}
+
 /* Passes the outcomes to the client. Returns false, and sets `failure`, at an invalid one. */
 static bool deliver_outcomes(struct runner *runner, struct runner_exchange *exchange, const struct response *response) {
     struct effects outcome;
@@ -200,8 +216,7 @@ static bool deliver_outcomes(struct runner *runner, struct runner_exchange *exch
             }
             record_timeout(runner, exchange, &outcome);
         }
-        exchange->done++;
-        exchange->client->on_outcome(exchange->client->context, &outcome);
+        deliver_outcome(runner, exchange, &outcome);
     }
     return true;
 }
@@ -219,6 +234,7 @@ static enum driver_status handle_response(struct runner *runner, struct runner_e
     if (!deliver_outcomes(runner, exchange, &response)) {
         return DRIVER_FAILED;
     }
+    operation_stats_add_report(runner->stats, response.report, exchange->standstill_ms == 0, exchange->counted_ms);
     if (has_read(&response)) {
         if (!(response.get.size > 0 ? handler_reads_get(client->draft, response.get, reset_request(runner))
                                     : handler_reads_scan(client->draft, response.scan, reset_request(runner)))) {
@@ -238,15 +254,15 @@ static enum driver_status handle_response(struct runner *runner, struct runner_e
     return DRIVER_READY;
 }
 
-static void deliver_error(const struct runner_client *client, const char *error) {
+static void deliver_error(const struct runner *runner, struct runner_exchange *exchange, const char *error) {
     struct json_writer text = {0};
     json_write_text(&text, error);
-    client->on_outcome(client->context, &(struct effects){.refused = {text.data, text.size}});
+    deliver_outcome(runner, exchange, &(struct effects){.refused = {text.data, text.size}});
     json_writer_discard(&text);
 }
 
 /* Ends the process. Its unfinished requests become suspects, unless one of them is the known cause. */
-static void fail_exchange(struct runner *runner, const struct runner_exchange *exchange) {
+static void fail_exchange(struct runner *runner, struct runner_exchange *exchange) {
     /* A program that has not read the request was stuck for another reason, as in a callback of its own. */
     const bool is_timeout = exchange->elapsed_ms >= RUNNER_DEADLINE_MS &&
                             (exchange->responses > 0 || !runner->driver->has_unread_input(runner->process));
@@ -266,7 +282,9 @@ static void fail_exchange(struct runner *runner, const struct runner_exchange *e
     snprintf(error, sizeof error, "the program %s", runner->failure.text);
     quarantine_add(&runner->quarantine, *unfinished, error, read_clock_ms(runner),
                    (exchange->is_suspect ? 2 : 1) * (exchange->elapsed_ms + runner->start_ms));
-    deliver_error(exchange->client, error);
+    const struct operation_call call = get_next_call(exchange);
+    operation_stats_add_time(runner->stats, &call, 1000 * exchange->elapsed_ms);
+    deliver_error(runner, exchange, error);
 }
 
 /* Sends `runner->request` as the exchange's first. */
@@ -293,11 +311,12 @@ static bool continue_exchange(struct runner *runner, struct runner_exchange *exc
     return status == DRIVER_PENDING;
 }
 
-/* Returns true, after delivering its outcome, if the request is in quarantine. */
-static bool reject_quarantined(const struct runner *runner, struct json_span request, const struct runner_client *client) {
-    const char *error = quarantine_find_error(&runner->quarantine, request, read_clock_ms(runner));
+/* Returns true, after delivering its outcome, if the exchange's first request is in quarantine. */
+static bool reject_quarantined(const struct runner *runner, struct runner_exchange *exchange) {
+    exchange->counted_ms = read_clock_ms(runner);
+    const char *error = quarantine_find_error(&runner->quarantine, exchange->requests.list[0], exchange->counted_ms);
     if (error != NULL) {
-        deliver_error(client, error);
+        deliver_error(runner, exchange, error);
     }
     return error != NULL;
 }
@@ -361,12 +380,15 @@ static size_t write_prepare(struct runner *runner, const struct runner_commands 
 void runner_prepare(struct runner *runner, struct runner_commands commands, const struct runner_client *client) {
     assert(runner_is_idle(runner) && commands.count > 0);
     const bool is_suspect = suspects_take(&runner->suspects, commands.list[0], read_clock_ms(runner));
-    if (reject_quarantined(runner, commands.list[0], client)) {
+    struct runner_exchange exchange = {.client = client,
+                                       .requests = commands,
+                                       .kind = commands.timers != NULL ? OPERATION_PRIVATE : OPERATION_COMMAND,
+                                       .outcome_bytes_max = EFFECTS_BYTES_MAX,
+                                       .is_suspect = is_suspect};
+    if (reject_quarantined(runner, &exchange)) {
         return;
     }
-    commands.count = write_prepare(runner, &commands, is_suspect);
-    struct runner_exchange exchange = {
-        .client = client, .requests = commands, .outcome_bytes_max = EFFECTS_BYTES_MAX, .is_suspect = is_suspect};
+    exchange.requests.count = write_prepare(runner, &commands, is_suspect);
     begin_exchange(runner, &exchange);
     while (continue_exchange(runner, &exchange, (uint32_t)(RUNNER_DEADLINE_MS - exchange.elapsed_ms))) {
     }
@@ -377,7 +399,12 @@ void runner_prepare(struct runner *runner, struct runner_commands commands, cons
 void runner_begin_query(struct runner *runner, const struct json_span *query, const struct runner_client *client) {
     assert(runner_is_idle(runner));
     const bool is_suspect = suspects_take(&runner->suspects, *query, read_clock_ms(runner));
-    if (reject_quarantined(runner, *query, client)) {
+    runner->query = (struct runner_exchange){.client = client,
+                                             .requests = {.list = query, .count = 1},
+                                             .kind = OPERATION_QUERY,
+                                             .outcome_bytes_max = MACHINE_RESULT_BYTES_MAX,
+                                             .is_suspect = is_suspect};
+    if (reject_quarantined(runner, &runner->query)) {
         return;
     }
     const uint64_t index = client->draft->changed_index;
@@ -388,10 +415,6 @@ void runner_begin_query(struct runner *runner, const struct json_span *query, co
     runner->has_query_cache = true;
     runner->query_index = index;
     runner->is_querying = true;
-    runner->query = (struct runner_exchange){.client = client,
-                                             .requests = {.list = query, .count = 1},
-                                             .outcome_bytes_max = MACHINE_RESULT_BYTES_MAX,
-                                             .is_suspect = is_suspect};
     begin_exchange(runner, &runner->query);
 }
 

@@ -11,6 +11,7 @@
 
 #include "server/machine/service/draft.h"
 #include "server/machine/service/driver.h"
+#include "server/machine/service/operation_stats.h"
 #include "server/machine/service/quarantine.h"
 #include "server/machine/service/suspects.h"
 
@@ -41,6 +42,7 @@ struct runner_commands {
 struct runner_exchange {
     const struct runner_client *client;
     struct runner_commands requests;
+    enum operation_kind kind;
     size_t outcome_bytes_max;
     bool is_suspect;        /* The only request was unfinished at an earlier failure. */
     uint64_t responses;     /* The number that the program has sent. */
@@ -51,11 +53,13 @@ struct runner_exchange {
     uint64_t standstill_ms; /* The time in which the node stood still, as in a paused container. */
 };
 
-/* Set the first three members, and zero the others. */
+/* Set the first five members, and zero the others. */
 struct runner {
     const struct service_driver *driver;
     uint64_t (*read_clock_ms)(void *context);
     void *clock_context;
+    struct operation_stats *stats; /* Borrowed. */
+    bool runs_only_queries;
 
     void *process;                   /* Owned; NULL if none is ready. */
     struct driver_features features; /* Those of `process`. */

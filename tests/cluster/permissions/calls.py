@@ -62,6 +62,7 @@ ROUTES = {
     "POST /v1/upgrade": [Use("admin")],  # A new cluster has the newest level.
     "POST /v1/snapshot": [Use("admin", "snapshot")],
     "GET /v1/snapshot": [Use("admin", "snapshot", reveals=True)],
+    "GET /v1/tracebacks": [Use("admin")],
     "POST /v1/members": [Use("admin", "members", lambda f, node: {"id": f.ids[f.follower.number], "url": f.url(f.follower), "role": "learner"})],
     "PUT /v1/members": [Use("admin", "members", lambda f, node: f.members([1, 2, 3], []))],
     "POST /v1/members/{id}/promote": [Use("admin", "members", lambda f, node: {"{id}": f.ids[3]})],
@@ -81,7 +82,7 @@ ROUTES = {
     "POST /raft/v1/snapshot": [Use("peer", "snapshot")],
     "POST /raft/v1/read_index": [Use("peer", None, peer_message), Use("peer", None, forwarded_query, at="leader")],
     "POST /raft/v1/probe": [Use("peer", None, lambda f, node: peer_message(f, node, machine="any", list=f.members([1], [])))],
-    **{f"GET /raft/v1/{name}": [Use("peer")] for name in ("status", "events", "reach", "trace/{id}", "failover")},
+    **{f"GET /raft/v1/{name}": [Use("peer")] for name in ("status", "events", "reach", "trace/{id}", "failover", "tracebacks")},
 
     **{f"GET {path}": [Use(ANYBODY)] for path in ("/healthz", "/readyz", "/openapi.json", "/", "/{file}", "/version", "/health", "/livez")},
 }

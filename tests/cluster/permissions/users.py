@@ -31,7 +31,7 @@ NEEDS = {
     **dict.fromkeys([*(f"GET /v1/{path}" for path in ("status", "whoami", "cluster", "cluster/watch", "members", "events", "failover", "trace/{id}")),
                      "POST /v1/sessions", "DELETE /v1/sessions/{id}", "Lease/LeaseGrant", "Maintenance/Status", "Maintenance/Alarm"], LOGIN),
     **dict.fromkeys([*KEYED, "Lease/LeaseLeases"], KEYS),
-    **dict.fromkeys([*(f"GET /v1/{path}" for path in ("log", "watch", "doctor", "snapshot", "sessions/{id}")),  # The session is root's.
+    **dict.fromkeys([*(f"GET /v1/{path}" for path in ("log", "watch", "doctor", "tracebacks", "snapshot", "sessions/{id}")),  # The session is root's.
                      *(f"POST /v1/{path}" for path in ("leader/transfer", "upgrade", "snapshot", "members", "members/{id}/promote",
                                                        "members/{id}/snapshot")),
                      "PUT /v1/members", "DELETE /v1/members/{id}", "KV/Compact",

@@ -285,10 +285,13 @@ static void *start_process(struct program_message *out_message) {
     return process;
 }
 
+/* It omits some operations, so that the node also gets requests without a row. */
+#define HELLO "{\"operations\":{\"commands\":[{\"op\":\"cas\"},{\"op\":\"delete\"}],\"queries\":[{\"op\":\"get\"}]}}"
+
 static enum driver_status check_start(void *opaque, struct driver_features *out_features,
                                       struct program_message *out_message) {
     const struct process *process = opaque;
-    *out_features = (struct driver_features){0};
+    *out_features = (struct driver_features){.hello = json_span_of(HELLO)};
     if (service->simulation->cluster->now_ms < process->ready_ms && !service->is_calm) {
         return DRIVER_PENDING;
     }

@@ -1,6 +1,7 @@
 #include "tests/unit/api/fake_node.h"
 
 #include "server/base/memory.h"
+#include "server/machine/service/operation_stats.h"
 #include "server/node/retries.h"
 
 #include <assert.h>
@@ -580,6 +581,12 @@ size_t node_events(const struct node *node, struct event out_events[EVENTS_MAX],
     *out_now_ms = node->events_ms;
     memcpy(out_events, node->events, node->event_count * sizeof *node->events);
     return node->event_count;
+}
+
+struct operation_stats *node_get_operation_stats(const struct node *node) {
+    static struct operation_stats empty = {.lock = PTHREAD_MUTEX_INITIALIZER};
+    (void)node;
+    return &empty;
 }
 
 bool node_failover(const struct node *node, struct failover *out_failover, uint64_t *out_now_ms) {

@@ -13,6 +13,7 @@ static const struct machine *machine;
 static void *state;
 static struct draft draft;
 static struct runner tested;
+static struct operation_stats stats;
 static struct json_writer outcomes; /* The results and errors of the last run, separated by commas. */
 static uint64_t next_index;
 
@@ -22,7 +23,8 @@ static uint64_t read_clock_ms(void *context) {
 }
 
 static void set_up(void) {
-    tested = (struct runner){.driver = echo_open(), .read_clock_ms = read_clock_ms};
+    operation_stats_init(&stats);
+    tested = (struct runner){.driver = echo_open(), .read_clock_ms = read_clock_ms, .stats = &stats};
     machine = service_state_open("shop", NULL, (struct json_span){0});
     state = machine->create();
     draft = draft_of(state);
@@ -31,6 +33,7 @@ static void set_up(void) {
 
 static void tear_down(void) {
     runner_clear(&tested);
+    operation_stats_clear(&stats);
     draft_clear(&draft);
     machine->destroy(state);
     json_writer_discard(&outcomes);
@@ -285,6 +288,34 @@ START_TEST(a_surplus_outcome_ends_the_process) {
 }
 END_TEST
 
+static void declare_pay(void) {
+    echo.features.hello = json_span_of("{\"operations\":{\"commands\":[{\"op\":\"pay\"}]}}");
+}
+
+START_TEST(a_command_that_runs_again_counts_once) {
+    declare_pay();
+    run_commands("[{\"op\":\"pay\",\"result\":1},{\"op\":\"pay\",\"exit\":true}]");
+    ck_assert_uint_gt(echo.handlers, 2);
+    ck_assert_uint_eq(stats.rows[0].calls, 2);
+    ck_assert_uint_eq(stats.rows[0].incidents[OPERATION_ERRORS].count, 1);
+}
+END_TEST
+
+START_TEST(a_handler_that_the_node_ends_gets_its_time) {
+    declare_pay();
+    run_commands("[{\"op\":\"pay\",\"ms\":9000}]");
+    ck_assert_uint_eq(stats.rows[0].time_us, UINT64_C(1000) * RUNNER_DEADLINE_MS);
+}
+END_TEST
+
+START_TEST(a_reported_time_counts_unless_the_node_has_stood_still) {
+    declare_pay();
+    echo.standstill_ms = _i == 0 ? 0 : 1000;
+    run_commands("[{\"respond\":{\"outcomes\":[" DONE "],\"report\":[{\"command\":\"pay\",\"time_us\":5}]}}]");
+    ck_assert_uint_eq(stats.rows[0].time_us, _i == 0 ? 5 : 0);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, a_read_sees_the_outcomes_that_come_with_it);
@@ -307,6 +338,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_handler_that_reads_after_a_standstill_keeps_its_process);
     tcase_add_test(tcase, a_timeout_that_a_standstill_has_caused_is_no_outcome);
     tcase_add_test(tcase, a_surplus_outcome_ends_the_process);
+    tcase_add_test(tcase, a_command_that_runs_again_counts_once);
+    tcase_add_test(tcase, a_handler_that_the_node_ends_gets_its_time);
+    tcase_add_loop_test(tcase, a_reported_time_counts_unless_the_node_has_stood_still, 0, 2);
 }
 
 CHECK_MAIN(add_tests)

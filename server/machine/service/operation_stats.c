@@ -1,0 +1,257 @@
+#include "server/machine/service/operation_stats.h"
+
+#include "server/base/memory.h"
+#include "server/base/min_max.h"
+#include "server/base/text.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+enum {
+    ESCAPE_SIZE_MAX = 6, /* The size of "\u0041". */
+    NAME_LITERAL_SIZE = ESCAPE_SIZE_MAX * OPERATION_NAME_SIZE
+};
+
+const char *operation_kind_name(enum operation_kind kind) {
+    static const char *const names[] = {
+        [OPERATION_COMMAND] = "command", [OPERATION_PRIVATE] = "private", [OPERATION_QUERY] = "query"};
+    return names[kind];
+}
+
+const char *operation_incident_name(enum operation_incident_kind kind) {
+    static const char *const names[] = {
+        [OPERATION_ERRORS] = "errors", [OPERATION_DELAYS] = "delays", [OPERATION_WARNINGS] = "warnings"};
+    return names[kind];
+}
+
+void operation_stats_init(struct operation_stats *stats) {
+    *stats = (struct operation_stats){0};
+    pthread_mutex_init(&stats->lock, NULL);
+}
+
+static void free_rows(struct operation_stats *stats) {
+    for (size_t i = 0; i < stats->count; i++) {
+        free(stats->rows[i].traceback);
+    }
+    free(stats->rows);
+}
+
+void operation_stats_clear(struct operation_stats *stats) {
+    free_rows(stats);
+    pthread_mutex_destroy(&stats->lock);
+}
+
+/* -- Rows -- */
+
+/* Returns false if `literal` is not a name that a row can have. */
+static bool decode_name(struct json_span literal, char out_name[NAME_LITERAL_SIZE]) {
+    if (literal.size == 0 || literal.size > NAME_LITERAL_SIZE || json_type(literal) != JSON_STRING) {
+        return false;
+    }
+    const size_t size = json_string_decode(literal, out_name);
+    out_name[size] = '\0';
+    return size < OPERATION_NAME_SIZE && strlen(out_name) == size;
+}
+
+/* Returns the member, or an empty span. */
+static struct json_span get_member(struct json_span object, const char *name) {
+    struct json_span value;
+    return object.size > 0 && json_member(object, name, &value) ? value : (struct json_span){0};
+}
+
+static struct json_cursor open_array(struct json_span value) {
+    return json_open(value.size > 0 && json_type(value) == JSON_ARRAY ? value : json_span_of("[]"));
+}
+
+/* Returns the row, or NULL. `out_position` receives the place in the order that it has, or would have. */
+static struct operation_row *search_row(const struct operation_stats *stats, const char *name, enum operation_kind kind,
+                                        size_t *out_position) {
+    size_t low = 0;
+    for (size_t high = stats->count; low < high;) {
+        const size_t middle = (low + high) / 2;
+        struct operation_row *row = &stats->rows[middle];
+        const int name_order = strcmp(name, row->name);
+        const int order = name_order != 0 ? name_order : (int)kind - (int)row->kind;
+        if (order == 0) {
+            *out_position = middle;
+            return row;
+        }
+        if (order < 0) {
+            high = middle;
+        } else {
+            low = middle + 1;
+        }
+    }
+    *out_position = low;
+    return NULL;
+}
+
+/* Returns the row for a JSON string, or NULL. OPERATION_PRIVATE also finds a public command. */
+static struct operation_row *find_row(const struct operation_stats *stats, struct json_span literal,
+                                      enum operation_kind kind) {
+    char name[NAME_LITERAL_SIZE];
+    size_t position;
+    if (!decode_name(literal, name)) {
+        return NULL;
+    }
+    struct operation_row *row = search_row(stats, name, kind, &position);
+    return row == NULL && kind == OPERATION_PRIVATE ? search_row(stats, name, OPERATION_COMMAND, &position) : row;
+}
+
+/* -- Declarations -- */
+
+/* Adds a row to `next`, which has the full capacity. Moves the counts from `previous`, if that has the row. */
+static void declare_row(struct operation_stats *next, struct operation_stats *previous, const char *name,
+                        enum operation_kind kind) {
+    size_t position;
+    if (next->count == OPERATION_ROWS_MAX || search_row(next, name, kind, &position) != NULL) {
+        return;
+    }
+    struct operation_row *row = &next->rows[position];
+    memmove(row + 1, row, (next->count++ - position) * sizeof *row);
+    struct operation_row *kept = search_row(previous, name, kind, &position);
+    if (kept != NULL) {
+        *row = *kept;
+        kept->traceback = NULL;
+    } else {
+        *row = (struct operation_row){.kind = kind};
+        memcpy(row->name, name, strlen(name));
+    }
+}
+
+/* Adds a row for each element of `examples`, which are requests. */
+static void declare_rows(struct operation_stats *next, struct operation_stats *previous, struct json_span examples,
+                         enum operation_kind kind) {
+    char name[NAME_LITERAL_SIZE];
+    struct json_span example;
+    for (struct json_cursor cursor = open_array(examples); json_next_element(&cursor, &example);) {
+        if (decode_name(get_member(example, "op"), name)) {
+            declare_row(next, previous, name, kind);
+        }
+    }
+}
+
+void operation_stats_declare(struct operation_stats *stats, struct json_span hello, bool only_queries) {
+    const struct json_span operations = get_member(hello, "operations");
+    struct operation_stats next = {.rows = memory_alloc(OPERATION_ROWS_MAX * sizeof *next.rows)};
+    pthread_mutex_lock(&stats->lock);
+    if (only_queries) {
+        for (size_t i = 0; i < stats->count; i++) {
+            if (stats->rows[i].kind != OPERATION_QUERY) {
+                declare_row(&next, stats, stats->rows[i].name, stats->rows[i].kind);
+            }
+        }
+    } else {
+        declare_rows(&next, stats, get_member(operations, "commands"), OPERATION_COMMAND);
+        declare_rows(&next, stats, get_member(operations, "private"), OPERATION_PRIVATE);
+    }
+    declare_rows(&next, stats, get_member(operations, "queries"), OPERATION_QUERY);
+    free_rows(stats);
+    stats->rows = next.rows;
+    stats->count = next.count;
+    pthread_mutex_unlock(&stats->lock);
+}
+
+/* -- Counts -- */
+
+/* Returns the text of a JSON string, cut to fit `capacity`. Each control character becomes a space, except for a newline
+ * if `keeps_lines`. The caller frees the text. */
+static char *decode_text(struct json_span literal, size_t capacity, bool keeps_lines) {
+    char *decoded = memory_alloc(literal.size);
+    const size_t size = json_string_decode(literal, decoded);
+    const size_t kept = text_without_partial_character(decoded, MIN(size, capacity - 1));
+    for (size_t i = 0; i < kept; i++) {
+        if ((unsigned char)decoded[i] < ' ' && !(keeps_lines && decoded[i] == '\n')) {
+            decoded[i] = ' ';
+        }
+    }
+    char *text = memory_text(decoded, kept);
+    free(decoded);
+    return text;
+}
+
+static void record_incident(struct operation_incidents *incidents, struct json_span literal, uint64_t now_ms) {
+    char *message = decode_text(literal, sizeof incidents->message, false);
+    incidents->count++;
+    incidents->last_ms = now_ms;
+    memcpy(incidents->message, message, strlen(message) + 1);
+    free(message);
+}
+
+/* A program begins no command after 20 ms of a request, so a long time in one report is that of a single call. */
+static void add_time(struct operation_row *row, uint64_t time_us, uint64_t now_ms) {
+    row->time_us += time_us;
+    if (time_us / 1000 >= OPERATION_SLOW_MS) {
+        char literal[OPERATION_MESSAGE_SIZE];
+        snprintf(literal, sizeof literal, "\"a call took %" PRIu64 " ms\"", time_us / 1000);
+        record_incident(&row->incidents[OPERATION_DELAYS], json_span_of(literal), now_ms);
+    }
+}
+
+void operation_stats_count(struct operation_stats *stats, const struct operation_call *call,
+                           const struct effects *outcome) {
+    pthread_mutex_lock(&stats->lock);
+    struct operation_row *row = find_row(stats, get_member(call->request, "op"), call->kind);
+    if (row != NULL) {
+        row->calls++;
+        if (outcome->refused.size > 0 && outcome->refusal.size > 0) {
+            row->refusals++;
+        } else if (outcome->refused.size > 0) {
+            record_incident(&row->incidents[OPERATION_ERRORS], outcome->refused, call->now_ms);
+        }
+    }
+    pthread_mutex_unlock(&stats->lock);
+}
+
+void operation_stats_add_time(struct operation_stats *stats, const struct operation_call *call, uint64_t time_us) {
+    pthread_mutex_lock(&stats->lock);
+    struct operation_row *row = find_row(stats, get_member(call->request, "op"), call->kind);
+    if (row != NULL) {
+        add_time(row, time_us, call->now_ms);
+    }
+    pthread_mutex_unlock(&stats->lock);
+}
+
+/* -- Reports -- */
+
+static void add_report_item(struct operation_stats *stats, struct json_span item, bool trusts_times, uint64_t now_ms) {
+    struct operation_row *row = find_row(stats, get_member(item, "command"), OPERATION_PRIVATE);
+    row = row != NULL ? row : find_row(stats, get_member(item, "query"), OPERATION_QUERY);
+    if (row == NULL) {
+        return;
+    }
+    struct json_span name;
+    struct json_span value;
+    for (struct json_cursor cursor = json_open(item); json_next_member(&cursor, &name, &value);) {
+        const bool is_text = json_type(value) == JSON_STRING;
+        uint64_t time_us;
+        if (json_string_is(name, "time_us") && trusts_times && json_number_uint64(value, UINT32_MAX, &time_us)) {
+            add_time(row, time_us, now_ms);
+        } else if (json_string_is(name, "warning") && is_text) {
+            record_incident(&row->incidents[OPERATION_WARNINGS], value, now_ms);
+        } else if (json_string_is(name, "traceback") && is_text) {
+            free(row->traceback);
+            row->traceback = decode_text(value, OPERATION_TRACEBACK_SIZE, true);
+            row->traceback_ms = now_ms;
+        }
+    }
+}
+
+void operation_stats_add_report(struct operation_stats *stats, struct json_span report, bool trusts_times,
+                                uint64_t now_ms) {
+    struct json_span item;
+    for (struct json_cursor cursor = open_array(report); json_next_element(&cursor, &item);) {
+        pthread_mutex_lock(&stats->lock);
+        add_report_item(stats, item, trusts_times, now_ms);
+        pthread_mutex_unlock(&stats->lock);
+    }
+}
+
+void operation_stats_visit(struct operation_stats *stats, void (*on_row)(void *context, const struct operation_row *row),
+                           void *context) {
+    pthread_mutex_lock(&stats->lock);
+    for (size_t i = 0; i < stats->count; i++) {
+        on_row(context, &stats->rows[i]);
+    }
+    pthread_mutex_unlock(&stats->lock);
+}
