@@ -35,20 +35,28 @@ bool service_state_apply(struct service_state *state, uint64_t index, const stru
     return true;
 }
 
-/* -- Snapshots -- */
+/* -- Views and snapshots -- */
+
+struct hashmap_view *service_state_freeze_keys(struct service_state *state) {
+    return machine_hashmap()->freeze(&state->map);
+}
+
+void service_state_release_keys(struct service_state *state, struct hashmap_view *view) {
+    machine_hashmap()->release(&state->map, view);
+}
 
 #define FORMAT_HEAD "raftdsvc\0\0\0\1"
 
 enum { HEAD_BYTES = sizeof FORMAT_HEAD - 1 };
 
 struct frozen_state {
-    void *map;
+    struct hashmap_view *map;
     uint64_t changed_index;
 };
 
 static void *freeze(void *opaque) {
     struct service_state *state = opaque;
-    const struct frozen_state frozen = {machine_hashmap()->freeze(&state->map), state->changed_index};
+    const struct frozen_state frozen = {service_state_freeze_keys(state), state->changed_index};
     return memory_copy(&frozen, sizeof frozen);
 }
 
@@ -61,7 +69,7 @@ static bool write_frozen(const void *opaque, struct machine_output snapshot) {
 
 static void release(void *state, void *opaque) {
     struct frozen_state *frozen = opaque;
-    machine_hashmap()->release(state, frozen->map);
+    service_state_release_keys(state, frozen->map);
     free(frozen);
 }
 

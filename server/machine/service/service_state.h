@@ -20,6 +20,10 @@ struct service_state {
 const struct machine *service_state_open(const char *name, const struct service_driver *driver,
                                          struct json_span operations);
 
+/* Returns a view of the keys, which later entries do not change. The caller releases it before the state is destroyed. */
+struct hashmap_view *service_state_freeze_keys(struct service_state *state);
+void service_state_release_keys(struct service_state *state, struct hashmap_view *view);
+
 /* Applies the entry at `index`. Returns false, and changes nothing, unless its effects were computed on this state. */
 bool service_state_apply(struct service_state *state, uint64_t index, const struct effects *effects);
 

@@ -2,7 +2,6 @@
 
 #include "server/base/min_max.h"
 #include "server/base/work.h"
-#include "server/machine/registry.h"
 #include "server/node/node_state.h"
 #include "server/node/outcomes.h"
 #include "server/node/service_program.h"
@@ -20,7 +19,7 @@ enum {
 static void freeze_view(struct node *node) {
     struct service_queries *queries = node->service_queries;
     queries->state = node->applier.state;
-    queries->view = machine_hashmap()->freeze(queries->state);
+    queries->view = service_state_freeze_keys(queries->state);
     queries->hold = node_hold_state(node);
     queries->draft = draft_of(queries->state);
     queries->draft.applied = &queries->view->tree;
@@ -37,7 +36,7 @@ bool service_queries_block_applier(const struct node *node) {
 
 void service_queries_clear(struct service_queries *queries) {
     if (service_queries_is_running(queries)) {
-        machine_hashmap()->release(queries->state, queries->view);
+        service_state_release_keys(queries->state, queries->view);
         node_release_state(queries->hold);
         buffer_release(queries->query.body);
         json_writer_discard(&queries->result);

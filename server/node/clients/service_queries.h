@@ -33,7 +33,7 @@ struct service_queries {
 
     struct draft draft;           /* It reads `view`. */
     struct hashmap_view *view;    /* Owned. */
-    void *state;                  /* The state of the view. */
+    struct service_state *state;  /* The state of the view. */
     struct node_state_hold *hold; /* Owned. */
     struct raft_entry_id applied; /* The view's last entry. */
     uint64_t replaced;            /* `replaced` of the applier at that time. */
