@@ -1,10 +1,10 @@
 # raftd in a small image: docker build -t raftd . && docker run --rm -p 8001:8001 raftd (docs/containers.md)
 # bookworm or trixie
 ARG DEBIAN=bookworm
-# Sets the Python package apart, so that a change to it compiles nothing.
+# Sets the packages for Python and JavaScript apart, so that a change to them compiles nothing.
 FROM debian:$DEBIAN-slim AS sources
 COPY api /api
-RUN mv /api/python /python && chmod -R a+rX /python
+RUN mv /api/python /api/javascript / && chmod -R a+rX /python /javascript
 
 FROM debian:$DEBIAN-slim AS build
 RUN apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev make libmicrohttpd-dev libnghttp2-dev libcurl4-gnutls-dev libgnutls28-dev libleveldb-dev libcjson-dev libsqlite3-dev libyaml-dev libcrypt-dev && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
@@ -25,8 +25,9 @@ RUN apt-get update && apt-get install -y --no-install-recommends libmicrohttpd12
     && install -d -o raftd -g raftd /var/lib/etcd && ln -s raftd /usr/bin/etcd && ln -s /usr/bin/etcdctl /usr/local/bin/etcdctl
 COPY --from=build /build/raftd /build/raftctl /usr/bin/
 COPY --from=build /build/machines/sqlite.so /usr/lib/raftd/machines/
-# For images that add an interpreter, as server/machine/examples/jobs does.
+# For images that add an interpreter, as jobs and auction in server/machine/examples do.
 COPY --from=sources /python/raftd /usr/share/raftd/python/raftd
+COPY --from=sources /javascript /usr/share/raftd/javascript
 COPY server/package/container.sh /usr/bin/raftd-container
 COPY server/package/image/replica.sh /usr/libexec/raftd/replica
 # These precede /usr/bin in PATH, and supply the token that the container has created.

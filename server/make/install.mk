@@ -52,6 +52,8 @@ install: all $(BUILD)/raftd.8 $(BUILD)/raftctl.1 install-libraries install-pytho
 	install -m 644 $(wildcard server/machine/examples/*.c) $(DATA_DIR)/examples
 	install -m 755 $(wildcard server/machine/examples/*.py) $(DATA_DIR)/examples
 	install -D -m 644 -t $(DATA_DIR)/examples/jobs $(addprefix server/machine/examples/jobs/,*.py requirements.txt Dockerfile .dockerignore docker-compose.yml)
+	install -D -m 644 -t $(DATA_DIR)/examples/auction $(addprefix server/machine/examples/auction/,*.mjs index.html Dockerfile .dockerignore docker-compose.yml)
+	install -m 755 server/machine/examples/auction/start.sh $(DATA_DIR)/examples/auction
 	install -m 644 LICENSE api/openapi.json $(DOC_DIR)
 	server/make/install-manual $(DOC_DIR) $(wildcard README.md CHANGELOG.md SECURITY.md docs/*.md)
 	install -d $(DOC_DIR)/examples

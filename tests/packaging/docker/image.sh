@@ -18,7 +18,8 @@ cp -a Dockerfile .dockerignore Makefile VERSION README.md .ci admin-ui api docs 
 cd "$copy"
 before=$(build_layers) || fail "the image builds"
 find . -name '*.md' -print0 | xargs -0 sed -i '1i changed'
-echo '# changed' | tee -a server/package/{.env,*.yml,man/*.in} api/python/raftd/__init__.py server/machine/examples/jobs/jobs.py >/dev/null
+echo '# changed' | tee -a server/package/{.env,*.yml,man/*.in} api/python/raftd/__init__.py api/javascript/raftd.js \
+    server/machine/examples/{jobs/jobs.py,auction/auction.mjs} >/dev/null
 [ "$(build_layers)" = "$before" ] || fail "a changed page of the manual compiles nothing"
 check "a changed page of the manual compiles nothing"
 echo "the image: $checks checks passed"

@@ -1,0 +1,5 @@
+# This folder runs under raftd's own docker-compose.yml: see docs/containers.md, "Run your own code".
+# This file only prints that. Without it, compose would search the parent folders, and might start another cluster.
+services:
+  node1:
+    image: ${RUN_IN_THE_CLONE:?start this folder from the top of a clone of raftd, with `FOLDER/start.sh compose`}
