@@ -20,6 +20,7 @@ sys.dont_write_bytecode = True
 import access  # noqa: E402
 import accessible  # noqa: E402
 import advice  # noqa: E402
+import auction  # noqa: E402
 import clicks  # noqa: E402
 import console  # noqa: E402
 import data  # noqa: E402
@@ -54,7 +55,7 @@ STATES += [advice.Findings, advice.UnderCompose, verdicts.Verdicts, verdicts.Adv
 CLUSTERS = [drawing.Drawing, faults.FaultyCluster, past.PastOfCluster, failover.FailoverOfCluster, motion.SlowMotionOfCluster,
             console.ConsoleOfMachines, etcd_members.EtcdMembers,
             access.TokenCluster, foreign.ForeignPages]
-CLUSTERS += [*data.CASES, failing.FailingClients, login.Login, programs.Programs, services.Services, services.Timers]
+CLUSTERS += [*data.CASES, failing.FailingClients, login.Login, programs.Programs, services.Services, services.Timers, auction.Auction]
 
 
 def make_suite(browser, url, nodes, pictures):

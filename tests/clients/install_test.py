@@ -4,17 +4,19 @@ import json
 import os
 import re
 import shutil
+import socket
 import subprocess
 import sys
 import tempfile
 import unittest
+import urllib.request
 from pathlib import Path
 
 from rig import Rig  # Also puts tests/cluster on the path.
 
 import manual
 from applications import Banks
-from harness import ClusterTest
+from harness import ClusterTest, free_ports
 
 ROOT = Path(__file__).resolve().parents[2]
 VERSION = (ROOT / "VERSION").read_text().strip()
@@ -122,6 +124,44 @@ class InstallTest(ClusterTest):
         self.assertEqual(re.findall(r"^(\S+)\((\d+),", errors, re.MULTILINE), [("wrong.mts", "3")], errors)
         self.check_bank("node", "js", ".mjs")
         self.check_commonjs()
+        self.check_auction()
+
+    def copy_auction(self, name):
+        return shutil.copytree(ROOT / "server/machine/examples/auction", self.folder / name, ignore=shutil.ignore_patterns("node_modules"))
+
+    def check_auction(self):
+        self.copy_auction("auction")
+        self.assertRegex(self.call("node", "auction/auction.test.mjs"), "pass [1-9]")
+        self.call("tsc", "--strict", "--allowJs", "--checkJs", "--noEmit", "--skipDefaultLibCheck", "--module", "node16", "--target", "es2022",
+                  "auction/auction.mjs", "auction/page.mjs")
+
+    def test_one_script_starts_and_stops_the_auction(self):
+        app = self.copy_auction("my auction")
+        for name in ("api", "server"):
+            (self.folder / name).symlink_to(ROOT / name)
+        self.write("Makefile", f'all:\ncluster:\n\t@server/make/three-nodes "{os.environ["RAFTD"]}" $(PORT) "$$MACHINE"\n')  # Builds nothing.
+        ports = free_ports(30)
+        port = next(port for port in ports if port % 10 == 0 and {port + 1, port + 2, port + 3} <= set(ports))
+        self.write(".env", f"RAFTD_PORT_PREFIX={port // 10}\n")
+        origin = f"http://localhost:{port}"
+        with subprocess.Popen([app / "start.sh"], cwd=self.folder, env=self.environment, stdout=subprocess.PIPE, text=True) as script:
+            try:
+                awaited = {"The auction's page", "Logs:"}
+                while awaited:
+                    line = script.stdout.readline()
+                    self.assertTrue(line, f"the script has ended before {awaited}")
+                    awaited = {text for text in awaited if text not in line}
+                with urllib.request.urlopen(f"http://127.0.0.1:{port}/urls") as response:
+                    urls = response.read().decode().split(",")
+                self.assertEqual(len(urls), 3)
+                for url in urls:
+                    with urllib.request.urlopen(urllib.request.Request(url + "/v1/query", b'{"op":"show"}', {"Origin": origin})) as response:
+                        self.assertEqual(json.load(response)["result"], [])
+            finally:
+                script.terminate()
+                script.communicate(timeout=60)
+        for offset in range(4):
+            self.assertRaises(ConnectionRefusedError, socket.create_connection, ("127.0.0.1", port + offset))
 
     def check_commonjs(self):
         """Requires the package without Node's support for ES modules, which Jest lacks. With that support, there is only one copy."""
