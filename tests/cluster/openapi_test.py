@@ -1,7 +1,10 @@
 """The schemas for `hashmap` in /openapi.json, against what a node accepts and returns."""
 
+import json
 import unittest
+import urllib.parse
 
+import effects_service
 from harness import ClusterTest
 
 TYPES = {"object": dict, "array": list, "string": str, "integer": int, "boolean": bool}
@@ -61,6 +64,13 @@ class OpenapiTest(ClusterTest):
         }
         return all(checks[keyword](argument) for keyword, argument in schema.items() if keyword not in ("description", "format"))
 
+    def check_results_with_a_timer(self):
+        node = self.cluster(1, extra=["--machine", effects_service.ARGUMENT]).start().nodes[0]
+        node.propose({"put": {"b": 1}, "schedule": {"b": 0}})
+        for name, query in QUERIES:
+            response = node.ask("GET", "/v1/kv/?q=" + urllib.parse.quote(json.dumps(query)))
+            self.assertTrue(self.is_a(f"Hashmap{name}Result", response.json()["result"]), response)
+
     def test_schemas_have_exactly_the_members_of_requests_and_results(self):
         for method, union, name, body in CASES:
             self.assertTrue(self.is_a(f"Hashmap{union}", body) and self.is_a(f"Hashmap{name}", body), body)
@@ -68,6 +78,7 @@ class OpenapiTest(ClusterTest):
                 response = getattr(self.node, method)(body)
                 self.assertEqual((response.status, response.headers["Raft-Ignored"]), (200, None), response)
                 self.assertTrue(self.is_a(f"Hashmap{name}Result", response.json()["result"]), response)
+        self.check_results_with_a_timer()
         described = {(name, member) for name, schema in self.schemas.items() if name.startswith("Hashmap") for member in schema.get("properties", ())}
         self.assertEqual(described - self.seen, set())
 
