@@ -3,7 +3,7 @@
 from itertools import islice
 from unittest.mock import patch
 
-from python_service_test import RUN, ServiceTest
+from service_case import RUN, ServiceTest
 from raftd.machine import Machine, State, _cache
 
 

@@ -6,9 +6,9 @@ from random import Random
 from typing import Any
 from unittest.mock import patch
 
-import python_model_test as model
+import random_service as model
 from fake_node import FakeNode
-from python_service_test import RUN, ServiceTest, throw
+from service_case import RUN, ServiceTest, throw
 from raftd.machine import Refused, State, _reads
 
 

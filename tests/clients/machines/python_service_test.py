@@ -1,12 +1,10 @@
 """Python's Service under a fake node and in its sandbox: outcomes, limits and round trips."""
 
 import bdb
-import io
 import json
 import signal
 import time
 import tracemalloc
-import unittest
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -15,43 +13,10 @@ from random import Random
 from typing import Any
 from unittest.mock import patch
 
-from fake_node import FakeNode
-from raftd.machine import Refused, Service, State, _cache, _service_protocol, _watchdog
+from raftd.machine import Refused, State, _cache, _service_protocol, _watchdog
+from service_case import RUN, ServiceTest, throw
 
-RUN = {"op": "run"}
 MIGRATE = 'see docs/own-state-machine.md: "Migrate in batches"$'
-
-
-def throw(error: BaseException) -> None:
-    raise error
-
-
-class ServiceTest(unittest.TestCase):
-    def setUp(self) -> None:
-        self.service = Service("test")
-
-        @self.service.command
-        @self.service.query
-        def run(state: State, argument: Any = None) -> Any:
-            return self.body(state)
-        self.node = FakeNode(self.service)
-        self.addCleanup(patch.stopall)
-        patch("sys.stderr", io.StringIO()).start()
-        patch.object(_watchdog, "TIMEOUT", 60).start()
-
-    def propose(self, body: Callable[[State], Any]) -> Any:
-        self.body = body
-        return self.node.prepare([RUN])[0]
-
-    def check_error(self, body: Callable[[State], Any], pattern: str) -> None:
-        outcome = self.propose(body)
-        self.assertEqual(list(outcome), ["refused"])
-        self.assertRegex(outcome["refused"], pattern)
-        self.assertLessEqual(len(outcome["refused"].encode()), 255)
-
-    def check_limit(self, body: Callable[[State], Any], pattern: str) -> None:
-        self.check_error(body, pattern)
-        self.assertRaisesRegex(Exception, pattern, self.service.sandbox().propose, RUN)
 
 
 class PythonOutcomeTest(ServiceTest):

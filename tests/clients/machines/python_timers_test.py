@@ -11,7 +11,7 @@ from typing import Any
 from unittest.mock import patch
 
 from fake_node import FakeNode
-from python_service_test import RUN, ServiceTest, throw
+from service_case import RUN, ServiceTest, throw
 from raftd.machine import Machine, Refused, State, _errors, _service_protocol, _service_sandbox
 
 NOW = 1_893_456_000  # The sandbox starts at this time, too.
