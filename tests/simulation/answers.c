@@ -154,7 +154,7 @@ static void apply(struct replay *replay, const struct raft_entry *entry) {
     }
     struct json_writer result = {0};
     if (service != NULL) {
-        service_model_apply(service, entry, replay->now_ms, &result);
+        service_model_apply(service, entry, replay->level, replay->now_ms, &result);
     } else {
         ck_assert_int_eq(
             replay->machine->apply(replay->state, entry->id.index, entry->data, entry->size, applier_output(&result)),
@@ -229,7 +229,9 @@ static void check_sighting(const struct replay *replay, const struct sighting *s
     ck_assert_uint_lt(sighting->id.index, replay->count);
     const struct moment *moment = &replay->moments[sighting->id.index];
     ck_assert_uint_eq(sighting->id.term, moment->entry == NULL ? 0 : moment->entry->id.term);
-    ck_assert_str_eq(sighting->result, moment->contents[sighting->key]);
+    if (replay->simulation->service == NULL) { /* service_model_check_reads has checked the others. */
+        ck_assert_str_eq(sighting->result, moment->contents[sighting->key]);
+    }
 }
 
 /* The members that it was told of are those of that entry, which is committed. */

@@ -265,6 +265,9 @@ static bool hear_line(struct simulation *simulation, struct actor *actor, struct
         }
         return actor->kind == ACTOR_PLAIN || operation->linear.kind == LINEAR_READ;
     }
+    if (operation->linear.kind == LINEAR_READ && simulation->service != NULL) {
+        service_convert_read(simulation->service, &client->lines[line_number]);
+    }
     actor->used_ms = operation->linear.kind == LINEAR_READ ? actor->used_ms : client->asked_ms;
     operation->id = line->id;
     operation->duplicate = line->duplicate;

@@ -51,6 +51,7 @@ static const char *const names[FAULT_COUNT] = {
     [FAULT_STAMPS] = "stamps",
     [FAULT_VERSIONS] = "versions",
     [FAULT_PROGRAM] = "program",
+    [FAULT_CLOCKS] = "clocks",
 };
 
 static const char *const streams[STREAM_COUNT - FAULT_COUNT] = {
@@ -83,6 +84,7 @@ static void draw_rates(struct simulation *simulation) {
         [FAULT_LEVELS] = 10000,   [FAULT_QUOTA] = 1000,       [FAULT_RESERVATIONS] = 3000, [FAULT_STREAM] = 10000,
         [FAULT_BUSY] = 1000,      [FAULT_STAMPS] = 10000,     [FAULT_RETRIES] = 1000,      [FAULT_FIREWALL] = 100,
         [FAULT_NO_CONNECT] = 100, [FAULT_WRONG_URL] = 100,    [FAULT_VERSIONS] = 10000,    [FAULT_PROGRAM] = 1000,
+        [FAULT_CLOCKS] = 1000,
     };
     for (enum fault fault = 0; fault < FAULT_COUNT; fault++) {
         simulation->plan.rate[fault] = draw_rate(simulation, fault, most[fault]);
@@ -101,8 +103,9 @@ static void draw_plan(struct simulation *simulation) {
     enum { SLOW_HEARTBEAT_MS = 30000, LATE_MS = 200 };
     struct plan *plan = &simulation->plan;
     plan->heartbeat_ms = heartbeats[pick(simulation, 4)];
-    /* Timeouts of minutes are for sessions, which `etcd` does not use. */
-    plan->slow = pick(simulation, 16) == 0 && !simulation_runs_etcd(&simulation->options);
+    /* Timeouts of minutes are for sessions, which `etcd` does not use. They are most of the cost of a service's seeds. */
+    const uint64_t slow_rarity = simulation_runs_service(&simulation->options) ? 32 : 16;
+    plan->slow = pick(simulation, slow_rarity) == 0 && !simulation_runs_etcd(&simulation->options);
     plan->heartbeat_ms = plan->slow ? SLOW_HEARTBEAT_MS : plan->heartbeat_ms;
     uint64_t late_ms = plan->slow ? LATE_MS : plan->heartbeat_ms / 2 * (pick(simulation, 4) == 0 ? 3 : 1);
     plan->election_ms = plan->heartbeat_ms * (uint32_t)(5 + pick(simulation, 6));

@@ -116,10 +116,12 @@ static void handle_response(struct simulation *simulation, size_t lease) {
 }
 
 void holders_step(struct simulation *simulation) {
+    if (has_time(simulation) || simulation->service != NULL) {
+        check(simulation);
+    }
     if (!has_time(simulation)) {
         return;
     }
-    check(simulation);
     for (size_t lease = 0; lease < HOLDERS; lease++) {
         struct holder *holder = &simulation->holders[lease];
         struct client *attempt = holder->attempt;

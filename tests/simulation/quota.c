@@ -4,7 +4,7 @@
 
 #include "service/service.h"
 
-enum { HASHMAP_QUOTA_MAX = 300, REGISTER_QUOTA_MAX = 4, SERVICE_QUOTA_MAX = 700, ETCD_QUOTA_SCALE = 2000 };
+enum { HASHMAP_QUOTA_MAX = 300, REGISTER_QUOTA_MAX = 4, SERVICE_QUOTA_MAX = 1000, ETCD_QUOTA_SCALE = 2000 };
 
 /* Also changes a running node, as if it had been restarted with another option. */
 static void set_quota(struct member *member, uint64_t bytes) {

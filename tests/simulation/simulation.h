@@ -85,6 +85,7 @@ enum fault {
     FAULT_STAMPS,       /* The state machine of FAULT_LEVELS uses stamps. */
     FAULT_VERSIONS,     /* It has a version, which changes at restarts (versions.c). */
     FAULT_PROGRAM,      /* A service's program exits, hangs, breaks the protocol or cannot start (service/program.c). */
+    FAULT_CLOCKS,       /* The time of day jumps on the nodes of a service (service/timers.c). */
     FAULT_COUNT
 };
 
@@ -190,6 +191,13 @@ struct watcher {
     struct sessions_hash hash;
     raft_index index; /* this one; of the last state that it heard of. */
     raft_index floor; /* What others had been told when it began to watch. */
+
+    const char *result;   /* The last result, borrowed from its sighting. */
+    bool has_begun;       /* The current watch has had its first event. */
+    uint64_t acted_ms;    /* The last time at which a watch began, had its first event, or resumed. */
+    raft_index confirmed; /* The highest index at which a node has called the result current. */
+    raft_index lag_index; /* The applied index at which the result was last found to be outdated. */
+    uint64_t lag_ms;      /* The time at which that was first found. */
 };
 
 /* A result that was told to one. */
@@ -351,6 +359,8 @@ void watchers_begin(struct simulation *simulation); /* Once. */
 void watchers_step(struct simulation *simulation);
 /* The cluster is at rest: each must hear the last result. */
 void watchers_finish(struct simulation *simulation);
+/* Returns true if the key's only watcher is at this member, and has not acted since that time. */
+bool watchers_is_steady(const struct simulation *simulation, size_t key, const struct member *member, uint64_t since_ms);
 void watchers_free(struct simulation *simulation);
 /* What those ask who watch that key. */
 void watchers_write_query(const struct simulation *simulation, size_t key, char out_query[64]);

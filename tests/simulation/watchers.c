@@ -3,11 +3,14 @@
  * results against the committed history. */
 #include "simulation.h"
 
+#include "server/base/min_max.h"
 #include "service/service.h"
 
 enum {
-    QUIET_MS = 60000, /* The time that each watcher has at the end to receive the last result. */
-    CHANGES = 10      /* The number of writes right before that. */
+    QUIET_MS = 60000,  /* The time that each watcher has at the end to receive the last result. */
+    LAG_MS = 3000,     /* The part of it in which a service's node may have a newer one. A refresh takes 10 s or more. */
+    SILENT_MS = 30000, /* The longest time for which a service's node may leave a change unchecked. */
+    CHANGES = 10       /* The number of writes right before that. */
 };
 
 static uint64_t pick(struct simulation *simulation, uint64_t bound) {
@@ -34,7 +37,18 @@ static bool record_index(struct watcher *watcher, raft_index index) {
     ck_assert_msg(index >= watcher->floor, "watcher %zu hears first of index %" PRIu64 ", and %" PRIu64 " was over",
                   number_of(watcher), index, watcher->floor);
     watcher->index = index;
+    watcher->acted_ms = watcher->has_begun ? watcher->acted_ms : watcher->simulation->cluster->now_ms;
+    watcher->has_begun = true;
     return true;
+}
+
+static void add_sighting(struct watcher *watcher, struct raft_entry_id id, struct json_span result) {
+    struct simulation *simulation = watcher->simulation;
+    char *text = memory_text(result.data, result.size);
+    simulation->sightings = memory_grow(simulation->sightings, &simulation->sighting_capacity,
+                                        simulation->sighting_count + 1, sizeof *simulation->sightings);
+    simulation->sightings[simulation->sighting_count++] = (struct sighting){.key = watcher->key, .id = id, .result = text};
+    watcher->result = text;
 }
 
 static void on_known(void *context, raft_index index) {
@@ -56,12 +70,7 @@ static bool on_result(void *context, const struct node_query_result *update) {
     bool may_repeat = watcher->member->options.machine->version != NULL; /* A node resends results when it resumes. */
     ck_assert_msg(may_repeat || !watcher->has_result || !sessions_hash_equal(update->hash, watcher->hash),
                   "watcher %zu hears the same result again", number_of(watcher));
-    simulation->sightings = memory_grow(simulation->sightings, &simulation->sighting_capacity,
-                                        simulation->sighting_count + 1, sizeof *simulation->sightings);
-    simulation->sightings[simulation->sighting_count++] =
-        (struct sighting){.key = watcher->key,
-                          .id = {update->index, update->term},
-                          .result = memory_text(update->result.data, update->result.size)};
+    add_sighting(watcher, (struct raft_entry_id){update->index, update->term}, update->result);
     TELL(simulation, "watcher %zu hears from node %zu: %.*s, index %" PRIu64, number_of(watcher), watcher->member->at + 1,
          (int)update->result.size, update->result.data, update->index);
     watcher->has_result = true;
@@ -86,11 +95,16 @@ static void begin(struct simulation *simulation, struct watcher *watcher, size_t
     struct node_query_watcher calls = watching;
     char query[64];
     enum node_consistency consistency = (enum node_consistency)pick(simulation, NODE_STALE + 1);
-    watchers_write_query(simulation, watcher->key, query);
+    if (simulation->service != NULL) {
+        snprintf(query, sizeof query, "{\"op\":\"watch\",\"topic\":%" PRIu32 "}", watcher->key);
+    } else {
+        watchers_write_query(simulation, watcher->key, query);
+    }
     watcher->member = &simulation->cluster->members[at];
     watcher->life = watcher->member->life;
     watcher->floor = consistency == NODE_STALE ? 0 : simulation->floor;
-    watcher->paused = false;
+    watcher->paused = watcher->has_begun = false;
+    watcher->acted_ms = simulation->cluster->now_ms;
     calls.context = watcher;
     struct buffer *body = buffer_copy(query, strlen(query));
     const struct node_query wanted = {.body = body,
@@ -123,8 +137,42 @@ static void step(struct simulation *simulation, struct watcher *watcher, bool ca
         watcher->ticket = 0;
     } else if (watcher->paused && (fate < 5 || calm)) {
         watcher->paused = false;
+        watcher->acted_ms = simulation->cluster->now_ms;
         node_watch_query_resume(watcher->member->node, watcher->ticket);
     }
+}
+
+bool watchers_is_steady(const struct simulation *simulation, size_t key, const struct member *member, uint64_t since_ms) {
+    size_t count = 0;
+    bool is_steady = false;
+    for (const struct watcher *watcher = simulation->watchers; watcher < simulation->watchers + simulation->watcher_count;
+         watcher++) {
+        if (watcher->key == key) {
+            count++;
+            is_steady =
+                is_watching(watcher) && watcher->member == member && watcher->has_begun && watcher->acted_ms < since_ms;
+        }
+    }
+    return count == 1 && is_steady;
+}
+
+/* Records up to which index a service's node calls the last result current. That exposes a missed change, even if a later
+ * one makes the query run again. */
+static void record_confirmation(struct watcher *watcher) {
+    struct simulation *simulation = watcher->simulation;
+    if (simulation->service == NULL || !is_watching(watcher)) {
+        return;
+    }
+    const struct node *node = watcher->member->node;
+    const raft_index index = node_watch_query_index(node, watcher->ticket);
+    if (index > MAX(watcher->index, watcher->confirmed)) {
+        watcher->confirmed = index;
+        add_sighting(watcher, (struct raft_entry_id){index, simulation->truth->at[index].committed},
+                     json_span_of(watcher->result));
+    }
+    ck_assert_msg(node->query_watches->rest_ms <= node->now_ms + SILENT_MS,
+                  "the watches of node %zu rest for %" PRIu64 " ms", watcher->member->at + 1,
+                  node->query_watches->rest_ms - node->now_ms);
 }
 
 void watchers_begin(struct simulation *simulation) {
@@ -137,29 +185,46 @@ void watchers_begin(struct simulation *simulation) {
 
 void watchers_step(struct simulation *simulation) {
     for (size_t i = 0; i < simulation->watcher_count; i++) {
+        record_confirmation(&simulation->watchers[i]);
         if (fault_happens(simulation, FAULT_WATCH)) {
             step(simulation, &simulation->watchers[i], false);
         }
     }
 }
 
-/* Returns true if the watcher's last result matches the leader's state. */
-static bool is_up_to_date(const struct simulation *simulation, const struct watcher *watcher) {
-    size_t leader = cluster_leader(simulation->cluster);
-    if (leader == CLUSTER_MAX) { /* An operator's pending request can still cause an election. */
-        return false;
-    }
-    const struct node *leading = simulation->cluster->members[leader].node;
+/* Returns true if the watcher's last result matches the node's state. */
+static bool has_result_of(const struct watcher *watcher, const struct node *node) {
     struct json_writer writer = {0};
-    char query[64];
-    watchers_write_query(simulation, watcher->key, query);
-    leading->options.machine->query(leading->applier.state, query, strlen(query), applier_output(&writer));
-    if (simulation->service != NULL) {
-        service_convert_result(&writer);
+    if (watcher->simulation->service != NULL) {
+        service_write_watched(watcher->simulation->service, node, watcher->key, &writer);
+    } else {
+        char query[64];
+        watchers_write_query(watcher->simulation, watcher->key, query);
+        node->options.machine->query(node->applier.state, query, strlen(query), applier_output(&writer));
     }
     struct sessions_hash hash = sessions_hash_of_result((struct json_span){writer.data, writer.size});
     json_writer_discard(&writer);
     return watcher->has_result && sessions_hash_equal(hash, watcher->hash);
+}
+
+static bool is_up_to_date(const struct simulation *simulation, const struct watcher *watcher) {
+    size_t leader = cluster_leader(simulation->cluster); /* An operator's pending request can still cause an election. */
+    return leader != CLUSTER_MAX && has_result_of(watcher, simulation->cluster->members[leader].node);
+}
+
+/* Checks that a service's node sends a new result soon, unless its watches rest after a slow query. */
+static void check_lag(struct watcher *watcher) {
+    const struct node *node = watcher->member != NULL ? watcher->member->node : NULL;
+    const uint64_t now_ms = watcher->simulation->cluster->now_ms;
+    if (!is_watching(watcher) || !watcher->has_begun || watcher->paused || node->now_ms < node->query_watches->rest_ms ||
+        has_result_of(watcher, node)) {
+        watcher->lag_index = 0;
+    } else if (watcher->lag_index != node->applier.applied.index) {
+        watcher->lag_index = node->applier.applied.index;
+        watcher->lag_ms = now_ms;
+    } else if (now_ms > watcher->lag_ms + LAG_MS) {
+        CLUSTER_STUCK("watcher %zu does not get the result of index %" PRIu64, number_of(watcher), watcher->lag_index);
+    }
 }
 
 /* Changes watched keys in quick succession, so that most changes arrive during the pause between two queries. */
@@ -187,6 +252,10 @@ void watchers_finish(struct simulation *simulation) {
         for (uint64_t ms = 0; !is_up_to_date(simulation, watcher); ms += simulation->plan.heartbeat_ms) {
             if (ms > QUIET_MS + 20 * simulation->plan.election_ms) {
                 CLUSTER_STUCK("watcher %zu never hears the last result", i + 1);
+            }
+            for (size_t k = i; simulation->service != NULL && k < simulation->watcher_count; k++) {
+                record_confirmation(&simulation->watchers[k]);
+                check_lag(&simulation->watchers[k]);
             }
             step(simulation, watcher, true);
             cluster_run(simulation->cluster, simulation->plan.heartbeat_ms);

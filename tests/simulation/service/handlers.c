@@ -2,8 +2,9 @@
 #include "parts.h"
 
 const struct service_key service_keys[SERVICE_KEYS] = {
-    {"a/0", "\"a/0\""},       {"a/1", "\"a/1\""}, {"a/10", "\"a/10\""}, {"b", "\"b\""},   {"b/\"", "\"b/\\\"\""},
-    {"b/é", "\"b/\\u00e9\""}, {"k0", "\"k0\""},   {"k1", "\"k1\""},     {"k2", "\"k2\""}, {"k3", "\"k3\""},
+    {"a/0", "\"a/0\""},       {"a/1", "\"a/1\""}, {"a/10", "\"a/10\""}, {"b", "\"b\""},     {"b/\"", "\"b/\\\"\""},
+    {"b/é", "\"b/\\u00e9\""}, {"k0", "\"k0\""},   {"k1", "\"k1\""},     {"k2", "\"k2\""},   {"k3", "\"k3\""},
+    {"t/0", "\"t/0\""},       {"t/1", "\"t/1\""}, {"t/10", "\"t/10\""}, {"t/2", "\"t/2\""},
 };
 
 size_t handlers_find_key(struct json_span literal) {
@@ -29,11 +30,34 @@ static uint64_t get_number(struct json_span command, const char *name) {
     return json_member_uint64(command, name, UINT64_MAX, &number) ? number : 0;
 }
 
-static struct handler_run *add_run(struct service *service, struct json_span request, raft_index index,
-                                   const struct view *view) {
+/* Two operations let one timer pass another that is in quarantine. answers.c needs the "number". */
+void handlers_format_value(size_t key, uint64_t value, char out_text[VALUE_SIZE]) {
+    if (key < FIRST_TIMER_KEY) {
+        snprintf(out_text, VALUE_SIZE, "%" PRIu64, value);
+    } else {
+        snprintf(out_text, VALUE_SIZE, "{\"op\":\"%s\",\"number\":1,\"id\":%" PRIu64 "}", value % 2 == 0 ? "tick" : "tock",
+                 value);
+    }
+}
+
+uint64_t handlers_parse_value(struct json_span text) {
+    const char *colon = memrchr(text.data, ':', text.size);
+    uint64_t value = 0;
+    for (const char *at = colon != NULL ? colon : text.data; at < text.data + text.size; at++) {
+        value = *at >= '0' && *at <= '9' ? (10 * value) + (uint64_t)(*at - '0') : value;
+    }
+    return value;
+}
+
+static struct handler_run *add_run(struct service *service, struct process *process) {
     service->runs = memory_grow(service->runs, &service->run_capacity, service->run_count + 1, sizeof *service->runs);
     struct handler_run *run = &service->runs[service->run_count++];
-    *run = (struct handler_run){.index = index, .request_hash = truth_hash(0, request.data, request.size), .seen = *view};
+    *run = (struct handler_run){.is_query = process->is_query,
+                                .index = process->index,
+                                .request_hash = truth_hash(0, process->request.data, process->request.size),
+                                .seen = *process_get_cache(process),
+                                .timer = process->timer,
+                                .previous = process->previous};
     return run;
 }
 
@@ -45,13 +69,21 @@ void handlers_write_value(uint64_t value, struct json_writer *writer) {
     json_write_object_end(writer);
 }
 
-void handlers_run_query(struct service *service, struct json_span query, raft_index index, const struct view *view,
-                        struct json_writer *writer) {
-    const size_t key = handlers_find_target(query);
-    add_run(service, query, index, view)->is_query = true;
+void handlers_run_query(struct service *service, struct process *process) {
+    const struct handler_run *run = add_run(service, process);
+    const size_t topic = watched_find_topic(process->request);
+    const size_t key = handlers_find_target(process->request);
+    struct json_writer *writer = &process->response;
     json_write_object_begin(writer);
     json_write_name(writer, "result");
-    handlers_write_value(key < SERVICE_KEYS ? view->values[key] : 0, writer);
+    if (topic < KEYS_MAX) {
+        watched_write_result(service, topic, &run->seen, writer);
+    } else {
+        json_write_object_begin(writer);
+        json_write_member_uint64(writer, "run", service->run_count - 1);
+        json_write_member_uint64(writer, "value", key < SERVICE_KEYS ? run->seen.values[key] : 0);
+        json_write_object_end(writer);
+    }
     json_write_object_end(writer);
 }
 
@@ -63,6 +95,17 @@ static struct key_effect draw_effect(const struct service *service, bool may_gro
     const uint64_t kind = service_draw(service, 4);
     effect.ttl = kind == 0 && !service->is_calm ? TTL_SET : kind == 1 ? TTL_CANCEL : TTL_KEEP;
     effect.ttl_ms = service_draw_ttl_ms(service);
+    return effect;
+}
+
+/* Mostly schedules a command, sometimes for a past time. Other effects cancel, overwrite or expire a timer. */
+static struct key_effect draw_timer_effect(const struct service *service, const struct process *process, bool may_grow) {
+    struct key_effect effect = draw_effect(service, may_grow);
+    if (process->may_schedule && process->code.features.runs_timers && service_draw(service, 3) > 0) {
+        effect.value = may_grow && service_draw(service, 4) > 0 ? 1 + service_draw(service, 100000) : 0;
+        effect.at_ms = member_utc_ms(process->member) + service_draw_ttl_ms(service);
+        effect.at_ms -= service_draw_ttl_ms(service) / 4;
+    }
     return effect;
 }
 
@@ -82,8 +125,10 @@ static struct key_effect run_operation(struct json_span command, uint64_t curren
                                .ttl_ms = ttl_ms};
 }
 
-static void write_result(const struct service *service, const struct code *code, struct json_span command,
-                         struct handler_run *run, struct json_writer *result) {
+static void write_result(const struct service *service, const struct process *process, struct handler_run *run,
+                         struct json_writer *result) {
+    const struct code *code = &process->code;
+    const struct json_span command = process->request;
     char padding[512];
     memset(padding, '.', sizeof padding);
     json_write_member_uint64(result, "run", (uint64_t)(run - service->runs));
@@ -93,17 +138,23 @@ static void write_result(const struct service *service, const struct code *code,
             run->effects[key] = draw_effect(service, !has_operation(command, "delete"));
         }
     }
+    for (size_t key = FIRST_TIMER_KEY; key < SERVICE_KEYS && !service->is_calm; key++) {
+        if (service_draw(service, 100) < (key == run->timer.key ? 2 : 1) * code->timer_percent) {
+            run->effects[key] = draw_timer_effect(service, process, !has_operation(command, "delete"));
+        }
+    }
     const size_t target = handlers_find_target(command);
     if (target < SERVICE_KEYS) {
         run->effects[target] = run_operation(command, run->seen.values[target], result);
     }
 }
 
-static void write_refusal(const struct service *service, const struct code *code, struct json_writer *reason) {
+static void write_refusal(const struct service *service, const struct code *code, bool is_deliberate,
+                          struct json_writer *reason) {
     char text[512];
     snprintf(text, sizeof text, "run %zu", service->run_count - 1);
     json_write_member_text(reason, "refused", text);
-    if (service_draw(service, 3) > 0) {
+    if (is_deliberate) {
         snprintf(text, sizeof text, "%0*zu", (int)service_draw(service, code->padding_max + 1), service->run_count);
         json_write_member_object_begin(reason, "refusal");
         json_write_member_text(reason, "data", text);
@@ -131,11 +182,15 @@ static void write_list(struct json_writer *writer, const char *head, struct json
     json_writer_discard(list);
 }
 
-static void write_changes(const struct handler_run *run, struct view *view, struct json_writer *writer) {
+/* Writes the run's changes, and makes them in the cache. */
+static void write_changes(const struct handler_run *run, struct process *process) {
+    struct view *view = process_get_cache(process);
+    struct json_writer *writer = &process->response;
     struct json_writer deletes = {0};
     struct json_writer puts = {0};
     struct json_writer expiries = {0};
-    char number[24];
+    struct json_writer schedules = {0};
+    char number[VALUE_SIZE];
     for (size_t key = 0; key < SERVICE_KEYS; key++) {
         const struct key_effect *effect = &run->effects[key];
         if (effect->deletes) {
@@ -143,7 +198,7 @@ static void write_changes(const struct handler_run *run, struct view *view, stru
             view->values[key] = 0;
         }
         if (effect->value != 0) {
-            snprintf(number, sizeof number, "%" PRIu64, effect->value);
+            handlers_format_value(key, effect->value, number);
             add_change(&puts, key, number);
             view->values[key] = effect->value;
         }
@@ -151,34 +206,43 @@ static void write_changes(const struct handler_run *run, struct view *view, stru
             snprintf(number, sizeof number, "%" PRIu64, effect->ttl_ms);
             add_change(&expiries, key, effect->ttl == TTL_SET ? number : "null");
         }
+        if (effect->at_ms != 0) {
+            snprintf(number, sizeof number, "%" PRIu64, effect->at_ms);
+            add_change(&schedules, key, number);
+        }
+        process->changed_keys |= key_effect_is_empty(effect) ? 0 : 1U << key;
     }
     view->count = deletes.size + puts.size > 0 ? UNSEEN : view->count;
     /* The node applies them in the opposite order. */
+    write_list(writer, ",\"schedule\":{", &schedules, "}");
     write_list(writer, ",\"expire\":{", &expiries, "}");
     write_list(writer, ",\"put\":{", &puts, "}");
     write_list(writer, ",\"delete\":[", &deletes, "]");
 }
 
-void handlers_run_command(struct service *service, const struct code *code, struct json_span command, raft_index index,
-                          struct view *view, struct json_writer *writer) {
-    struct handler_run *run = add_run(service, command, index, view);
+bool handlers_run_command(struct service *service, struct process *process) {
+    const struct code *code = &process->code;
+    struct json_writer *writer = &process->response;
+    struct handler_run *run = add_run(service, process);
     const bool refuses = !service->is_calm && service_draw(service, 100) < code->refusal_percent;
+    const bool is_error = refuses && service_draw(service, 3) == 0;
     struct json_writer outcome = {0};
     size_t size;
     json_write_object_begin(&outcome);
     if (refuses) {
-        write_refusal(service, code, &outcome);
+        write_refusal(service, code, !is_error, &outcome);
     } else {
-        write_result(service, code, command, run, &outcome);
+        write_result(service, process, run, &outcome);
     }
     json_write_object_end(&outcome);
     run->outcome = json_writer_take(&outcome, &size);
     if (refuses) {
         json_write_value(writer, json_span_of(run->outcome));
-        return;
+        return !is_error;
     }
     json_write_object_begin(writer);
     json_write_member_value(writer, "result", json_span_of(run->outcome));
-    write_changes(run, view, writer);
+    write_changes(run, process);
     json_write_object_end(writer);
+    return true;
 }

@@ -1,8 +1,9 @@
 #include "parts.h"
 
+#include "server/base/min_max.h"
 #include "server/machine/service/service_state.h"
 
-enum { PROGRESS_MS = 30000, PROGRESS_ELECTIONS = 40 };
+enum { PROGRESS_MS = 30000, PROGRESS_ELECTIONS = 40, TIMER_RETRY_MS_MAX = 60000, MIB = 1024 * 1024 };
 
 static uint64_t read_clock_us(void *member) {
     return member_now_ms(member) * 1000;
@@ -10,12 +11,14 @@ static uint64_t read_clock_us(void *member) {
 
 void service_create(struct simulation *simulation) {
     struct service *service = simulation->service = memory_zalloc(sizeof *service);
-    const struct machine *machine = service_state_open("random", program_create_driver(service), (struct json_span){0});
     service->simulation = simulation;
+    const struct machine *machine = service_state_open("random", program_create_driver(service), (struct json_span){0});
     for (size_t i = 0; i < simulation->cluster->count; i++) {
         simulation->cluster->members[i].options.machine = machine;
         simulation->cluster->members[i].clock_us = read_clock_us;
+        service->free_bytes[i] = INT64_MAX;
     }
+    timers_draw_members(service);
 }
 
 void service_destroy(struct service *service) {
@@ -35,11 +38,35 @@ struct json_span service_find_command(const struct simulation *simulation, const
     return simulation->service == NULL || json_member(command, "command", &command) ? command : json_span_of("");
 }
 
-void service_convert_result(struct json_writer *result) {
+void service_convert_read(const struct service *service, struct client_line *line) {
+    uint64_t run;
     uint64_t value;
-    const bool is_found = json_member_uint64((struct json_span){result->data, result->size}, "value", UINT64_MAX, &value);
-    json_writer_discard(result);
-    handlers_write_value(is_found ? value : 0, result);
+    ck_assert(json_member_uint64(json_span_of(line->text), "run", service->run_count - 1, &run) &&
+              json_member_uint64(json_span_of(line->text), "value", UINT64_MAX, &value));
+    ck_assert_msg(service->runs[run].index == line->id.index, "a query that began at index %" PRIu64 " reports %" PRIu64,
+                  service->runs[run].index, line->id.index);
+    struct json_writer result = {0};
+    size_t size;
+    handlers_write_value(value, &result);
+    free(line->text);
+    line->text = json_writer_take(&result, &size);
+}
+
+void service_write_watched(const struct service *service, const struct node *node, size_t topic,
+                           struct json_writer *out_result) {
+    struct view view = {0};
+    for (size_t key = 0; key < SERVICE_KEYS; key++) {
+        char query[64];
+        struct json_writer found = {0};
+        struct json_span value;
+        snprintf(query, sizeof query, "{\"op\":\"get\",\"key\":%s}", service_keys[key].literal);
+        node->options.machine->query(node->applier.state, query, strlen(query), applier_output(&found));
+        view.values[key] =
+            json_member((struct json_span){found.data, found.size}, "value", &value) ? handlers_parse_value(value) : 0;
+        view.count += view.values[key] != 0 ? 1 : 0;
+        json_writer_discard(&found);
+    }
+    watched_write_result(service, topic, &view, out_result);
 }
 
 void service_convert_refusal(struct client_line *line) {
@@ -58,9 +85,9 @@ void service_convert_refusal(struct client_line *line) {
     line->text = json_writer_take(&reason, &size);
 }
 
-/* -- Renewals -- */
+/* -- Steps -- */
 
-void service_step(struct service *service) {
+static void renew_key(struct service *service) {
     struct simulation *simulation = service->simulation;
     const size_t leader = cluster_leader(simulation->cluster);
     if (leader == CLUSTER_MAX || service_draw(service, 4) > 0) {
@@ -70,13 +97,33 @@ void service_step(struct service *service) {
     const uint64_t arrived_ms =
         cluster_clock_now(&node->clock) + (node->now_ms - node->clock.since_ms); /* At the latest. */
     const char *key = service_keys[service_draw(service, RENEWED_KEYS)].literal;
-    char command[160];
+    char command[256];
     snprintf(command, sizeof command,
              "{\"op\":\"renew\",\"key\":%s,\"value\":1,\"ttl_ms\":%" PRIu64 ",\"term\":%" PRIu64 ",\"arrived_ms\":%" PRIu64
-             "}",
-             key, 1 + service_draw_ttl_ms(service), node->clock.term, arrived_ms);
+             ",\"utc_ms\":%" PRIu64 ",\"jumps\":%" PRIu64 "}",
+             key, 1 + service_draw_ttl_ms(service), node->clock.term, arrived_ms,
+             member_utc_ms(&simulation->cluster->members[leader]), service->jumps);
     TELL(simulation, "node %zu gets %s", leader + 1, command);
     cluster_propose_with(simulation->cluster, leader, command, NODE_TIMEOUT_DEFAULT_MS, false);
+}
+
+/* Draws whether a second process fits, and lets the view of a running query keep as much as after many writes. */
+static void change_memory(struct service *service) {
+    const size_t at = service_draw(service, service->simulation->cluster->count);
+    struct node *node = service->simulation->cluster->members[at].node;
+    service->free_bytes[at] = (int64_t)service_draw(service, 500) * MIB;
+    TELL(service->simulation, "node %zu has %" PRId64 " bytes of free memory", at + 1, service->free_bytes[at]);
+    if (node != NULL) {
+        node->replaced_bytes += (uint64_t)2 * MIB;
+    }
+}
+
+void service_step(struct service *service) {
+    renew_key(service);
+    timers_step(service);
+    if (fault_happens(service->simulation, FAULT_PROGRAM)) {
+        change_memory(service);
+    }
 }
 
 /* -- The end -- */
@@ -84,11 +131,13 @@ void service_step(struct service *service) {
 void service_end_faults(struct service *service) {
     struct cluster *cluster = service->simulation->cluster;
     service->is_calm = true;
+    timers_advance_clocks(service, 0);
     for (size_t i = 0; i < cluster->count; i++) {
         struct node *node = cluster_node(cluster, i);
         service->broken_until_ms[i] = 0;
         /* To wait for its end would take longer than the rest of the seed. */
-        node->service_program->runner.quarantine = (struct quarantine){0};
+        node->service_program->runner.quarantine = node->service_program->query_runner.quarantine = (struct quarantine){0};
+        cluster->members[i].event_ms = MIN(cluster->members[i].event_ms, cluster->now_ms);
         node->work = true;
     }
 }
@@ -97,19 +146,27 @@ static uint64_t find_deadline_ms(const struct simulation *simulation) {
     return simulation->cluster->now_ms + PROGRESS_MS + (PROGRESS_ELECTIONS * (uint64_t)simulation->plan.election_ms);
 }
 
+static bool is_drained(const struct node *node) {
+    const struct service_state *state = node->applier.state;
+    return node->options.machine->due(state) == UINT64_MAX && state->map.timers.count == 0 &&
+           node->applier.applied.index == raft_last_index(node->core);
+}
+
+/* Waits for all TTLs and timers. The clocks skip the wait of those that have failed, which is costly to simulate. */
 static void await_expiries(struct service *service) {
     struct cluster *cluster = service->simulation->cluster;
     const uint64_t longest_ttl_ms = 20 * service->simulation->plan.step_ms; /* That of the commands in copies.c. */
+    timers_advance_clocks(service, TIMER_RETRY_MS_MAX);
     for (const uint64_t end_ms = find_deadline_ms(service->simulation) + longest_ttl_ms; cluster->now_ms < end_ms;) {
         const size_t leader = cluster_leader(cluster);
         const struct node *node = leader != CLUSTER_MAX ? cluster_node(cluster, leader) : NULL;
-        if (node != NULL && node->options.machine->due(node->applier.state) == UINT64_MAX) {
+        if (node != NULL && is_drained(node)) {
             service->drained_index = node->applier.applied.index;
             return;
         }
         cluster_run(cluster, service->simulation->plan.heartbeat_ms);
     }
-    CLUSTER_STUCK("a key does not expire");
+    CLUSTER_STUCK("a key does not expire, or a timer does not run");
 }
 
 static void await_write(struct simulation *simulation, size_t at, const char *command) {

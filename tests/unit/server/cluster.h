@@ -72,6 +72,8 @@ struct member {
     bool dying;           /* What it says now is not heard any more. */
     bool paused;          /* It stands still, its disk too; what arrives waits. */
     int64_t drift_ppm;    /* Its clock goes so much faster than the cluster's; below 0: slower. */
+    int64_t utc_shift_ms; /* It is added to the time of day. */
+    uint64_t event_ms;    /* From this time on, the descriptor of a service's query is ready; 0: never. */
     bool is_memory_short; /* Takes effect at the next start. */
     bool hold_writes;     /* Writes stay on their way to the disk, */
     uint64_t write_limit; /* and so they do when so many have been done in all its lives. */
@@ -91,6 +93,7 @@ struct member {
     uint64_t writes_done; /* In all its lives, as the next. */
     uint64_t reads_begun;
     uint64_t (*clock_us)(void *context); /* Of a start; NULL: none. */
+    int64_t (*free_memory_bytes)(void);  /* Takes effect at the next start; may be NULL. */
     bool call_was_long;                  /* Turns have run during the current call of the state machine. */
 };
 
@@ -230,10 +233,10 @@ static inline void fill_random(void *context, void *bytes, size_t size) {
     }
 }
 
-/* The members' clocks differ by an hour each. */
+/* Without a shift, the members' clocks differ by an hour each. */
 static inline uint64_t member_utc_ms(void *context) {
     const struct member *member = context;
-    return UINT64_C(1700000000000) + (member->at * 3600000) + member_now_ms(member);
+    return UINT64_C(1700000000000) + (member->at * 3600000) + member_now_ms(member) + (uint64_t)member->utc_shift_ms;
 }
 
 static inline void member_begin_call(void *context) {
@@ -352,6 +355,7 @@ static inline bool cluster_try_start(struct cluster *cluster, size_t at, struct 
     member->options.seed = cluster_draw(cluster, CLUSTER_NODES, UINT64_MAX);
     struct node_io io = {
         .is_memory_short = member->is_memory_short ? report_short_memory : NULL,
+        .free_memory_bytes = member->free_memory_bytes,
         .transport = {.context = member, .send = network_send, .connect = network_connect},
         .disk = {.context = member, .write = disk_write, .read = disk_read, .run = disk_run},
         .snapshots = member->snapshots,
@@ -475,7 +479,8 @@ static inline void cluster_settle(struct cluster *cluster) {
             struct member *member = &cluster->members[i];
             if (member_is_up(member)) {
                 uint64_t now_ms = member_now_ms(member);
-                due[i] = node_next_deadline_ms(member->node) <= now_ms;
+                due[i] = node_next_deadline_ms(member->node) <= now_ms ||
+                         (member->event_ms != 0 && member->event_ms <= cluster->now_ms);
                 node_tick(member->node, now_ms);
             }
         }
@@ -515,6 +520,9 @@ static inline void cluster_settle(struct cluster *cluster) {
 
 static inline uint64_t member_next_ms(const struct member *member) {
     uint64_t next = member_when_ms(member, node_next_deadline_ms(member->node));
+    if (member->event_ms != 0 && member->event_ms < next) {
+        next = member->event_ms;
+    }
     if (disk_may_write(member) && member->writes[0].due_ms < next) {
         next = member->writes[0].due_ms;
     }

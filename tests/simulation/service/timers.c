@@ -1,0 +1,108 @@
+/* The surroundings of timers: clocks that differ and jump, and members that lack the feature level. */
+#include "parts.h"
+
+#include "server/base/min_max.h"
+#include "server/machine/service/service_state.h"
+#include "server/node/service_program.h"
+
+enum { HOUR_MS = 3600000 };
+
+/* -- Clocks -- */
+
+/* Returns a difference of a few steps, or rarely of up to an hour, in either direction. */
+static int64_t draw_shift_ms(struct simulation *simulation) {
+    const uint64_t most_ms = draw(simulation, FAULT_CLOCKS, 8) == 0 ? HOUR_MS : 8 * simulation->plan.step_ms;
+    return (int64_t)draw(simulation, FAULT_CLOCKS, 2 * most_ms) - (int64_t)most_ms;
+}
+
+static void set_clock(struct service *service, struct member *member, uint64_t utc_ms) {
+    service->jumps++;
+    service->latest_utc_ms = MAX(service->latest_utc_ms, member_utc_ms(member));
+    member->utc_shift_ms += (int64_t)utc_ms - (int64_t)member_utc_ms(member);
+    TELL(service->simulation, "the clock of node %zu shows %" PRIu64, member->at + 1, utc_ms);
+}
+
+void timers_advance_clocks(struct service *service, uint64_t ms) {
+    struct cluster *cluster = service->simulation->cluster;
+    uint64_t latest_ms = service->latest_utc_ms;
+    for (size_t i = 0; i < cluster->count; i++) {
+        latest_ms = MAX(latest_ms, member_utc_ms(&cluster->members[i]));
+    }
+    for (size_t i = 0; i < cluster->count; i++) {
+        set_clock(service, &cluster->members[i], latest_ms + ms);
+    }
+}
+
+/* Spares a busy node, which may have chosen timers that its program has not received yet. */
+static void jump_clock(struct service *service) {
+    struct simulation *simulation = service->simulation;
+    const size_t leader = cluster_leader(simulation->cluster);
+    const size_t other = draw(simulation, FAULT_CLOCKS, simulation->cluster->count);
+    struct member *member =
+        &simulation->cluster->members[leader != CLUSTER_MAX && draw(simulation, FAULT_CLOCKS, 2) == 0 ? leader : other];
+    if (!member_is_busy(member)) {
+        set_clock(service, member, member_utc_ms(member) + (uint64_t)draw_shift_ms(simulation));
+    }
+}
+
+/* -- The feature level -- */
+
+static void request_upgrade(struct simulation *simulation) {
+    const size_t at = draw(simulation, FAULT_LEVELS, simulation->cluster->count);
+    struct node *node = simulation->cluster->members[at].node;
+    if (node != NULL && node->applier.level < TIMERS_LEVEL && node->options.levels_unknown == 0) {
+        TELL(simulation, "operator asks node %zu: upgrade", at + 1);
+        struct client *client = client_new(simulation->cluster, at);
+        client->ticket = node_upgrade(node, CLIENT_WAIT, client_proposed, client);
+    }
+}
+
+/* -- Both -- */
+
+void timers_draw_members(struct service *service) {
+    struct simulation *simulation = service->simulation;
+    const bool is_mixed = simulation->plan.rate[FAULT_LEVELS] > 0 && draw(simulation, FAULT_LEVELS, 2) == 0;
+    for (size_t i = 0; i < simulation->cluster->count; i++) {
+        struct member *member = &simulation->cluster->members[i];
+        member->utc_shift_ms =
+            (simulation->plan.rate[FAULT_CLOCKS] > 0 ? draw_shift_ms(simulation) : 0) - (int64_t)(i * HOUR_MS);
+        if (is_mixed && draw(simulation, FAULT_LEVELS, 3) == 0) {
+            member->options.levels_unknown = CLUSTER_LEVEL_NEWEST - (TIMERS_LEVEL - 1);
+        }
+    }
+}
+
+void timers_step(struct service *service) {
+    struct simulation *simulation = service->simulation;
+    if (fault_happens(simulation, FAULT_CLOCKS)) {
+        jump_clock(service);
+    }
+    if (simulation->plan.rate[FAULT_LEVELS] > 0 && draw(simulation, FAULT_LEVELS, 20) == 0) {
+        request_upgrade(simulation);
+    }
+}
+
+/* -- Rounds -- */
+
+/* Returns the timers that the node has postponed. The program does not see every failure, such as one at the quota. */
+static unsigned find_postponed(const struct node *node) {
+    const struct hashmap_expiry *queue = &((const struct service_state *)node->applier.state)->map.timers;
+    unsigned keys = 0;
+    for (size_t i = 0; i < queue->count; i++) {
+        const struct pair *pair = queue->heap[i].pair;
+        for (size_t key = FIRST_TIMER_KEY; key < SERVICE_KEYS && queue->heap[i].expires_ms != hashmap_timer_ms(pair);
+             key++) {
+            keys |= json_span_is((struct json_span){pair->bytes, pair->key_size}, service_keys[key].name) ? 1U << key : 0;
+        }
+    }
+    return keys;
+}
+
+struct timer_run timers_describe_round(const struct service *service, struct member *member) {
+    const struct service_program *program = member->node->service_program;
+    const bool has_quarantine = program->call_ms < program->runner.quarantine.delay_until_ms;
+    return (struct timer_run){.utc_ms = member_utc_ms(member),
+                              .jumps = service->jumps,
+                              .applied = member->node->applier.applied.index,
+                              .passed_keys = has_quarantine ? ~0U : find_postponed(member->node)};
+}
