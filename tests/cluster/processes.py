@@ -1,5 +1,6 @@
 """Inspects running processes."""
 
+import pathlib
 import subprocess
 
 
@@ -14,3 +15,8 @@ def handles_signal(process, number):
     with open(f"/proc/{process}/status", encoding="ascii") as file:
         caught = next(line.split()[1] for line in file if line.startswith("SigCgt:"))
     return int(caught, 16) >> (number - 1) & 1
+
+
+def list_children(process):
+    """Returns the IDs of the children of all its threads."""
+    return [int(child) for file in pathlib.Path(f"/proc/{process.pid}/task").glob("*/children") for child in file.read_text("ascii").split()]

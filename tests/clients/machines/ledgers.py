@@ -3,8 +3,8 @@
 import http.client
 import itertools
 import random
-import re
 import threading
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -24,12 +24,12 @@ def make_transfer(name: str) -> dict[str, Any]:
 
 
 class Clients:
-    """Sends transfers to random nodes, each with its key until it has an outcome. Also repeats earlier transfers."""
+    """Sends commands to random nodes, each with its key until it has an outcome. Also repeats earlier commands."""
 
-    def __init__(self, nodes: list[Node]) -> None:
-        self.nodes = nodes
+    def __init__(self, nodes: list[Node], make_command: Callable[[str], dict[str, Any]] = make_transfer) -> None:
+        self.nodes, self.make_command = nodes, make_command
         self.outcomes: dict[str, dict[str, Any]] = {}
-        self.names: list[str] = []  # Includes the transfers without an outcome yet.
+        self.names: list[str] = []  # Includes the commands without an outcome yet.
         self.stopping = threading.Event()
         self.pool = ThreadPoolExecutor(CLIENTS)
         self.futures = [self.pool.submit(self.run_client, number) for number in range(CLIENTS)]
@@ -37,17 +37,17 @@ class Clients:
     def run_client(self, client: int) -> None:
         for name in (f"{client}-{number}" for number in itertools.count()):
             self.names.append(name)
-            while not self.send_transfer(name) and not self.stopping.wait(PAUSE_S):
+            while not self.send_command(name) and not self.stopping.wait(PAUSE_S):
                 pass
-            self.send_transfer(random.choice(self.names[-100:]))
+            self.send_command(random.choice(self.names[-100:]))
             if self.stopping.wait(PAUSE_S):
                 return
 
-    def send_transfer(self, name: str) -> bool:
+    def send_command(self, name: str) -> bool:
         """Returns true if the response has an outcome, which must equal any earlier one."""
         is_known = name in self.outcomes
         try:
-            response = random.choice(self.nodes).propose(make_transfer(name), "?timeout=2s", headers={"Idempotency-Key": name})
+            response = random.choice(self.nodes).propose(self.make_command(name), "?timeout=2s", headers={"Idempotency-Key": name})
         except (OSError, http.client.HTTPException):
             return False
         if response.status in (503, 504):
@@ -61,7 +61,7 @@ class Clients:
 
     def wait_for_outcomes(self) -> None:
         goal = len(self.outcomes) + 20
-        wait_for(lambda: len(self.outcomes) >= goal or any(future.done() for future in self.futures), "more transfers have an outcome")
+        wait_for(lambda: len(self.outcomes) >= goal or any(future.done() for future in self.futures), "more commands have an outcome")
         if any(future.done() for future in self.futures):
             self.stop()
 
@@ -71,6 +71,12 @@ class Clients:
         self.pool.shutdown()
         for future in self.futures:
             future.result()
+
+    def finish(self) -> None:
+        """Stops, and repeats each command until it has an outcome."""
+        self.stop()
+        for name in self.names:
+            wait_for(lambda name=name: self.send_command(name), f"{name} has an outcome")
 
 
 class LedgerTest(MachineTest):
@@ -85,10 +91,7 @@ class LedgerTest(MachineTest):
         return clients
 
     def set_fee(self, fee: int) -> None:
-        """Replaces the program atomically, because a node may start it at any time."""
-        path, draft = self.get_path("ledger"), self.get_path("draft")
-        draft.write_text(re.sub(r"FEE = \d+", f"FEE = {fee}", path.read_text()))
-        draft.replace(path)
+        self.set_constants("ledger", FEE=fee)
 
     def describe(self, node: Node) -> dict[str, int]:
         return wait_for(lambda: node.query({"op": "describe"}, STALE).json()["result"], f"the program of node {node.number} responds")
@@ -98,9 +101,7 @@ class LedgerTest(MachineTest):
 
     def check_books(self, cluster: Cluster, clients: Clients) -> None:
         """Checks that each retry gets its first outcome, and that every node has exactly the acknowledged transfers."""
-        clients.stop()
-        for name in clients.names:
-            wait_for(lambda name=name: clients.send_transfer(name), f"{name} has an outcome")
+        clients.finish()
         outcomes = clients.outcomes.values()
         self.assertTrue(any("refusal" in outcome for outcome in outcomes))
         self.assertTrue(any("Error in transfer" in outcome.get("detail", "") for outcome in outcomes))

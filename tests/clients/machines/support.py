@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shlex
 import shutil
 import subprocess
@@ -85,12 +86,20 @@ class MachineTest(ClusterTest):
     def get_path(self, name: str) -> Path:
         return self.folder / (name + self.language.suffix)
 
+    def set_constants(self, program: str, **constants: int) -> None:
+        """Replaces the program atomically, because a node may start it at any time."""
+        text, draft = self.get_path(program).read_text(), self.get_path("draft")
+        for name, value in constants.items():
+            text = re.sub(rf"{name} = \d+", f"{name} = {value}", text)
+        draft.write_text(text)
+        draft.replace(self.get_path(program))
+
     def get_command(self, name: str = "probe") -> list[str]:
         return [self.language.interpreter, str(self.get_path(name))]
 
-    def make_cluster(self, count: int, *options: str, program: str = "probe") -> Cluster:
+    def make_cluster(self, count: int, *options: str, program: str = "probe", **settings: Any) -> Cluster:
         machine = "exec:" + shlex.join(self.get_command(program))
-        return self.cluster(count, extra=["--machine", machine, *options], environment=ENVIRONMENT)
+        return self.cluster(count, extra=["--machine", machine, *options], environment=ENVIRONMENT, **settings)
 
     def start_node(self, *options: str) -> Node:
         return self.make_cluster(1, *options).start().nodes[0]

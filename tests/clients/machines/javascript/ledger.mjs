@@ -31,6 +31,6 @@ ledger.command("defer", (state, { key, command, seconds }) => {
 
 ledger.query("dump", (state, { prefix = "" }) => Object.fromEntries(state.entries(prefix)));
 
-ledger.query("describe", (state) => ({ keys: state.size, fee: FEE, pid: process.pid }));
+ledger.query("describe", (state) => ({ keys: state.size, fee: FEE }));
 
 ledger.run();

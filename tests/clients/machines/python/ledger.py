@@ -1,6 +1,5 @@
 """A service for a bank that stores random IDs. Tests edit FEE, or turn it into a Machine. ../javascript has its twin."""
 
-import os
 from typing import Any
 from uuid import uuid4
 
@@ -44,7 +43,7 @@ def dump(state: State, prefix: str = "") -> dict[str, Any]:
 
 @ledger.query
 def describe(state: State) -> dict[str, int]:
-    return {"keys": len(state), "fee": FEE, "pid": os.getpid()}
+    return {"keys": len(state), "fee": FEE}
 
 
 if __name__ == "__main__":
