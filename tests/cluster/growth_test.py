@@ -9,7 +9,7 @@ sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 from growth.checks import MACHINES, MEMORY_BYTES, Checks  # noqa: E402
 from growth.subject import encode, start  # noqa: E402
-from growth.table import ALL, AUTH, COMMANDS, EXEMPT, IS_LONG, LIMITS, METHODS, QUERIES, USUAL, Scan, as_batch, list_routes  # noqa: E402
+from growth.table import ALL, AUTH, COMMANDS, EXEMPT, IS_LONG, LIMITS, METHODS, QUERIES, USUAL, Scan, as_batch, list_routes, schedule  # noqa: E402
 from growth.users import UserChecks  # noqa: E402
 from growth.wire import Client  # noqa: E402
 from harness import DEADLINE, ClusterTest, wait_for  # noqa: E402
@@ -82,6 +82,13 @@ class ServiceTest(Checks, ClusterTest):
     machine = "service"
     test_cost_of_open_calls = long_form(Checks.test_cost_of_open_calls)
     test_memory_of_unread_responses = long_form(Checks.test_memory_of_unread_responses)
+
+    def test_due_timers(self):
+        subject, count = self.start(MEMORY_BYTES), LIMITS[0].lines if IS_LONG else 3000
+        with self.checking("service: many due timers"):
+            subject.propose_lines(as_batch({"op": "schedule", **schedule(f"k/{i}/", 1000, "v", 0)} for i in range(count // 1000))["body"])
+            wait_for(lambda: not subject.query({"op": "count_last", "prefix": "k/", "limit": 1}), "all timers have run", 10 * DEADLINE)
+            self.assertTrue(subject.query({"op": "get", "key": "rung"}))
 
 
 class RegisterTest(Checks, ClusterTest):

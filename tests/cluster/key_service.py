@@ -4,6 +4,7 @@ import os
 import pathlib
 import sys
 import time
+from itertools import islice
 from typing import Any
 
 FILE = pathlib.Path(__file__).resolve()
@@ -40,6 +41,12 @@ def fill(state: State, first: int, end: int, value: str) -> None:
 
 
 @service.command
+def schedule(state: State, prefix: str, count: int, value: str, seconds: float) -> None:
+    for number in range(count):
+        state.schedule(f"{prefix}{number:07}", {"op": "put", "key": "rung", "value": value}, after=seconds)
+
+
+@service.command
 def delete(state: State, prefix: str) -> None:
     for key in list(state.keys(prefix)):
         del state[key]
@@ -62,6 +69,16 @@ def hold(state: State, path: str) -> None:
 @service.query
 def get(state: State, key: str, meta: bool = False) -> bool:
     return key in state
+
+
+@service.query
+def count_present(state: State, prefix: str, count: int) -> int:
+    return sum(f"{prefix}{number:07}" in state for number in range(count))
+
+
+@service.query
+def count_last(state: State, prefix: str, limit: int) -> int:
+    return len(list(islice(state.keys(prefix, reverse=True), limit)))
 
 
 @service.query

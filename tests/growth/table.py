@@ -149,6 +149,10 @@ def put_entry(s):
     return {"op": "put", "key": s.text(), "value": s.value()}
 
 
+def schedule(prefix, count, value, seconds=TTL_S):
+    return {"prefix": prefix, "count": count, "value": value, "seconds": seconds}
+
+
 def conditions(s):
     return [{"key": LARGE_KEYS[0], "absent": False}] * s.operations
 
@@ -170,6 +174,8 @@ COMMANDS = {
     },
     "service": {"put": [Point("", put_entry), Burst("", put_entry)],
                 "fill": [Scan("", lambda s: {"first": 0, "end": 100 * s.operations, "value": "v"})],
+                "schedule": [*(kind("one timer", lambda s: schedule(s.text(), 1, s.value())) for kind in (Point, Burst)),
+                             Scan("many timers", lambda s: schedule("k/", 100 * s.operations, "v"))],
                 "delete": [Point("one key", lambda s: {"prefix": s.planted()}), Wipe("many keys", lambda s: {"prefix": "k/000"})]},
     "etcd": {"put": "KV/Put", "deleterange": "KV/DeleteRange", "txn": "KV/Txn", "compaction": "KV/Compact", "grant": "Lease/LeaseGrant",
              "revoke": "Lease/LeaseRevoke", "keepalive": [Point("", lambda s: {"ID": LEASE})],
@@ -184,7 +190,9 @@ QUERIES = {
                 "count": [Scan("", lambda s: {"prefix": "k/"})],
                 "list": [Point("a page", lambda s: {"prefix": "k/", "limit": 500}), Scan("large values", lambda s: {"prefix": "large/"}),
                          Scan("folders", lambda s: {"folders": "0"}), Scan("a search", lambda s: {"contains": s.text()})]},
-    "service": {"get": [Point("", lambda s: {"key": s.text("k/")}), Scan("large", lambda s: {"key": LARGE_KEYS[0]})]},
+    "service": {"get": [Point("", lambda s: {"key": s.text("k/")}), Scan("large", lambda s: {"key": LARGE_KEYS[0]})],
+                "count_last": [Point("a page", lambda s: {"prefix": "k/", "limit": 50}),
+                               Scan("many keys", lambda s: {"prefix": "k/", "limit": 100 * s.operations})]},
     "etcd": {"range": "KV/Range", "timetolive": "Lease/LeaseTimeToLive", "leases": "Lease/LeaseLeases",
              "watch": [Scan("", lambda s: watch(s, key=s.key("k/"), start_revision=s.first_revision))],
              "browse": [Scan("folders", lambda s: {"folders": b"0"}), Scan("a search", lambda s: {"contains": s.key()})]},
@@ -235,7 +243,9 @@ def list_routes(machine):
                              *[Burst("a batch", lambda s: writes(s, 3))] * (machine != "register")],
         "POST /v1/query": [*queries, Held("a future index", lambda s: {**read(s.text()), "?": {"min_index": 10 ** 9, "timeout": "60s"}})],
         "GET /v1/query": [Point("", lambda s: in_url(read(s.text()))), Held("waiting", lambda s: {**in_url(read(s.text()), wait="60s"), **waiting})],
-        "GET /v1/query/watch": [Held("other keys", lambda s: in_url(read(s.text()))), Held("one key", lambda s: in_url(read(LARGE_KEYS[0])))],
+        "GET /v1/query/watch": [Held("other keys", lambda s: in_url(read(s.text()))), Held("one key", lambda s: in_url(read(LARGE_KEYS[0]))),
+                                *[Held("many reads", lambda s: in_url({"op": "count_present", "prefix": s.text(), "count": s.operations}))]
+                                * (machine == "service")],
         "GET /v1/kv/{key}": [Point("one key", lambda s: {"{key}": "k/0000500"}),
                              Scan("large values", lambda s: {"{key}": "large/", "?": {"prefix": ""}}),
                              Held("waiting", lambda s: {"{key}": s.text(), "?": {"wait": "60s"}, "headers": {"if-none-match": '"0"'}}),
