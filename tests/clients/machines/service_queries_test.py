@@ -1,0 +1,136 @@
+"""A service's queries on real nodes: they run beside commands, in a second process where that is possible."""
+
+import json
+import os
+import shutil
+import subprocess
+import uuid
+from pathlib import Path
+from typing import Any
+
+from followers import Streamer
+from harness import ROOT, Cluster, Node, findings, free_ports, wait_for
+from in_flight import Request
+from processes import list_children
+from raftctl import assert_healthy
+from support import JAVASCRIPT, PYTHON, MachineTest
+
+RELEASE = "8953d480"  # 0.7.0, whose libraries allow no second process.
+PID = {"op": "pid"}
+
+
+class QueryTests:
+    def make_rooms(self, count: int = 1) -> Cluster:
+        return self.make_cluster(count, program="rooms")
+
+    def put(self, node: Node, values: dict[str, Any]) -> None:
+        self.get_result(node.propose({"op": "put", "values": values}))
+
+    def read_pids(self, node: Node) -> tuple[int, int]:
+        """Returns the processes of commands and of queries."""
+        return self.get_result(node.propose(PID)), self.get_result(node.query(PID))
+
+    def wait_for_second_process(self, leader: Node) -> None:
+        wait_for(lambda: len(set(self.read_pids(leader))) == 2, "queries have their own process")
+
+    def try_write_beside_query(self, node: Node) -> bool:
+        """Returns false if the query has timed out: the write has waited for it, or the host is slow."""
+        prefix = uuid.uuid4().hex
+        gate, before = self.folder / prefix, {f"{prefix}/changed": 1}
+        self.put(node, before)
+        query = Request(node, "POST", "/v1/query?timeout=30s", json.dumps({"op": "held", "gate": str(gate), "prefix": prefix}))
+        wait_for(gate.exists, "the query runs")
+        self.put(node, {f"{prefix}/changed": 2, f"{prefix}/new": 2})
+        self.assertEqual(node.ask("GET", f"/v1/kv/{prefix}/changed").json(), 2)
+        gate.unlink()
+        response = query.receive()
+        if response.status == 200:
+            self.assertEqual(response.json()["result"], before)
+        return response.status == 200
+
+    def test_write_succeeds_beside_a_query_with_a_frozen_view(self) -> None:
+        cluster = self.make_rooms(3).start()
+        self.wait_for_second_process(cluster.leader())
+        for name, node in ("leader", cluster.leader()), ("follower", cluster.followers()[0]):
+            wait_for(lambda node=node: self.try_write_beside_query(node), f"the {name} applies a write during a query")
+
+    def test_crashing_query_spares_the_process_of_commands(self) -> None:
+        [node] = self.make_rooms().start().nodes
+        self.wait_for_second_process(node)
+        commands, queries = self.read_pids(node)
+        for _ in range(2):
+            self.assertIn("7", self.get_refusal(node.query({"op": "crash"}, "?timeout=20s")))
+        self.assertEqual(self.get_result(node.propose(PID)), commands)
+        self.assertNotIn(self.get_result(node.query(PID, "?timeout=20s")), (commands, queries))
+
+    def check_single_process(self, node: Node) -> None:
+        self.put(node, {"a": 1})
+        self.assertEqual(self.get_result(node.query({"op": "room", "name": "a", "tally": os.devnull})), [1])
+        commands, queries = self.read_pids(node)
+        self.assertEqual(queries, commands)
+        wait_for(lambda: list_children(node.process) == [commands], "there is no other process")
+
+    def test_program_that_binds_a_port_serves(self) -> None:
+        cluster = self.make_rooms(3)
+        for node, port in zip(cluster.nodes, free_ports(3)):
+            node.environment["ROOMS_PORT"] = str(port)
+        leader = cluster.start().leader()
+        self.get_result(leader.query(PID))
+        wait_for(lambda: "shared_process" in findings(leader), "the doctor has the hint")
+        self.assertIn("a second process of the program", assert_healthy(leader))
+        self.check_single_process(leader)
+
+    def test_earlier_library_serves(self) -> None:
+        archive = subprocess.run(["git", "-C", ROOT, "archive", RELEASE, "api/python", "api/javascript"], capture_output=True, check=False)
+        if archive.returncode != 0:
+            self.skipTest(f"{RELEASE} is not in this clone's history")
+        subprocess.run(["tar", "-x", "-C", self.folder], input=archive.stdout, check=True)
+        shutil.rmtree(self.folder / "node_modules/raftd-client")
+        (self.folder / "api/javascript").rename(self.folder / "node_modules/raftd-client")
+        cluster = self.make_rooms()
+        [node] = cluster.nodes
+        node.environment["PYTHONPATH"] = str(self.folder / "api/python")
+        cluster.start()
+        self.check_single_process(node)
+        watch, _ = self.watch_room(node, "b")
+        self.put(node, {"b": 2})
+        wait_for(lambda: watch.result == [2], "the watch has the change")
+
+    def watch_room(self, node: Node, name: str) -> tuple[Streamer, Path]:
+        """Returns the watch, and a file with a byte for each run of its query."""
+        tally = self.folder / f"{name}.tally"
+        watch = Streamer([node], {"op": "room", "name": name, "tally": str(tally)})
+        watch.start()
+        self.addCleanup(watch.stopping.set)
+        wait_for(lambda: watch.results, "the watch has a result")
+        return watch, tally
+
+    def test_watch_reruns_only_for_its_keys(self) -> None:
+        [node] = self.make_rooms().start().nodes
+        self.wait_for_second_process(node)
+        (busy, _), (quiet, tally) = self.watch_room(node, "busy"), self.watch_room(node, "quiet")
+        self.put(node, {"quiet": "was absent"})
+        wait_for(lambda: quiet.result == ["was absent"], "the watch has its key")
+        runs = tally.stat().st_size
+        for number in range(10):
+            self.put(node, {"busy/message": number, "quieter": number})
+            wait_for(lambda number=number: busy.result == [None, number], "the other watch has the change")
+        self.put(node, {"quiet/message": "new"})
+        wait_for(lambda: quiet.result == ["was absent", "new"], "the watch has the new key with its prefix")
+        self.assertIn(tally.stat().st_size - runs, (1, 2))  # Any watch runs again within 30 s of any change.
+
+    def test_descending_range(self) -> None:
+        [node] = self.make_rooms().start().nodes
+        pairs = [[f"msg/{number:04}", "x" * 5000 if number % 500 == 0 else number] for number in reversed(range(3000))]
+        self.put(node, {"msg": "below", "msg0": "above", **dict(pairs)})
+        for start, limit, expected in ("", 50, pairs[:50]), ("msg/0002", 50, pairs[-3:]), ("msg/1999x", 2, pairs[1000:1002]), ("", 9999, pairs):
+            for send in node.query, node.propose:
+                self.assertEqual(self.get_result(send({"op": "newest", "prefix": "msg/", "start": start, "limit": limit})), expected)
+
+
+class PythonQueryTest(QueryTests, MachineTest):
+    language = PYTHON
+
+
+class JavaScriptQueryTest(QueryTests, MachineTest):
+    language = JAVASCRIPT

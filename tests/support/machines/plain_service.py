@@ -1,0 +1,45 @@
+"""A service without a library, and so without a cache: plain_service.py [parallel].
+
+A command {"keys":[...],"value":V,"seconds":S} takes that long, and sets the keys. A query {"keys":[...],"gate":FILE} reads each key in
+its own round trip. With a gate, it first creates that file, and waits until it is deleted."""
+
+import json
+import os
+import pathlib
+import sys
+import time
+from typing import Any
+
+
+def receive() -> Any:
+    header = sys.stdin.buffer.readline()
+    return json.loads(sys.stdin.buffer.read(int(header) + 1)) if header else sys.exit()
+
+
+def send(message: Any) -> None:
+    text = json.dumps(message)
+    print(f"{len(text)}\n{text}", flush=True)
+
+
+def run_command(keys: list[str], value: Any, seconds: float = 0) -> Any:
+    time.sleep(seconds)
+    return {"result": os.getpid(), "put": dict.fromkeys(keys, value)}
+
+
+def read_key(key: str) -> Any:
+    send({"get": [key]})
+    return json.loads(receive()["values"][0] or "null")
+
+
+def run_query(keys: list[str], gate: str = "") -> Any:
+    if gate:
+        pathlib.Path(gate).touch()
+    while os.path.exists(gate):
+        time.sleep(0.005)
+    return {"result": {"pid": os.getpid(), "values": [read_key(key) for key in keys]}}
+
+
+receive()
+send({"name": "plain", "version": 2, **dict.fromkeys(sys.argv[1:], True)})
+while request := receive():
+    send({"outcomes": [run_command(**request["commands"][0]) if request["do"] == "prepare" else run_query(**request["query"])]})
