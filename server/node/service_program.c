@@ -11,7 +11,7 @@ enum {
     CHECK_MS = 1000,
     START_CHECK_MS = 5,
     SLOW_START_MS = 5000, /* After this long, a process that is still starting counts as down. */
-    QUICK_START_MS = 500, /* Queries wait this long for a second process that has never run. */
+    QUICK_START_MS = 500, /* Queries wait this long for a second process, unless a process has failed. */
     /* The memory that must stay free beside both processes, for their caches and the growth of the state. */
     SPARE_BYTES = 96 * 1024 * 1024
 };
@@ -203,9 +203,10 @@ static void start_second(struct node *node) {
     struct runner *runner = &program->query_runner;
     struct second_process *second = &program->second;
     if (runner->starting == NULL) {
-        /* A query that has ended the last process must not get to end the first one. */
+        /* A query that may have ended a process must not get to end the first one. */
+        const bool has_failed = second->has_run || suspects_exist(&program->runner.suspects, node->now_ms);
         second->awaited_until_ms =
-            node->now_ms + (second->has_run ? SLOW_START_MS + (2 * get_usual_start_ms(runner)) : QUICK_START_MS);
+            node->now_ms + (has_failed ? SLOW_START_MS + (2 * get_usual_start_ms(runner)) : QUICK_START_MS);
     }
     if (runner_start(runner)) {
         *second = (struct second_process){.is_wanted = true, .has_run = true};

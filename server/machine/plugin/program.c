@@ -2,6 +2,7 @@
 
 #include "server/base/fail.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/base/now.h"
 #include "server/machine/plugin/lifeline.h"
 #include "server/machine/plugin/process_memory.h"
@@ -28,6 +29,8 @@ enum {
     FAREWELL_MS = 100, /* For a program that closed its output to have ended, so that its end can be told. */
     CLAIM_MS = 10000,  /* Time from a stray line at the start to the claim of the response pipe. */
     READ_SIZE = 64 * 1024,
+    PIPE_BYTES =
+        256 * 1024, /* The size of a service's pipes, so that a usual page of keys takes only one turn of the node. */
     KEPT_SIZE = 1024 * 1024 /* Memory that is kept from one question to the next; a snapshot's is not. */
 };
 
@@ -38,6 +41,7 @@ struct program {
     int offered;  /* The response pipe while the program may claim it, or -1. A claim makes it `from`. */
     int lifeline; /* The write end of lifeline.h's pipe, or -1. */
     struct json_writer question;
+    bool has_closed_input;
     size_t written;  /* Bytes of `question` that were sent. */
     size_t pending;  /* Requests without a response. */
     char *bytes;     /* Owned; the output that was read. */
@@ -126,6 +130,9 @@ static struct program *start_words(char *const *words, bool is_dependent, struct
     int error = spawn(words, to[0], from[1], offered[1], lifeline[0], &process);
     if (error == 0 && is_dependent) {
         lifeline_arm(lifeline[0], process);
+        fcntl(to[1], F_SETPIPE_SZ, PIPE_BYTES); /* A failure only costs time. */
+        fcntl(from[0], F_SETPIPE_SZ, PIPE_BYTES);
+        fcntl(offered[0], F_SETPIPE_SZ, PIPE_BYTES);
     }
     close_if_open(&lifeline[0]);
     close(to[0]);
@@ -245,18 +252,22 @@ static bool wait_for(const struct program *program, bool to_write, const struct 
     struct pollfd pipes[] = {{.fd = program->from, .events = POLLIN},
                              {.fd = program->offered, .events = POLLIN},
                              {.fd = program->to, .events = POLLOUT}};
-    uint32_t left = patience->deadline_ms - patience->passed_ms;
+    uint32_t left = patience->deadline_ms - MIN(patience->passed_ms, patience->deadline_ms);
     return poll(pipes, to_write ? 3 : 2, left < SLICE_MS ? (int)left : SLICE_MS) > 0 &&
            (pipes[0].revents != 0 || pipes[1].revents != 0);
 }
 
-/* Writes what the pipe takes. False: nobody reads it. */
-static bool write_some(struct program *program) {
+static bool must_write(const struct program *program) {
+    return program->written < program->question.size && !program->has_closed_input;
+}
+
+/* Writes as many bytes as the pipe accepts. */
+static void write_some(struct program *program) {
     ssize_t size = write(program->to, program->question.data + program->written, program->question.size - program->written);
     if (size > 0) {
         program->written += (size_t)size;
     }
-    return size >= 0 || errno == EAGAIN || errno == EINTR;
+    program->has_closed_input = size < 0 && errno != EAGAIN && errno != EINTR;
 }
 
 /* Switches to the response pipe if the program has just claimed it. Returns true in that case. */
@@ -405,7 +416,7 @@ enum frame_status program_try_receive(struct program *program, uint32_t wait_ms,
         return FRAME_INVALID;
     }
     /* Read as well while writing: both would wait for ever for a program that answers before it has read all. */
-    for (bool listening = true, in_time = true;;) {
+    for (bool in_time = true;;) {
         struct frame frame;
         switch (frame_parse(get_unread(program), &frame, out_message)) {
         case FRAME_COMPLETE:
@@ -425,15 +436,15 @@ enum frame_status program_try_receive(struct program *program, uint32_t wait_ms,
         if (!in_time) {
             return FRAME_PARTIAL;
         }
-        if (program->written < program->question.size && listening) {
-            listening = write_some(program);
+        if (must_write(program)) {
+            write_some(program);
         }
-        if (wait_for(program, program->written < program->question.size && listening, &patience) &&
-            read_some(program) == READING_END) {
+        const size_t received = get_unread(program).size;
+        if (wait_for(program, must_write(program), &patience) && read_some(program) == READING_END) {
             tell_end(program, out_message);
             return FRAME_INVALID;
         }
-        in_time = has_time(&patience);
+        in_time = has_time(&patience) || get_unread(program).size == received + READ_SIZE; /* The pipe has more. */
         program->waited_ms = patience.passed_ms;
     }
 }
@@ -448,8 +459,8 @@ bool program_receive(struct program *program, uint32_t deadline_ms, struct json_
 }
 
 struct pollfd program_get_event(const struct program *program) {
-    return program->written < program->question.size ? (struct pollfd){.fd = program->to, .events = POLLOUT}
-                                                     : (struct pollfd){.fd = program->from, .events = POLLIN};
+    return must_write(program) ? (struct pollfd){.fd = program->to, .events = POLLOUT}
+                               : (struct pollfd){.fd = program->from, .events = POLLIN};
 }
 
 uint32_t program_waited_ms(const struct program *program) {

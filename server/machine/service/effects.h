@@ -16,7 +16,9 @@
 
 #include "server/machine/btree/pair.h"
 
-enum { EFFECTS_BYTES_MAX = 8 * 1024 * 1024 /* Every peer accepts this much beside the largest command. */ };
+enum {
+    EFFECTS_BYTES_MAX = 8 * 1024 * 1024 /* Every peer accepts this much beside the largest command, or twice for a timer. */
+};
 #define EFFECTS_TTL_MS_MAX UINT64_C(1000000000000000)
 #define EFFECTS_AT_MS_MAX  UINT64_C(1000000000000000)
 

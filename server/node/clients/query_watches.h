@@ -83,9 +83,10 @@ struct query_watches {
     uint64_t diverged_ms;             /* Since when the state is known to differ; 0 if it does not. */
 
     struct query_watches_topic *running; /* The topic whose query a service's program runs, or NULL. */
-    bool awaits_program;                 /* The next round begins once the program has finished its current query. */
-    uint64_t starts;                     /* `starts` of the service's program at the last check. */
-    uint64_t refresh_ms;                 /* No topic has an earlier `refresh_ms`; 0 if none has one. */
+    bool was_wanted; /* That query has not waited for a rest, so it earns none. Refreshes would hold changed topics back. */
+    bool awaits_program; /* The next round begins once the program has finished its current query. */
+    uint64_t starts;     /* `starts` of the service's program at the last check. */
+    uint64_t refresh_ms; /* No topic has an earlier `refresh_ms`; 0 if none has one. */
 };
 
 void query_watches_clear(struct node *node);

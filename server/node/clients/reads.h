@@ -23,7 +23,7 @@ enum reads_state {
     READS_FORWARDED, /* The leader is running the query (query_forwards.h). */
     READS_RETURNED,  /* `response` is set. */
     READS_RUNNING,   /* The state machine is running the query. */
-    READS_ENDED      /* Only during reads_deliver. */
+    READS_ENDED      /* The next reads_deliver removes it from the list. */
 };
 
 struct reads_query {

@@ -56,6 +56,15 @@ bool timers_are_due(struct node *node) {
     return true;
 }
 
+/* Moves timers that wait for the quarantine behind the other due ones. */
+static void let_others_pass(struct node *node, const struct hashmap_expiry_item *items, uint64_t utc_ms) {
+    for (size_t i = 0; i < TIMERS_ROUND_MAX; i++) {
+        if (service_program_delays(node, pair_value(items[i].pair))) {
+            hashmap_expiry_move(&get_map(node)->timers, items[i].pair, utc_ms + RETRY_MS_MIN);
+        }
+    }
+}
+
 void timers_collect(struct node *node, uint64_t prepared_until_ms, struct timer_round *round) {
     const uint64_t time_ms = cluster_clock_now(&node->clock);
     const uint64_t utc_ms = read_utc_ms(node);
@@ -71,6 +80,9 @@ void timers_collect(struct node *node, uint64_t prepared_until_ms, struct timer_
             round->pairs[round->count] = pair;
             round->commands[round->count++] = pair_value(pair);
         }
+    }
+    if (round->count == 0 && count == TIMERS_ROUND_MAX) {
+        let_others_pass(node, items, utc_ms);
     }
     if (round->count == 0) {
         node_wake(node, node->now_ms + HELD_CHECK_MS);

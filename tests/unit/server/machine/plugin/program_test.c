@@ -67,6 +67,18 @@ START_TEST(a_large_exchange_proceeds_at_its_events_without_a_wait) {
 }
 END_TEST
 
+START_TEST(a_closed_input_is_no_event) {
+    struct program *program = started("read size; read text; exec <&-; printf '2\\n{}\\n'; exec sleep 60");
+    struct json_span response;
+    answered(program, "{}");
+    program_enqueue(program, &(struct json_span){"{}", 2}, 1);
+    ck_assert_int_eq(program_try_receive(program, 0, &response, &message), FRAME_PARTIAL);
+    struct pollfd event = program_get_event(program);
+    ck_assert_int_eq(poll(&event, 1, 0), 0);
+    program_end(program);
+}
+END_TEST
+
 START_TEST(the_memory_of_a_program_includes_its_descendants) {
     struct program *program = started("(text=$(head -c 20000000 /dev/zero | tr '\\0' x); cat; :); :");
     answered(program, "{}");
@@ -299,6 +311,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, ignore_pipes, remove_script);
     tcase_add_test(tcase, a_large_exchange_proceeds_at_its_events_without_a_wait);
+    tcase_add_test(tcase, a_closed_input_is_no_event);
     tcase_add_test(tcase, the_memory_of_a_program_includes_its_descendants);
     tcase_add_test(tcase, a_program_is_asked_one_question_after_the_other);
     tcase_add_test(tcase, questions_and_answers_may_be_larger_than_a_pipe);

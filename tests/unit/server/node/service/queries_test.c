@@ -206,6 +206,20 @@ START_TEST(a_query_that_crashes_never_reaches_the_first_process) {
 }
 END_TEST
 
+START_TEST(a_query_that_has_ended_the_first_process_waits_for_the_second) {
+    allow_second();
+    struct service_program *program = get_program(leader);
+    const struct json_span query = json_span_of(EXIT);
+    suspects_add(&program->runner.suspects, &query, 1, cluster_node(cluster, leader)->now_ms);
+    echo.hangs_at_start = true;
+    struct client *client = QUERY(cluster, leader, .text = EXIT);
+    cluster_run(cluster, 2000);
+    ck_assert_uint_eq(echo.handlers, 0);
+    echo.hangs_at_start = false;
+    assert_problem(client_await(client), PROBLEM_INVALID_COMMAND, false);
+}
+END_TEST
+
 START_TEST(the_second_process_ends_with_the_first) {
     allow_second();
     struct client *query = hold_query(leader);
@@ -243,6 +257,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, queries_wait_only_a_moment_for_a_slow_second_start);
     tcase_add_test(tcase, the_second_process_follows_the_free_memory);
     tcase_add_test(tcase, a_query_that_crashes_never_reaches_the_first_process);
+    tcase_add_test(tcase, a_query_that_has_ended_the_first_process_waits_for_the_second);
     tcase_add_test(tcase, the_second_process_ends_with_the_first);
     tcase_add_test(tcase, the_second_process_ends_with_the_leadership_after_its_query);
 }

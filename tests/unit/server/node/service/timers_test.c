@@ -186,6 +186,20 @@ START_TEST(a_timer_that_fails_waits_as_long_as_it_is_late_but_at_most_a_minute) 
 }
 END_TEST
 
+START_TEST(thousands_of_timers_in_quarantine_let_another_pass) {
+    for (size_t i = 0; i < 2 * TIMERS_ROUND_MAX; i++) {
+        char key[16];
+        snprintf(key, sizeof key, "hangs/%zu", i);
+        schedule(key, "{\"op\":\"hang\"}", 10);
+    }
+    schedule("t", STORE("a", "1"), 11);
+    struct node *node = cluster_node(cluster, leader);
+    quarantine_add(&node->service_program->runner.quarantine, json_span_of("{\"op\":\"hang\"}"), "", node->now_ms, 3000);
+    cluster_run(cluster, 100);
+    ck_assert_uint_gt(find_key("a"), 0);
+}
+END_TEST
+
 START_TEST(timers_wait_for_a_process_that_can_run_them) {
     schedule("t", STORE("a", "1"), 5000);
     echo.features.runs_timers = false;
@@ -237,6 +251,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, due_timers_hold_no_client_back);
     tcase_add_loop_test(tcase, a_timer_that_fails_stays_without_an_entry_and_lets_others_pass, 0, 2);
     tcase_add_test(tcase, a_timer_that_fails_waits_as_long_as_it_is_late_but_at_most_a_minute);
+    tcase_add_test(tcase, thousands_of_timers_in_quarantine_let_another_pass);
     tcase_add_test(tcase, timers_wait_for_a_process_that_can_run_them);
     tcase_add_test(tcase, at_the_quota_only_a_timer_that_adds_data_waits);
     tcase_add_test(tcase, below_its_level_the_node_rejects_a_timer);

@@ -30,7 +30,8 @@ static void on_ended(void *context, const struct problem *problem) {
 static void add_watch(struct watcher *watcher, const char *text, struct account_client *client) {
     struct buffer *body = buffer_copy(text, strlen(text));
     const struct node_query query = {.body = body, .query = {body->data, body->size}, .wait = CLIENT_WAIT};
-    const struct node_query_watcher callbacks = {.context = watcher, .client = client, .result = on_result, .ended = on_ended};
+    const struct node_query_watcher callbacks = {
+        .context = watcher, .client = client, .result = on_result, .ended = on_ended};
     *watcher = (struct watcher){.ticket = node_watch_query(cluster_node(cluster, follower), &query, NULL, &callbacks)};
     buffer_release(body);
     cluster_run(cluster, HEARTBEAT_MS);
@@ -115,6 +116,19 @@ START_TEST(any_change_reruns_a_query_within_30_s) {
 }
 END_TEST
 
+START_TEST(a_slow_refresh_is_followed_by_no_rest) {
+    add_watch(&first, WATCH("{}"), NULL);
+    add_watch(&second, "{\"get\":[\"a\"],\"reads\":{\"keys\":[\"a\"]}}", NULL);
+    change(STORE("a", "1"));
+    echo.holds_queries = true;
+    cluster_run(cluster, 12000);
+    ck_assert(service_queries_is_running(cluster_node(cluster, follower)->service_queries));
+    release_queries();
+    change(STORE("a", "2"));
+    ck_assert_str_eq(second.result, FOUND("2"));
+}
+END_TEST
+
 START_TEST(a_new_process_reruns_all_queries) {
     add_watch(&first, WATCH_A, NULL);
     runner_clear(&cluster_node(cluster, follower)->service_program->runner);
@@ -177,6 +191,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, a_change_during_the_query_counts_if_it_was_read, 0, 2);
     tcase_add_loop_test(tcase, an_overflow_of_the_journal_hides_no_change, 0, 2);
     tcase_add_test(tcase, any_change_reruns_a_query_within_30_s);
+    tcase_add_test(tcase, a_slow_refresh_is_followed_by_no_rest);
     tcase_add_test(tcase, a_new_process_reruns_all_queries);
     tcase_add_test(tcase, a_watch_that_joins_during_a_run_gets_no_older_result);
     tcase_add_test(tcase, a_topic_may_lose_its_last_watch_during_a_run);
