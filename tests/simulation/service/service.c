@@ -157,7 +157,9 @@ static void await_expiries(struct service *service) {
     struct cluster *cluster = service->simulation->cluster;
     const uint64_t longest_ttl_ms = 20 * service->simulation->plan.step_ms; /* That of the commands in copies.c. */
     timers_advance_clocks(service, TIMER_RETRY_MS_MAX);
-    for (const uint64_t end_ms = find_deadline_ms(service->simulation) + longest_ttl_ms; cluster->now_ms < end_ms;) {
+    /* A process that cannot run timers may fail them once more before it is replaced. */
+    const uint64_t end_ms = find_deadline_ms(service->simulation) + longest_ttl_ms + TIMER_RETRY_MS_MAX;
+    while (cluster->now_ms < end_ms) {
         const size_t leader = cluster_leader(cluster);
         const struct node *node = leader != CLUSTER_MAX ? cluster_node(cluster, leader) : NULL;
         if (node != NULL && is_drained(node)) {
