@@ -8,7 +8,7 @@ from kill_rounds import NODE, KillRounds
 from ledgers import STALE, Clients
 
 SLOTS = 60  # Many commands find a waiting timer in theirs.
-LAST_VERSION = 0  # It has the handler.
+LAST_VERSION = 1  # It has the handler.
 FIRST_TICK = {"op": "schedule", "slot": "tick", "name": "tick-0", "seconds": 0}  # It recurs, so every version meets a timer.
 
 
