@@ -176,6 +176,7 @@ test("the sandbox warns once about a type that changes, and about runs that diff
     [() => new Date().toISOString(), /^run: two runs may differ.*$/],
     [(state) => [new Date(state.now), "new Date()", BigInt(2 ** 60)], /^$/],
     [() => Math.random(), /^run: two runs may differ.*$/],
+    [(state) => state.get("key", 0), /^run: state.get ignores an argument.*$/],
   ];
   for (const [handler, expected] of cases) {
     const earlier = warnings.callCount();

@@ -81,6 +81,9 @@ declare module "node:url" {
 declare module "node:util" {
   function inspect(value: unknown): string;
 }
+declare module "node:v8" {
+  const promiseHooks: { onInit(hook: (promise: Promise<unknown>, parent?: Promise<unknown>) => void): void };
+}
 declare module "node:vm" {
   function createContext(globals: object): any;
   class Script {

@@ -412,7 +412,7 @@ test("only a watched query reports reads, and only if nothing else can change it
   const node = new FakeNode({ run, refuse, fail: (state) => state.get("b").missing, now: (state) => state.now });
   for (const key of ["a/1", "a/2", "b1"]) node.entries.set(key, { json: "1", ttl: null });
   node.query(RUN);
-  assert.deepEqual(Object.keys(node.response), ["outcomes"]);
+  assert.deepEqual(Object.keys(node.response), ["outcomes", "report"]);
   assert.deepEqual(node.watch(RUN), { keys: ["b", "😀"], prefixes: ["a/"], count: false });
   assert.deepEqual(node.watch({ op: "refuse" }), { keys: [], prefixes: [], count: true });
   for (const op of ["now", "fail"]) assert.equal(node.watch({ op }), undefined);
@@ -439,4 +439,15 @@ test("the cache follows a growing state until it is full", () => {
     assert.deepEqual(node.propose({ op: "fill" }, RUN)[1].result, [...keys].sort());
     assert.equal(node.roundTrips > 2, cacheBytes !== undefined);
   }
+});
+
+test("the sandbox warns once about an argument that the state ignores", (context) => {
+  const warnings = context.mock.method(process, "emitWarning", () => {}).mock;
+  const service = new Service("test");
+  service.command("fine", (state) => state.set("key", [...state.keys("", { reverse: true })], undefined));
+  service.command("lease", (state) => state.set("key", 1, { ttlMs: 5 }));
+  const box = service.sandbox();
+  for (const op of ["fine", "lease", "lease"]) box.propose({ op });
+  assert.equal(warnings.callCount(), 1);
+  assert.match(warnings.calls[0].arguments[0], /^lease: state.set ignores an argument.*state.expire/);
 });

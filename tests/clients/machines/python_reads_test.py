@@ -49,7 +49,7 @@ class PythonReadsTest(ServiceTest):
         self.assertIsNone(self.watch(lambda state: state["absent"]))
         self.body = len
         self.node.query(RUN)
-        self.assertEqual(list(self.node.response), ["outcomes"])
+        self.assertEqual(list(self.node.response), ["outcomes", "report"])
 
     def test_too_many_keys_become_the_longest_prefixes_that_fit(self) -> None:
         keys = [f"user/{number:03}" for number in range(1000)]

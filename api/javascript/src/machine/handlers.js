@@ -73,13 +73,27 @@ export class Handlers {
     return this.#listPublic().map(([op, { required }]) => ({ op, ...Object.fromEntries(required.map((name) => [name, sample])) }));
   }
 
+  /** Returns a request without arguments for each private handler. */
+  listPrivate() {
+    return [...this.#byOp].filter(([, { isPrivate }]) => isPrivate).map(([op]) => ({ op }));
+  }
+
+  /** @param {any} op @param {boolean} isTimer Only a timer can run a private command. */
+  canRun(op, isTimer) {
+    const found = this.#byOp.get(op);
+    return found !== undefined && (isTimer || !found.isPrivate);
+  }
+
   /**
    * Runs a request of a `Machine`. Returns its result as JSON, the drafts, and the changes to commit. A query has no stamp.
    * @param {import("./store.js").Store} store @param {any} request @param {import("./transaction.js").Stamp} [stamp]
+   * @param {import("./service-state.js").Host["onState"]} [onState]
    */
-  dispatch(store, request, stamp) {
+  dispatch(store, request, stamp, onState) {
     const drafts = new Map();
-    const result = encodeValue(this.callHandler(new Transaction(store, drafts, stamp), request), request.op);
+    const state = new Transaction(store, drafts, stamp);
+    onState?.(state, request?.op);
+    const result = encodeValue(this.callHandler(state, request), request.op);
     return { result, drafts, changes: stamp ? listChanges(drafts, request.op) : [] };
   }
 

@@ -7,6 +7,7 @@ import { makeHandlers } from "./handlers.js";
 import { Protocol } from "./protocol.js";
 import { logException } from "./refusal.js";
 import { MachineSandbox } from "./sandbox.js";
+import { watchPromises } from "./service-async.js";
 import { ServiceProtocol } from "./service-protocol.js";
 import { ServiceSandbox } from "./service-sandbox.js";
 import { hashSources, isCalledFromMainFile } from "./sources.js";
@@ -82,11 +83,21 @@ export class Service {
   run() {
     if (!isCalledFromMainFile()) return;
     setUpProcess();
-    const protocol = new ServiceProtocol(this.#name, this.#handlers, exchangeMessages);
+    const protocol = new ServiceProtocol(this.#name, this.#handlers, exchangeMessages, { sources: tryHashSources() });
     freezeBuiltIns();
+    watchPromises();
     listenForMessages((request) => protocol.respond(request));
     // An exit would fail the next request, which is not to blame.
     process.on("uncaughtException", (error) => logException(error, "a timer or promise"));
+  }
+}
+
+/** A service also runs without the inspector, or without readable sources. */
+function tryHashSources() {
+  try {
+    return hashSources();
+  } catch {
+    return undefined;
   }
 }
 

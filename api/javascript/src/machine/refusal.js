@@ -62,11 +62,19 @@ export function explain(error) {
 }
 
 /**
+ * Returns true for an exception that was not expected, or was caused by one.
+ * @param {unknown} error
+ */
+export function hasTrace(error) {
+  return !(error instanceof Refused) || Boolean(error.cause);
+}
+
+/**
  * Returns the text for the client, and logs an unexpected exception.
  * @param {unknown} error @param {string} op @param {string} detail Follows the place of an exception.
  */
 export function formatRefusal(error, op, detail = "") {
-  if (!(error instanceof Refused) || error.cause) logException(error, op);
+  if (hasTrace(error)) logException(error, op);
   const text = error instanceof Refused ? String(error.message) : describeException(error, op) + detail;
   return truncateText(text.replace(/[\p{Cc}\p{Cs}\p{Zl}\p{Zp}]/gu, " "), REFUSAL_BYTES_MAX) || "refused";
 }
@@ -103,8 +111,16 @@ export function logException(error, op) {
   }
   if (tracesLeft-- <= 0) return;
   // The message may contain a client's text, which must not pass for a line of the node.
-  const trace = inspect(error).replace(/\p{Cc}/gu, (character) => (character === "\n" ? "\n  " : " "));
+  const trace = formatTrace(error).replaceAll("\n", "\n  ");
   writeLog(truncateText(`${op} failed: ${trace}`, TRACE_BYTES_MAX) + "\n");
+}
+
+/**
+ * Returns printable lines of a bounded size.
+ * @param {unknown} error
+ */
+export function formatTrace(error) {
+  return truncateText(inspect(error).replace(/(?!\n)\p{Cc}/gu, " "), TRACE_BYTES_MAX);
 }
 
 /** @param {string} text @param {number} bytes */

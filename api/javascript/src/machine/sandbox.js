@@ -32,7 +32,7 @@ export class MachineSandbox {
     const { commands } = this.#handlers;
     const stamp = makeStamp(++this.#index, this.#time);
     const request = decodeRequest(encode(command));
-    const run = () => commands.dispatch(this.#store, request, stamp);
+    const run = () => commands.dispatch(this.#store, request, stamp, this.#warnings.watchArguments);
     const { result, changes } = this.#warnings.checkCommand(request?.op, commands.getCode(request?.op), run);
     this.#store.commit(changes);
     return decode(result);
@@ -40,7 +40,7 @@ export class MachineSandbox {
 
   /** @param {unknown} query */
   query(query) {
-    return decode(this.#handlers.queries.dispatch(this.#store, decodeRequest(encode(query))).result);
+    return decode(this.#handlers.queries.dispatch(this.#store, decodeRequest(encode(query)), undefined, this.#warnings.watchArguments).result);
   }
 
   /** @param {number} ms */

@@ -1,5 +1,6 @@
 // Runs one handler of a service, and encodes its outcome within the node's limits.
 import { formatRefusal, getDetails, Invalid, Refused } from "./refusal.js";
+import { beginCall } from "./service-async.js";
 import { fromSortable } from "./service-keys.js";
 import { KEPT, ServiceState } from "./service-state.js";
 import { describeUnreturnable, encodeStrictly } from "./values.js";
@@ -29,7 +30,7 @@ const REFUSAL_LIMIT = { bytes: 8 * MIB - 4096, text: "the refusal exceeds 8 MiB"
  * @param {string} [timerKey] The sortable key of the timer that runs the command. The effects follow its deletion.
  */
 export function runCommand(host, command, stamp, timerKey) {
-  const call = { drafts: new Map(), stamp, now: stamp.utc_ms, timerKey, isOver: false };
+  const call = { drafts: new Map(), stamp, now: stamp.utc_ms, timerKey, isOver: false, op: command?.op, onWarning: host.onWarning };
   const result = runHandler(host.handlers.commands, host, command, call);
   const { members, effects } = encodeEffects(call, command.op);
   return { result, outcome: checkSize(`{"result":${result}${members}}`, COMMAND_LIMIT, command.op), effects };
@@ -40,7 +41,8 @@ export function runCommand(host, command, stamp, timerKey) {
  * @param {Host} host @param {any} query @param {Pick<Call, "now" | "reads">} options
  */
 export function runQuery(host, query, { now, reads }) {
-  const result = runHandler(host.handlers.queries, host, query, { drafts: new Map(), stamp: undefined, now, reads, isOver: false });
+  const call = { drafts: new Map(), stamp: undefined, now, reads, isOver: false, op: query?.op, onWarning: host.onWarning };
+  const result = runHandler(host.handlers.queries, host, query, call);
   return { result, outcome: checkSize(`{"result":${result}}`, QUERY_LIMIT, query.op) };
 }
 
@@ -81,7 +83,10 @@ function describeValidation(error) {
 /** @param {import("./handlers.js").Handlers} handlers @param {Host} host @param {any} request @param {Call} call */
 function runHandler(handlers, host, request, call) {
   try {
-    const result = handlers.callHandler(new ServiceState(host, call), request, ARGUMENT_HINT, call.timerKey !== undefined);
+    const state = new ServiceState(host, call);
+    host.onState?.(state, call.op);
+    beginCall(call);
+    const result = handlers.callHandler(state, request, ARGUMENT_HINT, call.timerKey !== undefined);
     return encodeStrictly(result, request.op);
   } catch (error) {
     encodeRefusal(error, request?.op); // A refusal with invalid data becomes an error, also in the sandbox.

@@ -8,8 +8,10 @@ import { encodeFailure, isDeliberateRefusal, MIGRATION_HINT, runCommand, runQuer
 import { toSortable } from "./service-keys.js";
 import { Lookahead } from "./service-lookahead.js";
 import { Reads } from "./service-reads.js";
+import { Report } from "./service-report.js";
 
 /** @typedef {import("./service-state.js").Host} Host */
+/** @typedef {import("./service-report.js").Kind} Kind */
 /** @typedef {{ key: string, at_ms: number }} Timer */
 /** @typedef {{ cached: boolean, may_reverse?: boolean, may_schedule?: boolean }} Request The members that both kinds may have. */
 /**
@@ -26,11 +28,13 @@ const GRACE_MS = 150;
 
 export class ServiceProtocol {
   #name;
+  #sources;
   #handlers;
   #exchange;
   #handlerMs;
   #commandCache;
   #queryCache;
+  #report = new Report();
   #context = createContext({ action: undefined });
   #script = new Script("action()");
   /** @type {string[]} The outcomes of the current request. */
@@ -47,10 +51,11 @@ export class ServiceProtocol {
   /**
    * @param {string} name @param {ReturnType<typeof import("./handlers.js").makeHandlers>} handlers
    * @param {(response: string) => string} exchange Sends a response, and returns the next request.
-   * @param {{ handlerMs?: number, cacheBytes?: number }} limits
+   * @param {{ handlerMs?: number, cacheBytes?: number, sources?: string }} options
    */
-  constructor(name, handlers, exchange, { handlerMs = HANDLER_MS, cacheBytes } = {}) {
+  constructor(name, handlers, exchange, { handlerMs = HANDLER_MS, cacheBytes, sources } = {}) {
     this.#name = name;
+    this.#sources = sources;
     this.#handlers = handlers;
     this.#exchange = exchange;
     this.#handlerMs = handlerMs;
@@ -65,9 +70,10 @@ export class ServiceProtocol {
   respond(request) {
     if (this.#hasTerminatedHandler) throw new Error("a slow handler was terminated, so the service needs a new process");
     const message = this.#decodeMessage(request);
+    const { commands, queries } = this.#handlers;
     if (message.do === "hello") {
-      const operations = { commands: this.#handlers.commands.listExamples("example"), queries: this.#handlers.queries.listExamples("example") };
-      return JSON.stringify({ name: this.#name, version: 2, operations, parallel: true, timers: true });
+      const operations = { commands: commands.listExamples("example"), queries: queries.listExamples("example"), private: commands.listPrivate() };
+      return JSON.stringify({ name: this.#name, version: 2, operations, parallel: true, timers: true, sources: this.#sources });
     }
     this.#outcomes = [];
     this.#sentOutcomes = 0;
@@ -77,7 +83,9 @@ export class ServiceProtocol {
     else throw new Error(`unknown message from the node: ${message.do}`);
     this.#deadline = 0;
     this.#checkNotReading();
-    return `{${this.#takeOutcomes()}${reads ? `,"reads":${reads}` : ""}}`;
+    const [kind, handlers] = message.do === "query" ? /** @type {const} */ (["query", queries]) : /** @type {const} */ (["command", commands]);
+    const report = this.#report.take(kind, (op) => handlers.canRun(op, "timers" in message));
+    return `{${this.#takeOutcomes()},"report":${report}${reads ? `,"reads":${reads}` : ""}}`;
   }
 
   /**
@@ -96,9 +104,22 @@ export class ServiceProtocol {
     });
   }
 
-  /** @param {ServiceCache} keys @param {Request} message @returns {Host} */
-  #makeHost(keys, message) {
-    return { handlers: this.#handlers, keys, maySchedule: message.may_schedule, mayReverse: message.may_reverse };
+  /** @param {Kind} kind @param {ServiceCache} keys @param {Request} message @returns {Host} */
+  #makeHost(kind, keys, message) {
+    /** @type {Host["onWarning"]} */
+    const onWarning = (op, text) => this.#report.addWarning(kind, op, text);
+    return { handlers: this.#handlers, keys, maySchedule: message.may_schedule, mayReverse: message.may_reverse, onWarning };
+  }
+
+  /**
+   * Returns the outcome for anything that was thrown, and reports the traceback of an exception.
+   * @param {Kind} kind @param {unknown} error @param {any} request
+   */
+  #reportFailure(kind, error, request) {
+    const outcome = encodeFailure(error, request?.op);
+    const handlers = kind === "query" ? this.#handlers.queries : this.#handlers.commands;
+    if (handlers.canRun(request?.op, true)) this.#report.addTraceback(kind, request.op, error, outcome);
+    return outcome;
   }
 
   /**
@@ -108,17 +129,20 @@ export class ServiceProtocol {
   #serveQuery(message) {
     const { cached, query, watched } = message;
     if (!cached) this.#queryCache.clear();
-    this.#deadline = performance.now() + this.#handlerMs;
+    const begun = performance.now();
+    this.#deadline = begun + this.#handlerMs;
     let reads = watched ? new Reads() : undefined;
     let outcome;
     try {
       if (this.#hasInvalidInteger) throwEmbeddedError(query);
-      outcome = runQuery(this.#makeHost(this.#queryCache, message), query, { reads }).outcome;
+      outcome = runQuery(this.#makeHost("query", this.#queryCache, message), query, { reads }).outcome;
     } catch (error) {
-      outcome = encodeFailure(error, query?.op);
+      outcome = this.#reportFailure("query", error, query);
       if (reads && !isDeliberateRefusal(outcome)) reads = undefined; // An error may have a cause outside of the keys.
     }
-    const isLate = performance.now() >= this.#deadline;
+    const now = performance.now();
+    this.#report.addTime(query?.op, now - begun);
+    const isLate = now >= this.#deadline;
     this.#outcomes.push(isLate ? this.#encodeTimeout(query, "read the keys in pages") : outcome);
     return isLate ? undefined : reads?.encode();
   }
@@ -130,7 +154,7 @@ export class ServiceProtocol {
     for (const key of expired) this.#commandCache.set(toSortable(key), undefined);
     this.#commandCache.lookahead = new Lookahead(commands);
     /** @type {Batch} */
-    const batch = { host: this.#makeHost(this.#commandCache, message), index: message.index, changed: new Set() };
+    const batch = { host: this.#makeHost("command", this.#commandCache, message), index: message.index, changed: new Set() };
     let begun = 0;
     const runCommands = () => {
       let now = performance.now();
@@ -140,9 +164,11 @@ export class ServiceProtocol {
         const at = begun++;
         this.#commandCache.lookahead.position = at;
         const outcome = timers ? this.#prepareTimer(batch, commands[at], timers[at]) : this.#prepareCommand(batch, commands[at]);
-        now = performance.now();
-        if (now >= this.#deadline) return;
+        const ended = performance.now();
+        if (ended >= this.#deadline) return;
+        this.#report.addTime(commands[at]?.op, ended - now);
         this.#outcomes.push(outcome);
+        now = ended;
       }
     };
     // A timeout costs a thread. If a single command hangs, the node's own timeout blames the right one.
@@ -150,6 +176,7 @@ export class ServiceProtocol {
     else this.#callWithTimeout(runCommands);
     if (this.#outcomes.length < begun) {
       this.#commandCache.clear(); // It may have changes of the command that timed out.
+      this.#report.addTime(commands[begun - 1]?.op, performance.now() - (this.#deadline - this.#handlerMs));
       this.#outcomes.push(this.#encodeTimeout(commands[begun - 1], MIGRATION_HINT));
     }
   }
@@ -166,7 +193,7 @@ export class ServiceProtocol {
       for (const { key, json } of effects) this.#commandCache.set(key, json);
       return outcome;
     } catch (error) {
-      return encodeFailure(error, command?.op);
+      return this.#reportFailure("command", error, command);
     }
   }
 
@@ -182,7 +209,7 @@ export class ServiceProtocol {
       if (this.#hasInvalidInteger) throwEmbeddedError(command);
       ({ outcome, effects } = runCommand(batch.host, command, stamp, timerKey));
     } catch (error) {
-      outcome = encodeFailure(error, command?.op);
+      outcome = this.#reportFailure("command", error, command);
       if (!isDeliberateRefusal(outcome)) return outcome;
     }
     batch.index++;

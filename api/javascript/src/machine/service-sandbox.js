@@ -9,6 +9,7 @@ import { KEPT } from "./service-state.js";
 import { Store } from "./store.js";
 import { addDuration } from "./transaction.js";
 import { quoteName } from "./values.js";
+import { Warnings } from "./warnings.js";
 
 /** @typedef {{ key: string, deadline: number, error: unknown }} Failure A timer whose handler has thrown. */
 
@@ -26,7 +27,7 @@ export class ServiceSandbox {
 
   /** @param {ReturnType<typeof import("./handlers.js").makeHandlers>} handlers */
   constructor(handlers) {
-    this.#host = { handlers, keys: viewKeys(this.#store), maySchedule: true, mayReverse: true };
+    this.#host = { handlers, keys: viewKeys(this.#store), maySchedule: true, mayReverse: true, onState: new Warnings().watchArguments };
   }
 
   /** @param {unknown} command */

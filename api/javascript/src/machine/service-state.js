@@ -1,5 +1,6 @@
 // The state that a service's handler gets: a transaction with the node's limits, whose writes read nothing.
 import { explain } from "./refusal.js";
+import { useState } from "./service-async.js";
 import { findPrefixEnd, fromSortable, importKey } from "./service-keys.js";
 import { parseRange } from "./service-options.js";
 import { checkSupport, computeDueMs, copyCommand } from "./service-timers.js";
@@ -15,6 +16,8 @@ import { describeLoss } from "./values.js";
  * @property {Keys} keys
  * @property {boolean | undefined} maySchedule A node before 0.8.0 does not send it.
  * @property {boolean | undefined} mayReverse A node before 0.8.0 does not send it.
+ * @property {Call["onWarning"]} [onWarning]
+ * @property {(state: object, op: string) => void} [onState] Gets each state before its handler does.
  */
 /**
  * @typedef {object} Call One call of a handler.
@@ -25,6 +28,8 @@ import { describeLoss } from "./values.js";
  * @property {Map<string, number>} [dueTimes] The time of each timer that the handler has scheduled, by sortable key.
  * @property {import("./service-reads.js").Reads} [reads] Only a watched query records its reads.
  * @property {boolean} isOver
+ * @property {string} op
+ * @property {(op: string, text: string) => void} [onWarning] Gets a line about async work that the handler has left behind.
  */
 
 /** The deadline of every stored key. Only the node has the real one. */
@@ -195,7 +200,7 @@ export class ServiceState {
   }
 
   #checkOpen() {
-    if (this.#call.isOver) throw explain(new TypeError("the state is valid only until its handler returns"));
+    useState(this.#call);
   }
 }
 

@@ -63,6 +63,12 @@ def depends_on_host(error: BaseException) -> bool:
     return isinstance(error, (MemoryError, ModuleNotFoundError))
 
 
+def format_traceback(error: BaseException) -> str:
+    """Returns printable lines of a bounded size."""
+    text = "".join(traceback.format_exception(error, limit=-12))[:MAX_TRACEBACK_CHARACTERS]
+    return "\n".join(line if line.isprintable() else ascii(line) for line in text.splitlines())
+
+
 class TracebackLog:
     """Writes tracebacks to the node's log, at a rate that clients cannot raise."""
 
@@ -77,7 +83,5 @@ class TracebackLog:
             self._count = 0
         self._count += 1
         if self._count <= TRACEBACKS_PER_INTERVAL:
-            text = "".join(traceback.format_exception(error, limit=-12))[:MAX_TRACEBACK_CHARACTERS]
             # The message may quote a client, whose text must not pass for a line of the node.
-            lines = (line if line.isprintable() else ascii(line) for line in text.splitlines())
-            print("\n  ".join(lines), file=sys.stderr)
+            print(format_traceback(error).replace("\n", "\n  "), file=sys.stderr)

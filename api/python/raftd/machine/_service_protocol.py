@@ -15,6 +15,7 @@ from ._json import MAX_DIGITS, decode, encode, limit_digits
 from ._lookahead import Lookahead
 from ._outcome import Effects, encode_error, encode_refusal, run_handler
 from ._reads import WatchedState, encode_reads
+from ._report import Report
 from ._service_state import ServiceState
 from ._sources import Sources
 from ._state import Message
@@ -40,10 +41,12 @@ class ServiceProtocol:
         self._outcomes: list[bytes] = []  # Complete, but not yet sent.
         self._watchdog = Watchdog()
         self._log = TracebackLog()
+        self._report = Report()
         self._pid = os.getpid()
 
     def serve(self) -> None:
         self._watchdog.install()
+        self._report.watch_coroutines()
         response = b""
         while request := self._exchange(response):
             self._watchdog.start()
@@ -55,32 +58,44 @@ class ServiceProtocol:
             case "prepare":
                 self._prepare(message)
                 outcomes, self._outcomes = self._outcomes, []
-                return b'{"outcomes":[%b]}' % b",".join(outcomes)
+                return b'{"outcomes":[%b],"report":%b}' % (b",".join(outcomes), self._report.take("command"))
             case "query":
                 return self._query(message)
             case "hello":
-                samples: dict[type, object] = {str: "example", int: 1, float: 1}  # Many handlers reject "" and 0.
-                operations = {"commands": self._commands.make_examples(samples), "queries": self._queries.make_examples(samples)}
-                return encode({"name": self._name, "version": 2, "operations": operations, "parallel": True, "timers": True}).encode()
+                return encode(self._make_hello()).encode()
         return encode_error(f"unknown request {encode(message['do'])}")
+
+    def _make_hello(self) -> Message:
+        samples: dict[type, object] = {str: "example", int: 1, float: 1}  # Many handlers reject "" and 0.
+        operations = {"commands": self._commands.make_examples(samples), "queries": self._queries.make_examples(samples),
+                      "private": [{"op": op} for op in self._commands.private_by_op]}
+        hello = {"name": self._name, "version": 2, "operations": operations, "parallel": True, "timers": True}
+        with suppress(Exception, SystemExit):  # A service also runs without readable sources.
+            hello["sources"] = self._sources.compute_version()
+        return hello
 
     def _query(self, message: Message) -> bytes:
         if not message.get("cached"):
             self._applied.clear()
         stamp = {"do": "query", "time_ms": 0, "may_reverse": message.get("may_reverse")}
         state = (WatchedState if message.get("watched") else ServiceState)(self._applied, stamp)
+        begun = time.monotonic()
         outcome, effects = self._run(self._queries, self._applied, message["query"], state)
+        self._report.seconds[self._report.op] += time.monotonic() - begun
+        members = b'"outcomes":[%b],"report":%b' % (outcome, self._report.take("query"))
         # An error, such as a timeout, may have a cause outside of the keys.
         if isinstance(state, WatchedState) and effects and (reads := encode_reads(state)):
-            return b'{"outcomes":[%b],"reads":%b}' % (outcome, reads)
-        return b'{"outcomes":[%b]}' % outcome
+            return b'{%b,"reads":%b}' % (members, reads)
+        return b"{%b}" % members
 
     def _prepare(self, message: Message) -> None:
         if not message.get("cached"):
             self._prepared.clear()
         elif "expired" in message:
             self._prepared.commit([(key, None) for key in message["expired"]])
-        end = time.monotonic() + BATCH_SECONDS
+        report = self._report
+        begun = time.monotonic()
+        end = begun + BATCH_SECONDS
         size = 0
         lookahead = self._prepared.lookahead = Lookahead(message["commands"])
         stamp = {"do": "prepare", "time_ms": 0, "index": message["index"], "handlers": self._commands,
@@ -89,7 +104,10 @@ class ServiceProtocol:
             self._outcomes.append(outcome)
             lookahead.position += 1
             size += len(outcome)
-            if size > BATCH_BYTES or time.monotonic() > end:
+            now = time.monotonic()
+            report.seconds[report.op] += now - begun
+            begun = now
+            if size > BATCH_BYTES or now > end:
                 break
 
     def _run_commands(self, message: Message, stamp: Message) -> Iterator[bytes]:
@@ -122,6 +140,7 @@ class ServiceProtocol:
 
     def _run(self, handlers: Handlers, cache: Cache, request: object, state: ServiceState, is_timer: bool = False) -> tuple[bytes, Effects | None]:
         """Returns the outcome of a command or query, whatever its handler does, and its effects. Those are None after an error."""
+        self._report.op = None
         if request is UNDECODABLE:
             return encode_error(f"the {handlers.kind} has an integer of more than {MAX_DIGITS} digits, or too many levels"), None
         watchdog = self._watchdog
@@ -130,7 +149,7 @@ class ServiceProtocol:
         effects = None
         try:
             handler, arguments = handlers.bind(request, is_timer)
-            op = handler.op
+            op = self._report.op = handler.op
             try:
                 watchdog.may_interrupt = True
                 outcome, effects = run_handler(handler, arguments, state, is_query)
@@ -156,10 +175,12 @@ class ServiceProtocol:
         return outcome, effects
 
     def _report_exception(self, error: BaseException) -> str:
-        """Logs a handler's exception. Returns the text for the client."""
+        """Logs and reports a handler's exception. Returns the text for the client."""
+        summary = self._sources.describe_exception(error) + _describe_wrong_call(error) + _describe_validation(error)
         with suppress(Exception):  # The handler may have closed the stream.
+            self._report.add_traceback(error, summary)
             self._log.write(error)
-        return self._sources.describe_exception(error) + _describe_wrong_call(error) + _describe_validation(error)
+        return summary
 
     def _read_keys(self, member: str) -> Message:
         """Sends a "get" or a "scan" for the running handler, and returns the node's response."""

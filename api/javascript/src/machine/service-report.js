@@ -1,0 +1,58 @@
+// Collects the member "report" of a service's responses: times, tracebacks and warnings by operation.
+import { formatTrace, hasTrace } from "./refusal.js";
+
+/** @typedef {"command" | "query"} Kind */
+
+/** Time until the same error of an operation is formatted again. */
+const TRACEBACK_INTERVAL_MS = 1000;
+
+export class Report {
+  /** @type {Map<any, number>} Milliseconds by the "op" of the current request's calls, which may be any value. */
+  #times = new Map();
+  /** @type {Map<string, string>} Elements as JSON, by their kind, member and operation. */
+  #texts = new Map();
+  /** @type {Map<string, { summary: string, atMs: number }>} The last traceback of each operation. */
+  #lastErrors = new Map();
+
+  /** @param {unknown} op @param {number} ms */
+  addTime(op, ms) {
+    this.#times.set(op, (this.#times.get(op) ?? 0) + ms);
+  }
+
+  /** @param {Kind} kind @param {string} op @param {unknown} error @param {string} summary */
+  addTraceback(kind, op, error, summary) {
+    const last = this.#lastErrors.get(op);
+    const now = performance.now();
+    try {
+      if (!hasTrace(error) || (summary === last?.summary && now < last.atMs + TRACEBACK_INTERVAL_MS)) return;
+      this.#lastErrors.set(op, { summary, atMs: now });
+      this.#addText(kind, op, "traceback", formatTrace(error));
+    } catch {
+      // A getter of the exception has thrown.
+    }
+  }
+
+  /** @param {Kind} kind @param {string} op @param {string} text */
+  addWarning(kind, op, text) {
+    this.#addText(kind, op, "warning", text);
+  }
+
+  /**
+   * Returns the JSON for the end of a request, and begins the next report.
+   * @param {Kind} kind @param {(op: any) => boolean} isKnown
+   */
+  take(kind, isKnown) {
+    const items = [...this.#texts.values()];
+    for (const [op, ms] of this.#times) {
+      if (isKnown(op)) items.push(`{"${kind}":${JSON.stringify(op)},"time_us":${Math.round(1000 * ms)}}`);
+    }
+    this.#times.clear();
+    this.#texts.clear();
+    return `[${items.join()}]`;
+  }
+
+  /** @param {Kind} kind @param {string} op @param {string} member @param {string} text */
+  #addText(kind, op, member, text) {
+    this.#texts.set(`${kind} ${member} ${op}`, JSON.stringify({ [kind]: op, [member]: text }));
+  }
+}
