@@ -18,6 +18,7 @@ import { findCommit } from "./majority.js";
 import { NodeMenus } from "./menus.js";
 import { hasName, learnNames, shortName, withNames } from "./names.js";
 import { OperateBox } from "./operate.js";
+import { OperationTable } from "./operations.js";
 import { makeCommand } from "./parts.js";
 import { followAddress } from "./places.js";
 import { drawRing } from "./ring.js";
@@ -49,6 +50,7 @@ class Page {
         this.data = new DataPanel();
         this.console = new Console();
         this.operate = new OperateBox(element("operate"));
+        this.operations = new OperationTable((kind, op) => this.console.openOperation(kind, op));
         this.entry = new EntryBox();
         this.menus = new NodeMenus();
         this.table = new NodeTable((id) => this.menus.listItems(id));
@@ -248,6 +250,7 @@ class Page {
         yield;
         this.table.update(cluster, selfId, this.silences);
         yield;
+        this.operations.update(cluster);
         this.lanes.update(cluster);
         this.entry.refresh(cluster);
         if (!this.time.see(cluster.nodes) && performance.now() - this.pastMs < pastMs) return;
@@ -284,7 +287,7 @@ class Page {
     setPulse(word) {
         const isLive = word === "live";
         if (!isLive) this.doctor.forget();
-        for (const part of ["picture", "figures", "glance-figures", "glance-charts", "data", "history", "events", "last-minutes"])
+        for (const part of ["picture", "operations", "figures", "glance-figures", "glance-charts", "data", "history", "events", "last-minutes"])
             element(part).classList.toggle("past", this.last !== null && (!isLive || (part === "data" && this.last.told === 0)));
         setAttribute(element("pulse"), "data-pulse", isLive ? "live" : "silent");
         say("pulse-word", word);

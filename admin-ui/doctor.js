@@ -8,6 +8,7 @@ import { inFolder } from "./compose.js";
 import { element, make, say, setAttribute, setPlain, setText, updateChildren } from "./dom.js";
 import { duration, plural, prose } from "./format.js";
 import { withNames } from "./names.js";
+import { summarizeService } from "./operations.js";
 import { makeCommand, makeTag } from "./parts.js";
 import { may, principal } from "./principal.js";
 import { getJson, hasToken } from "./token.js";
@@ -23,7 +24,7 @@ const machineMembers = ["halted_at", "rebuilding", "service_down", "suspended", 
 const tones = { problem: "bad", warning: "warn", hint: "idle" };
 // The evidence of these findings quotes a program or a path, so its numbers are not formatted.
 const quoting = ["halted", "service_down", "machine_failed", "timer_fails", "shared_process",
-    "backup_failed", "files_deleted", "files_repaired"];
+    "operation_fails", "operation_unfinished", "mixed_sources", "backup_failed", "files_deleted", "files_repaired"];
 
 export class DoctorPanel {
     constructor() {
@@ -48,7 +49,7 @@ export class DoctorPanel {
         const seen = [state === "full" ? "fine" : state, cluster.leader, own?.configuration?.index, ...away].join();
         const limits = cluster.nodes.flatMap((node) => node.status?.limits ?? []).filter((limit) => limit.last_hit_ms < fineMs);
         const isRejecting = state === "full" || Boolean(clients?.amount);
-        const machines = cluster.nodes.map(({ status }) => machineMembers.map((name) => status?.[name]));
+        const machines = cluster.nodes.map(({ status }) => [...machineMembers.map((name) => status?.[name]), summarizeService(status)]);
         const troubles = cluster.nodes.map(({ status }) => [status?.disk?.files_deleted, status?.disk?.error, Object.entries(status?.troubles ?? {}).map(([code, { over }]) => [code, over])]);
         this.load = [state, clients?.amount, clients?.cause?.id, own?.state?.nearly_full, machines, troubles, ...limits.map((limit) => limit.name)].join();
         this.isBarred = principal() !== null && !may("all"); // The doctor rejects a token that is limited to prefixes.

@@ -11,7 +11,7 @@ import { may, principal } from "../principal.js";
 import { items, members, reveal } from "../raw.js";
 import { fetchApi } from "../token.js";
 import { decodeResponse, encodeRequest, findKind } from "./etcd.js";
-import { findExamples, readOperations } from "./examples.js";
+import { findExamples, harmlessCommand, readOperations } from "./examples.js";
 
 /** @typedef {"propose" | "query"} Kind */
 
@@ -98,6 +98,12 @@ export class Console {
         return principal() && !may("write") ? "query" : this.wanted;
     }
 
+    // A service that declares its commands rejects any other.
+    get first() {
+        const isDeclared = this.machine?.startsWith("service:") && this.operations.propose.length > 0;
+        return isDeclared ? harmlessCommand : this.examples.first;
+    }
+
     /**
      * @param {?string} kind
      * @param {boolean} [isGuessed]
@@ -145,7 +151,7 @@ export class Console {
         say("console-words", kinds[kind].words);
         say("console-label", `${kinds[kind].noun}: ${this.examples.language}`);
         say("console-send", kinds[kind].verb);
-        setPlain(element("motion-offer"), this.examples.first?.words ?? "Write a command for your state machine above.");
+        setPlain(element("motion-offer"), this.first?.words ?? "Write a command for your state machine above.");
         element("console").dataset.kind = kind;
         element("console-examples").replaceChildren(...examples.map(([name, text]) => makeButton(name, () => this.offer(text, true), "small mono")));
         if (this.text.value === this.offered) this.offer(examples[0]?.[1] ?? "");
@@ -169,8 +175,23 @@ export class Console {
         this.preview();
     }
 
+    /**
+     * Shows the tab with the example of an operation. It sends nothing.
+     * @param {Kind} kind
+     * @param {string} op
+     */
+    openOperation(kind, op) {
+        const [, text = JSON.stringify({ op })] = this.operations[kind].find(([, example]) => JSON.parse(example)?.op === op) ?? [];
+        if (this.text.value !== this.offered) this.remember(this.kind, this.text.value);
+        this.choose(kind);
+        this.text.value = text;
+        this.offered = null; // The tab must not replace it with its first example.
+        this.preview();
+        location.hash = `#/console/${kind}`;
+    }
+
     start() {
-        const { first } = this.examples;
+        const { first } = this;
         this.slowly.checked = true;
         if (first && this.text.value !== this.offered) this.remember(this.kind, this.text.value);
         this.choose("propose");
@@ -267,10 +288,10 @@ export class Console {
         /** @param {Response} response */
         const read = async (response) => (result = await response.text());
         const response = await this.view.send(request, isCommand, read, () => clearTimeout(slow));
-        if (isCommand && response && (response.ok || this.view.isRecorded)) this.attempt.doneMs ??= performance.now();
-        if (!response?.ok) return;
-        if (this.examples.isSql) showResult(members(result).result);
-        if (isCommand && isTraced) this.motion.follow(Number(response.headers.get("Raft-Index")));
+        const isInLog = isCommand && response && (response.ok || this.view.isRecorded);
+        if (isInLog) this.attempt.doneMs ??= performance.now();
+        if (response?.ok && this.examples.isSql) showResult(members(result).result);
+        if (isInLog && isTraced) this.motion.follow(Number(response.headers.get("Raft-Index")));
     }
 }
 

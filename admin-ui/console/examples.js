@@ -18,6 +18,12 @@ import { items, members } from "../raw.js";
 const json = JSON.stringify;
 const longestLabel = 24;
 
+// Any command of a service's own could change its data. A rejected one takes the same way through the log.
+export const harmlessCommand = {
+    text: json({ op: "(nothing)" }),
+    words: "It sends a command that the service lacks. That is committed like any other, gets 422, and changes no key.",
+};
+
 /**
  * At feature level 0, `set` would finish the upgrade, which cannot be undone. An example must not do that.
  * @param {string} key

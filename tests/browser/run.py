@@ -37,6 +37,7 @@ import live  # noqa: E402
 import login  # noqa: E402
 import members  # noqa: E402
 import motion  # noqa: E402
+import operations  # noqa: E402
 import past  # noqa: E402
 import places  # noqa: E402
 import programs  # noqa: E402
@@ -55,7 +56,7 @@ STATES += [advice.Findings, advice.UnderCompose, verdicts.Verdicts, verdicts.Adv
 CLUSTERS = [drawing.Drawing, faults.FaultyCluster, past.PastOfCluster, failover.FailoverOfCluster, motion.SlowMotionOfCluster,
             console.ConsoleOfMachines, etcd_members.EtcdMembers,
             access.TokenCluster, foreign.ForeignPages]
-CLUSTERS += [*data.CASES, failing.FailingClients, login.Login, programs.Programs, services.Services, services.Timers, auction.Auction]
+CLUSTERS += [*data.CASES, failing.FailingClients, login.Login, operations.Operations, programs.Programs, services.Services, services.Timers, auction.Auction]
 
 
 def make_suite(browser, url, nodes, pictures):

@@ -1,0 +1,158 @@
+// The operations of a service, with the counts of all nodes that respond.
+
+import { element, make, setPlain, setText, updateChildren } from "./dom.js";
+import { duration, latency, number } from "./format.js";
+import { withNames } from "./names.js";
+import { makeButton, makeTag, showDialog } from "./parts.js";
+import { may } from "./principal.js";
+import { getJson } from "./token.js";
+
+/**
+ * @typedef {object} Row
+ * @property {string} id
+ * @property {string} op
+ * @property {Api.Operation["kind"]} kind
+ * @property {(Api.Operation & {node: number})[]} parts Each node's counts.
+ */
+
+const kindWords = { command: "command", private: "timers only", query: "query" };
+const figures = ["Calls", "Refusals", "Errors", "Mean time"];
+const incidentKinds = /** @type {const} */ (["errors", "warnings", "delays"]);
+// The doctor reports an incident for as long.
+const recentMs = 5 * 60 * 1000;
+
+/** @param {Api.Incidents | undefined} incidents */
+const isRecent = (incidents) => incidents?.ago_ms < recentMs;
+
+/**
+ * Returns a text that changes whenever the doctor's hints about the service may change.
+ * @param {?Api.Status} status
+ */
+export function summarizeService(status) {
+    const troubled = (status?.operations ?? []).flatMap((one) => incidentKinds.filter((kind) => isRecent(one[kind])).map((kind) => one.op + kind));
+    return [status?.sources, status?.query_sources, ...troubled].join();
+}
+
+/**
+ * @param {Cluster["nodes"]} nodes
+ * @returns {Row[]}
+ */
+function listRows(nodes) {
+    /** @type {Map<string, Row>} */
+    const rows = new Map();
+    for (const { id: node, status } of nodes) {
+        for (const operation of status?.operations ?? []) {
+            const { op, kind } = operation;
+            const id = `${kind} ${op}`;
+            if (!rows.has(id)) rows.set(id, { id, op, kind, parts: [] });
+            rows.get(id).parts.push({ ...operation, node });
+        }
+    }
+    return [...rows.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+/**
+ * Returns the texts of the columns in `figures`.
+ * @param {Row["parts"]} parts
+ */
+function formatFigures(parts) {
+    /** @param {(part: Api.Operation) => number | undefined} read */
+    const sum = (read) => parts.reduce((total, part) => total + (read(part) ?? 0), 0);
+    const counts = [sum((part) => part.calls), sum((part) => part.refusals), sum((part) => part.errors?.count)];
+    // A node with an older library reports no time.
+    const timedCalls = sum((part) => part.time_us && part.calls);
+    const meanMs = sum((part) => part.time_us) / timedCalls / 1000;
+    return [...counts.map(number), timedCalls === 0 ? "–" : meanMs < 0.01 ? "< 0.01 ms" : latency(meanMs)];
+}
+
+/**
+ * Returns the last incident of each kind in the cluster.
+ * @param {Row["parts"]} parts
+ */
+function listIncidents(parts) {
+    return incidentKinds.flatMap((id) => {
+        const [last] = parts.filter((part) => part[id]).sort((a, b) => a[id].ago_ms - b[id].ago_ms);
+        return last ? [{ id, node: last.node, ...last[id] }] : [];
+    });
+}
+
+/**
+ * @param {number} node
+ * @param {number} agoMs
+ */
+const describePlace = (node, agoMs) => `on node ${node}, ${duration(agoMs / 1000)} ago`;
+
+/** @param {Cluster["nodes"]} nodes */
+function describeSources(nodes) {
+    const known = nodes.filter(({ status }) => status?.sources);
+    const isMixed = known.some(({ status }) => status.query_sources || status.sources !== known[0].status.sources);
+    if (!isMixed) return { isMixed, words: known.length > 0 ? `Code ${known[0].status.sources.slice(0, 8)}` : "" };
+    const each = known.map(({ id, status }) => `node ${id}: ${[status.sources, status.query_sources].filter(Boolean).map((hash) => hash.slice(0, 8)).join(" and ")}`);
+    return { isMixed, words: `The code differs. On ${each.join("; ")}` };
+}
+
+/** @param {Row} row */
+async function showTraceback({ op, kind }) {
+    /** @type {Partial<Api.Tracebacks>} */
+    const { nodes = [] } = await getJson("v1/tracebacks");
+    const all = nodes.flatMap(({ id, tracebacks = [] }) => tracebacks.map((traceback) => ({ ...traceback, id })));
+    const [last] = all.filter((one) => one.op === op && one.kind === kind).sort((a, b) => a.ago_ms - b.ago_ms);
+    const body = last
+        ? [make("p", { class: "hint" }, withNames(`It was thrown ${describePlace(last.id, last.ago_ms)}.`)), make("pre", { class: "well", tabindex: "0", role: "group", "aria-label": "Traceback" }, last.text)]
+        : [make("p", {}, "The traceback could not be loaded. The node's log may have it.")];
+    showDialog(`Last traceback of ${op}`, body).node.classList.add("wide");
+}
+
+export class OperationTable {
+    /** @param {(kind: "propose" | "query", op: string) => void} openConsole */
+    constructor(openConsole) {
+        this.openConsole = openConsole;
+        const heads = figures.map((name) => make("th", { scope: "col", class: "numeric" }, name));
+        element("operation-heads").append(make("th", { scope: "col" }, "Operation"), ...heads, make("th", { scope: "col" }, "Last problem"), make("td"));
+    }
+
+    /** @param {Cluster} cluster */
+    update({ nodes }) {
+        const rows = listRows(nodes);
+        element("operations").hidden = rows.length === 0;
+        const { isMixed, words } = describeSources(nodes);
+        setText(element("sources"), words);
+        element("sources").classList.toggle("mixed", isMixed);
+        updateChildren(element("operation-rows"), rows, (/** @type {Row} */ row) => this.makeRow(row), fillRow);
+    }
+
+    /** @param {Row} row */
+    makeRow(row) {
+        const { op, kind } = row;
+        const name = make("th", { scope: "row" }, make("span", { class: "mono" }, op), " ", makeTag(kindWords[kind]));
+        const traceback = makeButton("Traceback", () => showTraceback(row), "small traceback");
+        const open = makeButton("Console", () => this.openConsole(kind === "query" ? "query" : "propose", op), "small open");
+        traceback.ariaLabel = `Traceback of ${op}`;
+        open.ariaLabel = `Console with ${op}`;
+        const cells = figures.map((label) => make("td", { class: "numeric", "data-label": label }));
+        return make("tr", {}, name, ...cells, make("td", { class: "incidents" }), make("td", { class: "actions" }, traceback, " ", open));
+    }
+}
+
+/**
+ * @param {HTMLTableRowElement} target
+ * @param {Row} row
+ */
+function fillRow(target, { kind, parts }) {
+    formatFigures(parts).forEach((text, at) => setPlain(target.cells[1 + at], text));
+    updateChildren(target.querySelector(".incidents"), listIncidents(parts), () => make("p", {}, make("span"), " ", make("span", { class: "hint" })), fillIncident);
+    const [traceback, open] = target.querySelectorAll("button");
+    traceback.hidden = !may("admin") || !parts.some((part) => part.has_traceback);
+    open.hidden = kind === "private" || !may("all") || (kind === "command" && !may("write"));
+}
+
+/**
+ * @param {HTMLElement} target
+ * @param {ReturnType<typeof listIncidents>[number]} incident
+ */
+function fillIncident(target, incident) {
+    const [message, place] = target.children;
+    target.dataset.tone = !isRecent(incident) ? "idle" : incident.id === "errors" ? "bad" : "warn";
+    setPlain(message, incident.last_message ?? `${number(incident.count)} ${incident.id}`);
+    setText(place, describePlace(incident.node, incident.ago_ms));
+}
