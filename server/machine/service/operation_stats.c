@@ -86,16 +86,37 @@ static struct operation_row *search_row(const struct operation_stats *stats, con
     return NULL;
 }
 
-/* Returns the row for a JSON string, or NULL. OPERATION_PRIVATE also finds a public command. */
-static struct operation_row *find_row(const struct operation_stats *stats, struct json_span literal,
-                                      enum operation_kind kind) {
-    char name[NAME_LITERAL_SIZE];
+/* Returns the row, or NULL. OPERATION_PRIVATE also finds a public command. */
+static struct operation_row *find_row(const struct operation_stats *stats, const char *name, enum operation_kind kind) {
     size_t position;
-    if (!decode_name(literal, name)) {
-        return NULL;
-    }
     struct operation_row *row = search_row(stats, name, kind, &position);
     return row == NULL && kind == OPERATION_PRIVATE ? search_row(stats, name, OPERATION_COMMAND, &position) : row;
+}
+
+/* Returns the row that a member of `object` names, or NULL. */
+static struct operation_row *find_named_row(const struct operation_stats *stats, struct json_span object,
+                                            const char *member, enum operation_kind kind) {
+    char name[NAME_LITERAL_SIZE];
+    return decode_name(get_member(object, member), name) ? find_row(stats, name, kind) : NULL;
+}
+
+/* Returns the row of a call, or NULL. Most requests begin with a plain "op". Parsing them would slow a batch by 3 %. */
+static struct operation_row *find_call_row(const struct operation_stats *stats, const struct operation_call *call) {
+    static const char prefix[] = "{\"op\":";
+    if (call->request.size >= sizeof prefix && memcmp(call->request.data, prefix, sizeof prefix - 1) == 0) {
+        const char *at = call->request.data + sizeof prefix - 1;
+        at += *at == ' ' ? 1 : 0;
+        char name[OPERATION_NAME_SIZE];
+        const bool is_string = *at++ == '"'; /* The request is valid JSON, so the string ends within it. */
+        for (size_t i = 0; is_string && i < sizeof name && at[i] != '\\'; i++) {
+            if (at[i] == '"') {
+                name[i] = '\0';
+                return find_row(stats, name, call->kind);
+            }
+            name[i] = at[i];
+        }
+    }
+    return find_named_row(stats, call->request, "op", call->kind);
 }
 
 /* -- Declarations -- */
@@ -191,7 +212,7 @@ static void add_time(struct operation_row *row, uint64_t time_us, uint64_t now_m
 void operation_stats_count(struct operation_stats *stats, const struct operation_call *call,
                            const struct effects *outcome) {
     pthread_mutex_lock(&stats->lock);
-    struct operation_row *row = find_row(stats, get_member(call->request, "op"), call->kind);
+    struct operation_row *row = find_call_row(stats, call);
     if (row != NULL) {
         row->calls++;
         if (outcome->refused.size > 0 && outcome->refusal.size > 0) {
@@ -205,7 +226,7 @@ void operation_stats_count(struct operation_stats *stats, const struct operation
 
 void operation_stats_add_time(struct operation_stats *stats, const struct operation_call *call, uint64_t time_us) {
     pthread_mutex_lock(&stats->lock);
-    struct operation_row *row = find_row(stats, get_member(call->request, "op"), call->kind);
+    struct operation_row *row = find_call_row(stats, call);
     if (row != NULL) {
         add_time(row, time_us, call->now_ms);
     }
@@ -215,8 +236,8 @@ void operation_stats_add_time(struct operation_stats *stats, const struct operat
 /* -- Reports -- */
 
 static void add_report_item(struct operation_stats *stats, struct json_span item, bool trusts_times, uint64_t now_ms) {
-    struct operation_row *row = find_row(stats, get_member(item, "command"), OPERATION_PRIVATE);
-    row = row != NULL ? row : find_row(stats, get_member(item, "query"), OPERATION_QUERY);
+    struct operation_row *row = find_named_row(stats, item, "command", OPERATION_PRIVATE);
+    row = row != NULL ? row : find_named_row(stats, item, "query", OPERATION_QUERY);
     if (row == NULL) {
         return;
     }

@@ -7,7 +7,7 @@ import { formatTrace, hasTrace } from "./refusal.js";
 const TRACEBACK_INTERVAL_MS = 1000;
 
 export class Report {
-  /** @type {Map<any, number>} Milliseconds by the "op" of the current request's calls, which may be any value. */
+  /** @type {Map<any, { ms: number }>} The times by the "op" of the current request's calls, which may be any value. */
   #times = new Map();
   /** @type {Map<string, string>} Elements as JSON, by their kind, member and operation. */
   #texts = new Map();
@@ -16,7 +16,9 @@ export class Report {
 
   /** @param {unknown} op @param {number} ms */
   addTime(op, ms) {
-    this.#times.set(op, (this.#times.get(op) ?? 0) + ms);
+    const time = this.#times.get(op);
+    if (time) time.ms += ms;
+    else this.#times.set(op, { ms });
   }
 
   /** @param {Kind} kind @param {string} op @param {unknown} error @param {string} summary */
@@ -43,7 +45,7 @@ export class Report {
    */
   take(kind, isKnown) {
     const items = [...this.#texts.values()];
-    for (const [op, ms] of this.#times) {
+    for (const [op, { ms }] of this.#times) {
       if (isKnown(op)) items.push(`{"${kind}":${JSON.stringify(op)},"time_us":${Math.round(1000 * ms)}}`);
     }
     this.#times.clear();

@@ -94,6 +94,7 @@ class ServiceProtocol:
         elif "expired" in message:
             self._prepared.commit([(key, None) for key in message["expired"]])
         report = self._report
+        seconds = report.seconds
         begun = time.monotonic()
         end = begun + BATCH_SECONDS
         size = 0
@@ -105,7 +106,7 @@ class ServiceProtocol:
             lookahead.position += 1
             size += len(outcome)
             now = time.monotonic()
-            report.seconds[report.op] += now - begun
+            seconds[report.op] += now - begun
             begun = now
             if size > BATCH_BYTES or now > end:
                 break

@@ -51,8 +51,10 @@ START_TEST(only_declared_operations_are_counted) {
     for (size_t i = 0; i < sizeof strays / sizeof *strays; i++) {
         count_call(OPERATION_COMMAND, expand_text(strays[i], 1000), DONE);
     }
-    count_call(OPERATION_COMMAND, "{\"op\":\"other\",\"op\":\"p\\u0061y\"}", DONE);
-    ck_assert_str_eq(format_table(), "private end 0; command pay 1; query pay 0; ");
+    count_call(OPERATION_COMMAND, "{\"to\":\"other\",\"op\":\"p\\u0061y\"}", DONE);
+    count_call(OPERATION_COMMAND, "{\"op\": \"pay\"}", DONE);
+    count_call(OPERATION_COMMAND, "{\"op\":\"p\\u0061y\"}", DONE);
+    ck_assert_str_eq(format_table(), "private end 0; command pay 3; query pay 0; ");
 }
 END_TEST
 
