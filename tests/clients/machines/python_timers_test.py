@@ -135,7 +135,7 @@ class PythonScheduleTest(TimerTest):
         self.assertRegex(self.node.query(FIRE)["refused"], '^unknown query "fire"')
         self.assertRaisesRegex(Refused, unknown, self.service.sandbox().propose, FIRE)
         self.node.send('{"do":"hello","version":1}')
-        self.assertNotIn("fire", json.dumps(self.node.response))
+        self.assertEqual(self.node.response["operations"]["commands"], [{"op": "run"}])
 
     def test_a_private_command_is_defined_like_any_other(self) -> None:
         def run(state: State) -> None: ...
