@@ -105,7 +105,8 @@ class Operations(PageCase):
         self.browser.click("dialog[open] button")
         self.browser.click("[aria-label='Console with balance']")
         self.wait_for_words("#console-send", "Query")
-        self.assertEqual({"op": "balance", "account": "example"}, json.loads(self.browser.run("return document.getElementById('console-text').value")))
+        text = self.browser.run("return document.getElementById('console-text').value")
+        self.assertEqual({"op": "balance", "account": "example"}, json.loads(text))
 
     def test_reader_gets_no_traceback_and_sees_different_code(self) -> None:
         self.call("propose", "withdraw", note=MARKUP)

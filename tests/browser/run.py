@@ -56,7 +56,8 @@ STATES += [advice.Findings, advice.UnderCompose, verdicts.Verdicts, verdicts.Adv
 CLUSTERS = [drawing.Drawing, faults.FaultyCluster, past.PastOfCluster, failover.FailoverOfCluster, motion.SlowMotionOfCluster,
             console.ConsoleOfMachines, etcd_members.EtcdMembers,
             access.TokenCluster, foreign.ForeignPages]
-CLUSTERS += [*data.CASES, failing.FailingClients, login.Login, operations.Operations, programs.Programs, services.Services, services.Timers, auction.Auction]
+CLUSTERS += [*data.CASES, failing.FailingClients, login.Login, operations.Operations, programs.Programs]
+CLUSTERS += [services.Services, services.Timers, auction.Auction]
 
 
 def make_suite(browser, url, nodes, pictures):

@@ -10,38 +10,32 @@ import { isOwnFile, parseStack } from "./sources.js";
 
 /** @type {Call | undefined} The running or the last call. */
 let current;
-/** A promise was created in that call, and nothing has awaited since. */
-let isInAsyncFunction = false;
-let hasUsedState = false;
 
 export function watchPromises() {
   promiseHooks.onInit((_promise, parent) => {
     if (!current || current.isOver) return;
-    if (parent && hasUsedState) {
+    current.hasUsedState &&= current.isInAsyncFunction === true;
+    current.isInAsyncFunction = !parent; // Only `await` and `then` give a promise a parent.
+    if (parent && current.hasUsedState) {
       const error = new Error("an async function has used the state, and still waits when its handler returns");
       if (reportOnce(current, error)) logException(error, current.op);
     }
-    isInAsyncFunction = !parent; // Only `await` and `then` give a promise a parent.
-    hasUsedState &&= isInAsyncFunction;
   });
 }
 
 /** @param {Call} call */
 export function beginCall(call) {
   current = call;
-  isInAsyncFunction = hasUsedState = false;
 }
 
 /**
- * Records a use of a call's state. Throws if its handler has returned.
+ * Reports a use of the state after the end of its handler. Returns the error to throw.
  * @param {Call} call
  */
-export function useState(call) {
-  hasUsedState = isInAsyncFunction;
-  if (!call.isOver) return;
+export function reportLateUse(call) {
   const error = explain(new TypeError("the state is valid only until its handler returns"));
   reportOnce(call, error);
-  throw error;
+  return error;
 }
 
 /**

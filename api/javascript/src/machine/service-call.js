@@ -30,7 +30,7 @@ const REFUSAL_LIMIT = { bytes: 8 * MIB - 4096, text: "the refusal exceeds 8 MiB"
  * @param {string} [timerKey] The sortable key of the timer that runs the command. The effects follow its deletion.
  */
 export function runCommand(host, command, stamp, timerKey) {
-  const call = { drafts: new Map(), stamp, now: stamp.utc_ms, timerKey, isOver: false, op: command?.op, onWarning: host.onWarning };
+  const call = { drafts: new Map(), stamp, now: stamp.utc_ms, timerKey, isOver: false, hasUsedState: false, op: command?.op, onWarning: host.onWarning };
   const result = runHandler(host.handlers.commands, host, command, call);
   const { members, effects } = encodeEffects(call, command.op);
   return { result, outcome: checkSize(`{"result":${result}${members}}`, COMMAND_LIMIT, command.op), effects };
@@ -41,7 +41,7 @@ export function runCommand(host, command, stamp, timerKey) {
  * @param {Host} host @param {any} query @param {Pick<Call, "now" | "reads">} options
  */
 export function runQuery(host, query, { now, reads }) {
-  const call = { drafts: new Map(), stamp: undefined, now, reads, isOver: false, op: query?.op, onWarning: host.onWarning };
+  const call = { drafts: new Map(), stamp: undefined, now, reads, isOver: false, hasUsedState: false, op: query?.op, onWarning: host.onWarning };
   const result = runHandler(host.handlers.queries, host, query, call);
   return { result, outcome: checkSize(`{"result":${result}}`, QUERY_LIMIT, query.op) };
 }

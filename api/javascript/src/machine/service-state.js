@@ -1,6 +1,6 @@
 // The state that a service's handler gets: a transaction with the node's limits, whose writes read nothing.
 import { explain } from "./refusal.js";
-import { useState } from "./service-async.js";
+import { reportLateUse } from "./service-async.js";
 import { findPrefixEnd, fromSortable, importKey } from "./service-keys.js";
 import { parseRange } from "./service-options.js";
 import { checkSupport, computeDueMs, copyCommand } from "./service-timers.js";
@@ -28,6 +28,8 @@ import { describeLoss } from "./values.js";
  * @property {Map<string, number>} [dueTimes] The time of each timer that the handler has scheduled, by sortable key.
  * @property {import("./service-reads.js").Reads} [reads] Only a watched query records its reads.
  * @property {boolean} isOver
+ * @property {boolean} [isInAsyncFunction] The handler has created a promise, and nothing has awaited since.
+ * @property {boolean} hasUsedState Each start of an async function resets it.
  * @property {string} op
  * @property {(op: string, text: string) => void} [onWarning] Gets a line about async work that the handler has left behind.
  */
@@ -200,7 +202,8 @@ export class ServiceState {
   }
 
   #checkOpen() {
-    useState(this.#call);
+    if (this.#call.isOver) throw reportLateUse(this.#call);
+    this.#call.hasUsedState = true;
   }
 }
 
