@@ -1,5 +1,6 @@
 """The queries of a hand-written service: in one process or two, and during slow commands."""
 
+import contextlib
 import json
 import pathlib
 import sys
@@ -15,7 +16,8 @@ from raftctl import assert_healthy
 
 PROGRAM = f"exec:{sys.executable} -SB {ROOT}/tests/support/machines/plain_service.py"
 HANDLER_SECONDS = 0.03  # The standby takes over during each.
-KEYS = [f"k{number}" for number in range(300)]  # If each read waited for a handler, the query would exceed its limit.
+LIMIT_SECONDS = 3  # Of a handler.
+KEYS = [f"k{number}" for number in range(30)]
 
 
 class SlowWriter(Writer):
@@ -52,20 +54,40 @@ class SingleProcessTest(PlainTest):
 class SlowCommandsTest(PlainTest):
     """long/sanitized-faults runs this, too."""
 
+    def try_reads_during_command(self, node: Node) -> bool:
+        """Returns false if the reads have outlasted the command's first run: they have waited for it, or the host is slow."""
+        query_gate, command_gate, done = (pathlib.Path(node.directory + uuid.uuid4().hex) for _ in range(3))
+        pids = wait_for(lambda: len(found := self.read_pids(node)) == 2 and found, "queries have their own process")
+        query = Request(node, "POST", "/v1/query?timeout=30s", json.dumps({"keys": KEYS, "gate": str(query_gate), "done": str(done)}))
+        wait_for(query_gate.exists, "the query runs")
+        command = Request(node, "POST", "/v1/propose?timeout=30s", json.dumps({"keys": KEYS, "value": "second", "gate": str(command_gate)}))
+        wait_for(command_gate.exists, "the command runs")
+        query_gate.unlink()
+        with contextlib.suppress(AssertionError):
+            wait_for(done.exists, "the query has read its keys", LIMIT_SECONDS)
+        has_read = done.exists()
+        command_gate.unlink()
+        pid, result = command.receive().json().get("result"), query.receive().json().get("result")
+        return has_read and pid in pids and result is not None and result["values"] == ["first"] * len(KEYS)
+
+    def test_reads_do_not_wait_for_a_command(self) -> None:
+        [node] = self.start(1, "parallel").nodes
+        wait_for(lambda: self.try_reads_during_command(node), "a query reads its keys during one command")
+
     def try_query(self, node: Node, writers: list[SlowWriter]) -> bool:
-        """Holds a query until commands have replaced its keys. Returns false if it has timed out."""
+        """Holds a query until commands have replaced its keys. Returns false if it has timed out, or already had those changes."""
         def count_writes() -> int:
             return sum(len(writer.acknowledged) for writer in writers)
 
         gate = pathlib.Path(node.directory + uuid.uuid4().hex)
         request = Request(node, "POST", "/v1/query?timeout=30s", json.dumps({"keys": KEYS, "gate": str(gate)}))
         wait_for(gate.exists, "the query runs")
-        goal = count_writes() + len(writers) + 1  # One of these was sent after the query had begun.
+        goal = count_writes() + 2
         wait_for(lambda: count_writes() >= goal, "commands succeed")
         newest_index = max(index for writer in writers for index in writer.acknowledged.copy().values())
         gate.unlink()
         response = request.receive().json()
-        if "result" not in response or response["index"] >= newest_index:  # After a timeout, the node may run it again.
+        if "result" not in response or response["index"] >= newest_index:
             return False
         self.results.append(response)
         return True

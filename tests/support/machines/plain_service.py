@@ -1,7 +1,7 @@
 """A service without a library, and so without a cache: plain_service.py [parallel].
 
-A command {"keys":[...],"value":V,"seconds":S} takes that long, and sets the keys. A query {"keys":[...],"gate":FILE} reads each key in
-its own round trip. With a gate, it first creates that file, and waits until it is deleted."""
+A command {"keys":[...],"value":V,"seconds":S} takes that long, and sets the keys. A query {"keys":[...],"done":FILE} reads each key in
+its own round trip, and then creates the file. With "gate":FILE, either first creates that file, and waits until it is deleted."""
 
 import json
 import os
@@ -21,7 +21,15 @@ def send(message: Any) -> None:
     print(f"{len(text)}\n{text}", flush=True)
 
 
-def run_command(keys: list[str], value: Any, seconds: float = 0) -> Any:
+def wait_at(gate: str) -> None:
+    if gate:
+        pathlib.Path(gate).touch()
+    while os.path.exists(gate):
+        time.sleep(0.005)
+
+
+def run_command(keys: list[str], value: Any, seconds: float = 0, gate: str = "") -> Any:
+    wait_at(gate)
     time.sleep(seconds)
     return {"result": os.getpid(), "put": dict.fromkeys(keys, value)}
 
@@ -31,12 +39,12 @@ def read_key(key: str) -> Any:
     return json.loads(receive()["values"][0] or "null")
 
 
-def run_query(keys: list[str], gate: str = "") -> Any:
-    if gate:
-        pathlib.Path(gate).touch()
-    while os.path.exists(gate):
-        time.sleep(0.005)
-    return {"result": {"pid": os.getpid(), "values": [read_key(key) for key in keys]}}
+def run_query(keys: list[str], gate: str = "", done: str = "") -> Any:
+    wait_at(gate)
+    values = [read_key(key) for key in keys]
+    if done:
+        pathlib.Path(done).touch()
+    return {"result": {"pid": os.getpid(), "values": values}}
 
 
 receive()
