@@ -13,12 +13,12 @@
 #include <unistd.h>
 
 /* Node 2 is a second server; at node 3's address nobody listens. */
-struct pair {
+struct two_nodes {
     struct harness *first;
     struct harness *second;
 };
 
-static void know_each_other(struct harness *harness, const struct pair *pair) {
+static void know_each_other(struct harness *harness, const struct two_nodes *pair) {
     struct members *members = &harness->node->status.members;
     snprintf(members->list[0].url, sizeof members->list[0].url, "http://127.0.0.1:%u", api_port(pair->first->api));
     snprintf(members->list[1].url, sizeof members->list[1].url, "http://127.0.0.1:%u", api_port(pair->second->api));
@@ -31,8 +31,8 @@ static void know_each_other(struct harness *harness, const struct pair *pair) {
     harness->api->troubles.list[TROUBLE_DISK_PAUSED] = (struct trouble_state){.count = 1};
 }
 
-static struct pair begin_with_tokens(struct tokens *of_second) {
-    struct pair pair = {harness_begin(), harness_create()};
+static struct two_nodes begin_with_tokens(struct tokens *of_second) {
+    struct two_nodes pair = {harness_begin(), harness_create()};
     pair.second->node->status.id = 2;
     pair.second->options.tokens = of_second;
     harness_start(pair.second);
@@ -42,11 +42,11 @@ static struct pair begin_with_tokens(struct tokens *of_second) {
     return pair;
 }
 
-static struct pair begin(void) {
+static struct two_nodes begin(void) {
     return begin_with_tokens(NULL);
 }
 
-static void end(struct pair *pair) {
+static void end(struct two_nodes *pair) {
     harness_end(pair->first);
     harness_end(pair->second);
 }
@@ -89,7 +89,7 @@ static bool none_is_in(void *context) {
 }
 
 START_TEST(members_are_asked_and_what_is_wrong_is_told) {
-    struct pair pair = begin();
+    struct two_nodes pair = begin();
     struct reply reply = ask_doctor(pair.first);
     ck_assert_uint_eq(reply.status, 200);
     const char begin_of_it[] = "{\"node\":1,\"leader\":2,\"term\":7,\"healthy\":false,\"findings\":[{";
@@ -104,7 +104,7 @@ END_TEST
 
 /* Inside a network of containers, and outside of it. */
 START_TEST(commands_name_the_node_as_who_asks_reaches_it) {
-    struct pair pair = begin();
+    struct two_nodes pair = begin();
     struct node_status *leader = &pair.second->node->status;
     leader->role = NODE_LEADER;
     leader->raft.peer_count = 1;
@@ -122,7 +122,7 @@ START_TEST(commands_name_the_node_as_who_asks_reaches_it) {
 END_TEST
 
 START_TEST(a_stranger_at_a_members_address_is_told) {
-    struct pair pair = begin();
+    struct two_nodes pair = begin();
     strcpy(pair.second->node->status.cluster_id, "ffffffffffffffffffffffffffffffff");
     struct reply reply = ask_doctor(pair.first);
     ck_assert_msg(has(&reply, "\"code\":\"other_cluster\",\"node\":2,"), "%s", reply.body);
@@ -133,7 +133,7 @@ END_TEST
 
 /* Node 1 was recovered and waits for node 2, which goes on in the old cluster. */
 START_TEST(who_is_awaited_is_asked_too_and_may_be_in_a_cluster_that_serves) {
-    struct pair pair = begin();
+    struct two_nodes pair = begin();
     struct node_status *status = &pair.first->node->status;
     status->waiting_count = 1;
     status->waiting[0] = (struct node_waiting){.id = 2, .why = "should join this cluster"};
@@ -166,7 +166,7 @@ START_TEST(who_refuses_the_token_of_this_node_is_told_as_that) {
     struct tokens_message message;
     struct tokens *tokens = tokens_open(path, &message);
     unlink(path);
-    struct pair pair = begin_with_tokens(tokens);
+    struct two_nodes pair = begin_with_tokens(tokens);
     struct reply reply = ask_doctor(pair.first);
     ck_assert_msg(has(&reply, "\"code\":\"refused\",\"node\":2,"), "%s", reply.body);
     ck_assert_msg(has(&reply, "answers 401 without a status (asked by node 1)"), "%s", reply.body);
@@ -197,7 +197,7 @@ START_TEST(nobody_is_asked_by_a_node_that_is_alone) {
 END_TEST
 
 START_TEST(whose_disk_stalled_is_asked_when_leaders_hand_over_again_and_again) {
-    struct pair pair = begin();
+    struct two_nodes pair = begin();
     for (size_t i = 0; i < 5; i++) {
         pair.first->node->events[i] =
             (struct event){.at_ms = i, .kind = EVENT_FOLLOWS, .handed_over = true, .term = i + 1, .subject = 2};
@@ -235,7 +235,7 @@ END_TEST
 
 START_TEST(a_client_that_hangs_up_leaves_nothing_behind) {
     for (int turns = 0; turns < 40; turns += 3) {
-        struct pair pair = begin();
+        struct two_nodes pair = begin();
         int client = client_open(pair.first);
         client_send_text(pair.first, client, "GET /v1/doctor HTTP/1.1\r\nHost: localhost\r\n\r\n");
         for (int i = 0; i < turns; i++) {
@@ -253,7 +253,7 @@ START_TEST(a_client_that_hangs_up_leaves_nothing_behind) {
 END_TEST
 
 START_TEST(so_many_at_once_and_no_more_are_seen) {
-    struct pair pair = begin();
+    struct two_nodes pair = begin();
     int clients[API_DOCTORS_MAX];
     for (int round = 0; round < 2; round++) { /* Those that hang up make room, too. */
         for (int i = 0; i < API_DOCTORS_MAX; i++) {
@@ -279,7 +279,7 @@ START_TEST(so_many_at_once_and_no_more_are_seen) {
 END_TEST
 
 START_TEST(whom_a_node_reaches_is_told_to_its_peers) {
-    struct pair pair = begin();
+    struct two_nodes pair = begin();
     struct reply reply = get(pair.first, "/raft/v1/reach");
     check_reply(
         &reply, 200,
@@ -301,7 +301,7 @@ START_TEST(whom_a_node_reaches_is_told_to_its_peers) {
 END_TEST
 
 START_TEST(status_is_fetched_from_the_secure_url) {
-    struct pair pair = begin();
+    struct two_nodes pair = begin();
     pair.first->node->secure_url = "https://127.0.0.1:1";
     struct reply reply = get(pair.first, "/raft/v1/reach");
     ck_assert_msg(has(&reply, "{\"id\":2,\"reachable\":false,\"why\":\"not asked: its URL is https"), "%s", reply.body);
@@ -311,7 +311,7 @@ START_TEST(status_is_fetched_from_the_secure_url) {
 END_TEST
 
 START_TEST(member_that_accepts_no_new_connection_is_reported) {
-    struct pair pair = begin();
+    struct two_nodes pair = begin();
     struct reply reply = ask_doctor(pair.first);
     reply_free(&reply);
     acceptor_close(pair.second->api->acceptor, pair.second->now_ms);
