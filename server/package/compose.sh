@@ -57,8 +57,7 @@ describe_node() { # SERVICE
     local container report start="\"status\":{\"id\":${1#node},"
     container=$(find_running_container "$1")
     if [ -z "$container" ]; then
-        # shellcheck disable=SC2016 # The container's shell expands the variable.
-        run_in "$1" 'raftd inspect --json; [ ! -e "$RAFTD_DATA_DIR/raftd-contradicted" ] || echo {\"contradicted\":true}' </dev/null
+        run_in "$1" 'raftd inspect --json' </dev/null
         return
     fi
     report=$(docker exec -e RAFTCTL_TOKEN "$container" raftctl status --output json --timeout 5s 2>/dev/null) || return
@@ -83,7 +82,7 @@ has_log() { # REPORT: succeeds if the node has entries that survive a restart.
 
 # The log of a node that the leader contradicts is another history. It counts for no majority, and is neither newer nor older.
 has_cluster_log() { # REPORT
-    has_log "$1" && [[ $1 != *'"contradicted_at":'* && $1 != *'"contradicted":true'* ]]
+    has_log "$1" && [[ $1 != *'"contradicted_at":'* ]]
 }
 
 shares_log() { # REPORT OTHER_REPORT: succeeds if both nodes have entries of the same cluster.
@@ -101,82 +100,21 @@ check_backups_volume() { # SERVICE: exits unless a container of it starts, and c
         fail "$1 cannot write to the volume backups, so no node was stopped: $output"
 }
 
-# A node checks its options and loads a backup before it creates its data directory. With a directory that cannot exist, it therefore runs
-# all checks with its real options and memory limit, and exits before it contacts another node.
-check_options() { # SERVICE VARIABLE=VALUE: fails with the node's error if it would not start.
-    local output nowhere=/dev/null/data
-    if [[ $("${compose[@]}" config) == *--data-dir* ]]; then # It overrides the variable, so the node would use its real data.
+# Fails with the node's error if a new container of it would not start, with its real options and memory limit. With `empty`, that is a
+# start without its data. An image before 0.8.0 has no dry run, but checks its options and a backup before it creates its data directory.
+# So it gets one that cannot exist.
+check_start() { # SERVICE VARIABLE=VALUE [empty]
+    local output dry_run=true directory=${3:+/dev/shm/empty}
+    if ! run_in "$1" 'raftd --help | grep -q -e --dry-run' </dev/null 2>/dev/null; then
+        echo "$1 has no dry run, so its state machine is not compared with the data's. Is its image older than 0.8.0?" >&2
+        dry_run='' directory=/dev/null/data
+    fi
+    if [[ -n $directory && $("${compose[@]}" config) == *--data-dir* ]]; then # It overrides the variable, so the node would use its real data.
         echo "$1 cannot be checked in advance, because the compose file has --data-dir" >&2
         return
     fi
-    output=$("${compose[@]}" run --rm --no-deps -T -e "$2" -e "RAFTD_DATA_DIR=$nowhere" "$1" 2>&1 </dev/null) || true
-    grep -q "storage.*$nowhere" <<<"$output" || { echo "$output" >&2 && return 1; }
-}
-
-# A script that prints the name of the state machine in a data directory. That of a service is service:NAME.
-# shellcheck disable=SC2016 # The container's shell expands the variables.
-print_machine='name=$(head -n 1 "$RAFTD_DATA_DIR/machine")
-    case $name in a-Service-that-needs-*) name=service:$(head -n 1 "$RAFTD_DATA_DIR/raftd-service") ;; esac
-    echo "$name"'
-
-read_machine() { # SERVICE: prints the name of its data's state machine, or nothing if that is unknown.
-    run_in "$1" "$print_machine" </dev/null 2>/dev/null || true
-}
-
-# A state machine of the user's own has a name that its path does not show, so any path passes.
-check_machine() { # SERVICE NAME: fails with advice if RAFTD_MACHINE selects another state machine.
-    local option
-    [[ -n $2 && $("${compose[@]}" config) != *--machine* ]] || return 0
-    case $2 in
-    hashmap | register | etcd) option=$2 ;;
-    sqlite-*) option=sqlite ;; # Its name has the version of its format.
-    *) option="PATH or exec:PROGRAM" ;;
-    esac
-    # shellcheck disable=SC2016 # The container's shell expands the variables.
-    run_in "$1" 'case ${RAFTD_MACHINE:-hashmap} in
-        "$2" | */* | exec:*) ;;
-        *) echo "the data is of the state machine $1; set RAFTD_MACHINE=$2 in .env" >&2 && exit 1 ;;
-        esac' "$2" "$option" </dev/null
-}
-
-# Prints the name that the image's code gives its data. It starts a cluster of one in memory, without the options of the real node.
-read_new_machine() { # SERVICE [MACHINE]: the default is the node's RAFTD_MACHINE.
-    # shellcheck disable=SC2016 # The container's shell expands the variables.
-    run_in "$1" '
-        machine=${1:-${RAFTD_MACHINE:-hashmap}}
-        unset $(env | grep -o "^RAFTD_[A-Z0-9_]*")
-        export RAFTD_DATA_DIR=/dev/shm/data
-        (raftd --machine "$machine" || touch /dev/shm/failed) >/dev/shm/log 2>&1 &
-        cd /dev/shm
-        until [ -s data/machine ]; do
-            [ ! -e failed ] || { cat log >&2 && exit 1; }
-            sleep 0.1
-        done
-        '"$print_machine" "${2:-}" </dev/null
-}
-
-describe_machine() { # NAME
-    case $1 in
-    service:*) echo "the Service ${1#service:}" ;;
-    *) echo "the Machine $1" ;;
-    esac
-}
-
-compare_machines() { # NAME_IN_THE_DATA NAME_IN_THE_CODE: fails with advice if there is data, and the names differ.
-    local advice="use the earlier name"
-    [[ -n $1 && $1 != "$2" ]] || return 0
-    [ "${1#service:}" != "${2#service:}" ] || advice='see "Move from a Machine" in docs/own-state-machine.md'
-    echo "the data belongs to $(describe_machine "$1"), but the code has $(describe_machine "$2"): $advice" >&2
-    return 1
-}
-
-# After `docker compose build`, the image may have other code than the running nodes. So this also compares the name of a service.
-check_data() { # SERVICE NAME: fails with advice if a new container of the node would reject the data of that state machine.
-    local new
-    check_machine "$1" "$2" || return
-    [[ $("${compose[@]}" config) != *--machine* ]] || return 0
-    new=$(read_new_machine "$1" 2>/dev/null) || return 0
-    [[ $2 != service:* && $new != service:* ]] || compare_machines "$2" "$new"
+    output=$("${compose[@]}" run --rm --no-deps -T -e "$2" ${dry_run:+-e RAFTD_DRY_RUN=true} ${directory:+-e "RAFTD_DATA_DIR=$directory"} "$1" \
+        2>&1 </dev/null) || grep -q "storage.*/dev/null/data" <<<"$output" || { echo "$output" >&2 && return 1; }
 }
 
 move_data() { # OLD_DATA SERVICE...: empties the data directories of stopped nodes into a directory of the volume `backups`.

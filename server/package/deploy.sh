@@ -1,14 +1,22 @@
 #!/usr/bin/env bash
-# Runs your own code under docker-compose.yml: server/package/deploy.sh FOLDER. The folder has a Dockerfile that builds on the image raftd and
-# sets RAFTD_MACHINE, as in server/machine/examples/jobs. The choice is saved in .env, so that compose and the other scripts act on that cluster.
+# Runs your own code under docker-compose.yml: server/package/deploy.sh FILE.py|FILE.mjs|FOLDER. A folder has a Dockerfile that builds on the image
+# raftd and sets RAFTD_MACHINE, as in server/machine/examples/jobs. A file is copied into such a folder, below .deploy.
+# The choice is saved in .env, so that compose and the other scripts act on that cluster.
 set -euo pipefail
 scripts=$(dirname "$(realpath "$0")")
 # shellcheck source=server/package/compose.sh
 . "$scripts/compose.sh"
 
-[[ $# = 1 && $1 != -* ]] || fail "usage: server/package/deploy.sh FOLDER"
-[ -f "$1/Dockerfile" ] || fail "$1 has no Dockerfile; copy that of server/machine/examples/jobs"
-app=$(cd "$1" && { pwd -W 2>/dev/null || pwd -P; }) # Git Bash has -W, for the path that Windows uses.
+[[ $# = 1 && $1 != -* ]] || fail "usage: server/package/deploy.sh FILE.py|FILE.mjs|FOLDER"
+if [ -d "$1" ]; then
+    [ -f "$1/Dockerfile" ] || fail "$1 has no Dockerfile: name the file of your service, or copy the Dockerfile of server/machine/examples/jobs"
+    origin=$1 file=
+else
+    [[ -f $1 && -r $1 ]] || fail "cannot read $1"
+    [[ $1 == *.py || $1 == *.mjs ]] || fail "$1 must end in .py or .mjs. Other code needs a folder with a Dockerfile"
+    origin=$(dirname "$1") file=$(basename "$1")
+fi
+origin=$(cd "$origin" && { pwd -W 2>/dev/null || pwd -P; }) # Git Bash has -W, for the path that Windows uses.
 
 # Runs take turns until their containers are started, because compose cannot recreate a container twice at once.
 # macOS has no flock, and some network file systems have no locks.
@@ -21,20 +29,23 @@ open_project "$scripts"
 # Fails if the new .env would hide another cluster from compose, or if settings of the user would have no effect.
 check_settings() {
     local name advice="run \`${compose[*]} down\`, which keeps its data"
+    local options=' (RAFTD_[A-Z0-9_]+|COMPOSE_PROJECT_NAME|(SECRETS|BACKUPS)_MOUNT) '
     for name in RAFTD_APP RAFTD_IMAGE RAFTD_MACHINE; do
         ! printenv $name >/dev/null || fail "your environment has $name, which compose prefers to .env: unset it"
     done
-    ! grep -qsE '^(export +)?(RAFTD_[A-Z_]+|COMPOSE_PROJECT_NAME|(SECRETS|BACKUPS)_MOUNT) *=' "$app/.env" ||
-        fail "the options in $app/.env would have no effect: move them to $PWD/.env"
+    if [ ! "$origin/.env" -ef .env ] && (cd "$origin" && parse_env_file && [[ " ${env_names[*]:-} " =~ $options ]]); then
+        fail "the options in $origin/.env would have no effect: move them to $PWD/.env"
+    fi
     [ "$(find_assignment RAFTD_APP)" != "$app" ] || return 0
     [ -z "$(find_assignment RAFTD_MACHINE)" ] ||
         fail "$PWD/.env belongs to another cluster: $advice, and move that file away. If only the folder has moved, correct RAFTD_APP there"
     [ -z "$("${compose[@]}" ps -q)" ] || fail "this clone has another cluster: first $advice"
 }
 
-# Prints the project's name. The default is the one that compose would choose in the folder.
+# Prints the project's name. The default is the one that compose would choose in the folder, or in one named after the file.
 choose_project() {
-    find_variable COMPOSE_PROJECT_NAME | grep . || basename "$app" | tr '[:upper:]' '[:lower:]' | tr -cd 'a-z0-9_-' | sed 's/^[_-]*//' | grep .
+    local name=${file%.*}
+    find_variable COMPOSE_PROJECT_NAME | grep . || echo "${name:-${origin##*/}}" | tr '[:upper:]' '[:lower:]' | tr -cd 'a-z0-9_-' | sed 's/^[_-]*//' | grep .
 }
 
 quote() { # VALUE: prints it in the syntax of .env.
@@ -69,39 +80,38 @@ check_volume() {
         fail "the image's user cannot write to the nodes' volumes: end $app/Dockerfile with USER raftd, and keep its ID 8001"
 }
 
-# Prints the name of the data's state machine. A node that could not join may have another one, so a node with a log takes precedence.
-read_data_machine() {
-    local node name first=
-    for node in "${nodes[@]}"; do
-        name=$(read_machine "$node")
-        [ -n "$name" ] || continue
-        if is_ready "$(find_running_container "$node")" || has_log "$(describe_node "$node" 2>/dev/null)"; then
-            echo "$name"
-            return
-        fi
-        first=${first:-$name}
-    done
-    echo "$first"
-}
-
-# Fails with the reason if the new code does not start, or if the nodes' data belongs to another state machine.
+# Fails with the reason if the new code does not start, or if a node's data belongs to another state machine.
 check_code() {
-    local new
+    local node
     check_image_options || return
     check_volume || return
-    check_options node1 "RAFTD_MACHINE=$machine" || return
-    new=$(read_new_machine node1 "$machine") || return
-    compare_machines "$(read_data_machine)" "$new"
+    for node in "${nodes[@]}"; do
+        check_start "$node" "RAFTD_MACHINE=$machine" || return
+    done
 }
 
-check_settings
+# Makes a folder for a single file. It gets nothing else but the lists of packages, so no secret beside the file reaches the engine.
+make_folder() { # FOLDER
+    local list name=${file//[^A-Za-z0-9._-]/_} # It needs no quotes in the Dockerfile.
+    mkdir -p "$1"
+    cp "$origin/$file" "$1/$name"
+    sed "s/@FILE@/$name/" "$scripts/deploy/${file##*.}.Dockerfile" >"$1/Dockerfile"
+    for list in requirements.txt package.json package-lock.json; do
+        [ ! -f "$origin/$list" ] || cp "$origin/$list" "$1"
+    done
+}
+
 project=$(choose_project) || fail "set COMPOSE_PROJECT_NAME in $PWD/.env"
+app=$origin context=$origin staging=.deploy/candidate.$$
+[ -z "$file" ] || app=./.deploy/$project context=$staging
+check_settings
 quoted_app=$(quote "$app")
 image=raftd-$project
 candidate=$image:candidate-$$ # No other run can replace the image after its checks.
+trap 'rm -rf "$staging"; docker rmi --no-prune "$candidate" >/dev/null 2>&1 || true' EXIT # Its layers speed up the next build.
+[ -z "$file" ] || make_folder "$staging"
 docker build ${DEBIAN:+--build-arg "DEBIAN=$DEBIAN"} -t raftd .
-docker build -t "$candidate" "$app"
-trap 'docker rmi --no-prune "$candidate" >/dev/null 2>&1 || true' EXIT # Its layers speed up the next build.
+docker build -t "$candidate" "$context"
 check_inherited ENTRYPOINT Entrypoint
 check_inherited VOLUME Volumes # A further volume would keep the old code, or hide the data.
 check_inherited STOPSIGNAL StopSignal
@@ -109,10 +119,12 @@ docker run --rm "$candidate" true || fail "the image of $app/Dockerfile does not
 # Compose removes the image's value of an option that .env lacks.
 machine=$(docker run --rm "$candidate" printenv RAFTD_MACHINE) || fail "$app/Dockerfile must set RAFTD_MACHINE with ENV"
 quoted_machine=$(quote "$machine")
-COMPOSE_PROJECT_NAME=$project RAFTD_IMAGE=$candidate check_code || fail "the nodes would not start, so nothing was changed"
+hint=". The image has $file, but no file beside it. For more files, or for another service, see \"Run your own code\" in docs/containers.md"
+COMPOSE_PROJECT_NAME=$project RAFTD_IMAGE=$candidate check_code || fail "the nodes would not start, so nothing was changed${file:+$hint}"
 
 : >>.env || fail "cannot write $PWD/.env"
 docker tag "$candidate" "$image"
+[ -z "$file" ] || { rm -rf "$app" && mv "$staging" "$app"; } # Only now, so that compose never builds code that was rejected.
 save_variable RAFTD_IMAGE "$image" # Before RAFTD_APP, so that compose never builds the folder as the image raftd.
 save_variable RAFTD_APP "$quoted_app"
 save_variable COMPOSE_PROJECT_NAME "$project"

@@ -44,8 +44,7 @@ for container in $running; do
     ! is_ready "$container" || fail "the cluster serves, so it needs no recovery. To recover it anyway, stop it first: ${compose[*]} stop ${nodes[*]}"
 done
 check_backups_volume "$survivor"
-{ check_options "$survivor" RAFTD_RESTORE= && check_data "$survivor" "$(read_machine "$survivor")"; } ||
-    fail "$survivor would not start, so nothing was changed"
+check_start "$survivor" RAFTD_RESTORE= || fail "$survivor would not start, so nothing was changed"
 if [ -n "$running" ]; then
     if report=$(describe_node "$survivor"); then
         check_survivor "$report"

@@ -66,12 +66,13 @@ is_dispensable() {
     ((count > total / 2))
 }
 
-read_cluster_machine() {
+# The new node gets the data of the others. After `docker compose build`, the image may have code that rejects that data.
+check_cluster_data() {
     local id
     for id in 1 2 3 4 5; do
         [ $id != "$target" ] || continue
         if shares_log "${reports[id]}" "$cluster" || { [ -z "$cluster" ] && is_ready "${containers[id]}"; }; then
-            read_machine "node$id"
+            check_start "node$id" RAFTD_RESTORE=
             return
         fi
     done
@@ -85,14 +86,14 @@ reject() {
 }
 
 check_backups_volume "$1"
-check_options "$1" RAFTD_REPLACE=true || fail "$1 would not start, so nothing was changed"
+check_start "$1" RAFTD_REPLACE=true empty || fail "$1 would not start, so nothing was changed"
 for pause in 2 4 8 none; do # The others may be electing a leader, or joining after their own replacement.
     ! is_dispensable || break
     [ $pause != none ] || reject
     echo "replace: waiting for a majority without $1" >&2
     sleep $pause
 done
-check_data "$1" "$(read_cluster_machine)" || fail "$1 could not join, so nothing was changed"
+check_cluster_data || fail "$1 could not join, so nothing was changed"
 if [[ ${nodes[*]} != *$1* ]]; then # Otherwise a plain `up` would leave the node out.
     : >>.env || fail "cannot write $PWD/.env"
     save_profile "$1" on

@@ -28,14 +28,12 @@ reject() {
 
 # A file of this machine goes through standard input, since the image's user may not be allowed to read it, and the engine may be on another machine.
 # shellcheck disable=SC2016 # The container's shell expands the variables.
-machine=$(run_in node1 '
+run_in node1 '
     cd /backups
     cat -- "$2" >"$1" || { echo "restore: cannot read the file $2, on this machine or in the volume backups" >&2 && exit 1; }
     report=$(raftctl snapshot verify --output json "$1" 2>&1) || { printf "restore: %s%s\n" "$3" "${report#*"$1"}" >&2 && exit 1; }
-    machine=${report#*\"machine\":\"}
-    echo "${machine%%\"*}"' "$copy.new" "$input" "$file" <&3 | tail -n 1) || reject
-check_machine node1 "$machine" || reject
-check_options node1 "RAFTD_RESTORE=$copy.new" || reject
+    ' "$copy.new" "$input" "$file" <&3 || reject
+check_start node1 "RAFTD_RESTORE=$copy.new" empty || reject
 run_in node1 "mv $copy.new $copy" </dev/null
 
 "${compose[@]}" rm --stop --force "${nodes[@]}"

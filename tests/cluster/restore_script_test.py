@@ -22,6 +22,22 @@ run)
 *) echo "$*" >>"$WORK/calls" ;;
 esac
 """
+PARSE = r"""
+. "$1"
+find_running_container() { echo "$RAFTCTL_ENDPOINTS"; }
+docker() { "${@:5}"; }
+run_in() { sh -ec "$2"; }
+report=$(describe_node "$2")
+has_cluster_log "$report" && echo $(for name in cluster_id last_index last_term; do get_member "$report" $name; done) $(list_voters "$report")
+"""
+
+
+def parse_report(node, running):
+    """Returns what compose.sh reads from the status that the node `running` reports, or without one from the data."""
+    environment = {"PATH": f"{os.path.dirname(os.path.abspath(RAFTD))}:{os.environ['PATH']}", "RAFTD_DATA_DIR": node.directory,
+                   "RAFTCTL_ENDPOINTS": f"http://127.0.0.1:{running.port}" if running else ""}
+    return subprocess.check_output(["bash", "-c", PARSE, "bash", SCRIPT.with_name("compose.sh"), f"node{node.number}"],
+                                   env={**os.environ, **environment}, text=True, timeout=60)
 
 
 class RestoreScriptTest(ClusterTest):
@@ -61,6 +77,16 @@ class RestoreScriptTest(ClusterTest):
             self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn("rm --stop --force node1 node2 node3 node4\n", (self.work / "calls").read_text())
         self.assertEqual((self.work / "backups/restore.snapshot").read_bytes(), (self.work / "file").read_bytes())
+
+    def test_scripts_parse_the_real_reports(self):
+        cluster = self.cluster(election="3s").start()  # An election would change the log.
+        leader = cluster.leader()
+        self.assertEqual(leader.propose({"op": "put", "key": "a", "value": 1}).status, 200)
+        cluster.wait_equal()
+        expected = "{cluster_id} {last_index} {last_term} 1 2 3\n".format(**leader.status())
+        self.assertEqual([parse_report(node, leader) for node in cluster.nodes], [expected] * 3)
+        leader.kill()
+        self.assertEqual(parse_report(leader, None), expected)
 
 
 if __name__ == "__main__":

@@ -72,10 +72,20 @@ for script in replace recover restore; do
     states='ready ready ready'
     [ $script != recover ] || states='waiting lost lost'
     BAD_OPTION='not a duration' rejects "$states" $script node1 'not a duration'
-    RAFTD_MACHINE=etcd rejects "$states" $script node1 RAFTD_MACHINE=hashmap
+    OLD_IMAGE=1 BAD_OPTION='not a duration' rejects "$states" $script node1 'not a duration'
+    RAFTD_MACHINE=etcd rejects "$states" $script node1 'belongs to hashmap'
 done
-LOCKED=1 RAFTD_MACHINE=etcd rejects 'ready ready ready' replace node2 RAFTD_MACHINE=hashmap
-RAFTD_MACHINE=/machines/own.so replaces 'ready ready ready' node2
+LOCKED=1 RAFTD_MACHINE=etcd rejects 'ready ready ready' replace node2 'belongs to hashmap'
+OLD_IMAGE=1 replaces 'ready ready ready' node2
+OLD_IMAGE=1 recovers 'down lost lost' node1
+
+mkdir app
+touch app/bank.{py,ts}
+rejects none deploy app/missing.py 'cannot read app/missing.py'
+rejects none deploy app/bank.ts 'must end in .py or .mjs'
+rejects none deploy app 'app has no Dockerfile'
+printf '\xef\xbb\xbf RAFTD_TOKEN_FILE: /secrets/tokens\r\n' >app/.env
+rejects none deploy app/bank.py 'app/.env would have no effect'
 
 expect "nodes 1 to 3 need no profile" test ! -s .env
 replaces 'ready ready ready' node5

@@ -85,7 +85,7 @@ check "the image has no token, and the base image no interpreter"
 rejects "another folder does not take over the cluster" "belongs to another cluster" server/package/deploy.sh $example
 rejects_edit "a syntax error" SyntaxError 's/^def /df /'
 rejects_edit "code without run()" "would not start" 's/[.]run()//'
-rejects_edit "another name" "the code has the Service other" 's/Service("jobs")/Service("other")/'
+rejects_edit "another name" "this node runs the Service other" 's/Service("jobs")/Service("other")/'
 rejects_edit "another data directory" "outside the nodes' volumes" 's|^USER raftd|&\nENV RAFTD_DATA_DIR=/backups|' Dockerfile
 rejects_edit "a volume for the code" "have no VOLUME" 's|^USER raftd|&\nVOLUME /app|' Dockerfile
 rejects_edit "another entry point" "have no ENTRYPOINT" 's|^USER raftd|&\nENTRYPOINT ["raftd"]|' Dockerfile

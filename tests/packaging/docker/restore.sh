@@ -51,7 +51,7 @@ head -c -1 raftd.snapshot >short.snapshot
 rejects missing.snapshot 'cannot read'
 rejects short.snapshot 'was not restored'
 grep -q '^restore: short.snapshot is ' "$log" || fail "the cause names the user's file: $(cat "$log")"
-RAFTD_MACHINE=etcd rejects raftd.snapshot RAFTD_MACHINE=hashmap
+RAFTD_MACHINE=etcd rejects raftd.snapshot 'belongs to the state machine hashmap'
 docker run --rm -i raftd sh -e >mine.snapshot 2>"$log" <<'END' || fail "a program's state is saved"
 cat >/tmp/mine <<'PROGRAM'
 while read -r size && read -r request; do printf '40\n{"name":"mine","version":1,"snapshot":0}\n'; done
@@ -60,7 +60,7 @@ raftd --machine 'exec:sh /tmp/mine' >&2 &
 for _ in $(seq 100); do raftd health --ready >&2 && break || sleep 0.2; done
 raftctl snapshot save -
 END
-RAFTD_MACHINE=mine rejects mine.snapshot 'RAFTD_MACHINE=PATH or exec:PROGRAM'
+RAFTD_MACHINE=mine rejects mine.snapshot 'a program like exec:'
 RAFTD_MACHINE=/usr/lib/raftd/machines/sqlite.so rejects raftd.snapshot hashmap
 RAFTD_REPLACE=true rejects raftd.snapshot RAFTD_REPLACE
 

@@ -27,7 +27,7 @@ in_turn tests/packaging/docker/{scripts,env-file,guards,replica,single}.sh # The
 # They mostly wait, so they run side by side: those that need the ports 8001 to 8003, and those that take any.
 others=$(mktemp -d)
 trap 'rm -rf "$others"' EXIT
-in_turn tests/packaging/docker/{scale,etcd,jobs,auction}.sh tests/packaging/debian/systemd.sh >"$others/1" 2>&1 &
+in_turn tests/packaging/docker/{scale,etcd,jobs,auction,file}.sh tests/packaging/debian/systemd.sh >"$others/1" 2>&1 &
 first=$!
 { in_turn tests/packaging/docker/resize.sh && with_compose_2 tests/packaging/docker/{resize,scale}.sh; } >"$others/2" 2>&1 &
 second=$!

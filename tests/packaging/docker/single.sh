@@ -26,6 +26,7 @@ is_healthy() {
 }
 
 build_image
+[ "$(docker run --rm raftd sh -c 'raftd-container --dry-run && ls -A /var/lib/raftd')" = "machine hashmap" ] || fail "a dry run creates no token"
 start_container -p 127.0.0.1::8001 raftd
 requires_logged_token() {
     token=$(docker logs "$name" 2>/dev/null | sed -n 's/.*Bearer \([0-9a-f]*\).*/\1/p' | tail -n 1)
