@@ -11,8 +11,11 @@ if [[ ! -f server/package/deploy.sh || ${*:-compose} != compose ]]; then
     exit 2
 fi
 
+# shellcheck source=server/package/env-file.sh
+. server/package/env-file.sh
 read_setting() { # NAME
-    printenv "$1" || sed -n "s/^$1=//p" .env 2>/dev/null | tr -d "\"'" | grep .
+    parse_env_file
+    find_variable "$1" | grep .
 }
 
 stop_jobs() {
@@ -34,7 +37,8 @@ mkdir -p "$app/node_modules"
 
 if [ $# = 1 ]; then
     server/package/deploy.sh "$app"
-    grep -q ^RAFTD_ALLOW_ORIGIN= .env || echo "RAFTD_ALLOW_ORIGIN=$RAFTD_ALLOW_ORIGIN" >>.env # For later commands of compose.
+    parse_env_file
+    find_assignment RAFTD_ALLOW_ORIGIN >/dev/null || save_variable RAFTD_ALLOW_ORIGIN "$RAFTD_ALLOW_ORIGIN" # For later commands of compose.
     exec docker run --rm --no-healthcheck -p "127.0.0.1:$port:$port" "$(read_setting RAFTD_IMAGE)" node /app/serve.mjs 0.0.0.0 "$port" "$urls"
 fi
 
