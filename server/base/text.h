@@ -42,6 +42,19 @@ static inline size_t text_without_partial_character(const char *text, size_t siz
     return size;
 }
 
+/* Replaces each lone surrogate that json_string_decode has left with U+FFFD, because cJSON rejects its escape. Returns true
+ * if there was one. */
+static inline bool text_replace_surrogates(char *text) {
+    bool has_surrogate = false;
+    for (char *at = text; (at = strchr(at, '\xed')) != NULL; at++) {
+        if ((unsigned char)at[1] >= 0xA0 && at[2] != '\0') {
+            memcpy(at, (const char[]){'\xef', '\xbf', '\xbd'}, 3);
+            has_surrogate = true;
+        }
+    }
+    return has_surrogate;
+}
+
 /* Appends to the string in a buffer of `capacity` bytes, as far as it fits. Returns true if all of it fitted. */
 __attribute__((format(printf, 3, 4))) static inline bool text_append(char *text, size_t capacity, const char *format, ...) {
     size_t size = strlen(text);

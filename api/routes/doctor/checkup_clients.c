@@ -125,7 +125,7 @@ void checkup_clients(const struct checkup *checkup, struct checkup_findings *fin
     checkup_say(found->evidence, "%.2f of %.2f requests a second fail; it began on node %s", failed, total,
                 longest->label.text);
     const struct checkup_culprit culprit = checkup_find_culprit(checkup, OPERATION_ERRORS, NULL);
-    if (cause->status == 422 && culprit.operation != NULL) {
+    if (cause->status == 422 && culprit.operation != NULL && culprit.operation->ago_ms <= longest->clients.failing_ms) {
         checkup_advise_text(found,
                             "fix %s or its requests: the response has the error, and the log of node %s any traceback",
                             culprit.operation->title, culprit.node->label.text);

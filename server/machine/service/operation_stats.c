@@ -50,7 +50,7 @@ static bool decode_name(struct json_span literal, char out_name[NAME_LITERAL_SIZ
     }
     const size_t size = json_string_decode(literal, out_name);
     out_name[size] = '\0';
-    return size < OPERATION_NAME_SIZE && strlen(out_name) == size;
+    return size < OPERATION_NAME_SIZE && strlen(out_name) == size && !text_replace_surrogates(out_name);
 }
 
 /* Returns the member, or an empty span. */
@@ -187,6 +187,7 @@ static char *decode_text(struct json_span literal, size_t capacity, bool keeps_l
         }
     }
     char *text = memory_text(decoded, kept);
+    text_replace_surrogates(text);
     free(decoded);
     return text;
 }

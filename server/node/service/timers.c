@@ -144,6 +144,7 @@ static void report_failure(struct node *node, const struct pair *timer, const st
                       text_without_partial_character(timer->bytes, MIN((size_t)timer->key_size, SHOWN_KEY_BYTES)));
     snprintf(timers->error, sizeof timers->error, "%.*s: %s", (int)literal.size, literal.data, problem->detail);
     timers->error[text_without_partial_character(timers->error, strlen(timers->error))] = '\0';
+    text_replace_surrogates(timers->error);
     json_writer_discard(&literal);
     timers->failed_key.size = 0;
     json_write_bytes(&timers->failed_key, timer->bytes, timer->key_size);

@@ -45,6 +45,15 @@ static const char *format_table(void) {
     return text;
 }
 
+START_TEST(no_name_or_message_keeps_a_lone_surrogate) {
+    operation_stats_declare(&stats, json_span_of("{\"operations\":{\"commands\":[{\"op\":\"\\udc00\"},{\"op\":\"pay\"}]}}"),
+                            false);
+    count_call(OPERATION_COMMAND, "{\"op\":\"pay\"}", "{\"refused\":\"\\ud7ff \\ud800\"}");
+    ck_assert_str_eq(format_table(), "command pay 1; ");
+    ck_assert_str_eq(stats.rows[0].incidents[OPERATION_ERRORS].message, "\ud7ff \ufffd");
+}
+END_TEST
+
 START_TEST(only_declared_operations_are_counted) {
     static const char *const strays[] = {
         "{\"op\":\"other\"}", "{\"op\":\"end\"}", "{\"op\":\"pay\\u0000\"}", "{\"op\":1}", "{}", "1", "{\"op\":\"*\"}"};
@@ -132,6 +141,7 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up, tear_down);
+    tcase_add_test(tcase, no_name_or_message_keeps_a_lone_surrogate);
     tcase_add_test(tcase, only_declared_operations_are_counted);
     tcase_add_test(tcase, a_timer_counts_for_a_private_or_a_public_command);
     tcase_add_test(tcase, a_refusal_is_no_error_and_an_error_is_one_short_line);
