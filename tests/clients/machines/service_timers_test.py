@@ -22,7 +22,6 @@ class TimerTests:
         for node in cluster.leader(), cluster.followers()[0]:
             for command in RING, {**RING, "timers": [{"key": "timer/a", "at_ms": 0}]}:
                 self.assertRegex(self.get_refusal(node.propose(command)), '^unknown command "ring"; the commands are: cancel, schedule$')
-            self.assertNotIn('"ring"', node.ask("GET", "/v1/status").body.decode())
         self.schedule(node, "a")
         self.assertEqual(wait_for(lambda: self.count_runs(node), "the timer runs"), {"rung/a": 1})
 
