@@ -109,6 +109,10 @@ class RaftdMap(Raftd):
 def start_service(system: System, seconds: float, *flags: str) -> Iterator[RaftdMap]:
     """Runs maps/service.*, and warms it up for a measurement of that length."""
     with running(lambda: RaftdMap(system, Setup(program="service"), *flags)) as cluster:
+        leader = cluster.cluster.leader()
+        if not system.build.version:
+            wait_for(lambda: len({send({"op": "pid"}).json()["result"] for send in (leader.propose, leader.query)}) == 2,
+                     "queries have their own process")
         load(cluster, [cluster.leader()], "--connections", 64, "--reads", 50, seconds=seconds / 4)
         cluster.wait_until_idle()
         yield cluster

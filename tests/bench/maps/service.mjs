@@ -30,6 +30,9 @@ service.command("ring", (state, { at_ms }) => {
   state.set(`late/${at_ms}`, state.now - at_ms);
 });
 
+service.command("pid", () => process.pid);
+service.query("pid", () => process.pid);
+
 service.query("get", (state, { key }) => state.get(key));
 
 service.query("values", (state, { prefix }) => [...state.values(prefix)]);

@@ -42,6 +42,12 @@ def ring(state: State, at_ms: int) -> None:
     state[f"late/{at_ms}"] = state.now * 1000 - at_ms
 
 
+@service.command
+@service.query
+def pid(state: State) -> int:
+    return os.getpid()
+
+
 @service.query
 def get(state: State, key: str) -> object:
     return state.get(key)
