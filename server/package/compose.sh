@@ -61,9 +61,12 @@ describe_node() { # SERVICE
         return
     fi
     report=$(docker exec -e RAFTCTL_TOKEN "$container" raftctl status --output json --timeout 5s 2>/dev/null) || return
-    [[ $report == *"$start"* ]] || return
-    report=${report#*"$start"}
-    echo "${report%%\"status\":*}"
+    # Bash would take quadratic time to cut a long report.
+    START=$start awk '(at = index($0, ENVIRON["START"])) {
+        rest = substr($0, at + length(ENVIRON["START"]))
+        print substr(rest, 1, index(rest "\"status\":", "\"status\":") - 1)
+        found = 1
+    } END { exit !found }' <<<"$report"
 }
 
 get_member() { # JSON NAME: prints the first number or hexadecimal string of that name.
@@ -100,13 +103,30 @@ check_backups_volume() { # SERVICE: exits unless a container of it starts, and c
         fail "$1 cannot write to the volume backups, so no node was stopped: $output"
 }
 
+# Stands in for a part of the dry run. A state machine of the user's own has a name that its path does not show, so any path passes.
+check_machine() { # SERVICE: fails with advice if RAFTD_MACHINE does not select the state machine that the node reports.
+    local option member='"machine":"([^"]+)"'
+    [[ $(describe_node "$1" 2>/dev/null) =~ $member && $("${compose[@]}" config) != *--machine* ]] || return 0
+    case ${BASH_REMATCH[1]} in
+    hashmap | register | etcd) option=${BASH_REMATCH[1]} ;;
+    sqlite-*) option=sqlite ;; # Its name has the version of its format.
+    *) option="PATH or exec:PROGRAM" ;;
+    esac
+    # shellcheck disable=SC2016 # The container's shell expands the variables.
+    run_in "$1" 'case ${RAFTD_MACHINE:-hashmap} in
+        "$2" | */* | exec:*) ;;
+        *) echo "the data is of the state machine $1; set RAFTD_MACHINE=$2 in .env" >&2 && exit 1 ;;
+        esac' "${BASH_REMATCH[1]}" "$option" </dev/null
+}
+
 # Fails with the node's error if a new container of it would not start, with its real options and memory limit. With `empty`, that is a
 # start without its data. An image before 0.8.0 has no dry run, but checks its options and a backup before it creates its data directory.
 # So it gets one that cannot exist.
 check_start() { # SERVICE VARIABLE=VALUE [empty]
     local output dry_run=true directory=${3:+/dev/shm/empty}
-    if ! run_in "$1" 'raftd --help | grep -q -e --dry-run' </dev/null 2>/dev/null; then
-        echo "$1 has no dry run, so its state machine is not compared with the data's. Is its image older than 0.8.0?" >&2
+    output=$(run_in "$1" 'raftd --help' </dev/null) || return
+    if [[ $output != *--dry-run* ]]; then
+        [ -n "$directory" ] || check_machine "$1" || return
         dry_run='' directory=/dev/null/data
     fi
     if [[ -n $directory && $("${compose[@]}" config) == *--data-dir* ]]; then # It overrides the variable, so the node would use its real data.

@@ -14,6 +14,7 @@ if [ -d "$1" ]; then
 else
     [[ -f $1 && -r $1 ]] || fail "cannot read $1"
     [[ $1 == *.py || $1 == *.mjs ]] || fail "$1 must end in .py or .mjs. Other code needs a folder with a Dockerfile"
+    [ ! "$(dirname "$1")/.." -ef "$scripts/../../.deploy" ] || fail "each run overwrites that folder: name your own $(basename "$1"), or a copy of the folder"
     origin=$(dirname "$1") file=$(basename "$1")
 fi
 origin=$(cd "$origin" && { pwd -W 2>/dev/null || pwd -P; }) # Git Bash has -W, for the path that Windows uses.

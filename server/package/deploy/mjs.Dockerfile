@@ -1,4 +1,5 @@
 # Adds Node and a service to raftd's image. server/package/deploy.sh copies this file into a folder with the service's file.
+# Each run overwrites that folder, so edit only a copy of it.
 FROM raftd AS interpreter
 USER root
 RUN apt-get update && apt-get install -y --no-install-recommends nodejs ca-certificates && rm -rf /var/lib/apt/lists/*

@@ -1,4 +1,5 @@
 # Adds Python and a service to raftd's image. server/package/deploy.sh copies this file into a folder with the service's file.
+# Each run overwrites that folder, so edit only a copy of it.
 FROM raftd AS interpreter
 USER root
 RUN apt-get update && apt-get install -y --no-install-recommends python3-venv && rm -rf /var/lib/apt/lists/* \
@@ -9,7 +10,7 @@ FROM interpreter AS packages
 RUN python3 -m venv --system-site-packages /opt/venv
 WORKDIR /list
 COPY Dockerfile requirements.tx[t] ./
-RUN [ ! -e requirements.txt ] || { sed -i '/raftd[-_]client/d' requirements.txt \
+RUN [ ! -e requirements.txt ] || { sed -i '/^[^#]*raftd[-_]client/d' requirements.txt \
     && /opt/venv/bin/pip install --no-cache-dir --disable-pip-version-check -r requirements.txt \
     && find /opt/venv -name direct_url.json -delete; }
 

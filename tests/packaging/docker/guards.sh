@@ -76,6 +76,8 @@ for script in replace recover restore; do
     RAFTD_MACHINE=etcd rejects "$states" $script node1 'belongs to hashmap'
 done
 LOCKED=1 RAFTD_MACHINE=etcd rejects 'ready ready ready' replace node2 'belongs to hashmap'
+OLD_IMAGE=1 RAFTD_MACHINE=etcd rejects 'ready ready ready' replace node2 'set RAFTD_MACHINE=hashmap'
+OLD_IMAGE=1 RAFTD_MACHINE=etcd rejects 'waiting lost lost' recover node1 'set RAFTD_MACHINE=hashmap'
 OLD_IMAGE=1 replaces 'ready ready ready' node2
 OLD_IMAGE=1 recovers 'down lost lost' node1
 
@@ -84,6 +86,8 @@ touch app/bank.{py,ts}
 rejects none deploy app/missing.py 'cannot read app/missing.py'
 rejects none deploy app/bank.ts 'must end in .py or .mjs'
 rejects none deploy app 'app has no Dockerfile'
+mkdir -p .deploy/bank && touch .deploy/bank/bank.py
+rejects none deploy .deploy/bank/bank.py 'overwrites that folder'
 printf '\xef\xbb\xbf RAFTD_TOKEN_FILE: /secrets/tokens\r\n' >app/.env
 rejects none deploy app/bank.py 'app/.env would have no effect'
 
