@@ -10,7 +10,7 @@
 
 enum {
     WAIT_MS = 1, /* The longest wait for one response. */
-    BUDGET_US_MIN = 1000,
+    BUDGET_US_MIN = 2000,
     SMALL_VIEW_BYTES = 1024 * 1024 /* A view may always keep this much. */
 };
 

@@ -1,6 +1,5 @@
 """The timers of a Python service, under a fake node and in its sandbox."""
 
-import json
 import math
 import sys
 from collections.abc import Callable

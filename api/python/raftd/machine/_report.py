@@ -46,6 +46,15 @@ class Report:
         warnings.showwarning = on_warning
         warnings.filterwarnings("always", NEVER_AWAITED, RuntimeWarning)
 
+    def take_query(self, seconds: float) -> bytes:
+        """Like `take`, for a query of that duration. Most have nothing else to report, and the general form would slow them by 2 %."""
+        op = self.op
+        if op is None or self._texts:
+            self.seconds[op] += seconds
+            return self.take("query")
+        self.op = None
+        return f'[{{"query":{quote(op)},"time_us":{int(seconds * 1e6)}}}]'.encode()
+
     def take(self, kind: str) -> bytes:
         """Returns the JSON for the end of a request of this kind, "command" or "query", and begins the next report."""
         self.op = None

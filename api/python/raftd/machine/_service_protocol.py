@@ -81,12 +81,11 @@ class ServiceProtocol:
         state = (WatchedState if message.get("watched") else ServiceState)(self._applied, stamp)
         begun = time.monotonic()
         outcome, effects = self._run(self._queries, self._applied, message["query"], state)
-        self._report.seconds[self._report.op] += time.monotonic() - begun
-        members = b'"outcomes":[%b],"report":%b' % (outcome, self._report.take("query"))
+        report = self._report.take_query(time.monotonic() - begun)
         # An error, such as a timeout, may have a cause outside of the keys.
-        if isinstance(state, WatchedState) and effects and (reads := encode_reads(state)):
-            return b'{%b,"reads":%b}' % (members, reads)
-        return b"{%b}" % members
+        if type(state) is WatchedState and effects and (reads := encode_reads(state)):
+            return b'{"outcomes":[%b],"report":%b,"reads":%b}' % (outcome, report, reads)
+        return b'{"outcomes":[%b],"report":%b}' % (outcome, report)
 
     def _prepare(self, message: Message) -> None:
         if not message.get("cached"):
