@@ -313,7 +313,6 @@ static void run_timers(struct node *node) {
         timers_prepare(round, &node->service_program->runner);
         end_handlers(node);
         const bool is_appended = append_batch(node, &batch, &problem);
-        node->preparer->timers_index = batch.prepared > 0 ? raft_last_index(node->core) : 0;
         timers_finish(node, round, &problem);
         end_batch(node, &batch, is_appended);
         node->work = true;
@@ -334,8 +333,7 @@ void preparer_turn(struct node *node) {
     }
     kept_places_turn(node);
     expire_keys(node);
-    if (node->preparer->timers_index <= node->applier.applied.index && !node->cluster_time->paused &&
-        may_run_handlers(node) && timers_are_due(node)) {
+    if (!node->cluster_time->paused && may_run_handlers(node) && timers_are_due(node)) {
         run_timers(node);
     }
     if (may_run_handlers(node) && !continue_forward(node) && node->proposals->queued.head != NULL) {

@@ -27,8 +27,6 @@ struct preparer {
     uint64_t unapplied_bytes; /* The size of the entries that were appended since then, and are not applied. */
     raft_index expiry_index;  /* The last entry that expires keys. */
     uint64_t expiry_ms;       /* The time of the last search for expired keys. */
-    raft_index
-        timers_index; /* The last entry of a timer. Until it is applied, the state's heap has timers that have run. */
 };
 
 void preparer_clear(struct preparer *preparer);

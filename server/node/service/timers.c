@@ -11,8 +11,9 @@
 enum {
     RETRY_MS_MIN = 1000,
     RETRY_MS_MAX = 60000,
-    CLOCK_CHECK_MS = 1000, /* The time of day may jump. */
-    HELD_CHECK_MS = 5,     /* The interval of checks while a timer waits for commands. */
+    CLOCK_CHECK_MS = 1000,             /* The time of day may jump. */
+    HELD_CHECK_MS = 5,                 /* The interval of checks while a timer waits for commands. */
+    LISTED_MAX = 2 * TIMERS_ROUND_MAX, /* The heap has the timers of earlier rounds until their entries are applied. */
     SHOWN_KEY_BYTES = 128
 };
 
@@ -58,7 +59,7 @@ bool timers_are_due(struct node *node) {
 
 /* Moves timers that wait for the quarantine behind the other due ones. */
 static void let_others_pass(struct node *node, const struct hashmap_expiry_item *items, uint64_t utc_ms) {
-    for (size_t i = 0; i < TIMERS_ROUND_MAX; i++) {
+    for (size_t i = 0; i < LISTED_MAX; i++) {
         if (service_program_delays(node, pair_value(items[i].pair))) {
             hashmap_expiry_move(&get_map(node)->timers, items[i].pair, utc_ms + RETRY_MS_MIN);
         }
@@ -69,19 +70,19 @@ void timers_collect(struct node *node, uint64_t prepared_until_ms, struct timer_
     const uint64_t time_ms = cluster_clock_now(&node->clock);
     const uint64_t utc_ms = read_utc_ms(node);
     const uint64_t waited_ms = time_ms - MIN(prepared_until_ms, time_ms);
-    struct hashmap_expiry_item items[TIMERS_ROUND_MAX];
+    struct hashmap_expiry_item items[LISTED_MAX];
     size_t count = 0;
     if (prepared_until_ms > node->timers->gap_ms && waited_ms < utc_ms) {
-        count = hashmap_expiry_list_first(&get_map(node)->timers, utc_ms - waited_ms, items, TIMERS_ROUND_MAX);
+        count = hashmap_expiry_list_first(&get_map(node)->timers, utc_ms - waited_ms, items, LISTED_MAX);
     }
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < count && round->count < TIMERS_ROUND_MAX; i++) {
         const struct pair *pair = items[i].pair;
         if (draft_has_pair(round->batch->draft, pair) && !service_program_delays(node, pair_value(pair))) {
             round->pairs[round->count] = pair;
             round->commands[round->count++] = pair_value(pair);
         }
     }
-    if (round->count == 0 && count == TIMERS_ROUND_MAX) {
+    if (round->count == 0 && count == LISTED_MAX) {
         let_others_pass(node, items, utc_ms);
     }
     if (round->count == 0) {

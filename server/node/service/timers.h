@@ -9,7 +9,7 @@
 #include "server/node/node.h"
 #include "server/node/service/service_batch.h"
 
-enum { TIMERS_ROUND_MAX = 1000 };
+enum { TIMERS_ROUND_MAX = 500 };
 
 struct timers {
     uint64_t lost_ms; /* The node's time minus cluster time, at the last check. */

@@ -54,10 +54,12 @@ END_TEST
 
 START_TEST(a_timer_runs_once_while_its_entry_waits_for_the_commit) {
     schedule("t", STORE("a", "1"), 10);
+    schedule("later", STORE("b", "1"), 100);
     hold_commits(true);
     cluster_run(cluster, 200);
+    ck_assert_uint_eq(echo.handlers, 4);
     hold_commits(false);
-    ck_assert(find_key("t") == 0 && echo.handlers == 2);
+    ck_assert(find_key("t") + find_key("later") == 0 && echo.handlers == 4);
 }
 END_TEST
 
@@ -187,7 +189,7 @@ START_TEST(a_timer_that_fails_waits_as_long_as_it_is_late_but_at_most_a_minute) 
 END_TEST
 
 START_TEST(thousands_of_timers_in_quarantine_let_another_pass) {
-    for (size_t i = 0; i < 2 * TIMERS_ROUND_MAX; i++) {
+    for (size_t i = 0; i < 3 * TIMERS_ROUND_MAX; i++) {
         char key[16];
         snprintf(key, sizeof key, "hangs/%zu", i);
         schedule(key, "{\"op\":\"hang\"}", 10);
