@@ -11,7 +11,9 @@ enum {
     CHECK_MS = 1000,
     START_CHECK_MS = 5,
     SLOW_START_MS = 5000, /* After this long, a process that is still starting counts as down. */
-    QUICK_START_MS = 500, /* Queries wait this long for a second process, unless a process has failed. */
+    QUICK_START_MS = 500,
+    FIRST_WAIT_MS_MAX = 2000, /* After this long, the clients send a query to the next node. */
+    SECOND_RETRY_MS_MIN = 5000,
     /* The memory that must stay free beside both processes, for their caches and the growth of the state. */
     SPARE_BYTES = 96 * 1024 * 1024
 };
@@ -205,8 +207,9 @@ static void start_second(struct node *node) {
     if (runner->starting == NULL) {
         /* A query that may have ended a process must not get to end the first one. */
         const bool has_failed = second->has_run || suspects_exist(&program->runner.suspects, node->now_ms);
-        second->awaited_until_ms =
-            node->now_ms + (has_failed ? SLOW_START_MS + (2 * get_usual_start_ms(runner)) : QUICK_START_MS);
+        const uint64_t expected_ms = 2 * get_usual_start_ms(&program->runner);
+        second->awaited_until_ms = node->now_ms + (has_failed ? SLOW_START_MS + expected_ms
+                                                              : MIN(QUICK_START_MS + expected_ms, FIRST_WAIT_MS_MAX));
     }
     if (runner_start(runner)) {
         *second = (struct second_process){.is_wanted = true, .has_run = true};
@@ -216,7 +219,9 @@ static void start_second(struct node *node) {
         node_wake(node, node->now_ms + START_CHECK_MS);
     } else {
         runner->failures = 0; /* The service works without it. */
-        second->cannot_start = true;
+        /* A faulty edit is soon mended, but a port stays taken. So the pause doubles. */
+        second->failed_ms = second->failed_ms != 0 ? second->failed_ms : node->now_ms;
+        second->retry_ms = node->now_ms + MAX(node->now_ms - second->failed_ms, SECOND_RETRY_MS_MIN);
         second->obstacle[0] = '\0';
         record_obstacle(node, "a second process of the program ", runner->failure.text);
     }
@@ -237,7 +242,8 @@ static void keep_second(struct node *node, bool is_check_due) {
         service_program_report_failure(node, runner);
     }
     const bool is_absent = runner->process == NULL && runner->starting == NULL;
-    if (second->cannot_start || node->shutting_down || (is_absent && second->obstacle[0] != '\0' && !is_check_due)) {
+    if (node->now_ms < second->retry_ms || node->shutting_down ||
+        (is_absent && second->obstacle[0] != '\0' && !is_check_due)) {
         return;
     }
     if ((is_absent || (is_check_due && runner->process != NULL)) && !has_memory_for_second(node)) {

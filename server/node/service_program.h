@@ -17,7 +17,8 @@
 struct second_process {
     bool is_wanted;
     bool has_run;
-    bool cannot_start;
+    uint64_t failed_ms;               /* The time of the first in a series of failed starts; 0 if there is none. */
+    uint64_t retry_ms;                /* The earliest time for the next start. */
     uint64_t awaited_until_ms;        /* The time until which queries wait for its current start. */
     char obstacle[NODE_FAILURE_SIZE]; /* The reason why there is none; empty if there is no obstacle. */
 };

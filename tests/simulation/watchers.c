@@ -87,7 +87,8 @@ static void on_ended(void *context, const struct problem *problem) {
 }
 
 static bool is_watching(const struct watcher *watcher) {
-    return watcher->ticket != 0 && watcher->member->node != NULL && watcher->life == watcher->member->life;
+    return watcher->ticket != 0 && watcher->member != NULL && watcher->member->node != NULL &&
+           watcher->life == watcher->member->life;
 }
 
 static void begin(struct simulation *simulation, struct watcher *watcher, size_t at) {

@@ -60,16 +60,29 @@ export async function waitForResult(transport, query, { until = Boolean, ...opti
   const topic = makeQueryTopic(query);
   const elapsedMs = startStopwatch();
   const { index, term, result } = await transport.read(query, options);
-  if (await until(result)) return { index, term, result };
-
   const scope = new Scope(options.signal);
   scope.abortAfter((options.timeoutMs ?? Infinity) - elapsedMs(), new Unavailable("timeout", "the query has had no accepted result in time"));
   try {
+    if (await raceAbort(until(result), scope)) return { index, term, result };
     for await (const response of new Stream(transport, topic, { timeoutMs: Infinity, signal: scope.signal })) {
-      if (await until(response.result)) return response;
+      if (await raceAbort(until(response.result), scope)) return response;
     }
     throw transport.closed.reason;
   } finally {
     scope.abort();
+  }
+}
+
+/**
+ * Returns the verdict of `until`. If that is a promise, throws as soon as the scope aborts.
+ * @param {unknown} verdict @param {Scope} scope
+ */
+async function raceAbort(verdict, scope) {
+  if (!(verdict instanceof Promise)) return verdict;
+  const race = new Scope(scope.signal);
+  try {
+    return await Promise.race([verdict, race.waitForAbort().then(() => Promise.reject(race.signal.reason))]);
+  } finally {
+    race.abort();
   }
 }

@@ -1,5 +1,6 @@
 """The client for threads."""
 
+import inspect
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from ssl import SSLContext
 from types import EllipsisType
@@ -67,6 +68,9 @@ class Client:
 
         Raises Unavailable after the timeout. None waits forever, provided that the first read succeeds within the client's timeout.
         """
+        if inspect.iscoroutinefunction(until):  # Its coroutine would count as true.
+            raise TypeError("until must not be async: use AsyncClient")
+
         async def accept(result: Any) -> object:
             return result if until is None else until(result)
 

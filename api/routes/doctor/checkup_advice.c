@@ -66,9 +66,9 @@ struct service_command checkup_start_command(const struct checkup *checkup, cons
 
 /* Returns the option of this name if docker-compose.yml passes its variable to the nodes, or else NULL. */
 static const struct option *find_compose_option(const char *name, size_t size) {
-    static const char *const fixed[] = {"id",       "listen",   "advertise", "client-url",  "data-dir", "cluster",
-                                        "join",     "discover", "expect",    "learner",     "restore",  "insecure",
-                                        "tls-cert", "tls-key",  "tls-ca",    "tls-optional"};
+    static const char *const fixed[] = {"id",       "listen",   "advertise", "client-url",   "data-dir", "cluster",
+                                        "join",     "discover", "expect",    "learner",      "restore",  "insecure",
+                                        "tls-cert", "tls-key",  "tls-ca",    "tls-optional", "dry-run"};
     for (size_t i = 0; i < sizeof fixed / sizeof fixed[0]; i++) {
         if (text_equals(name, size, fixed[i])) {
             return NULL;

@@ -441,6 +441,13 @@ test("the cache follows a growing state until it is full", () => {
   }
 });
 
+test("reverse as a third argument is an error, and not an ascending loop", (context) => {
+  context.mock.method(process, "emitWarning", () => {});
+  const service = new Service("test");
+  service.query("loop", (state, { method }) => [...state[method]("", "z", { reverse: true })]);
+  for (const method of ["keys", "values", "entries"]) assert.throws(() => service.sandbox().query({ op: "loop", method }), /second argument/);
+});
+
 test("the sandbox warns once about an argument that the state ignores", (context) => {
   const warnings = context.mock.method(process, "emitWarning", () => {}).mock;
   const service = new Service("test");

@@ -112,6 +112,12 @@ class WaitForTest(ClientTest):
             self.assertEqual(self.db.wait_for(GET, is_found), raftd.Response(index, mock.ANY, {"found": True, "value": 1}))
         self.assertEqual(self.rig.requests("watch"), [])
 
+    @only_for_threads
+    def test_rejects_an_async_condition(self) -> None:
+        async def reject(_: object) -> bool:
+            return False
+        self.assertRaises(TypeError, self.db.wait_for, GET, reject)
+
     def test_waits_for_a_truthy_result(self) -> None:
         self.rig.fault(status=200, forward=False, body={"index": 1, "term": 1, "result": 0})
         self.assertEqual(start(self.db.wait_for, GET)().result, {"found": False})

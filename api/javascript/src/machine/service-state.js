@@ -124,7 +124,7 @@ export class ServiceState {
 
   /** @param {Range} range */
   *keys(prefix = "", range = "") {
-    for (const key of this.#openLoop(prefix, range)) {
+    for (const key of this.#openLoop(prefix, range, arguments[2])) {
       yield fromSortable(key);
       this.#checkOpen();
     }
@@ -132,12 +132,15 @@ export class ServiceState {
 
   /** @param {Range} range */
   *values(prefix = "", range = "") {
-    for (const [, value] of this.entries(prefix, range)) yield value;
+    for (const key of this.#openLoop(prefix, range, arguments[2])) {
+      yield Transaction.readInLoop(this.#transaction, key);
+      this.#checkOpen();
+    }
   }
 
   /** @param {Range} range @returns {Generator<[string, any]>} */
   *entries(prefix = "", range = "") {
-    for (const key of this.#openLoop(prefix, range)) {
+    for (const key of this.#openLoop(prefix, range, arguments[2])) {
       yield [fromSortable(key), Transaction.readInLoop(this.#transaction, key)];
       this.#checkOpen();
     }
@@ -163,9 +166,10 @@ export class ServiceState {
 
   /**
    * Returns an iterator over the sortable keys of a loop.
-   * @param {string} prefix @param {Range} range
+   * @param {string} prefix @param {Range} range @param {any} surplus A third argument, as in Python's form.
    */
-  #openLoop(prefix, range) {
+  #openLoop(prefix, range, surplus) {
+    if (surplus?.reverse) throw explain(new TypeError("reverse belongs in the second argument: { start, reverse: true }"));
     const transaction = this.#getTransaction();
     const { start, reverse } = parseRange(range, this.#host.mayReverse);
     const first = importKey(prefix);

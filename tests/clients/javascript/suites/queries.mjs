@@ -157,6 +157,8 @@ export const tests = {
     await rejects(db.waitFor(GET, { until: () => false, timeoutMs: 3000 }), Unavailable, "timeout");
     await rejects(db.waitFor(GET, { until: duringWatch(() => JSON.parse("")) }), SyntaxError);
     await rejects(db.waitFor(GET, { until: duringWatch(() => controller.abort(new RangeError())), signal: controller.signal }), RangeError);
+    const stuck = new AbortController();
+    await rejects(db.waitFor(GET, { until: () => new Promise(() => stuck.abort(new RangeError())), signal: stuck.signal }), RangeError);
     check(signals.every((signal) => signal.aborted));
     await rejects(db.waitFor(GET, { until: duringWatch(() => db.close()) }), Rejected, "closed");
   },

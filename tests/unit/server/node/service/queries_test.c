@@ -144,23 +144,30 @@ START_TEST(in_one_process_a_command_waits_for_the_running_query_and_goes_before_
 }
 END_TEST
 
-START_TEST(a_program_that_does_not_start_twice_serves_with_one_process) {
+START_TEST(a_program_serves_with_one_process_until_a_second_starts) {
     allow_second();
     echo.cannot_start = true;
     assert_state(MISSING);
+    cluster_run(cluster, 30000);
     echo.cannot_start = false;
-    cluster_run(cluster, 5000);
+    cluster_run(cluster, 9000);
     assert_state(MISSING);
     assert_shared("has a syntax error");
+    cluster_run(cluster, 10000);
+    ck_assert_uint_eq(echo.processes, 4);
+    ck_assert_str_eq(cluster_status(cluster, leader).machine.shared_process, "");
 }
 END_TEST
 
 START_TEST(queries_wait_only_a_moment_for_a_slow_second_start) {
+    static const uint64_t usual_ms[] = {0, 600, 10000};
+    static const uint64_t waited_ms[] = {500, 1700, 2000};
     allow_second();
+    get_program(leader)->runner.start_ms = usual_ms[_i];
     echo.hangs_at_start = true;
     struct client *query = client_await(QUERY(cluster, leader, .text = READ));
     assert_result(query, MISSING);
-    ck_assert_uint_lt(query->answered_ms - query->asked_ms, 1000);
+    ck_assert_uint_eq(query->answered_ms - query->asked_ms, waited_ms[_i]);
     echo.hangs_at_start = false;
     cluster_run(cluster, HEARTBEAT_MS);
     ck_assert_ptr_nonnull(get_program(leader)->query_runner.process);
@@ -253,8 +260,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_query_that_hangs_ends_at_its_deadline);
     tcase_add_test(tcase, a_busy_node_serves_the_reads_of_a_query);
     tcase_add_test(tcase, in_one_process_a_command_waits_for_the_running_query_and_goes_before_the_next);
-    tcase_add_test(tcase, a_program_that_does_not_start_twice_serves_with_one_process);
-    tcase_add_test(tcase, queries_wait_only_a_moment_for_a_slow_second_start);
+    tcase_add_test(tcase, a_program_serves_with_one_process_until_a_second_starts);
+    tcase_add_loop_test(tcase, queries_wait_only_a_moment_for_a_slow_second_start, 0, 3);
     tcase_add_test(tcase, the_second_process_follows_the_free_memory);
     tcase_add_test(tcase, a_query_that_crashes_never_reaches_the_first_process);
     tcase_add_test(tcase, a_query_that_has_ended_the_first_process_waits_for_the_second);
