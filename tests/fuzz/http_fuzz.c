@@ -121,7 +121,7 @@ static void check_host(const char *text, size_t size) {
 static bool may(const struct route *route, unsigned held) {
     const char *path = route->path;
     bool admin = strcmp(path, "/v1/leader/transfer") == 0 || strcmp(path, "/v1/snapshot") == 0 ||
-                 strcmp(path, "/v1/upgrade") == 0 ||
+                 strcmp(path, "/v1/upgrade") == 0 || strcmp(path, "/v1/tracebacks") == 0 ||
                  (strncmp(path, "/v1/members", 11) == 0 && strcmp(route->method, "GET") != 0);
     bool write = strcmp(path, "/v1/propose") == 0 || strncmp(path, "/v1/sessions", 12) == 0 ||
                  (strncmp(path, "/v1/kv/", 7) == 0 && strcmp(route->method, "GET") != 0);
