@@ -301,7 +301,7 @@ static enum raftd_end complete_dry_run(struct raftd *node) {
         return unusable(node, "restore", "stopped before the backup was checked");
     }
     if (!dry_run_check_directory(node->options.data_dir, &message) ||
-        !dry_run_check_data(node->options.data_dir, name, &message)) {
+        !dry_run_check_data(node->options.data_dir, node->options.id, name, &message)) {
         return unusable(node, "raftd", message.text);
     }
     const enum raftd_end end = make_backup_directory(node);

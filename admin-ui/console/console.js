@@ -277,7 +277,8 @@ export class Console {
         if (isCommand) this.useKeyFor(body);
         const request = this.makeRequest(kind, body, isTraced);
         this.remember(kind, text);
-        const hint = isCommand ? "Its idempotency key keeps it from being applied twice." : "";
+        const commandHint = text === harmlessCommand.text ? harmlessCommand.words : "Its idempotency key keeps it from being applied twice.";
+        const hint = isCommand ? commandHint : "";
         this.view.showRequest(request, isEtcd ? `With curl, keys and values are base64. ${hint}` : hint);
         this.view.decode = isEtcd ? (/** @type {string} */ json) => decodeResponse(json, body) : null;
         say("console-request", "Request, as it was sent");

@@ -109,7 +109,8 @@ static const struct finding_kind finding_timer_fails = {"timer_fails", CHECKUP_W
 /* The leader has no second process for a service's queries, because memory is short, or the program does not start twice.
  */
 static const struct finding_kind finding_shared_process = {"shared_process", CHECKUP_HINT};
-/* An [operation](metrics.md#operations) of the service has failed within the last 5 minutes. */
+/* An [operation](metrics.md#operations) of the service has failed within the last 5 minutes. The doctor names up to four
+ * for each node. */
 static const struct finding_kind finding_operation_fails = {"operation_fails", CHECKUP_HINT};
 /* An operation has kept its process for 250 ms or more within the last 5 minutes. */
 static const struct finding_kind finding_operation_slow = {"operation_slow", CHECKUP_HINT};

@@ -10,6 +10,8 @@
 #include "storage/leveldb/store_copy.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
 #include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
@@ -82,12 +84,25 @@ static void on_warning(void *context, const char *line) {
     fprintf(stderr, "raftd: %s\n", line);
 }
 
-bool dry_run_check_data(const char *data_dir, const char *machine, struct storage_message *out_message) {
+static bool check_id(const char *data_dir, raft_node_id id, struct storage_message *out_message) {
+    const int directory = open(data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (directory < 0) {
+        return fail(out_message, "cannot read %.300s: %s", data_dir, strerror(errno));
+    }
+    struct storage_identity identity;
+    const bool is_read = identity_read(directory, &identity, out_message) == STORAGE_OK;
+    close(directory);
+    return is_read && (id == 0 || identity.node_id == id ||
+                       fail(out_message, "the data directory %.200s belongs to node %" PRIu64 ", not to node %" PRIu64,
+                            data_dir, identity.node_id, id));
+}
+
+bool dry_run_check_data(const char *data_dir, raft_node_id id, const char *machine, struct storage_message *out_message) {
     char marked[sizeof MACHINE_SERVICE_PREFIX + MACHINE_NAME_SIZE_MAX];
     if (!file_exists(data_dir, IDENTITY_NAME)) {
         return true;
     }
     marks_read_machine(data_dir, marked, sizeof marked);
-    return marks_verify(data_dir, on_warning, NULL, out_message) &&
+    return check_id(data_dir, id, out_message) && marks_verify(data_dir, on_warning, NULL, out_message) &&
            (strcmp(marked, machine) == 0 || check_store(data_dir, marked, machine, out_message));
 }

@@ -39,6 +39,7 @@ class DryRunTest(ClusterTest):
         self.node.freeze()
         self.check(0, "^service seats$")
         self.check(1, f"the data in {self.node.directory} belongs to the Service seats", "--machine", "hashmap")
+        self.check(1, "belongs to node 1, not to node 2", "--id", "2", "--cluster", f"2=http://127.0.0.1:{self.node.port}")
         self.check(2, "--machine: exec:false", "--machine", "exec:false")
         self.node.thaw()
         self.assertEqual(self.node.propose({"op": "put", "key": "a", "value": 1}).status, 200)

@@ -99,6 +99,7 @@ struct checkup_operation {
     char title[OPERATION_NAME_SIZE + sizeof "the command \"\""];
     uint64_t count; /* The incidents since the node started; 0 if this entry is unused. */
     uint64_t ago_ms;
+    bool has_traceback; /* A handler has thrown. Other errors may be the clients' mistakes. */
     char message[OPERATION_MESSAGE_SIZE];
 };
 

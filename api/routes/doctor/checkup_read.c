@@ -74,16 +74,22 @@ static void read_machine(const cJSON *status, struct checkup_node *node) {
     checkup_say(node->shared_process, "%s", response_json_text(status, "shared_process"));
 }
 
-/* Adds an operation with a recent incident to the list. A full list keeps those with the most incidents. */
+static bool matters_less(const struct checkup_operation *left, const struct checkup_operation *right) {
+    return left->has_traceback != right->has_traceback ? right->has_traceback : left->count < right->count;
+}
+
+/* Adds an operation with a recent incident to the list. A full list keeps those with exceptions, and then those with the
+ * most incidents. */
 static void read_incidents(const cJSON *row, const cJSON *incidents,
                            struct checkup_operation list[CHECKUP_OPERATIONS_MAX]) {
     struct checkup_operation operation = {.count = response_json_uint64(incidents, "count"),
-                                          .ago_ms = response_json_uint64(incidents, "ago_ms")};
+                                          .ago_ms = response_json_uint64(incidents, "ago_ms"),
+                                          .has_traceback = response_json_is_true(row, "has_traceback")};
     struct checkup_operation *least = list;
     for (size_t i = 1; i < CHECKUP_OPERATIONS_MAX; i++) {
-        least = list[i].count < least->count ? &list[i] : least;
+        least = matters_less(&list[i], least) ? &list[i] : least;
     }
-    if (operation.count > least->count && operation.ago_ms < CHECKUP_INCIDENT_MS) {
+    if (operation.count > 0 && matters_less(least, &operation) && operation.ago_ms < CHECKUP_INCIDENT_MS) {
         const bool is_query = strcmp(response_json_text(row, "kind"), operation_kind_name(OPERATION_QUERY)) == 0;
         text_append(operation.title, sizeof operation.title, "the %s \"%s\"", is_query ? "query" : "command",
                     response_json_text(row, "op"));

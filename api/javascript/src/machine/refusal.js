@@ -120,7 +120,8 @@ export function logException(error, op) {
  * @param {unknown} error
  */
 export function formatTrace(error) {
-  return truncateText(inspect(error).replace(/(?!\n)\p{Cc}/gu, " "), TRACE_BYTES_MAX);
+  const lines = inspect(error).split("\n").map((line) => truncateText(line, TRACE_BYTES_MAX / 4)); // A long message must leave the frames.
+  return truncateText(lines.join("\n").replace(/(?!\n)\p{Cc}/gu, " "), TRACE_BYTES_MAX);
 }
 
 /** @param {string} text @param {number} bytes */

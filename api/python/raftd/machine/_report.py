@@ -1,5 +1,6 @@
 """Collects the member "report" of a service's responses: times, tracebacks and warnings by operation."""
 
+import os
 import threading
 import time
 import warnings
@@ -37,7 +38,8 @@ class Report:
         def on_warning(message: Warning | str, category: type[Warning], filename: str, lineno: int, *rest: Any, **options: Any) -> None:
             if category is RuntimeWarning and str(message).endswith("was never awaited"):
                 if self.op is not None and threading.current_thread() is threading.main_thread():
-                    self._texts[self.op, "warning"] = format_reason(f"{message}, line {lineno}")
+                    is_library = os.path.dirname(filename) == os.path.dirname(__file__)  # The handler has returned the coroutine.
+                    self._texts[self.op, "warning"] = format_reason(str(message) if is_library else f"{message}, line {lineno}")
                 if (filename, lineno) in places:
                     return
                 places.add((filename, lineno))

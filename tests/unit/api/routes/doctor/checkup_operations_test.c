@@ -49,6 +49,17 @@ START_TEST(the_operations_with_the_most_errors_are_kept) {
 }
 END_TEST
 
+START_TEST(an_exception_outranks_more_frequent_errors) {
+    char members[1024] = "\"operations\":[{\"op\":\"pay\",\"has_traceback\":true,\"errors\":{\"count\":1}}";
+    for (unsigned i = 0; i < CHECKUP_OPERATIONS_MAX; i++) {
+        text_append(members, sizeof members, ",{\"op\":\"q%u\",\"errors\":{\"count\":9}}", i);
+    }
+    text_append(members, sizeof members, "]");
+    take_status(1, members);
+    ck_assert_ptr_nonnull(strstr(findings.list[0].problem, "\"pay\""));
+}
+END_TEST
+
 START_TEST(a_node_without_a_hash_is_no_evidence_of_other_code) {
     ck_assert_uint_eq(take_status(1, "\"sources\":\"a\""), 0);
     ck_assert_uint_eq(take_status(2, "\"service\":true"), 0);
@@ -60,6 +71,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, recent_errors_give_one_hint_for_the_node_that_has_the_most);
     tcase_add_test(tcase, the_operations_with_the_most_errors_are_kept);
+    tcase_add_test(tcase, an_exception_outranks_more_frequent_errors);
     tcase_add_test(tcase, a_node_without_a_hash_is_no_evidence_of_other_code);
 }
 
