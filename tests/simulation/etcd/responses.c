@@ -86,6 +86,18 @@ static bool is_serializable(const struct invocation *invocation) {
     return has_range;
 }
 
+/* A read in slices is admitted when it begins. A compaction can end it later, after its user has lost the permission. */
+static bool is_admitted(const struct world *world, const struct invocation *invocation, const struct observation *seen,
+                        size_t index) {
+    const bool may_have_begun_earlier = seen->error != NULL && seen->error->code == CODE_OUT_OF_RANGE;
+    for (size_t begun = invocation->applied; may_have_begun_earlier && begun < index; begun++) {
+        if (user_clients_is_permitted(world, invocation, begun)) {
+            return true;
+        }
+    }
+    return user_clients_is_permitted(world, invocation, index);
+}
+
 static void check_read(struct world *world, const struct invocation *invocation, const struct observation *seen) {
     const struct model *model = &world->model;
     bool stale = is_serializable(invocation);
@@ -98,7 +110,7 @@ static void check_read(struct world *world, const struct invocation *invocation,
         if (seen->error == NULL && model->states[index].revision != seen->revision) {
             continue;
         }
-        if (!user_clients_is_permitted(world, invocation, index)) {
+        if (!is_admitted(world, invocation, seen, index)) {
             static const struct model_error denied = {CODE_PERMISSION_DENIED, "permission denied"};
             closest.error = &denied;
             continue;
