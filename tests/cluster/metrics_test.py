@@ -13,6 +13,8 @@ from shop import read_findings
 
 FOLDER = os.path.join(ROOT, "api", "prometheus")
 ONLY_WITH_TLS = {"raftd_tls_certificate_expires_seconds"}  # tls_test looks for it.
+# operations_test looks for these.
+ONLY_WITH_SERVICE = {f"raftd_operation_{name}_total" for name in ("calls", "refusals", "errors", "seconds")}
 PROMTOOL = shutil.which(os.environ.get("PROMTOOL", "promtool"))
 
 
@@ -92,13 +94,13 @@ class Metrics(ClusterTest):
         with self.subTest("docs/metrics.md has every family, with its type and labels, and no other"):
             rows = families_in_manual()
             self.assertEqual(len(rows), len({row[0] for row in rows}), "a family twice")
-            documented = {family: (kind, labels) for family, kind, labels in rows if family not in ONLY_WITH_TLS}
+            documented = {family: (kind, labels) for family, kind, labels in rows if family not in ONLY_WITH_TLS | ONLY_WITH_SERVICE}
             self.assertEqual(set(documented), set(families))
             for family, (kind, labels) in documented.items():
                 self.assertEqual(kind, families[family][0], family)
                 if family != "raftd_peer_snapshot_ratio":  # While a snapshot is on its way only.
                     self.assertEqual(labels, families[family][1], family)
-            self.assertLessEqual(ONLY_WITH_TLS, {row[0] for row in rows})
+            self.assertLessEqual(ONLY_WITH_TLS | ONLY_WITH_SERVICE, {row[0] for row in rows})
         with self.subTest("the dashboard and the rules ask for what is there, and no label that is not"):
             expressions = dashboard_expressions() + alert_expressions()
             self.assertGreaterEqual(len(alert_expressions()), len(alert_names()))
