@@ -18,16 +18,16 @@ service.command("fill_expiring", (state, { start, end, value }) => {
   }
 });
 
-service.command("fill_timers", (state, { start, end, value, at_ms }) => {
-  for (let number = start; number < end; number++) state.schedule(`t${pad(number)}`, makePut(number, value), { at: at_ms });
+service.command("fill_timers", (state, { start, end, value, at_ms: at }) => {
+  for (let number = start; number < end; number++) state.schedule(`t${pad(number)}`, makePut(number, value), { at });
 });
 
-service.command("set_alarms", (state, { times_ms }) => {
-  for (const at of times_ms) state.schedule(`alarm/${at}`, { op: "ring", at_ms: at }, { at });
+service.command("set_alarms", (state, { times_ms: times }) => {
+  for (const at of times) state.schedule(`alarm/${at}`, { op: "ring", at_ms: at }, { at });
 });
 
-service.command("ring", (state, { at_ms }) => {
-  state.set(`late/${at_ms}`, state.now - at_ms);
+service.command("ring", (state, { at_ms: at }) => {
+  state.set(`late/${at}`, state.now - at);
 });
 
 service.command("pid", () => process.pid);
