@@ -130,6 +130,14 @@ class MembershipTest(ClusterTest):
         self.assertEqual(answer.status, 200, answer)
         return answer
 
+    def transfer(self, through, target):
+        """Retries if another node wins: a leader whose disk stalls chooses its own successor."""
+        def ask():
+            answer = through.ask("POST", "/v1/leader/transfer", json.dumps({"to": target.number}))
+            return None if answer.status == 409 and "the election was won by" in answer.json()["detail"] else answer
+        answer = wait_for(ask, "no other node wins the election")
+        self.assertEqual(answer.status, 200, answer)
+
     def check_writes(self, writers, nodes):
         def equal():
             applied = {(node.status()["applied_index"], node.status()["last_index"]) for node in nodes}
@@ -191,9 +199,7 @@ class MembershipTest(ClusterTest):
         self.go_on(writers)
         rest = [node for node in nodes.values() if node is not leader]
         for i in range(10):  # Leadership moves around.
-            target = rest[i % len(rest)]
-            answer = rest[(i + 1) % len(rest)].ask("POST", "/v1/leader/transfer", json.dumps({"to": target.number}))
-            self.assertEqual(answer.status, 200, answer)
+            self.transfer(rest[(i + 1) % len(rest)], rest[i % len(rest)])
         self.go_on(writers)
 
         # All others at once.
