@@ -219,7 +219,7 @@ static void start_second(struct node *node) {
         node_wake(node, node->now_ms + START_CHECK_MS);
     } else {
         runner->failures = 0; /* The service works without it. */
-        /* A faulty edit is soon mended, but a port stays taken. So the pause doubles. */
+        /* Exponential backoff: an error in the source is soon fixed, but a port stays in use. */
         second->failed_ms = second->failed_ms != 0 ? second->failed_ms : node->now_ms;
         second->retry_ms = node->now_ms + MAX(node->now_ms - second->failed_ms, SECOND_RETRY_MS_MIN);
         second->obstacle[0] = '\0';

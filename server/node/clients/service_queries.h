@@ -1,4 +1,4 @@
-/* Runs the queries of a service, one at a time, on a frozen view of the keys. The node goes on meanwhile.
+/* Runs the queries of a service, one at a time, on a frozen view of the keys. They do not block the event loop.
  *
  * Most queries take less than a turn. So the node waits a moment for the response to each message that it sends, but for no
  * longer in a turn than it has spent on other work. A slower response wakes it (node_get_query_event). The standby serves

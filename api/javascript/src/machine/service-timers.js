@@ -4,7 +4,7 @@ import { explain, Invalid } from "./refusal.js";
 import { checkOptions } from "./service-options.js";
 import { describeLoss, encodeStrictly } from "./values.js";
 
-// These bounds tell a time from a delay, and from a time in another unit.
+// These bounds distinguish a time from a delay, and from a time in another unit.
 /** In 2001. As a delay, it is 31 years. */
 const MIN_TIME_MS = 1e12;
 /** In 5138. In microseconds, it is in 1973. */
