@@ -118,13 +118,23 @@ static const struct api_write *keep_attempt(struct submission *submission, const
     return &attempt->write;
 }
 
+static void find_first_outcome(const struct node *node, const struct deferred *attempt,
+                               struct message_outcome *out_outcome) {
+    const struct retry retry = {.origin = &attempt->origin, .command = attempt->commands[0], .is_rejected = true};
+    const enum retry_verdict verdict = retries_find_outcome(node, &retry, out_outcome);
+    if (verdict == RETRY_ABSENT) {
+        out_outcome->problem = attempt->rejection;
+    } else if (verdict == RETRY_UNKNOWN) {
+        problem_set(&out_outcome->problem, PROBLEM_NOT_READY, true,
+                    "this node cannot confirm the result of the command's first attempt; retry on the leader");
+    }
+}
+
 static void on_table_current(void *context, const struct node_query_answer *response) {
     struct submission *submission = context;
-    const struct deferred *attempt = submission->deferred;
     struct message_outcome outcome = {.problem = response->problem};
-    if (response->problem.code == PROBLEM_NONE && user_access_check_login(submission->principal, &outcome.problem) &&
-        !node_find_first_outcome(submission->api->node, &attempt->origin, attempt->commands[0], &outcome)) {
-        outcome = (struct message_outcome){.problem = attempt->rejection};
+    if (response->problem.code == PROBLEM_NONE && user_access_check_login(submission->principal, &outcome.problem)) {
+        find_first_outcome(submission->api->node, submission->deferred, &outcome);
     }
     finish_write(submission, &outcome, 1);
 }

@@ -193,8 +193,8 @@ UNUSED(const struct node_outage *node_outage(const struct node *node))
 UNUSED(bool node_withdraw(struct node *node, uint64_t ticket))
 UNUSED(void node_trace(struct node *node, uint64_t ticket))
 UNUSED(bool node_ready(const struct node *node, char *why, size_t size))
-UNUSED(bool node_find_first_outcome(const struct node *node, const struct origin *origin, struct json_span command,
-                                    struct message_outcome *out_outcome))
+UNUSED(enum retry_verdict retries_find_outcome(const struct node *node, const struct retry *retry,
+                                               struct message_outcome *out_outcome))
 #pragma GCC diagnostic pop
 
 /* From the first line that is refused on, all are. */

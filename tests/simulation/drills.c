@@ -1,5 +1,6 @@
-/* Two faults with a known right outcome, applied to the cluster once it is at rest. The random faults end by themselves, so
+/* Faults with a known right outcome, applied to the cluster once it is at rest. The random faults end by themselves, so
  * they cannot show that a request or the cluster would have waited for ever. */
+#include "retries.h"
 #include "simulation.h"
 
 enum { ELECTIONS_MAX = 30, RESPONSE_ELECTIONS = 3, COMMAND_SIZE = 80 };
@@ -65,8 +66,7 @@ static void freeze_leader(struct simulation *simulation) {
     struct cluster *cluster = simulation->cluster;
     const struct plan *plan = &simulation->plan;
     size_t followers[CLUSTER_MAX] = {0};
-    /* Under a small budget, the drill's idempotency key would displace one that the model of retries.c expects. */
-    if (list_followers(simulation, followers) < 2 || plan->has_budgets) {
+    if (list_followers(simulation, followers) < 2) {
         return;
     }
     struct member *leader = &cluster->members[cluster_leader(cluster)];
@@ -105,7 +105,13 @@ void drills_run(struct simulation *simulation) {
         return;
     }
     const enum fault fault = draw(simulation, STREAM_CONFIGURATION, 2) == 0 ? FAULT_FULL_DISK : FAULT_PAUSE;
-    if (!simulation->options.without[fault]) {
+    size_t followers[CLUSTER_MAX] = {0};
+    if (fault == FAULT_PAUSE && simulation->plan.has_budgets) {
+        /* The idempotency key of freeze_leader would displace one that the model of retries.c expects. */
+        if (list_followers(simulation, followers) > 0) {
+            retries_lose_response(simulation, followers[0]);
+        }
+    } else if (!simulation->options.without[fault]) {
         (fault == FAULT_PAUSE ? freeze_leader : remove_beside_full_disks)(simulation);
     }
 }

@@ -56,17 +56,8 @@ void retries_draw(struct simulation *simulation) {
     }
 }
 
-void retries_step(struct simulation *simulation) {
-    struct member *member = &simulation->cluster->members[draw_below(simulation, simulation->cluster->count)];
-    if (fault_happens(simulation, FAULT_RETRIES)) {
-        resize_member(simulation, member);
-    }
-    if (simulation->plan.rate[FAULT_RETRIES] == 0 || !member_is_up(member) || draw_below(simulation, 2) == 0) {
-        return;
-    }
-    const int number = (int)draw_below(simulation, KEY_COUNT);
-    const size_t key_number =
-        draw_below(simulation, 2) == 0 ? (size_t)number : KEY_COUNT + simulation->cluster->client_count;
+static struct client *propose_with_key(struct simulation *simulation, const struct member *member, int number,
+                                       size_t key_number) {
     char key[24], command[1024];
     snprintf(key, sizeof key, "%0*zu", KEY_SIZE, key_number);
     snprintf(command, sizeof command,
@@ -79,6 +70,50 @@ void retries_step(struct simulation *simulation) {
     client->number = key_number;
     client->floor = simulation->truth->committed;
     client->commit_index = member->node->leader_commit;
+    return client;
+}
+
+void retries_step(struct simulation *simulation) {
+    struct member *member = &simulation->cluster->members[draw_below(simulation, simulation->cluster->count)];
+    if (fault_happens(simulation, FAULT_RETRIES)) {
+        resize_member(simulation, member);
+    }
+    if (simulation->plan.rate[FAULT_RETRIES] == 0 || !member_is_up(member) || draw_below(simulation, 2) == 0) {
+        return;
+    }
+    const int number = (int)draw_below(simulation, KEY_COUNT);
+    const size_t key_number =
+        draw_below(simulation, 2) == 0 ? (size_t)number : KEY_COUNT + simulation->cluster->client_count;
+    propose_with_key(simulation, member, number, key_number);
+}
+
+void retries_lose_response(struct simulation *simulation, size_t follower) {
+    struct cluster *cluster = simulation->cluster;
+    const struct plan *plan = &simulation->plan;
+    const struct member *leader = &cluster->members[cluster_leader(cluster)];
+    const int number = (int)draw_below(simulation, KEY_COUNT);
+    const struct client *first = propose_with_key(simulation, &cluster->members[follower], number, (size_t)number);
+    while (first->answers == 0) {
+        cluster_run(cluster, plan->heartbeat_ms);
+    }
+    TELL(simulation, "drill: the leader drops all keys, but cannot commit, and node %zu loses a response", follower + 1);
+    for (size_t i = 0; i < cluster->count; i++) {
+        cluster->members[i].hold_writes = i != leader->at;
+    }
+    leader->node->options.limits.retry_bytes = 1;
+    cluster_run(cluster, draw_below(simulation, 2 * (uint64_t)plan->heartbeat_ms));
+    cluster->breaking[follower][leader->at] = true;
+    const struct client *retry = propose_with_key(simulation, &cluster->members[follower], number, (size_t)number);
+    cluster_run(cluster, plan->network_ms + 1);
+    cluster->breaking[follower][leader->at] = false;
+    cluster_run(cluster, draw_below(simulation, 2 * (plan->heartbeat_ms + plan->network_ms)));
+    for (size_t i = 0; i < cluster->count; i++) {
+        cluster->members[i].hold_writes = false;
+    }
+    leader->node->options.limits.retry_bytes = leader->options.limits.retry_bytes;
+    while (retry->answers == 0) {
+        cluster_run(cluster, plan->heartbeat_ms);
+    }
 }
 
 bool retries_is_settled(const struct simulation *simulation, const struct node *leader, const struct members *members) {
@@ -188,10 +223,53 @@ static bool is_stored(const struct retries_model *model, const struct client *cl
                 : strcmp(line->text, stored->result) == 0 && (stored->omitted == 0 || stored->omitted > client->floor));
 }
 
+static bool is_own_client(const struct client *client) {
+    return client->op != NULL && strcmp(client->op, "retry") == 0;
+}
+
+/* Returns false if the response promises that this request has no effect of its own. */
+static bool may_take_effect(const struct client *client) {
+    if (client->answers == 0 || client->unheard) {
+        return true;
+    }
+    const struct client_line *line = client->lines;
+    if (line->problem.code != PROBLEM_NONE && !line->problem.is_recorded) {
+        return line->problem.outcome_unknown;
+    }
+    return !line->duplicate || line->id.index > client->floor;
+}
+
+/* Checks that each application of a key has a request that accounts for it. */
+static void check_applications(const struct retries_model *model, const struct simulation *simulation) {
+    const struct cluster *cluster = simulation->cluster;
+    size_t requests[KEY_COUNT] = {0};
+    size_t next = 0;
+    for (raft_index index = 1; index <= simulation->truth->committed; index++) {
+        for (; next < cluster->client_count; next++) {
+            const struct client *client = cluster->clients[next];
+            if (!is_own_client(client) || client->number >= KEY_COUNT) {
+                continue;
+            }
+            if (client->floor >= index) {
+                break;
+            }
+            requests[client->number] += may_take_effect(client) ? 1 : 0;
+        }
+        const struct stored_key *response = &model->responses[index];
+        if (response->index == index && response->key < KEY_COUNT) {
+            ck_assert_msg(requests[response->key] > 0,
+                          "the idempotency key %" PRIu64 " was applied at %" PRIu64 " for a duplicate or rejected request",
+                          response->key, index);
+            requests[response->key]--;
+        }
+    }
+}
+
 void retries_model_finish(struct retries_model *model, const struct simulation *simulation) {
+    check_applications(model, simulation);
     for (size_t i = 0; i < simulation->cluster->client_count; i++) {
         const struct client *client = simulation->cluster->clients[i];
-        if (client->op == NULL || strcmp(client->op, "retry") != 0 || client->answers == 0 || client->unheard) {
+        if (!is_own_client(client) || client->answers == 0 || client->unheard) {
             continue;
         }
         ck_assert(client->lines->problem.code != PROBLEM_KEY_REUSED);

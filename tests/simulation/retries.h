@@ -12,6 +12,9 @@ struct retries_model;
 /* Call it after the actors have their kinds. */
 void retries_draw(struct simulation *simulation);
 void retries_step(struct simulation *simulation);
+/* Loses the response to a retry at `follower`, while an entry that drops its key awaits the commit. The cluster must be at
+ * rest. */
+void retries_lose_response(struct simulation *simulation, size_t follower);
 /* Returns true if the leader's table has the budget of the smallest member. */
 bool retries_is_settled(const struct simulation *simulation, const struct node *leader, const struct members *members);
 

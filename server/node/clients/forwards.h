@@ -46,7 +46,8 @@ struct forwards_sender {
     size_t pending;            /* The number of accepted requests without a response. */
     uint64_t arrived_ms;       /* That of the last accepted request's proposal. */
     uint64_t blocked_until_ms; /* The node's time until which the sender may be blocked, or its next request in transit. */
-    uint64_t taken[FORWARDS_WINDOW / 64]; /* Bit sequence % FORWARDS_WINDOW, of the newest FORWARDS_WINDOW numbers. */
+    uint64_t taken[FORWARDS_WINDOW / 64];   /* Bit sequence % FORWARDS_WINDOW, of the newest FORWARDS_WINDOW numbers. */
+    uint64_t settled[FORWARDS_WINDOW / 64]; /* The same bit is set once all commands of that request have known outcomes. */
 };
 
 struct forwards {

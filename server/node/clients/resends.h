@@ -4,7 +4,7 @@
  * most one forwarding of a command takes effect:
  *
  * - In the same term, the follower repeats the request with the same sequence number, which the leader accepts only once.
- *   If it has accepted the first, it responds from its table.
+ *   If it has applied or rejected the first, it responds from its table.
  * - Once the follower has applied an entry of a later term, its own table shows whether the command took effect. If it did
  *   not, the command is queued again. If the table has dropped keys that are as recent, the outcome is unknown.
  *
@@ -20,8 +20,5 @@ void resends_add(struct node *node, struct forward *forward);
 void resends_turn(struct node *node);
 /* Removes and returns a forward that is to be repeated to the leader of `term`. Returns NULL if there is none. */
 struct forward *resends_take_repeatable(struct forwards *forwards, raft_term term);
-/* Like node_find_first_outcome, but returns false if this node's state, or the client's permission, is in doubt. */
-bool resends_find_outcome(const struct node *node, const struct origin *origin, struct json_span command,
-                          struct message_outcome *out_outcome);
 
 #endif

@@ -316,12 +316,17 @@ bool node_check(const struct node *node, struct json_span command, bool *out_may
     return true;
 }
 
-bool node_find_first_outcome(const struct node *node, const struct origin *origin, struct json_span command,
-                             struct message_outcome *out_outcome) {
-    (void)origin;
-    (void)command;
+enum retry_verdict retries_find_outcome(const struct node *node, const struct retry *retry,
+                                        struct message_outcome *out_outcome) {
+    assert(retry->is_rejected);
+    if (!node->duplicate) {
+        return RETRY_ABSENT;
+    }
+    if (node->is_unconfirmed) {
+        return RETRY_UNKNOWN;
+    }
     *out_outcome = (struct message_outcome){.id = {12, 3}, .result = json_span_of(node->result), .duplicate = true};
-    return node->duplicate;
+    return RETRY_FOUND;
 }
 
 static struct fake_call *add_query(struct node *node, enum fake_call_kind kind, const struct node_query *query,

@@ -59,6 +59,10 @@ START_TEST(invalid_retry_waits_for_a_linearizable_read) {
     const struct fake_call *read = fake_node_last(harness->node);
     ck_assert(harness->node->call_count == 1 && read->kind == FAKE_QUERY && read->consistency == NODE_LINEARIZABLE);
 
+    harness->node->is_unconfirmed = true;
+    reply = post(harness, "/v1/propose?session=1&seq=1", "\"bad\"");
+    check_problem(&reply, 503, "not_ready", "unknown");
+
     harness->node->duplicate = false; /* Without a leader, a miss proves nothing. */
     problem_set(&harness->node->problem, PROBLEM_NO_LEADER, false, "no leader");
     reply = post(harness, "/v1/propose?session=1&seq=1", "\"bad\"");

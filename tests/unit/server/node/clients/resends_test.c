@@ -1,6 +1,7 @@
 /* Tests forwarded commands with an idempotency key whose response is lost. */
 #include "server/node/clients/resends.h"
 #include "server/node/lag.h"
+#include "server/node/retries.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/server/cluster_members.h"
 
@@ -144,6 +145,71 @@ START_TEST(new_leader_uses_its_table_only_after_it_has_caught_up) {
 }
 END_TEST
 
+static void hold_commits(bool is_held) {
+    cluster->members[follower].hold_writes = is_held;
+    cluster->members[(leader + 2) % 3].hold_writes = is_held;
+}
+
+static struct client *lose_first_response(void) {
+    cluster->breaking[follower][leader] = true;
+    struct client *client = propose_with_key(ADD);
+    cluster->breaking[follower][leader] = false;
+    return client;
+}
+
+enum { STILL_PENDING, TIMED_OUT, NUMBER_WRAPPED, NUMBER_TOO_OLD, PENDING_CASES };
+
+START_TEST(leader_returns_no_record_while_the_request_can_take_effect) {
+    form_cluster(0);
+    client_await(propose_with_key(ADD));
+    cluster_run(cluster, HEARTBEAT_MS);
+    struct node *node = cluster_node(cluster, leader);
+    struct forwards *forwards = cluster_node(cluster, follower)->forwards;
+    hold_commits(true);
+    node->options.limits.retry_bytes = 1; /* The entry that drops the key is ahead of the retry. */
+    cluster_run(cluster, HEARTBEAT_MS);
+    if (_i == NUMBER_WRAPPED) {
+        forwards->next_sequence += FORWARDS_WINDOW - 1;
+    }
+    struct client *retry = lose_first_response();
+    if (_i == TIMED_OUT) {
+        node->proposals->appended.tail->deadline_ms = 0;
+        node->proposals->appended_due_ms = 0;
+        proposals_end_overdue(node);
+        proposals_deliver(node);
+    } else if (_i == NUMBER_TOO_OLD) { /* The leader has since rejected a whole window of requests. */
+        node->forwards->senders[0].highest += FORWARDS_WINDOW;
+        memset(node->forwards->senders[0].settled, 0xff, sizeof node->forwards->senders[0].settled);
+    }
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert_uint_eq(retry->answers, 0);
+    ck_assert(forwards->in_doubt->is_repeated);
+    hold_commits(false);
+    assert_problem(client_await(retry), PROBLEM_LEADERSHIP_LOST, true);
+    assert_result(client_await(cluster_propose(cluster, leader, ADD)), "{\"value\":3}");
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(leader_returns_a_record_while_other_requests_of_the_sender_are_pending) {
+    form_cluster(0);
+    client_await(propose_with_key(ADD));
+    cluster_run(cluster, HEARTBEAT_MS);
+    struct client *retry = lose_first_response();
+    hold_commits(true);
+    struct forwards *forwards = cluster_node(cluster, follower)->forwards;
+    struct forward *in_doubt = forwards->in_doubt;
+    forwards->in_doubt = NULL; /* The other request goes first. */
+    const struct client *other = cluster_propose(cluster, follower, PUT("a", "1"));
+    cluster_run(cluster, HEARTBEAT_MS);
+    forwards->in_doubt = in_doubt;
+    assert_result(client_await(retry), "{\"value\":1}");
+    ck_assert(retry->lines[0].duplicate);
+    ck_assert_uint_eq(other->answers, 0);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(end_of_the_wait_is_no_rejection) {
     form_cluster(1);
     cluster->breaking[follower][leader] = true;
@@ -191,6 +257,12 @@ START_TEST(retry_gets_the_stored_result_only_with_permission) {
     struct client *retry = propose_with_key(command);
     cluster->breaking[follower][leader] = false;
     assert_problem(client_await(retry), is_denied ? PROBLEM_LEADERSHIP_LOST : PROBLEM_NONE, is_denied);
+
+    const struct origin origin = {.type = RAFT_COMMAND, .key = json_span_of("\"key\"")};
+    const struct retry rejected = {.origin = &origin, .command = json_span_of(command), .is_rejected = true};
+    struct message_outcome outcome;
+    ck_assert_int_eq(retries_find_outcome(cluster_node(cluster, follower), &rejected, &outcome),
+                     is_denied ? RETRY_ABSENT : RETRY_FOUND);
     cluster_destroy(cluster);
 }
 END_TEST
@@ -203,6 +275,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, outdated_record_of_an_earlier_term_is_no_result);
     tcase_add_test(tcase, follower_uses_its_table_only_after_it_has_caught_up);
     tcase_add_test(tcase, new_leader_uses_its_table_only_after_it_has_caught_up);
+    tcase_add_loop_test(tcase, leader_returns_no_record_while_the_request_can_take_effect, 0, PENDING_CASES);
+    tcase_add_test(tcase, leader_returns_a_record_while_other_requests_of_the_sender_are_pending);
     tcase_add_loop_test(tcase, end_of_the_wait_is_no_rejection, 0, 2);
     tcase_add_loop_test(tcase, retry_gets_the_stored_result_only_with_permission, 0, 2);
 }

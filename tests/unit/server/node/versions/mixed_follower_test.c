@@ -3,6 +3,7 @@
 #include "tests/support/check_main.h"
 
 #include "server/node/handover.h"
+#include "server/node/retries.h"
 
 static struct cluster *cluster;
 static size_t leader;
@@ -53,6 +54,24 @@ START_TEST(follower_without_a_leader_returns_no_unconfirmed_result_for_a_lost_re
     ck_assert_uint_eq(client->answers, 0);
     cluster_kill(cluster, leader);
     ck_assert(client_await(client)->lines[0].problem.outcome_unknown);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+static enum retry_verdict find_rejected(size_t at, const char *key_literal) {
+    const struct origin origin = {.type = RAFT_COMMAND, .key = json_span_of(key_literal)};
+    const struct retry retry = {.origin = &origin, .command = json_span_of(PUT("a", "1")), .is_rejected = true};
+    struct message_outcome outcome;
+    return retries_find_outcome(cluster_node(cluster, at), &retry, &outcome);
+}
+
+START_TEST(follower_returns_no_result_of_its_own_for_a_retry_that_it_rejects) {
+    form_mixed_cluster();
+    client_await(cluster_propose_once(cluster, leader, PUT("a", "1"), "key", 0, 0));
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+    ck_assert_int_eq(find_rejected(third, "\"key\""), RETRY_FOUND);
+    ck_assert_int_eq(find_rejected(mixed, "\"key\""), RETRY_UNKNOWN);
+    ck_assert_int_eq(find_rejected(mixed, "\"new\""), RETRY_ABSENT);
     cluster_destroy(cluster);
 }
 END_TEST
@@ -165,6 +184,7 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, follower_of_a_suspended_leader_serves_no_linearizable_query);
+    tcase_add_test(tcase, follower_returns_no_result_of_its_own_for_a_retry_that_it_rejects);
     tcase_add_test(tcase, follower_wins_the_first_transfer_that_it_accepts);
     tcase_add_test(tcase, suspended_leader_pauses_between_transfers_that_cannot_connect);
     tcase_add_test(tcase, follower_without_a_leader_returns_no_unconfirmed_result_for_a_lost_response);
