@@ -30,7 +30,7 @@ enum { NODE_SHUT_DOWN_GRACE_MS = 2000 };
     PART(links)                                                                                                            \
     PART(peer_table)                                                                                                       \
     PART(proposals)                                                                                                        \
-    PART(kept_places)                                                                                                      \
+    PART(arrivals)                                                                                                         \
     PART(forwards)                                                                                                         \
     PART(state_quota)                                                                                                      \
     PART(cluster_time)                                                                                                     \

@@ -2,6 +2,7 @@
 
 #include "server/base/min_max.h"
 #include "server/machine/registry.h"
+#include "server/node/clients/arrivals.h"
 #include "server/node/disk_space.h"
 #include "server/node/handover.h"
 #include "server/node/membership/admission.h"
@@ -31,32 +32,31 @@ static bool rejects_commands(const struct node *node) {
            node->applier.applied.index >= node->applier.limit || service_program_stops_time(node);
 }
 
-void cluster_time_turn(struct node *node) {
+static void advance_clock(struct node *node, bool pauses) {
     struct cluster_time *time = node->cluster_time;
-    bool pauses = rejects_commands(node);
-    if (!node_is_leader(node) || pauses) {
-        time->since_ms = 0;
-    }
-    if (!node_is_leader(node)) {
-        time->turn_ms = 0;
-        return;
-    }
     const raft_term term = raft_current_term(node->core);
     const uint64_t election_ms = node->options.election_timeout_ms;
     uint64_t max_step_ms = can_expire_something(node) ? election_ms : UINT64_MAX;
-    time->settled_ms = term > node->clock.term ? node->now_ms + election_ms : time->settled_ms;
+    if (term > node->clock.term) {
+        arrivals_on_elected(node);
+    }
     cluster_clock_lead(&node->clock, term, node->now_ms);
     cluster_clock_pass(&node->clock, node->now_ms, pauses || time->paused ? 0 : max_step_ms);
     time->paused = pauses;
-    time->turn_ms = node->now_ms >= time->settled_ms ? cluster_clock_now(&node->clock) : 0;
     if (node_is_busy(node)) {
         node_wake(node, node->now_ms + (election_ms / 2));
     }
 }
 
-uint64_t cluster_time_find_arrival(const struct node *node, uint64_t waited_ms) {
-    const uint64_t turn_ms = node->cluster_time->turn_ms;
-    return turn_ms - MIN(turn_ms, waited_ms);
+void cluster_time_turn(struct node *node) {
+    bool pauses = rejects_commands(node);
+    if (!node_is_leader(node) || pauses) {
+        node->cluster_time->since_ms = 0;
+    }
+    if (node_is_leader(node)) {
+        advance_clock(node, pauses);
+    }
+    arrivals_on_tick(node);
 }
 
 /* Returns the newest timestamp in the log after a truncation. Unapplied entries that are only on disk and not in the cache

@@ -28,23 +28,18 @@ enum {
 };
 
 struct cluster_time {
-    bool paused;         /* The clock has been paused since the last turn. */
-    raft_index expiry;   /* The index of this leader's newest expiry entry. */
-    raft_term term;      /* The term of that expiry entry. */
-    uint64_t logged_ms;  /* When that entry was appended. At most one is appended per millisecond. */
-    uint64_t due_ms;     /* The due time that the state machine last reported, in cluster time. */
-    uint64_t since_ms;   /* Since when `due_ms` has been overdue without interruption; 0 if it is not. */
-    uint64_t settled_ms; /* The node's time one election timeout after it became the leader. */
-    uint64_t turn_ms;    /* The cluster time of the last turn; 0 before `settled_ms`, and on a follower. */
-    bool warned;         /* The warning about `due_ms` has been logged. */
+    bool paused;        /* The clock has been paused since the last turn. */
+    raft_index expiry;  /* The index of this leader's newest expiry entry. */
+    raft_term term;     /* The term of that expiry entry. */
+    uint64_t logged_ms; /* When that entry was appended. At most one is appended per millisecond. */
+    uint64_t due_ms;    /* The due time that the state machine last reported, in cluster time. */
+    uint64_t since_ms;  /* Since when `due_ms` has been overdue without interruption; 0 if it is not. */
+    bool warned;        /* The warning about `due_ms` has been logged. */
 };
 
 /* Advances the leader's clock unless it is paused. Call it at the start of a turn, but in a busy node only for a
  * service. */
 void cluster_time_turn(struct node *node);
-/* Returns the earliest cluster time at which a request may have reached the cluster, if this leader receives it now from a
- * node that has kept it for `waited_ms`. That is 0 for a new leader: the request may have waited at the previous one. */
-uint64_t cluster_time_find_arrival(const struct node *node, uint64_t waited_ms);
 /* Sets the clock back after a log truncation: the timestamps of the removed entries no longer count. The entries must
  * already be gone from `node->cache`. */
 void cluster_time_truncated(struct node *node);

@@ -43,9 +43,6 @@ struct forwards_sender {
     char incarnation[STORAGE_INCARNATION_SIZE + 1];
     uint64_t highest;
     uint64_t last_used_ms;
-    size_t pending;            /* The number of accepted requests without a response. */
-    uint64_t arrived_ms;       /* That of the last accepted request's proposal. */
-    uint64_t blocked_until_ms; /* The node's time until which the sender may be blocked, or its next request in transit. */
     uint64_t taken[FORWARDS_WINDOW / 64];   /* Bit sequence % FORWARDS_WINDOW, of the newest FORWARDS_WINDOW numbers. */
     uint64_t settled[FORWARDS_WINDOW / 64]; /* The same bit is set once all commands of that request have known outcomes. */
 };
@@ -55,6 +52,7 @@ struct forwards {
     struct forward *in_doubt; /* Ended without an outcome (resends.h). */
     uint64_t run;             /* Of this process: a member that was started again counts its forwards from one. */
     uint64_t next_sequence;
+    size_t at_once;          /* FORWARDS_AT_ONCE, unless a test lowers it on all nodes. */
     raft_node_id refused_by; /* This leader of this term refused or could not be reached: */
     raft_term refused_term;
     uint64_t retry_ms;               /* it is not asked again before. */
@@ -76,8 +74,6 @@ bool forwards_is_misunderstood(const struct node *node, const struct call *call,
 void forwards_ended(struct node *node, uint64_t number, enum transport_end end, const struct message_answer *answer,
                     const char *why);
 
-/* Returns the earliest cluster time since which a blocked follower may have kept commands, or UINT64_MAX. */
-uint64_t forwards_find_kept_since_ms(const struct node *node);
 /* The leader's side: a peer's MESSAGE_PROPOSE. */
 void forwards_receive(struct node *node, const struct message_request *request, struct buffer *body, uint64_t ticket);
 

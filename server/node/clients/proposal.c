@@ -179,16 +179,6 @@ void proposal_list_push(struct proposal_list *list, struct proposal *proposal) {
     list->tail = proposal;
 }
 
-void proposal_list_insert(struct proposal_list *list, struct proposal *proposal) {
-    struct proposal **link = &list->head;
-    while (*link != NULL && (*link)->arrived_ms <= proposal->arrived_ms) {
-        link = &(*link)->next;
-    }
-    proposal->next = *link;
-    *link = proposal;
-    list->tail = proposal->next == NULL ? proposal : list->tail;
-}
-
 struct proposal *proposal_list_pop(struct proposal_list *list) {
     struct proposal *proposal = list->head;
     if (proposal != NULL) {

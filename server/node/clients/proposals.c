@@ -5,8 +5,8 @@
 #include "server/base/min_max.h"
 #include "server/machine/operation.h"
 #include "server/base/work.h"
+#include "server/node/clients/arrivals.h"
 #include "server/node/clients/cluster_time.h"
-#include "server/node/clients/kept_places.h"
 #include "server/node/clients/state_quota.h"
 #include "server/node/disk_space.h"
 #include "server/node/handover.h"
@@ -58,7 +58,6 @@ uint64_t node_propose(struct node *node, const struct node_proposal *content, st
     struct proposals *proposals = node->proposals;
     struct proposal *proposal = proposal_create(node, content);
     assert(wait.timeout_ms > 0);
-    proposal->arrived_ms = cluster_time_find_arrival(node, content->waited_ms);
     proposal->until_ms = proposal->deadline_ms = node->now_ms + wait.timeout_ms;
     proposal->forward = wait.forward;
     proposal->done = done;
@@ -80,8 +79,7 @@ uint64_t node_propose(struct node *node, const struct node_proposal *content, st
                     node->options.id);
         problem.cause.limit = LIMIT_QUEUE;
     } else {
-        struct proposal_list *list = is_held(node, proposal) ? &proposals->held : &proposals->queued;
-        (content->waited_ms > 0 ? proposal_list_insert : proposal_list_push)(list, proposal);
+        arrivals_add(node, is_held(node, proposal) ? &proposals->held : &proposals->queued, proposal, content->waited_ms);
         return ticket;
     }
     proposals_fail(node, proposal, &problem);
@@ -181,11 +179,7 @@ void proposals_requeue(struct node *node, struct proposal *proposal) {
         drop_proposal(node, proposal);
         return;
     }
-    if (node->is_service && proposal->resolved > 0 && proposal_begins_request(proposal, proposal->resolved)) {
-        proposal_list_insert(&node->proposals->queued, proposal); /* The other clients of a forward keep their place. */
-    } else {
-        proposal_list_push(&node->proposals->queued, proposal);
-    }
+    arrivals_requeue(node, proposal);
     node->work = true;
 }
 
@@ -428,9 +422,7 @@ static void reject_queued(struct node *node) {
 }
 
 void proposals_put_back(struct node *node, struct proposal_list *taken, raft_term term) {
-    struct proposal_list *queued = &node->proposals->queued;
-    struct proposal_list later = *queued;
-    *queued = (struct proposal_list){0};
+    struct proposal_list waiting = {0};
     struct proposal *proposal;
     while ((proposal = proposal_list_pop(taken)) != NULL) {
         if (proposal->resolved == proposal->count) {
@@ -442,15 +434,10 @@ void proposals_put_back(struct node *node, struct proposal_list *taken, raft_ter
         } else if (has_outlived_term(node, proposal, term)) {
             reject_unforwardable(node, proposal);
         } else {
-            while (later.head != NULL && later.head->resolved == 0 && later.head->arrived_ms < proposal->arrived_ms) {
-                proposal_list_push(queued, proposal_list_pop(&later)); /* A follower has kept it. */
-            }
-            proposal_list_push(queued, proposal);
+            proposal_list_push(&waiting, proposal);
         }
     }
-    while ((proposal = proposal_list_pop(&later)) != NULL) {
-        proposal_list_push(queued, proposal);
-    }
+    arrivals_put_back(node, &waiting);
 }
 
 bool proposals_may_append(const struct node *node) {
@@ -609,7 +596,7 @@ void proposals_time_out_problem(const struct node *node, const struct proposal *
 static void end_overdue(struct node *node, struct proposal *proposal) {
     struct message_outcome outcome = {.problem = {.code = PROBLEM_NONE}};
     if (node->is_service && node_is_leader(node)) {
-        kept_places_add(node, proposal);
+        arrivals_on_timeout(node, proposal);
     }
     proposals_time_out_problem(node, proposal, true, &outcome.problem);
     while (proposal->in_log > 0) {

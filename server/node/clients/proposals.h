@@ -35,8 +35,8 @@ struct proposal {
     struct proposal *next;
     struct proposal *next_in_bucket;
     uint64_t ticket;
-    uint64_t arrived_ms;        /* See cluster_time_find_arrival. */
-    uint64_t *arrivals_ms;      /* Owned; that time for each command if one is a retry (kept_places.h), or else NULL. */
+    uint64_t arrived_ms;        /* See arrivals.h. */
+    uint64_t *arrivals_ms;      /* Owned; that time for each command if one is a retry, or else NULL. */
     uint64_t until_ms;          /* So long the client waits, */
     uint64_t deadline_ms;       /* or shorter, while nobody knows what became of its entries. */
     bool forward;               /* May be passed on to another node. */
@@ -153,8 +153,6 @@ bool proposal_raises(const struct proposal *proposal);
 /* -- Lists (proposal.c) -- */
 
 void proposal_list_push(struct proposal_list *list, struct proposal *proposal);
-/* Inserts the proposal before the first one that has arrived later. */
-void proposal_list_insert(struct proposal_list *list, struct proposal *proposal);
 struct proposal *proposal_list_pop(struct proposal_list *list); /* NULL: it is empty. */
 void proposal_list_clear(struct proposal_list *list);
 /* Removes the proposals that `wanted` selects, and then passes each to `handle`, in order. `handle` may add to `from`. */

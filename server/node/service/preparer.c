@@ -2,9 +2,8 @@
 
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
+#include "server/node/clients/arrivals.h"
 #include "server/node/clients/cluster_time.h"
-#include "server/node/clients/forwards.h"
-#include "server/node/clients/kept_places.h"
 #include "server/node/clients/state_quota.h"
 #include "server/node/disk_space.h"
 #include "server/node/membership/admission.h"
@@ -238,34 +237,6 @@ static bool continue_forward(struct node *node) {
 
 /* -- Expiry -- */
 
-/* Returns true if the proposal's commands from `line` on all belong to one client's batch. */
-static bool is_batch(const struct proposal *proposal, size_t line) {
-    if (line + 1 == proposal->count) {
-        return line > 0 && !proposal_begins_request(proposal, line);
-    }
-    return proposal_request_end(proposal, line) == proposal->count;
-}
-
-/* Returns the earliest arrival of a proposal in the list that still has commands to prepare, or UINT64_MAX. */
-static uint64_t find_first_arrival_ms(const struct proposal_list *list, bool skips_batches) {
-    uint64_t arrived_ms = UINT64_MAX;
-    for (const struct proposal *proposal = list->head; proposal != NULL; proposal = proposal->next) {
-        const size_t line = proposal->resolved + proposal->in_log;
-        if (line < proposal->count && proposal->arrived_ms < arrived_ms && !(skips_batches && is_batch(proposal, line))) {
-            arrived_ms = proposal->arrived_ms;
-        }
-    }
-    return arrived_ms;
-}
-
-/* Returns the cluster time before which no command has arrived that is still to be prepared, at any node. */
-static uint64_t find_prepared_until_ms(const struct node *node, bool skips_batches) {
-    const uint64_t queued_ms = find_first_arrival_ms(&node->proposals->queued, skips_batches);
-    const uint64_t appended_ms = find_first_arrival_ms(&node->proposals->appended, skips_batches);
-    const uint64_t kept_ms = MIN(forwards_find_kept_since_ms(node), kept_places_find_first_ms(node->kept_places));
-    return MIN(MIN(queued_ms, appended_ms), MIN(kept_ms, cluster_time_find_arrival(node, 0)));
-}
-
 /* Appends an entry that deletes keys which expire by `time_ms`, if there are any. */
 static void append_expiry(struct node *node, uint64_t time_ms) {
     struct preparer *preparer = node->preparer;
@@ -296,7 +267,7 @@ static void expire_keys(struct node *node) {
     node_wake(node, node->now_ms + (due_ms > time_ms ? due_ms - time_ms : 1));
     if (due_ms <= time_ms && preparer->expiry_ms < node->now_ms) {
         preparer->expiry_ms = node->now_ms;
-        append_expiry(node, find_prepared_until_ms(node, false));
+        append_expiry(node, arrivals_find_prepared_until_ms(node));
     }
 }
 
@@ -306,7 +277,7 @@ static void run_timers(struct node *node) {
     struct service_batch batch = begin_batch(node);
     struct timer_round *round = memory_zalloc(sizeof *round);
     round->batch = &batch;
-    timers_collect(node, find_prepared_until_ms(node, true), round);
+    timers_collect(node, arrivals_find_longest_wait_ms(node), round);
     if (round->count > 0) {
         struct problem problem = {.code = PROBLEM_NONE};
         begin_handlers(node);
@@ -331,7 +302,7 @@ void preparer_turn(struct node *node) {
     if (!update_draft(node) || !proposals_may_append(node) || admission_delays_commands(node)) {
         return;
     }
-    kept_places_turn(node);
+    arrivals_turn(node);
     expire_keys(node);
     if (!node->cluster_time->paused && may_run_handlers(node) && timers_are_due(node)) {
         run_timers(node);

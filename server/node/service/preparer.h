@@ -6,9 +6,8 @@
  * - A retry never reaches a handler. Its entry has no effects, and gets the outcome from the table of sessions.
  * - Requests run in the order of their arrival, also those that a follower has forwarded together. Only a client's own
  * batch goes to the back of the queue, after each 20 ms of its handlers.
- * - A key expires only after the commands that arrived before it fell due, since one of them may renew it. That includes
- *   those that may have waited at a follower (forwards.h) or at the previous leader (cluster_time.h), and retries
- *   (kept_places.h).
+ * - A key expires only after the commands that arrived before it fell due, since one of them may renew it. arrivals.h
+ *   lists where they may wait.
  * - A timer waits for those commands, too, except for a client's batch. Each turn runs timers, and then commands.
  *
  * Safety does not rest on the first rule: an entry names its base, and does nothing on any other state. */

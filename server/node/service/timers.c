@@ -2,6 +2,7 @@
 
 #include "server/base/min_max.h"
 #include "server/base/text.h"
+#include "server/node/clients/arrivals.h"
 #include "server/node/node_state.h"
 #include "server/node/outcomes.h"
 #include "server/node/service_program.h"
@@ -32,23 +33,12 @@ void timers_clear(struct timers *timers) {
 
 /* -- Choosing -- */
 
-/* Records when cluster time last fell behind the node's time, as in a pause. No earlier arrival shows how long ago it was.
- */
-static void detect_gap(struct node *node) {
-    struct timers *timers = node->timers;
-    const uint64_t time_ms = cluster_clock_now(&node->clock);
-    if (timers->lost_ms != node->clock.since_ms - time_ms) {
-        timers->lost_ms = node->clock.since_ms - time_ms;
-        timers->gap_ms = time_ms;
-    }
-}
-
 bool timers_are_due(struct node *node) {
     const struct hashmap_expiry *queue = &get_map(node)->timers;
     if (queue->count == 0) {
         return false;
     }
-    detect_gap(node);
+    arrivals_detect_gap(node);
     const uint64_t utc_ms = read_utc_ms(node);
     if (queue->heap[0].expires_ms > utc_ms) {
         node_wake(node, node->now_ms + MIN(queue->heap[0].expires_ms - utc_ms, CLOCK_CHECK_MS));
@@ -66,13 +56,11 @@ static void let_others_pass(struct node *node, const struct hashmap_expiry_item 
     }
 }
 
-void timers_collect(struct node *node, uint64_t prepared_until_ms, struct timer_round *round) {
-    const uint64_t time_ms = cluster_clock_now(&node->clock);
+void timers_collect(struct node *node, uint64_t waited_ms, struct timer_round *round) {
     const uint64_t utc_ms = read_utc_ms(node);
-    const uint64_t waited_ms = time_ms - MIN(prepared_until_ms, time_ms);
     struct hashmap_expiry_item items[LISTED_MAX];
     size_t count = 0;
-    if (prepared_until_ms > node->timers->gap_ms && waited_ms < utc_ms) {
+    if (waited_ms < utc_ms) {
         count = hashmap_expiry_list_first(&get_map(node)->timers, utc_ms - waited_ms, items, LISTED_MAX);
     }
     for (size_t i = 0; i < count && round->count < TIMERS_ROUND_MAX; i++) {

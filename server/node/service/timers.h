@@ -12,9 +12,6 @@
 enum { TIMERS_ROUND_MAX = 500 };
 
 struct timers {
-    uint64_t lost_ms; /* The node's time minus cluster time, at the last check. */
-    uint64_t gap_ms;  /* The cluster time at which that difference last changed. */
-
     struct json_writer failed_key; /* The last timer that has failed. */
     uint64_t failed_modified;      /* The last change of its key; 0 if no timer has failed. */
     char error[NODE_FAILURE_SIZE];
@@ -38,8 +35,8 @@ void timers_clear(struct timers *timers);
 /* Returns true if a timer is due. Otherwise schedules a turn for the next one. */
 bool timers_are_due(struct node *node);
 /* Collects the due timers that the batch's draft still has, in the order of their times. A timer waits for the commands
- * that arrived before it fell due: none of those arrived before the cluster time `prepared_until_ms`. */
-void timers_collect(struct node *node, uint64_t prepared_until_ms, struct timer_round *round);
+ * that arrived before it fell due: none has waited longer than `waited_ms`. */
+void timers_collect(struct node *node, uint64_t waited_ms, struct timer_round *round);
 /* Runs some of the timers, and adds their entries to the batch. It does not use the node, like service_batch_prepare. */
 void timers_prepare(struct timer_round *round, struct runner *runner);
 /* Postpones the timers that have failed. If `problem` is set, that includes those whose entries were dropped. */

@@ -2,9 +2,9 @@
 #ifndef RAFTD_NODE_PARTS_H
 #define RAFTD_NODE_PARTS_H
 
+#include "server/node/clients/arrivals.h"
 #include "server/node/clients/cluster_time.h"
 #include "server/node/clients/forwards.h"
-#include "server/node/clients/kept_places.h"
 #include "server/node/clients/key_streams.h"
 #include "server/node/clients/level_raise.h"
 #include "server/node/clients/log_reads.h"

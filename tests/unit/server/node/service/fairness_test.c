@@ -1,7 +1,6 @@
 /* The order in which a service's leader prepares commands and expires keys, and the time that it counts. */
 #include "fixture.h"
-#include "server/node/clients/forwards.h"
-#include "server/node/clients/kept_places.h"
+#include "server/node/clients/arrivals.h"
 #include "tests/support/check_main.h"
 
 #define SLOW  "{\"ms\":30,\"respond\":{\"outcomes\":[{\"result\":1}]}}" /* Ends its batch. */
@@ -246,14 +245,14 @@ START_TEST(a_command_that_is_forwarded_with_a_retry_does_not_keep_its_place) {
     struct node *node = cluster_node(cluster, leader);
     node->preparer->unapplied_bytes = UINT64_MAX;
     client_await(send_keyed_read(leader));
-    const uint64_t first_ms = kept_places_find_first_ms(node->kept_places);
+    const uint64_t first_ms = node->arrivals->places[0].arrived_ms;
     send_keyed_read(follower);
     client_await(cluster_propose_once(cluster, follower, READ, "other", 0, 0));
     send_keyed_read(leader);
     cluster_settle(cluster);
     ck_assert_uint_eq(node->proposals->queued.head->arrived_ms, first_ms);
-    ck_assert_uint_eq(node->kept_places->count, 1);
-    ck_assert_uint_gt(kept_places_find_first_ms(node->kept_places), first_ms);
+    ck_assert_uint_eq(node->arrivals->place_count, 1);
+    ck_assert_uint_gt(node->arrivals->places[0].arrived_ms, first_ms);
 }
 END_TEST
 
