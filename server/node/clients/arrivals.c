@@ -14,11 +14,6 @@ void arrivals_on_tick(struct node *node) {
     struct arrivals *arrivals = node->arrivals;
     const uint64_t time_ms = cluster_clock_now(&node->clock);
     arrivals->turn_ms = node_is_leader(node) && node->now_ms >= arrivals->settled_ms ? time_ms : 0;
-}
-
-void arrivals_detect_gap(struct node *node) {
-    struct arrivals *arrivals = node->arrivals;
-    const uint64_t time_ms = cluster_clock_now(&node->clock);
     if (arrivals->lost_ms != node->clock.since_ms - time_ms) {
         arrivals->lost_ms = node->clock.since_ms - time_ms;
         arrivals->gap_ms = time_ms;

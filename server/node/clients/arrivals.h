@@ -46,7 +46,6 @@ struct arrivals {
 void arrivals_on_elected(struct node *node);
 /* Call it in each turn, after a leader's clock has advanced. */
 void arrivals_on_tick(struct node *node);
-void arrivals_detect_gap(struct node *node);
 void arrivals_on_new_sender(struct node *node, size_t position);
 /* The leader has accepted a forward that its sender has kept for `waited_ms`. */
 void arrivals_on_forward(struct node *node, size_t position, uint64_t waited_ms);

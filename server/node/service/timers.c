@@ -2,7 +2,6 @@
 
 #include "server/base/min_max.h"
 #include "server/base/text.h"
-#include "server/node/clients/arrivals.h"
 #include "server/node/node_state.h"
 #include "server/node/outcomes.h"
 #include "server/node/service_program.h"
@@ -38,7 +37,6 @@ bool timers_are_due(struct node *node) {
     if (queue->count == 0) {
         return false;
     }
-    arrivals_detect_gap(node);
     const uint64_t utc_ms = read_utc_ms(node);
     if (queue->heap[0].expires_ms > utc_ms) {
         node_wake(node, node->now_ms + MIN(queue->heap[0].expires_ms - utc_ms, CLOCK_CHECK_MS));
