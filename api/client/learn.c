@@ -64,5 +64,6 @@ void learn_members(struct raftclient *client, bool patient, uint64_t deadline_ms
     } else if (exchange->end != EXCHANGE_ANSWERED) {
         nodes_failed(&client->nodes, node, clock_ms());
     }
-    client->learn_after_ms = clock_after(clock_ms(), LEARN_AGAIN_MS);
+    /* A token that is limited to operations always gets 403, and each one adds a line to the audit log. */
+    client->learn_after_ms = clock_after(clock_ms(), exchange->status == 403 ? LEARN_FORBIDDEN_MS : LEARN_AGAIN_MS);
 }

@@ -4,7 +4,7 @@
 
 #include "api/client/client.h"
 
-enum { LEARN_MS = 2000, LEARN_AGAIN_MS = 1000 };
+enum { LEARN_MS = 2000, LEARN_AGAIN_MS = 1000, LEARN_FORBIDDEN_MS = 10 * 60 * 1000 };
 
 /* Asks a node when there is reason to: it is not known yet where the others are, and either only one URL was given or this
  * is not the first call, or it may wait so long for one node that it should be the leader; or a node leads that is not

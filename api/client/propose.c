@@ -48,8 +48,8 @@ static bool is_session_gone(const struct raftclient_answer *answer) {
     return strcmp(answer->code, "session_expired") == 0 || strcmp(answer->code, "wrong_cluster") == 0;
 }
 
-static const struct raftclient_answer *propose_in_session(struct raftclient *client, const char *command, size_t size) {
-    uint64_t deadline = call_deadline(client);
+static const struct raftclient_answer *propose_in_session(struct raftclient *client, const char *command, size_t size,
+                                                          uint64_t deadline) {
     for (bool again = false;; again = true) {
         if (client->session == 0 && !open_session(client, deadline)) {
             return &client->answer;
@@ -76,7 +76,7 @@ static const struct raftclient_answer *propose_in_session(struct raftclient *cli
 }
 
 static const struct raftclient_answer *propose_with_key(struct raftclient *client, const char *key, const char *command,
-                                                        size_t size) {
+                                                        size_t size, uint64_t deadline_ms) {
     char header[HEADER_SIZE];
     snprintf(header, sizeof header, "Idempotency-Key: %s", key);
     const struct call call = {.method = "POST",
@@ -86,18 +86,28 @@ static const struct raftclient_answer *propose_with_key(struct raftclient *clien
                               .header = header,
                               .kind = VERDICT_REPEATABLE,
                               .takes_timeout = true,
-                              .deadline_ms = call_deadline(client)};
+                              .deadline_ms = deadline_ms};
     call_run(client, &call);
     return read_answer(client);
 }
 
+/* Returns true if a session was denied to a token that may still propose. */
+static bool is_limited_to_operations(const struct raftclient_answer *answer) {
+    return strstr(answer->detail, "the token is limited to operations") != NULL;
+}
+
 const struct raftclient_answer *raftclient_propose(struct raftclient *client, const char *command, size_t size) {
     call_begin(client);
+    const uint64_t deadline_ms = call_deadline(client);
     if (!client->options.use_keys) {
-        return propose_in_session(client, command, size);
+        const struct raftclient_answer *answer = propose_in_session(client, command, size, deadline_ms);
+        if (client->session != 0 || !is_limited_to_operations(answer)) {
+            return answer;
+        }
+        client->options.use_keys = true;
     }
     char key[CLOCK_ID_SIZE];
-    return propose_with_key(client, clock_random_id(key), command, size);
+    return propose_with_key(client, clock_random_id(key), command, size, deadline_ms);
 }
 
 bool propose_is_key(const char *key) {
@@ -116,7 +126,7 @@ const struct raftclient_answer *raftclient_propose_keyed(struct raftclient *clie
     if (!propose_is_key(key)) {
         return call_say(client, RAFTCLIENT_REJECTED, "bad_request", "a key is 1 to 128 printable ASCII characters");
     }
-    return propose_with_key(client, key, command, size);
+    return propose_with_key(client, key, command, size, call_deadline(client));
 }
 
 void propose_close(struct raftclient *client) {

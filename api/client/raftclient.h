@@ -19,7 +19,7 @@
  * in the middle of a proposal (it was unused for an hour, or pushed out by 100,000 others), the proposal is NOT sent again:
  * its outcome is told to be unknown. With `use_keys` each proposal carries a random Idempotency-Key instead: one request
  * instead of three for whoever proposes once, and safe as long as the cluster remembers the key (an hour, a million keys; a
- * call ends long before).
+ * call ends long before). A client whose token is limited to operations switches to keys by itself.
  *
  * Outcomes. "Unknown" is said whenever the command may have been applied or may still be; "rejected" and "unavailable" only
  * when it never will be.

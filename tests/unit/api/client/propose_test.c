@@ -1,5 +1,7 @@
 #include "tests/unit/api/client/client_case.h"
 
+#include "api/client/clock.h"
+#include "api/client/learn.h"
 #include "tests/support/check_main.h"
 
 #define DONE(index) "{\"index\":" index ",\"term\":2,\"result\":{}}"
@@ -200,6 +202,35 @@ START_TEST(without_a_session_nothing_was_proposed) {
 }
 END_TEST
 
+#define LIMITED "{\"code\":\"forbidden\",\"detail\":\"the token is limited to operations, and may not ...\"}"
+
+START_TEST(token_that_is_limited_to_operations_switches_to_keys) {
+    begin(1, (struct raftclient_options){.connect_ms = 5000});
+    fake_answer(&fakes[0], 403, LEADS, LIMITED);
+    fake_answer(&fakes[0], 403, LEADS, LIMITED);
+    for (size_t i = 2; i < 4; i++) {
+        fake_answer(&fakes[0], 200, LEADS, DONE("9"));
+        is_result(propose("1"), "{}");
+        ck_assert(fake_asked(&fakes[0], i, "POST /v1/propose?timeout=", "Idempotency-Key: "));
+    }
+    ck_assert(fake_asked(&fakes[0], 0, "GET /v1/cluster", ""));
+    ck_assert_uint_gt(client->learn_after_ms, clock_ms() + LEARN_AGAIN_MS);
+    end();
+}
+END_TEST
+
+START_TEST(proposal_that_was_sent_in_a_session_is_not_repeated_with_a_key) {
+    begin_alone((struct raftclient_options){.connect_ms = 5000});
+    fake_answer(&fakes[0], 201, LEADS, "{\"session\":17}");
+    fake_problem(&fakes[0], 504, "timeout", "unknown", LEADS);
+    fake_answer(&fakes[0], 403, LEADS, LIMITED);
+    is_problem(propose("1"), RAFTCLIENT_UNKNOWN, "forbidden");
+    ck_assert_uint_eq(fake_request_count(&fakes[0]), 3);
+    fake_answer(&fakes[0], 403, LEADS, LIMITED);
+    end();
+}
+END_TEST
+
 START_TEST(recorded_rejection_settles_earlier_attempts_and_uses_up_its_number) {
     begin_alone((struct raftclient_options){.connect_ms = 5000});
     fake_answer(&fakes[0], 201, LEADS, "{\"session\":17}");
@@ -243,6 +274,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_key_of_ones_own_is_sent_as_it_is);
     tcase_add_test(tcase, an_answer_that_is_none_leaves_the_outcome_open);
     tcase_add_test(tcase, without_a_session_nothing_was_proposed);
+    tcase_add_test(tcase, token_that_is_limited_to_operations_switches_to_keys);
+    tcase_add_test(tcase, proposal_that_was_sent_in_a_session_is_not_repeated_with_a_key);
     tcase_add_test(tcase, recorded_rejection_settles_earlier_attempts_and_uses_up_its_number);
     tcase_add_test(tcase, rejection_settles_only_if_recorded_under_a_key);
 }
