@@ -104,6 +104,10 @@ export class TokenForm {
         this.show(true);
         this.asked = true;
         if (hasUsers()) return `${token && "Your login has ended. "}Enter your name and password, as for etcdctl.`;
+        if (body.includes("is limited to operations")) {
+            const limit = `${token ? "That token" : "Your certificate"} may only call some operations of a service`;
+            return `${limit}, and is not for this page. Use a token with the role read, write or admin.`;
+        }
         if (!token) return "It was started with a token file. Enter a token to see the cluster.";
         return status === 403 ? "That token is unknown or lacks the read permission. Use one with the role read, write or admin." : "This node rejects that token. Use one from its token file.";
     }

@@ -25,6 +25,9 @@
 #define TOKENS_LIMITED_READ  TOKENS_READ, .allows_limited = true
 #define TOKENS_LIMITED_WRITE TOKENS_WRITE, .allows_limited = true
 #define TOKENS_MONITORING    TOKENS_LIMITED_READ, .is_monitoring = true
+/* These also admit a token that is limited to operations of a service. */
+#define TOKENS_OPERATION_READ  TOKENS_LIMITED_READ, .allows_operations = true
+#define TOKENS_OPERATION_WRITE TOKENS_LIMITED_WRITE, .allows_operations = true
 
 #define ROW(verb, route_path, handler, metrics_class, needed_role, parameter_bits, body_kind, changes)                     \
     {                                                                                                                      \
@@ -44,13 +47,13 @@
 /* Columns: method, path, handler, metrics class, required role, query parameters, kind of body. The most frequent routes
  * come first. */
 const struct route route_table[] = {
-    CHANGE("POST", "/v1/propose", propose_handle, PROPOSE, LIMITED_WRITE, WRITING, COMMAND),
-    ROW("POST", "/v1/query", query_handle_post, QUERY, LIMITED_READ, QUERYING, QUERY, false),
-    GET("/v1/query", query_handle_get, QUERY, LIMITED_READ, QUERYING | PARAMETER_QUERY | PARAMETER_WAIT),
+    CHANGE("POST", "/v1/propose", propose_handle, PROPOSE, OPERATION_WRITE, WRITING, COMMAND),
+    ROW("POST", "/v1/query", query_handle_post, QUERY, OPERATION_READ, QUERYING, QUERY, false),
+    GET("/v1/query", query_handle_get, QUERY, OPERATION_READ, QUERYING | PARAMETER_QUERY | PARAMETER_WAIT),
     GET(ROUTE_KEY, kv_handle_get, QUERY, LIMITED_READ, LISTING),
     CHANGE("PUT", ROUTE_KEY, kv_handle_put, PROPOSE, LIMITED_WRITE, WRITING | PARAMETER_KEYS, MESSAGE),
     CHANGE("DELETE", ROUTE_KEY, kv_handle_delete, PROPOSE, LIMITED_WRITE, WRITING | PARAMETER_KEYS, NO_BODY),
-    GET("/v1/query/watch", query_watch_handle, WATCH, LIMITED_READ,
+    GET("/v1/query/watch", query_watch_handle, WATCH, OPERATION_READ,
         PARAMETER_QUERY | PARAMETER_CONSISTENCY | PARAMETER_MIN_INDEX),
     PEER("append_entries", peer_handle, PEER, MESSAGE_APPEND_ENTRIES),
     PEER("request_vote", peer_handle, PEER, MESSAGE_REQUEST_VOTE),
@@ -76,7 +79,7 @@ const struct route route_table[] = {
     CHANGE("POST", "/v1/snapshot", snapshot_handle_post, ADMIN, ADMIN, PARAMETER_TIMEOUT, UNUSED),
     GET("/v1/snapshot", snapshot_handle_get, ADMIN, ADMIN, PARAMETER_TIMEOUT),
     GET("/v1/status", status_handle, STATUS, LIMITED_READ, 0),
-    GET("/v1/whoami", whoami_handle, STATUS, LIMITED_READ, 0),
+    GET("/v1/whoami", whoami_handle, STATUS, OPERATION_READ, 0),
     GET("/v1/cluster", cluster_handle, STATUS, LIMITED_READ, 0),
     GET("/v1/cluster/watch", cluster_watch_handle, WATCH, MONITORING, 0),
     GET("/v1/doctor", doctor_handle, STATUS, READ, PARAMETER_STEPS),

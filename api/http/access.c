@@ -111,17 +111,21 @@ static bool check_token(const struct tokens *tokens, enum tokens_role needed, co
     return has_role(principal->role, "token", needed, out_problem);
 }
 
+/* The C client and the web page recognize a token that is limited to operations by the text of this error. */
 static bool check_route(const struct access_principal *principal, const struct route *route, struct problem *out_problem) {
-    if (principal->prefixes == NULL || route->allows_limited) {
+    const bool has_operations = prefixes_are_operations(principal->prefixes);
+    if (principal->prefixes == NULL || (has_operations ? route->allows_operations : route->allows_limited)) {
         return true;
     }
-    problem_set(out_problem, PROBLEM_FORBIDDEN, false, PREFIXES_DENIED "use this: it needs a role for all keys");
+    problem_set(out_problem, PROBLEM_FORBIDDEN, false, "%s",
+                has_operations ? OPERATIONS_DENIED "use this path"
+                               : PREFIXES_DENIED "use this: it needs a role for all keys");
     out_problem->cause.by_prefix = true;
     return false;
 }
 
 /* Completes the check of the role. A write by a limited token that may only read is left to the handler, whose error names
- * the key. */
+ * the key or the operation. */
 static bool check_prefixes(bool has_access, const struct route *route, const struct access_principal *principal,
                            struct problem *out_problem) {
     bool is_deferred = principal->prefixes != NULL && route->allows_limited && route->class == ROUTE_CLASS_PROPOSE &&

@@ -29,7 +29,7 @@ struct access_principal {
     bool missing;                    /* Tokens are optional, and the role was granted without credentials. */
     bool certificate_rejected;       /* The client has a certificate and no token, and the certificate has no role. */
     uint64_t token_id;               /* See tokens_find; 0: the client has no valid token. */
-    const struct prefixes *prefixes; /* The role applies only to these keys (api/permission); NULL: to all. */
+    const struct prefixes *prefixes; /* The role applies only to these keys or operations (api/permission); NULL: to all. */
 
     bool is_user;   /* etcd's Auth applies. `prefixes` is then NULL or empty, and user_access_ranges has the keys. */
     bool has_token; /* The request carries a token, valid or not. */

@@ -41,6 +41,7 @@ struct route {
     enum route_users users;
     bool changing;          /* Its errors carry an outcome. */
     bool allows_limited;    /* A token that is limited to prefixes may use it; the handler checks the keys. */
+    bool allows_operations; /* So may a token that is limited to operations; the handler checks the operation. */
     bool plain_token;       /* The Authorization field may hold the token alone. */
     bool ends_with_client;  /* Who closes its side has gone, and does not read on. */
     bool is_monitoring;     /* Its requests are not counted as those of clients, whatever its class. */

@@ -2,6 +2,7 @@
 
 #include "api/http/user_access.h"
 #include "api/permission/key_text.h"
+#include "api/permission/operation_check.h"
 #include "server/base/memory.h"
 #include "server/machine/traits.h"
 #include "server/machine/operation.h"
@@ -90,6 +91,9 @@ bool permission_check_request(const struct api *api, const struct access_princip
                               bool is_query, struct problem *out_problem) {
     if (principal->prefixes == NULL) {
         return true;
+    }
+    if (principal->prefixes->are_operations) {
+        return operation_check_request(api->options.machine, principal->prefixes, request, is_query, out_problem);
     }
     if (api->options.machine->keys == NULL) {
         problem_set(out_problem, PROBLEM_FORBIDDEN, false,

@@ -1,6 +1,7 @@
 /* Permissions by prefix (docs/access.md). A principal with `prefixes` is limited: it may use only the routes and calls that
  * have `allows_limited`, and their handlers check each command, query or range of keys here. permission_check_keys decides
- * in every case. All functions allow everything if the principal is not limited. */
+ * in every case, except for a list of operations (operation_check.h). All functions allow everything if the principal is
+ * not limited. */
 #ifndef RAFTD_API_PERMISSION_H
 #define RAFTD_API_PERMISSION_H
 

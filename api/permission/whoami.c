@@ -39,6 +39,17 @@ static void write_range(const struct prefixes *all, const struct prefix *range, 
     json_write_object_end(writer);
 }
 
+static void write_operations(const struct prefixes *operations, bool are_commands, struct json_writer *writer) {
+    json_write_member_array_begin(writer, are_commands ? "commands" : "queries");
+    for (size_t i = 0; i < operations->count; i++) {
+        const struct prefix *item = &operations->list[i];
+        if (item->writable == are_commands) {
+            json_write_string(writer, item->bytes.data, item->bytes.size);
+        }
+    }
+    json_write_array_end(writer);
+}
+
 void whoami_handle(struct request *request) {
     const struct access_principal *principal = &request->who;
     const bool is_open = request->api->options.tokens == NULL && !principal->is_user;
@@ -52,7 +63,12 @@ void whoami_handle(struct request *request) {
         json_write_member_bool(&writer, "user", true);
     }
     const struct prefixes *ranges = user_access_ranges(request->api, principal);
-    if (ranges != NULL) {
+    if (prefixes_are_operations(ranges)) {
+        json_write_member_object_begin(&writer, "operations");
+        write_operations(ranges, true, &writer);
+        write_operations(ranges, false, &writer);
+        json_write_object_end(&writer);
+    } else if (ranges != NULL) {
         json_write_member_array_begin(&writer, "prefixes");
         for (size_t i = 0; i < ranges->count; i++) {
             write_range(ranges, &ranges->list[i], &writer);

@@ -3,6 +3,7 @@
 #include "server/base/fail.h"
 #include "server/base/memory.h"
 #include "server/base/text.h"
+#include "server/json/utf8.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -10,7 +11,7 @@
 #include <string.h>
 #include <strings.h>
 
-/* -- Lists of prefixes -- */
+/* -- Lists of prefixes or operations -- */
 
 static bool skip_label(struct json_span *text, const char *label) {
     size_t size = strlen(label);
@@ -19,6 +20,14 @@ static bool skip_label(struct json_span *text, const char *label) {
     }
     *text = (struct json_span){text->data + size, text->size - size};
     return true;
+}
+
+static bool begins_with_prefix(struct json_span text) {
+    return skip_label(&text, "read:") || skip_label(&text, "write:");
+}
+
+static bool begins_with_operation(struct json_span text) {
+    return skip_label(&text, "command:") || skip_label(&text, "query:");
 }
 
 /* Decodes into `out`, which has space for `text.size` bytes. Returns the reason why the text is invalid, or NULL. */
@@ -41,11 +50,11 @@ static const char *decode_prefix(struct json_span text, char *out, size_t *out_s
     return NULL;
 }
 
-/* Adds one item of the list. Returns the reason why it is invalid, or NULL. */
-static const char *parse_item(struct json_span item, struct prefixes *prefixes) {
+static const char *parse_prefix(struct json_span item, struct prefixes *prefixes) {
     bool writable = skip_label(&item, "write:");
     if (!writable && !skip_label(&item, "read:")) {
-        return "each prefix of a role must begin with read: or write:, as in write:a/,read:b/; a comma in a prefix is %2C";
+        return "each prefix of a role must begin with read: or write:, as in write:a/,read:b/; a comma in a prefix is %2C; "
+               "for a service, list operations instead: command:a,query:b";
     }
     if (item.size == 0) { /* An unset variable in a template must not open all keys. */
         return "a prefix must follow read: or write: without a space; for all keys, use the role read or write";
@@ -60,8 +69,51 @@ static const char *parse_item(struct json_span item, struct prefixes *prefixes) 
     return why;
 }
 
+/* Returns false if the text has a character that may be meant as a wildcard, a quote, a variable or a separator. */
+static bool is_plain_name(struct json_span text) {
+    static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./%";
+    for (size_t i = 0; i < text.size; i++) {
+        if (memchr(allowed, text.data[i], strlen(allowed)) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static const char *parse_operation(struct json_span item, struct prefixes *operations) {
+    bool is_command = skip_label(&item, "command:");
+    if (!is_command && !skip_label(&item, "query:")) {
+        return "each operation must begin with command: or query:, and follow its comma without a space: command:a,query:b";
+    }
+    if (item.size == 0) {
+        return "the name of an operation must follow command: or query: without a space";
+    }
+    if (!is_plain_name(item)) {
+        return "operations have exact names, without wildcards or quotes, and commas between them; "
+               "percent-encode any character of a name other than ASCII letters, digits and _-./";
+    }
+    char *bytes = memory_alloc(item.size);
+    struct json_span name = {bytes, 0};
+    bool is_valid =
+        decode_prefix(item, bytes, &name.size) == NULL && json_is_utf8(name) && memchr(bytes, '\0', name.size) == NULL;
+    if (is_valid) {
+        prefixes_add(operations, name, is_command);
+    }
+    free(bytes);
+    return is_valid ? NULL : "percent signs in the name of an operation must encode UTF-8 text, as in %C3%A4";
+}
+
+/* Adds one item to the list. Returns the reason why it is invalid, or NULL. */
+static const char *parse_item(struct json_span item, struct prefixes *list) {
+    if (list->are_operations ? begins_with_prefix(item) : begins_with_operation(item)) {
+        return "a role has either prefixes (read:, write:) or operations (command:, query:), not both";
+    }
+    return list->are_operations ? parse_operation(item, list) : parse_prefix(item, list);
+}
+
 struct prefixes *token_prefixes_parse(const char *text, size_t size, const char **out_why) {
     struct prefixes *prefixes = prefixes_create();
+    prefixes->are_operations = begins_with_operation((struct json_span){text, size});
     for (size_t begin = 0; begin <= size;) {
         const char *comma = memchr(text + begin, ',', size - begin);
         size_t length = comma != NULL ? (size_t)(comma - text) - begin : size - begin;
@@ -72,13 +124,24 @@ struct prefixes *token_prefixes_parse(const char *text, size_t size, const char 
         }
         begin += length + 1;
     }
+    if (prefixes->are_operations) {
+        struct prefixes *sorted = prefixes_copy_sorted(prefixes);
+        prefixes_destroy(prefixes);
+        return sorted;
+    }
     return prefixes;
 }
 
 /* Returns true if a word that follows a list resembles a part of that list. */
 static bool may_continue_list(struct json_span word) {
     (void)skip_label(&word, ",");
-    return word.size == 0 || skip_label(&word, "read:") || skip_label(&word, "write:");
+    return word.size == 0 || begins_with_prefix(word);
+}
+
+/* Returns true if a word resembles operations that a space has cut off from their list. */
+static bool resembles_operations(struct json_span word) {
+    (void)skip_label(&word, ",");
+    return begins_with_operation(word);
 }
 
 /* Returns true if a valid list seems to use patterns, quotes, variables or another separator than the comma, all of which
@@ -86,7 +149,7 @@ static bool may_continue_list(struct json_span word) {
 static bool looks_mistyped(const char *text, size_t size) {
     for (size_t i = 0; i < size; i++) {
         struct json_span rest = {text + i + 1, size - i - 1};
-        bool precedes_item = skip_label(&rest, "read:") || skip_label(&rest, "write:");
+        bool precedes_item = begins_with_prefix(rest);
         if (strchr("*?\"'`$;", text[i]) != NULL || (precedes_item && strchr("/|+&", text[i]) != NULL)) {
             return true;
         }
@@ -95,11 +158,12 @@ static bool looks_mistyped(const char *text, size_t size) {
 }
 
 /* Appends printable ASCII that needs no escapes in JSON. */
-static void encode_prefix(struct json_span bytes, struct json_writer *writer) {
+static void encode_item(struct json_span bytes, bool is_operation, struct json_writer *writer) {
     for (size_t i = 0; i < bytes.size; i++) {
         unsigned char byte = (unsigned char)bytes.data[i];
         char escape[sizeof "%FF"];
-        if (byte > ' ' && byte <= '~' && strchr("%,\"\\", byte) == NULL) {
+        bool is_plain = is_operation ? is_plain_name((struct json_span){&bytes.data[i], 1}) : byte > ' ' && byte <= '~';
+        if (is_plain && strchr("%,\"\\", byte) == NULL) {
             json_write_bytes(writer, &bytes.data[i], 1);
         } else {
             (void)snprintf(escape, sizeof escape, "%%%02X", byte);
@@ -109,11 +173,12 @@ static void encode_prefix(struct json_span bytes, struct json_writer *writer) {
 }
 
 void token_prefixes_write(const struct prefixes *prefixes, struct json_writer *writer) {
+    static const char *const labels[2][2] = {{",read:", ",write:"}, {",query:", ",command:"}};
     for (size_t i = 0; i < prefixes->count; i++) {
-        const char *label = prefixes->list[i].writable ? ",write:" : ",read:";
+        const char *label = labels[prefixes->are_operations][prefixes->list[i].writable];
         label += i == 0 ? 1 : 0;
         json_write_bytes(writer, label, strlen(label));
-        encode_prefix(prefixes->list[i].bytes, writer);
+        encode_item(prefixes->list[i].bytes, prefixes->are_operations, writer);
     }
 }
 
@@ -251,7 +316,7 @@ static bool is_prefix_list(struct json_span word) {
     return memchr(word.data, ':', word.size) != NULL;
 }
 
-/* Parses the prefixes of a line, if its role is such a list, and lowers the role to what they need. */
+/* Parses the prefixes or operations of a line, if its role is such a list, and lowers the role to what they need. */
 static bool read_prefixes(struct token *token, struct json_span role, const struct place *place) {
     const char *why;
     if (!is_prefix_list(role)) {
@@ -307,8 +372,32 @@ static struct token *add_unique_token(struct token_list *list, const char *noun,
 
 /* Rejects `write:a/ read:b/ TOKEN`, whose token would be "read:b/". */
 static bool check_not_prefixes(struct json_span text, struct json_span role, const struct place *place) {
-    return !is_prefix_list(role) || !may_continue_list(text) ||
+    return !begins_with_prefix(role) || !may_continue_list(text) ||
            reject(place, "a list of prefixes has commas and no spaces: write:a/,read:b/");
+}
+
+#define OPERATIONS_FORM "a list of operations is the whole role, and has commas and no spaces: command:a,query:b"
+
+/* Rejects a part of a list in the words that follow a list of operations. */
+static bool check_after_operations(struct json_span rest, const struct place *place) {
+    for (struct json_span word = take_word(&rest); word.size > 0; word = take_word(&rest)) {
+        if (may_continue_list(word) || resembles_operations(word)) {
+            return reject(place, OPERATIONS_FORM);
+        }
+    }
+    return true;
+}
+
+/* Rejects `command:a qeury:b TOKEN` and `command:a b TOKEN`, whose tokens would be easy to guess. */
+static bool check_token_of_operations(const struct token *token, const struct place *place) {
+    if (strpbrk(token->text, ":,") != NULL) {
+        return reject(place, OPERATIONS_FORM "; its token may have no colon or comma");
+    }
+    if (token->size < TOKEN_WARNING_SHORT_BELOW && strlen(token->name) >= TOKEN_WARNING_SHORT_BELOW) {
+        return reject(place, OPERATIONS_FORM "; the next word must be the token, but has fewer than %d characters",
+                      TOKEN_WARNING_SHORT_BELOW);
+    }
+    return check_after_operations(json_span_of(token->name), place);
 }
 
 /* Parses the rest of `certificate ROLE NAME`. The name extends to the end of the line. */
@@ -327,7 +416,10 @@ static bool read_certificate(struct token_list *list, struct json_span line, con
         return false;
     }
     struct token *token = add_unique_token(list, "certificate", text, role, place);
-    return token != NULL && read_prefixes(token, role_word, place);
+    if (token == NULL || !read_prefixes(token, role_word, place)) {
+        return false;
+    }
+    return !prefixes_are_operations(token->prefixes) || check_after_operations(text, place);
 }
 
 /* Rejects a token that is a word of the grammar: after a slip such as `write certificate shop`, it is easy to guess. */
@@ -365,10 +457,11 @@ static bool read_secret(struct token_list *list, struct json_span line, const st
         return reject(place, "the token's name may have up to %d ASCII characters", TOKENS_NAME_MAX);
     }
     struct token *token = add_unique_token(list, "token", text, role, place);
-    if (token != NULL) {
-        memcpy(token->name, name.data, name.size);
+    if (token == NULL || !read_prefixes(token, role_word, place)) {
+        return false;
     }
-    return token != NULL && read_prefixes(token, role_word, place);
+    memcpy(token->name, name.data, name.size);
+    return !prefixes_are_operations(token->prefixes) || check_token_of_operations(token, place);
 }
 
 static bool read_line(struct token_lines *lines, struct json_span line, const struct place *place) {
@@ -380,6 +473,30 @@ static bool read_line(struct token_lines *lines, struct json_span line, const st
         return read_certificate(&lines->certificates, rest, place);
     }
     return read_secret(&lines->secrets, line, place);
+}
+
+static bool has_operations(const struct token_list *list) {
+    for (size_t i = 0; i < list->count; i++) {
+        if (prefixes_are_operations(list->tokens[i].prefixes)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Rejects `write query:b TOKEN`, whose token would be "query:b". Versions up to 0.8.0 accept that line, so a file that they
+ * can read only gets a warning. */
+static bool check_no_stray_operations(const struct token_lines *lines, const char *path, struct tokens_message *message) {
+    if (!has_operations(&lines->secrets) && !has_operations(&lines->certificates)) {
+        return true;
+    }
+    for (size_t i = 0; i < lines->secrets.count; i++) {
+        const struct token *token = &lines->secrets.tokens[i];
+        if (resembles_operations(json_span_of(token->text))) {
+            return reject(&(struct place){path, token->line, message}, OPERATIONS_FORM);
+        }
+    }
+    return true;
 }
 
 bool token_lines_read(struct token_lines *out_lines, const char *bytes, size_t size, const char *path,
@@ -395,6 +512,9 @@ bool token_lines_read(struct token_lines *out_lines, const char *bytes, size_t s
             return false;
         }
         begin += length + 1;
+    }
+    if (!check_no_stray_operations(out_lines, path, out_message)) {
+        return false;
     }
     return out_lines->secrets.count + out_lines->certificates.count > 0 ||
            fail(out_message, "%s has no token: no client could authenticate", path);
@@ -424,8 +544,8 @@ static const struct {
 } kinds[TOKEN_WARNING_KINDS] = {
     {&finding_short_token, "a token shorter than 16 characters, which can be guessed",
      "replace it with the output of: openssl rand -hex 16"},
-    {&finding_token_name_restriction, "a name that looks like a restriction, but restricts nothing",
-     "change the name; to limit a token to prefixes, write them in its role: write:app/,read:shared/"},
+    {&finding_token_name_restriction, "a name that looks like a restriction, but restricts nothing, or such a token",
+     "change it; to limit a token, write prefixes or operations as its role: write:app/,read:shared/ or command:a,query:b"},
     {&finding_token_prefix_literal, "a prefix with a wildcard, quote, variable or separator, which is taken literally",
      "write plain prefixes with commas between them: write:app/,read:shared/; if the keys do contain that character, "
      "percent-encode it"},
@@ -445,7 +565,8 @@ const char *token_warning_remedy(enum token_warning_kind kind) {
 
 /* Returns true for an option (prefix=x/, --prefix, read:x), a path (/x, x/) or a pattern (x*). */
 static bool looks_like_key_range(const char *word, size_t size) {
-    static const char *const labels[] = {"read:", "write:", "prefix:", "key:", "keys:", "path:", "scope:", "--"};
+    static const char *const labels[] = {
+        "read:", "write:", "command:", "query:", "prefix:", "key:", "keys:", "path:", "scope:", "--"};
     for (size_t i = 0; i < sizeof labels / sizeof labels[0]; i++) {
         if (strncasecmp(word, labels[i], strlen(labels[i])) == 0) {
             return true;
@@ -478,6 +599,9 @@ static bool is_doubtful(const struct token *token, bool is_certificate, enum tok
     }
     if (kind == TOKEN_WARNING_PREFIX) {
         return token->has_doubtful_prefix;
+    }
+    if (resembles_operations(json_span_of(token->text))) {
+        return true;
     }
     /* A certificate's name may begin with a URI or a wildcard, which resembles a key range. */
     return looks_like_restriction(is_certificate ? token->text + strcspn(token->text, " \t") : token->name, token->role);

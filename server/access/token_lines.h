@@ -35,11 +35,13 @@ void token_lines_clear(struct token_lines *lines);
 /* Returns the line with this token or name, or NULL. It does not take constant time. */
 const struct token *token_lines_find(const struct token_list *list, struct json_span text);
 
-/* -- The role of a token that is limited to prefixes:
+/* -- The role of a token that is limited to prefixes, or to operations of a service:
  *
  *     write:billing/,read:shared/,read:with%20space
+ *     command:mark_sent,query:next_mail
  *
- * Any byte of a prefix may be percent-encoded. Spaces, commas, control characters and the percent sign must be. -- */
+ * Any byte of a prefix may be percent-encoded. Spaces, commas, control characters and the percent sign must be. In the
+ * name of an operation, so must all but ASCII letters, digits and _-./ -- */
 
 /* Parses a list. Returns NULL if it is invalid, with the reason, a string literal, in `out_why`. */
 struct prefixes *token_prefixes_parse(const char *text, size_t size, const char **out_why);

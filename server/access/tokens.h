@@ -5,6 +5,7 @@
  *     read   s3cret-of-dashboards  grafana
  *     write  s3cret-of-the-app     shop
  *     write:billing/,read:shared/  s3cret-of-a-team  billing
+ *     command:mark_sent,query:next_mail  s3cret-of-a-worker  mailer
  *     admin  s3cret-of-operators
  *     peer   s3cret-of-nodes
  *     certificate write kube-apiserver-etcd-client
@@ -14,6 +15,7 @@
  * any. To rotate it, add the new one below, move it up, and remove the old one; do each step on all nodes.
  *
  * A role that is a list of prefixes (token_lines.h) counts as `write` if it has such a prefix, and otherwise as `read`.
+ * Likewise, a list of operations counts as `write` if it has a command.
  *
  * A line that begins with `certificate` names a client certificate instead (certificate_identity.h). That word is not a
  * role, so versions without certificate support reject the line instead of taking the name for a token.

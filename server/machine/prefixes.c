@@ -13,6 +13,7 @@ struct prefixes *prefixes_create(void) {
 
 struct prefixes *prefixes_copy(const struct prefixes *prefixes) {
     struct prefixes *copy = prefixes_create();
+    copy->are_operations = prefixes->are_operations;
     for (size_t i = 0; i < prefixes->count; i++) {
         prefixes_add(copy, prefixes->list[i].bytes, prefixes->list[i].writable);
     }
@@ -50,6 +51,7 @@ static int compare_prefixes(const void *left_item, const void *right_item) {
 
 struct prefixes *prefixes_copy_sorted(const struct prefixes *prefixes) {
     struct prefixes *sorted = prefixes_create();
+    sorted->are_operations = prefixes->are_operations;
     if (prefixes->count == 0) {
         return sorted;
     }
@@ -65,7 +67,7 @@ struct prefixes *prefixes_copy_sorted(const struct prefixes *prefixes) {
 }
 
 bool prefixes_equal(const struct prefixes *left, const struct prefixes *right) {
-    bool equal = left->count == right->count;
+    bool equal = left->count == right->count && left->are_operations == right->are_operations;
     for (size_t i = 0; equal && i < left->count; i++) {
         equal = left->list[i].writable == right->list[i].writable &&
                 key_compare(left->list[i].bytes, right->list[i].bytes) == 0;
@@ -80,6 +82,12 @@ bool prefixes_allow_writes(const struct prefixes *prefixes) {
         }
     }
     return false;
+}
+
+bool prefixes_allow_operation(const struct prefixes *operations, struct json_span name, bool is_query) {
+    assert(operations->are_operations);
+    const struct prefix wanted = {.bytes = name, .writable = !is_query};
+    return bsearch(&wanted, operations->list, operations->count, sizeof wanted, compare_prefixes) != NULL;
 }
 
 static bool is_below_end(struct json_span key, const struct prefix *range) {
@@ -124,6 +132,9 @@ static int locate_key(const void *key_item, const void *range_item) {
 }
 
 const struct prefix *prefixes_find(const struct prefixes *prefixes, struct json_span key, bool written) {
+    if (prefixes->are_operations) {
+        return NULL;
+    }
     if (prefixes->are_ranges) {
         const struct prefix wanted = {.bytes = key, .writable = written};
         return bsearch(&wanted, prefixes->list, prefixes->count, sizeof wanted, locate_key);

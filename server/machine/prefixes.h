@@ -1,5 +1,8 @@
 /* A list of key intervals, each for reading or for writing: the prefixes of a limited token, or the ranges of one of etcd's
- * users. Keys sort in byte order. */
+ * users. Keys sort in byte order.
+ *
+ * A token that is limited to operations of a service has such a list too, so that it counts as limited everywhere. That
+ * list has names instead of intervals, and covers no key. */
 #ifndef RAFTD_MACHINE_PREFIXES_H
 #define RAFTD_MACHINE_PREFIXES_H
 
@@ -7,7 +10,8 @@
 #include "server/machine/machine.h"
 
 /* The start of every error about a limited token's access. A verb follows. */
-#define PREFIXES_DENIED "the token is limited to prefixes, and may not "
+#define PREFIXES_DENIED   "the token is limited to prefixes, and may not "
+#define OPERATIONS_DENIED "the token is limited to operations, and may not "
 
 struct prefix {
     struct json_span bytes; /* Owned; the prefix, which is not empty, or the first key of the range. */
@@ -19,7 +23,8 @@ struct prefixes {
     struct prefix *list; /* Owned. */
     size_t count;
     size_t capacity;
-    bool are_ranges; /* The list comes from prefixes_merge_ranges. It cannot be copied, compared or extended. */
+    bool are_ranges;     /* The list comes from prefixes_merge_ranges. It cannot be copied, compared or extended. */
+    bool are_operations; /* Each item is the name of a command, if it is writable, or else of a query. */
 };
 
 struct prefixes *prefixes_create(void);
@@ -42,5 +47,14 @@ const struct prefix *prefixes_find(const struct prefixes *prefixes, struct json_
 /* Returns true if each of the keys lies in an interval that allows the access. This is the one rule behind all permissions
  * for keys. An empty range counts as its first key, and a MACHINE_GROUP is never covered. */
 bool prefixes_cover(const struct prefixes *prefixes, const struct machine_keys *keys);
+
+/* Returns true for a list of operations. Accepts NULL. */
+static inline bool prefixes_are_operations(const struct prefixes *prefixes) {
+    return prefixes != NULL && prefixes->are_operations;
+}
+
+/* Returns true if a list of operations has exactly this command or query. It must have the order of prefixes_copy_sorted.
+ */
+bool prefixes_allow_operation(const struct prefixes *operations, struct json_span name, bool is_query);
 
 #endif

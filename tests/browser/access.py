@@ -10,7 +10,7 @@ from cluster import Cluster
 from page_case import PageCase
 from webdriver import PATIENCE, wait_for
 
-TOKENS = {role: f"t0ken-of-{role}" for role in ("read", "write", "admin", "peer")}
+TOKENS = {role: f"t0ken-of-{role}" for role in ("read", "write", "admin", "peer")} | {"query:next_mail": "t0ken-of-mailer"}
 PUT = '{"op":"put","key":"a","value":1}'
 OFFERED_CHANGES = ("return [...document.querySelectorAll('#motion-start, #propose, #operate form button, #nodes [aria-haspopup]')]"
                    ".filter((one) => one.checkVisibility()).map((one) => one.textContent)")
@@ -161,6 +161,13 @@ class TokenCluster(PageCase):
         wait_for(lambda: self.href() == f"{self.cluster.url(2)}/#/all", PATIENCE, "the page of the other node")
         self.wait_for_state("token")
         self.assert_kept_nowhere()
+        self.browser.take_log("browser")
+
+    def test_a_token_that_is_limited_to_operations_is_not_for_the_page(self):
+        self.enter(TOKENS["query:next_mail"])
+        self.wait_for_words("#sentence", "That token may only call some operations of a service, and is not for this page.")
+        self.assertEqual([], self.rows())
+        self.sign_in("read")
         self.browser.take_log("browser")
 
     def test_what_cannot_be_a_token_is_said_to_be_none_and_is_not_sent(self):

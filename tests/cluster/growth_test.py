@@ -3,12 +3,14 @@
 import os
 import resource
 import sys
+import tempfile
 import unittest
 
 sys.path.append(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-from growth.checks import MACHINES, MEMORY_BYTES, Checks  # noqa: E402
-from growth.subject import encode, start  # noqa: E402
+from credentials import bearer, put_tokens  # noqa: E402
+from growth.checks import COST_FACTOR_MAX, MACHINES, MEMORY_BYTES, Checks  # noqa: E402
+from growth.subject import PROPOSE, Subject, encode, start  # noqa: E402
 from growth.table import ALL, AUTH, COMMANDS, EXEMPT, IS_LONG, LIMITS, METHODS, QUERIES, USUAL, Scan, as_batch, list_routes, schedule  # noqa: E402
 from growth.users import UserChecks  # noqa: E402
 from growth.wire import Client  # noqa: E402
@@ -89,6 +91,26 @@ class ServiceTest(Checks, ClusterTest):
             subject.propose_lines(as_batch({"op": "schedule", **schedule(f"k/{i}/", 1000, "v", 0)} for i in range(count // 1000))["body"])
             wait_for(lambda: not subject.query({"op": "count_last", "prefix": "k/", "limit": 1}), "all timers have run", 10 * DEADLINE)
             self.assertTrue(subject.query({"op": "get", "key": "rung"}))
+
+    def test_token_that_is_limited_to_operations(self) -> None:
+        path = os.path.join(self.enterContext(tempfile.TemporaryDirectory()), "tokens")
+        put_tokens(path, "command:put few\n" + "".join(f"command:a{i}," for i in range(10000)) + "command:put many\npeer p-1\n")
+        subject = self.subject = Subject(self, "service", MEMORY_BYTES, ["--token-file", path, "--tokens-optional"], 100)
+
+        def propose(token: str, command: dict[str, object], lines: int, expected: bytes) -> None:
+            batch = as_batch([command] * lines)
+            response = subject.request("POST", PROPOSE, batch["body"], {**batch["headers"], **bearer(token)})
+            self.assertEqual(response.count(expected), lines)
+            subject.settle()
+
+        put = {"op": "put", "key": "k", "value": 1}
+        with self.checking("service: a token with many operations"):
+            few, many = self.count_work(*(lambda token=token: propose(token, put, USUAL.lines, b'"result"') for token in ("few", "many")))
+            self.assertLessEqual(many, COST_FACTOR_MAX * few, "the cost grows with the operations")
+        with self.checking("service: forbidden commands"):
+            propose("many", {"op": "b"}, LIMITS[0].lines if IS_LONG else 10000, b'"forbidden"')
+            propose("many", {"op": "b" * 1000000}, 1, b'"forbidden"')
+            propose("many", {**put, **dict.fromkeys(map(str, range(50000)), 0), "OP": "b"}, 1, b'"forbidden"')
 
 
 class RegisterTest(Checks, ClusterTest):

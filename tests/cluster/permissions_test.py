@@ -17,6 +17,7 @@ from permissions.fixture import ROLES, Fixture
 from permissions.limited import LimitedChecks
 from permissions.listeners import ListenersTest  # noqa: F401 (unittest runs it)
 from permissions.machines import Etcd, Hashmap, Register, Service, Sqlite
+from permissions.operations import OperationChecks
 from permissions.service import ServiceChecks
 from permissions.users import MACHINE_CALLS, NEEDS, UsersChecks, UsersFixture
 
@@ -54,7 +55,7 @@ class TablesTest(unittest.TestCase):
                          "update the samples in permissions/machines.py, or MACHINE_CALLS in permissions/users.py")
 
 
-class PermissionsTest(AuditChecks, LimitedChecks, ServiceChecks, UsersChecks, ClusterTest):
+class PermissionsTest(AuditChecks, LimitedChecks, OperationChecks, ServiceChecks, UsersChecks, ClusterTest):
     def start(self, machine, fixture=Fixture, **options):
         self.random = random.Random(f"{SEED} {self.id()}")
         self.fixture = fixture(self, machine, self.random, **options)
@@ -308,6 +309,7 @@ class PermissionsTest(AuditChecks, LimitedChecks, ServiceChecks, UsersChecks, Cl
         self.check_limited(self.calls)
         self.check_invalid_queries([{"rang": {}}, {"range": {"key": 1}}, {"compaction": {"revision": 1}}], {"leases": {}})
         self.check_retry_with_other_prefixes()
+        self.check_operations_without_service(self.calls)
         self.check_lease_ids()
         self.check_outcomes_of_etcd()
         self.check_denials_of_etcd()
@@ -355,15 +357,23 @@ class PermissionsTest(AuditChecks, LimitedChecks, ServiceChecks, UsersChecks, Cl
         self.check_invalid_queries([{"op": "gett"}, {"op": "get"}, {"op": "put", "key": "own/a", "value": 1}], {"op": "count"})
         self.check_outcomes_of_hashmap()
         self.check_hidden_hash()
+        self.check_operations_without_service(self.calls)
         self.check_writer(self.by_token["write"])
         self.check_effects(self.by_token.get, [call for call in self.calls if not call.is_machine_route])
 
     def test_service(self):
         self.start(Service)
         self.check_service()
+        self.check_operations(self.create_token)
+        self.check_results_of_operations()
+
+    def test_service_with_certificates(self):
+        self.start(Service, tls=True)
+        self.check_operations(self.create_certificate)
 
     def test_register(self):
         self.start(Register)
+        self.check_operations_without_service(self.machine_routes())
         self.check_machine_without_keys()
         self.check_all_operations_have_samples()
         self.check_machine()
@@ -371,6 +381,7 @@ class PermissionsTest(AuditChecks, LimitedChecks, ServiceChecks, UsersChecks, Cl
     @unittest.skipUnless(os.path.exists(Sqlite.argument), "the machine sqlite was left out")
     def test_sqlite(self):
         self.start(Sqlite)
+        self.check_operations_without_service(self.machine_routes())
         self.check_machine_without_keys()
         self.check_machine()
 

@@ -52,6 +52,14 @@ class TutorialTest(LoggedTest):
         assert self.process.stdout
         return "".join(itertools.takewhile(lambda line: not line.startswith("Logs:"), self.process.stdout))
 
+    def start_cluster_for_worker(self, program: str, text: str) -> dict[str, str]:
+        """Puts the text's line for the worker into the token file. Returns the worker's environment."""
+        [role] = re.findall(r"(?m)^ *(command:\S+) +TOKEN ", text)
+        (self.folder / "tokens").write_text(f"{role} w-1 worker\npeer p-1\n")
+        self.start_cluster(program, RAFTD_TOKEN_FILE=str(self.folder / "tokens"), RAFTD_TOKENS_OPTIONAL="true")
+        self.assertIn('"operations"', self.run_shell(f"curl -sS -H 'Raft-Token: w-1' {self.url}/v1/whoami"))
+        return self.environment | {"PYTHONPATH": f"{ROOT}/api/python", "RAFTD_URLS": self.url, "RAFTD_TOKEN": "w-1"}
+
     def stop_cluster(self) -> None:
         if self.process.returncode is None:
             self.process.terminate()
@@ -128,8 +136,7 @@ class TutorialTest(LoggedTest):
     def test_the_worker_sends_each_mail(self) -> None:
         handlers, loop = find_blocks("python", "Send mail through a worker")
         self.write_bank(handlers)
-        self.start_cluster("bank.py")
-        environment = self.environment | {"PYTHONPATH": f"{ROOT}/api/python", "RAFTD_URLS": self.url}
+        environment = self.start_cluster_for_worker("bank.py", manual.page(TUTORIAL, "Who may call the handlers?"))
         with subprocess.Popen(["python3", "-c", loop], env=environment, stdout=subprocess.PIPE, text=True) as worker:
             try:
                 assert worker.stdout
@@ -138,14 +145,15 @@ class TutorialTest(LoggedTest):
                     self.assertEqual(worker.stdout.readline().split()[0], to)
             finally:
                 worker.kill()
+        self.assertIn("refusal", self.post("propose", op="mark_sent", key="ann"))
 
     def test_the_worker_wakes_for_an_expired_lease_and_for_each_new_job(self) -> None:
         shutil.copy(Path(ROOT, JOBS), self.folder)
-        self.start_cluster("jobs.py")
+        script = Path(ROOT, JOBS).with_name("worker.py")
+        environment = self.start_cluster_for_worker("jobs.py", script.read_text())
         self.post("propose", op="add", task="abandoned")
         self.post("propose", op="take", seconds=1)
-        environment = self.environment | {"PYTHONPATH": f"{ROOT}/api/python", "RAFTD_URLS": self.url}
-        worker = subprocess.Popen(["python3", Path(ROOT, JOBS).with_name("worker.py")], env=environment, stdout=subprocess.DEVNULL)
+        worker = subprocess.Popen(["python3", script], env=environment, stdout=subprocess.DEVNULL)
         self.addCleanup(worker.wait)
         self.addCleanup(worker.kill)
         for task in range(20):

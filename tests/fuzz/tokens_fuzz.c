@@ -39,6 +39,10 @@ static void check_prefixes(const struct token *token) {
     const struct machine_keys all = {.extent = MACHINE_PREFIX, .key = ""};
     require(prefixes->count > 0 && !prefixes_cover(prefixes, &all), "a list is empty, or covers all keys");
     require(token->role == (prefixes_allow_writes(prefixes) ? TOKENS_WRITE : TOKENS_READ), "a list has the wrong role");
+    const struct prefix *first = &prefixes->list[0];
+    require(!prefixes->are_operations || prefixes_allow_operation(prefixes, first->bytes, !first->writable),
+            "an operation is lost");
+    require((prefixes_find(prefixes, first->bytes, false) == NULL) == prefixes->are_operations, "an operation is a prefix");
     struct json_writer text = {0};
     const char *why;
     token_prefixes_write(prefixes, &text);

@@ -1,4 +1,9 @@
-"""Works on the queue's jobs, and sleeps while there are none. Start any number: python3 worker.py"""
+"""Works on the queue's jobs, and sleeps while there are none. Start any number: python3 worker.py
+
+If the nodes have a token file, add this line with a new token, and pass that token to the worker in RAFTD_TOKEN:
+
+    command:take,command:finish,query:waiting  TOKEN  worker
+"""
 
 from contextlib import suppress
 

@@ -354,6 +354,62 @@ START_TEST(invalid_list_of_prefixes_is_rejected) {
 }
 END_TEST
 
+START_TEST(role_may_be_list_of_operations) {
+    struct tokens *tokens = open_with("query:next,command:mail%3Asend,command:%c3%a4,query:next t-1 mailer\r\n"
+                                      "read:a t-2\nquery:a t-3\ncertificate command:a.b/c-d_1 spiffe://shop\n"
+                                      "query:a 0123456789abcdef the worker of the shop\n");
+    const struct prefixes *first = tokens_prefixes(tokens, tokens_find(tokens, "t-1", 3));
+    check_prefixes(first, "command:mail%3Asend,query:next,command:%C3%A4");
+    check_prefixes(tokens_prefixes(tokens, tokens_find(tokens, "t-3", 3)), "query:a");
+    check_prefixes(tokens_certificate_prefixes(tokens, "spiffe://shop"), "command:a.b/c-d_1");
+    ck_assert_int_eq(role_of(tokens, "t-1"), TOKENS_WRITE);
+    ck_assert_int_eq(role_of(tokens, "t-3"), TOKENS_READ);
+    ck_assert(prefixes_allow_operation(first, json_span_of("mail:send"), false));
+    ck_assert(prefixes_allow_operation(first, json_span_of("next"), true));
+    ck_assert(!prefixes_allow_operation(first, json_span_of("mail:send"), true));
+    ck_assert(!prefixes_allow_operation(first, json_span_of("next"), false));
+    ck_assert(!prefixes_allow_operation(first, json_span_of("next2"), true));
+    ck_assert(!prefixes_cover(first, &(struct machine_keys){.extent = MACHINE_KEY, .key = "next", .key_size = 4}));
+    tokens_close(tokens);
+}
+END_TEST
+
+START_TEST(invalid_list_of_operations_is_rejected) {
+    static const char *const cases[][2] = {
+        {"command: a s3cret", "line 1: the name of an operation must follow"},
+        {"command:a, query:b s3cret", "line 1: each operation must begin"},
+        {"command:a,b s3cret", "line 1: each operation must begin"},
+        {"commands:a s3cret", "list operations instead"},
+        {"command:a,read:b/ s3cret", "not both"},
+        {"write:a/,query:b s3cret", "not both"},
+        {"command:* s3cret", "exact names"},
+        {"command:a;query:b s3cret", "exact names"},
+        {"command:\xE4 s3cret", "exact names"},
+        {"command:a% s3cret", "must encode UTF-8"},
+        {"command:%E4 s3cret", "must encode UTF-8"},
+        {"command:a%00 s3cret", "must encode UTF-8"},
+        {"command:a query:b s3cret", "line 1: a list of operations"},
+        {"command:a Qeury:b s3cret", "no colon or comma"},
+        {"command:a ,b s3cret", "no colon or comma"},
+        {"command:a b s3cret0123456789", "must be the token"},
+        {"command:a s3cret x query:b", "line 1: a list of operations"},
+        {"command:a s3cret read:b/", "line 1: a list of operations"},
+        {"certificate command:a ,query:b s3cret", "line 1: a list of operations"},
+        {"query:a t-1\nwrite command:b s3cret", "line 2: a list of operations"},
+        {"write:a/ query:b s3cret\ncertificate query:a shop", "line 1: a list of operations"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        refused(cases[i][0], cases[i][1]);
+    }
+}
+END_TEST
+
+START_TEST(operation_in_a_file_of_an_older_version_gets_warning) {
+    check_warning("write command:a t\nread:a/ query:b t\nwrite t query:b\nwrite:command:a u\n", TOKEN_WARNING_RESTRICTION,
+                  "lines 1, 2, 3");
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, make_path, remove_path);
     tcase_add_test(tcase, lines_give_tokens_roles_and_names);
@@ -363,6 +419,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, lines_may_name_certificates);
     tcase_add_test(tcase, role_may_be_list_of_prefixes);
     tcase_add_test(tcase, invalid_list_of_prefixes_is_rejected);
+    tcase_add_test(tcase, role_may_be_list_of_operations);
+    tcase_add_test(tcase, invalid_list_of_operations_is_rejected);
+    tcase_add_test(tcase, operation_in_a_file_of_an_older_version_gets_warning);
     tcase_add_test(tcase, keyword_is_rejected_as_token);
     tcase_add_test(tcase, short_token_gets_warning);
     tcase_add_test(tcase, name_like_restriction_gets_warning);
