@@ -4,6 +4,7 @@
 #include "server/node/machine_failures.h"
 #include "server/node/node_state.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -280,10 +281,9 @@ static bool is_quarantined(const struct node *node, const struct runner *runner,
 }
 
 bool service_program_delays(const struct node *node, struct json_span command) {
-    if (command.size == 0 || service_program_is_down(node)) {
-        return false;
-    }
-    return service_program_is_absent(node) || is_quarantined(node, &node->service_program->runner, command);
+    const struct runner *runner = &node->service_program->runner;
+    assert(runner_is_idle(runner));
+    return command.size > 0 && is_quarantined(node, runner, command);
 }
 
 /* Returns true if queries wait for a second process, which then is wanted. */

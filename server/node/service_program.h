@@ -53,7 +53,7 @@ void service_program_report_failure(struct node *node, struct runner *runner);
 void service_program_begin_call(struct node *node);
 void service_program_end_call(struct node *node);
 
-/* Returns true, and schedules a turn, if the command must wait. */
+/* Returns true, and schedules a turn, if the command must wait. The first process must be idle. */
 bool service_program_delays(const struct node *node, struct json_span command);
 /* Returns the runner for a query. Returns NULL, and schedules a turn, if the query must wait. */
 struct runner *service_program_find_runner(struct node *node, struct json_span query);

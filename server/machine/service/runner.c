@@ -248,7 +248,7 @@ static enum driver_status handle_response(struct runner *runner, struct runner_e
         fail(&runner->failure, "responds with neither an outcome nor a read");
         return DRIVER_FAILED;
     }
-    if (client->reads != NULL && response.reads.size > 0 && response.reads.size <= READS_BYTES_MAX) {
+    if (client->reads != NULL && response.reads.size <= READS_BYTES_MAX) {
         json_write_bytes(client->reads, response.reads.data, response.reads.size);
     }
     return DRIVER_READY;

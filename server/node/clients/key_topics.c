@@ -4,6 +4,7 @@
 #include "server/base/table.h"
 #include "server/machine/btree/key_walk.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 /* Places among the topics of one key. A topic's place is its `is_prefix`, and higher places sort first. */
@@ -59,12 +60,15 @@ void key_topics_remove(struct key_topics *topics, struct key_topic *topic) {
     free(topic);
 }
 
+/* Returns the size of the common prefix. `left` must not sort after `right`, which therefore cannot end first. */
 static size_t common_size(struct json_span left, struct json_span right) {
-    size_t size = 0;
-    while (size < left.size && size < right.size && left.data[size] == right.data[size]) {
-        size++;
+    for (size_t size = 0; size < left.size; size++) {
+        assert(size < right.size);
+        if (left.data[size] != right.data[size]) {
+            return size;
+        }
     }
-    return size;
+    return left.size;
 }
 
 /* Every topic that covers the key sorts before it, and is a prefix of all topics in between. So the search moves backwards,
