@@ -1,4 +1,5 @@
 #include "tests/unit/server/cluster.h"
+#include "tests/unit/server/cluster_members.h"
 #include "tests/support/check_main.h"
 
 #include <errno.h>
@@ -309,9 +310,42 @@ START_TEST(leader_with_a_disk_error_hands_over) {
 }
 END_TEST
 
+START_TEST(only_the_follower_with_a_disk_error_is_not_ready) {
+    struct setting now = begin(17);
+    report_error(&now, now.follower, EROFS);
+    ck_assert(!is_ready(&now, now.follower));
+    ck_assert(is_ready(&now, now.leader) && is_ready(&now, now.third));
+    cluster_destroy(now.cluster);
+}
+END_TEST
+
+START_TEST(rejection_does_not_blame_the_disk_error_of_a_learner) {
+    struct setting now = begin(18);
+    assert_problem(client_await(members_add_node(now.cluster, now.leader, now.third, false)), PROBLEM_NONE, false);
+    report_error(&now, now.third, EROFS);
+    tell(&now, now.follower, NONE, PLENTY);
+    assert_full(put(&now, now.leader), "no majority of the voters has disk space");
+    cluster_destroy(now.cluster);
+}
+END_TEST
+
+START_TEST(command_waits_for_freeable_space_unless_the_disk_has_an_error) {
+    struct setting now = begin(19);
+    struct node *node = cluster_node(now.cluster, now.leader);
+    node_room(node, &(struct storage_room){.for_commands = NONE, .error = _i == 0 ? 0 : EROFS});
+    disk_space_set_freeable(node, true);
+    ck_assert(!disk_space_is_awaited(node));
+    ck_assert_int_eq(disk_space_defer(node, 1, 100), _i == 0);
+    cluster_destroy(now.cluster);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, every_node_names_a_disk_error_and_lists_only_full_members, 0, 2);
     tcase_add_test(tcase, leader_with_a_disk_error_hands_over);
+    tcase_add_test(tcase, only_the_follower_with_a_disk_error_is_not_ready);
+    tcase_add_test(tcase, rejection_does_not_blame_the_disk_error_of_a_learner);
+    tcase_add_loop_test(tcase, command_waits_for_freeable_space_unless_the_disk_has_an_error, 0, 2);
     tcase_add_test(tcase, full_follower_has_an_outage_and_ends_the_queries_that_wait);
     tcase_add_test(tcase, no_node_has_an_outage_if_most_are_full);
     tcase_add_test(tcase, every_node_lists_a_full_member);

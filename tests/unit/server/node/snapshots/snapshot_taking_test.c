@@ -1,8 +1,10 @@
 /* Failures of the disk while a snapshot is written: with real files. */
 #include "tests/unit/server/cluster.h"
 #include "server/node/snapshots/restoring.h"
+#include "storage/snapshot/snapshot_directory.h"
 #include "tests/support/check_main.h"
 
+#include <errno.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -78,6 +80,26 @@ START_TEST(one_that_was_due_is_tried_again_later_and_later) {
 }
 END_TEST
 
+static bool fail_to_rename(struct snapshot_medium *medium, const char *from, const char *to) {
+    (void)medium;
+    (void)from;
+    (void)to;
+    errno = EIO;
+    return false;
+}
+
+START_TEST(whole_file_that_cannot_be_renamed_is_no_snapshot) {
+    struct cluster *cluster = cluster_create(1, 1);
+    struct snapshot_medium *medium = cluster->members[cluster_form(cluster)].snapshots->medium;
+    struct snapshot_medium_operations operations = *medium->operations;
+    operations.rename = fail_to_rename;
+    medium->operations = &operations;
+    assert_problem(client_await(cluster_snapshot(cluster, 0)), PROBLEM_STORAGE_FULL, false);
+    ck_assert_uint_eq(cluster_status(cluster, 0).snapshots_taken, 0);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(head_and_sections_say_what_was_applied_when_it_began) {
     struct cluster *cluster = cluster_create(3, 3);
     size_t leader = cluster_form(cluster);
@@ -110,6 +132,20 @@ START_TEST(head_and_sections_say_what_was_applied_when_it_began) {
     json_writer_discard(&result);
     restoring_discard(&restored);
     snapshot_file_close(file);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(snapshot_does_not_wait_for_the_replay_of_the_log) {
+    struct cluster *cluster = cluster_create(1, 1);
+    cluster->members[0].options.cache_bytes = 0;
+    cluster_form(cluster);
+    const raft_index index = client_await(cluster_snapshot(cluster, 0))->lines[0].id.index;
+    client_await(cluster_propose(cluster, 0, PUT("a", "1")));
+    cluster_restart(cluster, 0);
+    cluster->members[0].hold_reads = true;
+    cluster_await_leader(cluster);
+    ck_assert_uint_eq(client_await(cluster_snapshot(cluster, 0))->lines[0].id.index, index);
     cluster_destroy(cluster);
 }
 END_TEST
@@ -171,7 +207,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, short_memory_makes_many_rewrites_wait_for_the_snapshot);
     tcase_add_test(tcase, one_that_cannot_be_written_is_told_to_whoever_asked_and_the_node_goes_on);
     tcase_add_test(tcase, one_that_was_due_is_tried_again_later_and_later);
+    tcase_add_test(tcase, whole_file_that_cannot_be_renamed_is_no_snapshot);
     tcase_add_test(tcase, head_and_sections_say_what_was_applied_when_it_began);
+    tcase_add_test(tcase, snapshot_does_not_wait_for_the_replay_of_the_log);
 }
 
 CHECK_MAIN(add_tests)

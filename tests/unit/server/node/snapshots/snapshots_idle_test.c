@@ -2,6 +2,7 @@
 #include "server/node/snapshots/snapshot_delay.h"
 #include "storage/snapshot/snapshot_directory.h"
 #include "tests/unit/server/cluster.h"
+#include "tests/unit/server/cluster_installing.h"
 #include "tests/unit/server/cluster_members.h"
 #include "tests/support/check_main.h"
 
@@ -301,6 +302,46 @@ START_TEST(space_returns_at_once_if_it_is_needed) {
 }
 END_TEST
 
+START_TEST(node_that_stops_keeps_its_undo_on_a_short_disk) {
+    struct cluster *cluster = form_and_shrink();
+    const raft_index before = get_snapshot_index(cluster);
+    cluster_run(cluster, SETTLE_MS);
+    node_shut_down(cluster_node(cluster, 0));
+    shorten_disk(cluster);
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert_uint_eq(find_replay_start(cluster), before);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+/* Run 1 has an undo. */
+START_TEST(request_for_the_current_snapshot_waits_for_a_hold_only_to_end_an_undo) {
+    struct cluster *cluster = _i == 0 ? form_and_overwrite(0) : form_and_shrink();
+    cluster_run(cluster, SETTLE_MS);
+    snapshots_hold(cluster_node(cluster, 0));
+    struct client *client = cluster_snapshot(cluster, 0);
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert_uint_eq(client->answers, _i == 0 ? 1 : 0);
+    snapshots_release(cluster_node(cluster, 0));
+    assert_problem(client_await(client), PROBLEM_NONE, false);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(space_of_an_undo_is_expected_until_the_cut_of_the_log_is_on_disk) {
+    struct cluster *cluster = form_and_shrink();
+    cluster_run(cluster, SETTLE_MS);
+    cluster->members[0].hold_writes = true;
+    shorten_disk(cluster);
+    cluster_run(cluster, 2 * ELECTION_MS);
+    ck_assert(retention_takes_space(cluster_node(cluster, 0)));
+    cluster->members[0].hold_writes = false;
+    cluster_run(cluster, 2 * ELECTION_MS);
+    ck_assert(!retention_takes_space(cluster_node(cluster, 0)));
+    cluster_destroy(cluster);
+}
+END_TEST
+
 static struct snapshot_blob *fail_to_create(struct snapshot_medium *medium, const char *name) {
     (void)medium;
     (void)name;
@@ -320,6 +361,22 @@ START_TEST(undo_gives_way_to_a_snapshot_that_has_failed_for_lack_of_space) {
     assert_problem(client_await(cluster_snapshot(cluster, 0)), PROBLEM_STORAGE_FULL, false);
     cluster_run(cluster, HEARTBEAT_MS);
     ck_assert_uint_lt(measure_disk(cluster, 0), LOG_BYTES);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(new_member_that_was_short_of_space_still_gets_the_snapshot_instead_of_the_log) {
+    struct cluster *cluster = members_cluster(2, 1, 1);
+    put_values(cluster, 8, 1, VALUE_BYTES);
+    snapshots_request(cluster_node(cluster, 0), SNAPSHOT_FOR_SHRUNK_STATE, SNAPSHOTS_STANDING);
+    cluster_run(cluster, SETTLE_MS);
+    installing_set_small_disk(cluster, 1, true);
+    cluster_start(cluster, 1);
+    cluster_run(cluster, 2 * ELECTION_MS);
+    ck_assert_uint_eq(cluster_status(cluster, 1).snapshots_installed, 0);
+    installing_set_small_disk(cluster, 1, false);
+    cluster_run(cluster, SETTLE_MS);
+    ck_assert_uint_eq(cluster_status(cluster, 1).snapshots_installed, 1);
     cluster_destroy(cluster);
 }
 END_TEST
@@ -464,6 +521,61 @@ START_TEST(backup_in_a_download_becomes_the_snapshot_of_a_short_disk) {
 }
 END_TEST
 
+/* In run 0 the download ends during the verification. In run 1 a backup whose file is missing replaces the first. */
+START_TEST(verification_runs_once_and_counts_only_for_its_own_backup) {
+    struct cluster *cluster = form_and_overwrite(1);
+    struct member *member = &cluster->members[0];
+    const raft_index before = get_snapshot_index(cluster);
+    const raft_index backup = begin_download(cluster);
+    put_values(cluster, 1, 1, 4);
+    member->hold_ends = true;
+    shorten_disk(cluster);
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+    ck_assert_uint_eq(member->run_count, 1);
+    if (_i == 0) {
+        node_snapshot_closed(member->node, backup);
+    } else {
+        retention_keep_backup(
+            member->node,
+            &(struct retained_backup){.file = {.id = member->node->applier.applied, .length = VALUE_BYTES}, .readers = 1});
+    }
+    cluster_settle(cluster);
+    member->hold_ends = false;
+    cluster_run(cluster, SETTLE_MS);
+    ck_assert_uint_eq(find_replay_start(cluster), before);
+    ck_assert_uint_gt(member->node->snapshots->state_bytes, 0);
+    cluster_restart(cluster, 0);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(download_of_a_lost_backup_does_not_keep_the_next_one_of_its_index) {
+    struct cluster *cluster = form_and_overwrite(1);
+    const raft_index backup = begin_download(cluster);
+    delete_unnamed_files(cluster);
+    ck_assert_uint_eq(take_backup(cluster), backup);
+    node_snapshot_closed(cluster_node(cluster, 0), backup);
+    put_values(cluster, 1, 1, 4);
+    ck_assert_uint_eq(snapshot_directory_size_bytes(cluster->members[0].snapshots),
+                      cluster_status(cluster, 0).snapshot.length);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(waiting_requests_share_a_backup_although_writes_continue) {
+    struct cluster *cluster = form_and_overwrite(1);
+    cluster->members[0].hold_long = true;
+    struct client *first = cluster_snapshot_with(cluster, 0, true, 0);
+    struct client *second = cluster_snapshot_with(cluster, 0, true, 0);
+    cluster_run(cluster, HEARTBEAT_MS);
+    put_values(cluster, 1, 1, 4);
+    cluster->members[0].hold_long = false;
+    assert_problem(client_await(first), PROBLEM_NONE, false);
+    ck_assert_uint_eq(client_await(second)->lines[0].id.index, first->lines[0].id.index);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 static unsigned compactions;
 
 static bool count_compaction(struct storage *storage) {
@@ -588,7 +700,11 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, command_waits_for_the_space_of_the_followers);
     tcase_add_loop_test(tcase, repeated_deletes_do_not_let_the_log_grow, 0, 2);
     tcase_add_loop_test(tcase, space_returns_at_once_if_it_is_needed, 0, 3);
+    tcase_add_test(tcase, node_that_stops_keeps_its_undo_on_a_short_disk);
+    tcase_add_loop_test(tcase, request_for_the_current_snapshot_waits_for_a_hold_only_to_end_an_undo, 0, 2);
+    tcase_add_test(tcase, space_of_an_undo_is_expected_until_the_cut_of_the_log_is_on_disk);
     tcase_add_test(tcase, undo_gives_way_to_a_snapshot_that_has_failed_for_lack_of_space);
+    tcase_add_test(tcase, new_member_that_was_short_of_space_still_gets_the_snapshot_instead_of_the_log);
     tcase_add_loop_test(tcase, command_waits_for_the_space_of_the_undo, 0, 2);
     tcase_add_test(tcase, command_waits_for_the_space_of_an_undo_that_is_about_to_begin);
     tcase_add_test(tcase, key_does_not_expire_while_its_renewal_waits_for_space);
@@ -596,6 +712,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, backup_after_a_large_delete_becomes_the_snapshot_and_keeps_the_undo);
     tcase_add_test(tcase, unused_backup_gives_way_before_the_undo);
     tcase_add_loop_test(tcase, backup_in_a_download_becomes_the_snapshot_of_a_short_disk, 0, 2);
+    tcase_add_loop_test(tcase, verification_runs_once_and_counts_only_for_its_own_backup, 0, 2);
+    tcase_add_test(tcase, download_of_a_lost_backup_does_not_keep_the_next_one_of_its_index);
+    tcase_add_test(tcase, waiting_requests_share_a_backup_although_writes_continue);
     tcase_add_loop_test(tcase, compacted_entries_gather_only_under_load_and_with_ample_space, 0, 2);
     tcase_add_test(tcase, compacted_entries_do_not_gather_if_the_options_request_a_short_log);
     tcase_add_test(tcase, command_waits_for_the_space_of_gathered_entries);
