@@ -34,7 +34,7 @@ static struct cluster *create_cluster(void) {
 }
 
 static void wait_for_elections(struct cluster *cluster, size_t at) {
-    (void)at;
+    ck_assert(!node_is_replaying(cluster_node(cluster, at)));
     cluster_run(cluster, 10 * (uint64_t)ELECTION_MS);
 }
 
@@ -48,6 +48,22 @@ START_TEST(a_long_command_or_query_costs_no_election_and_gets_its_result) {
     ck_assert(next_call.run == NULL);
     ck_assert_uint_eq(cluster_leader(cluster), leader);
     ck_assert_uint_eq(raft_current_term(cluster_node(cluster, leader)->core), term);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+static void transfer_leadership(struct cluster *cluster, size_t at) {
+    cluster_transfer(cluster, at, cluster_other(cluster, at));
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert_uint_eq(cluster_leader(cluster), cluster_other(cluster, at));
+}
+
+START_TEST(a_transfer_does_not_wait_for_a_long_query) {
+    struct cluster *cluster = create_cluster();
+    const size_t leader = cluster_form(cluster);
+    next_call = (struct long_call){leader, transfer_leadership};
+    client_await(cluster_get(cluster, leader));
+    ck_assert(next_call.run == NULL);
     cluster_destroy(cluster);
 }
 END_TEST
@@ -129,6 +145,28 @@ START_TEST(the_level_of_a_command_is_determined_after_the_call) {
 }
 END_TEST
 
+static void propose_while_a_raise_fails(struct cluster *cluster, size_t at) {
+    struct client *lease = deferred;
+    ck_assert_uint_eq(lease->answers, 0);
+    deferred = cluster_propose(cluster, at, PUT("a", "1"));
+    assert_problem(client_await(lease), PROBLEM_LEVEL_TOO_LOW, false);
+}
+
+START_TEST(a_failed_raise_rejects_no_command_whose_level_is_still_unknown) {
+    struct cluster *cluster = create_cluster();
+    for (size_t i = 0; i < cluster->count; i++) {
+        cluster->members[i].options.machine = machine_leases();
+    }
+    const size_t busy = cluster_other(cluster, cluster_form_old(cluster));
+    cluster_kill(cluster, cluster_other(cluster, busy));
+    propose_lease(cluster, busy);
+    next_call = (struct long_call){busy, propose_while_a_raise_fails};
+    client_await(cluster_get(cluster, busy));
+    assert_result(client_await(deferred), "{}");
+    cluster_destroy(cluster);
+}
+END_TEST
+
 static void on_outcomes(void *member, const struct json_span *commands, const struct message_outcome *outcomes,
                         size_t count) {
     (void)commands;
@@ -196,9 +234,11 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, the_level_of_a_command_is_determined_after_the_call, 0, 2);
+    tcase_add_test(tcase, a_failed_raise_rejects_no_command_whose_level_is_still_unknown);
     tcase_add_loop_test(tcase, an_observer_gets_its_outcome_after_the_call, 0, 2);
     tcase_add_test(tcase, a_deferred_request_resumes_in_the_turn_of_a_watched_query);
     tcase_add_loop_test(tcase, a_long_command_or_query_costs_no_election_and_gets_its_result, 0, 2);
+    tcase_add_test(tcase, a_transfer_does_not_wait_for_a_long_query);
     tcase_add_test(tcase, during_a_long_query_other_requests_time_out_and_its_client_may_leave);
     tcase_add_test(tcase, a_busy_follower_acknowledges_entries_and_evicts_the_one_that_it_applies);
 }
