@@ -117,6 +117,17 @@ START_TEST(a_draft_equals_a_plain_map_and_leaves_the_state_alone) {
 }
 END_TEST
 
+START_TEST(a_draft_loses_an_applied_pair_when_its_key_is_rewritten) {
+    struct effects effects = {.puts = json_span_of("{\"a\":1}")};
+    draft_add(&draft, &effects, 1, 0);
+    ck_assert(service_state_apply(driver.state, 1, &effects));
+    const struct pair *applied = cow_tree_get(draft.applied, "a", 1);
+    ck_assert(draft_has_pair(&draft, applied));
+    draft_add(&draft, &effects, 2, 0);
+    ck_assert(!draft_has_pair(&draft, applied));
+}
+END_TEST
+
 START_TEST(a_draft_that_is_always_ahead_stays_small_and_expires_keys_in_batches) {
     char texts[2][64];
     struct effects effects[2];
@@ -150,6 +161,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, a_draft_equals_a_plain_map_and_leaves_the_state_alone, 0, SEEDS);
     tcase_add_test(tcase, a_draft_that_is_always_ahead_stays_small_and_expires_keys_in_batches);
     tcase_add_test(tcase, a_cursor_skips_no_deletions_beyond_its_prefix);
+    tcase_add_test(tcase, a_draft_loses_an_applied_pair_when_its_key_is_rewritten);
 }
 
 CHECK_MAIN(add_tests)

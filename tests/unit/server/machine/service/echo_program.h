@@ -16,6 +16,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+enum { ECHO_DESCRIPTOR = 1000 /* Tests only compare it. */ };
+
 /* Shared by all processes. */
 static struct echo {
     uint64_t now_ms;
@@ -74,6 +76,11 @@ static inline enum driver_status echo_check_start(void *process, struct driver_f
 static inline uint64_t echo_measure_bytes(void *process) {
     (void)process;
     return echo.process_bytes;
+}
+
+static inline struct pollfd echo_get_event(void *process) {
+    (void)process;
+    return (struct pollfd){.fd = ECHO_DESCRIPTOR, .events = POLLIN};
 }
 
 static inline bool echo_has_unread_input(void *opaque) {
@@ -209,6 +216,7 @@ static inline const struct service_driver *echo_open(void) {
                                                  .check_start = echo_check_start,
                                                  .send = echo_send,
                                                  .receive = echo_receive,
+                                                 .get_event = echo_get_event,
                                                  .measure_bytes = echo_measure_bytes,
                                                  .poll = echo_poll,
                                                  .has_unread_input = echo_has_unread_input,

@@ -172,12 +172,19 @@ START_TEST(a_range_needs_exactly_one_valid_bound) {
 }
 END_TEST
 
+START_TEST(a_range_needs_a_valid_limit) {
+    ck_assert_ptr_null(run_scan("{\"prefix\":\"\",\"start\":\"\"}"));
+    ck_assert_ptr_null(run_scan("{\"prefix\":\"\",\"start\":\"\",\"limit\":-1}"));
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_loop_test(tcase, scans_in_both_directions_equal_a_plain_array, 0, SEEDS);
     tcase_add_test(tcase, a_descending_scan_visits_only_the_end_of_its_range);
     tcase_add_test(tcase, a_descending_scan_handles_the_extreme_keys);
     tcase_add_test(tcase, a_range_needs_exactly_one_valid_bound);
+    tcase_add_test(tcase, a_range_needs_a_valid_limit);
 }
 
 CHECK_MAIN(add_tests)

@@ -74,6 +74,13 @@ START_TEST(a_timer_counts_for_a_private_or_a_public_command) {
 }
 END_TEST
 
+START_TEST(a_query_does_not_count_for_a_command_of_its_name) {
+    operation_stats_declare(&stats, json_span_of("{\"operations\":{\"commands\":[{\"op\":\"pay\"}]}}"), false);
+    count_call(OPERATION_QUERY, "{\"op\":\"pay\"}", DONE);
+    ck_assert_str_eq(format_table(), "command pay 0; ");
+}
+END_TEST
+
 START_TEST(a_refusal_is_no_error_and_an_error_is_one_short_line) {
     count_call(OPERATION_COMMAND, "{\"op\":\"pay\"}",
                expand_text("{\"refused\":\"a\\nb*\xC3\xA4\"}", OPERATION_MESSAGE_SIZE - 5));
@@ -144,6 +151,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, no_name_or_message_keeps_a_lone_surrogate);
     tcase_add_test(tcase, only_declared_operations_are_counted);
     tcase_add_test(tcase, a_timer_counts_for_a_private_or_a_public_command);
+    tcase_add_test(tcase, a_query_does_not_count_for_a_command_of_its_name);
     tcase_add_test(tcase, a_refusal_is_no_error_and_an_error_is_one_short_line);
     tcase_add_test(tcase, a_report_adds_times_warnings_and_tracebacks);
     tcase_add_test(tcase, the_invalid_parts_of_a_report_are_ignored);

@@ -114,6 +114,12 @@ START_TEST(a_list_of_values_ends_after_a_mebibyte) {
 }
 END_TEST
 
+START_TEST(a_request_that_fills_a_pipe_takes_no_further_command) {
+    run_commands(expand_text("[{\"result\":\"*\"}," DONE "]", 1 << 16));
+    assert_contains(echo.request, "\"commands\":[" DONE "]");
+}
+END_TEST
+
 START_TEST(the_cache_for_commands_gets_each_expired_key_once) {
     run_commands("[" DONE "]");
     ck_assert_str_eq(echo.request, "{\"do\":\"prepare\",\"cached\":false," MAY "\"index\":1,\"commands\":[" DONE "]}");
@@ -263,6 +269,26 @@ START_TEST(a_timeout_that_a_standstill_has_caused_is_no_outcome) {
 }
 END_TEST
 
+/* A library reports a timeout as a plain error, and ends the exchange with it. */
+START_TEST(only_a_final_error_can_be_a_timeout) {
+    static const char *const batches[] = {
+        "[{\"ms\":3000,\"result\":1},{\"op\":\"a\",\"refused\":\"taken\",\"refusal\":{}}]",
+        "[{\"op\":\"a\",\"refused\":\"invalid\"},{\"ms\":3000,\"result\":1}]",
+        "[{\"op\":\"a\",\"refused\":\"invalid\"},{\"ms\":3000,\"get\":[\"a\"]}]",
+    };
+    run_commands(batches[_i]);
+    ck_assert_uint_eq(echo.handlers, 2);
+    ck_assert(!quarantine_has_operation(&tested.quarantine, json_span_of("{\"op\":\"a\"}"), echo.now_ms));
+}
+END_TEST
+
+START_TEST(an_operation_that_has_timed_out_runs_alone) {
+    run_commands("[{\"op\":\"a\",\"ms\":9000}]");
+    ck_assert_str_eq(run_commands("[{\"op\":\"a\",\"result\":2}," DONE "]"), "2,1");
+    assert_contains(echo.request, "\"commands\":[" DONE "]");
+}
+END_TEST
+
 static const struct {
     const char *commands;
     const char *error;
@@ -321,6 +347,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_read_sees_the_outcomes_that_come_with_it);
     tcase_add_test(tcase, a_scan_keeps_to_its_range_and_omits_large_values);
     tcase_add_test(tcase, a_list_of_values_ends_after_a_mebibyte);
+    tcase_add_test(tcase, a_request_that_fills_a_pipe_takes_no_further_command);
     tcase_add_test(tcase, the_cache_for_commands_gets_each_expired_key_once);
     tcase_add_loop_test(tcase, the_cache_for_queries_ends_with_a_change_or_the_process, 0, 2);
     tcase_add_test(tcase, only_the_command_that_ends_the_process_fails);
@@ -337,6 +364,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_operation_that_has_timed_out_keeps_its_deadline);
     tcase_add_test(tcase, a_handler_that_reads_after_a_standstill_keeps_its_process);
     tcase_add_test(tcase, a_timeout_that_a_standstill_has_caused_is_no_outcome);
+    tcase_add_loop_test(tcase, only_a_final_error_can_be_a_timeout, 0, 3);
+    tcase_add_test(tcase, an_operation_that_has_timed_out_runs_alone);
     tcase_add_test(tcase, a_surplus_outcome_ends_the_process);
     tcase_add_test(tcase, a_command_that_runs_again_counts_once);
     tcase_add_test(tcase, a_handler_that_the_node_ends_gets_its_time);

@@ -7,8 +7,10 @@
 enum { MIB = 1024 * 1024 };
 
 static int64_t free_bytes;
+static unsigned memory_checks;
 
 static int64_t get_free_bytes(void) {
+    memory_checks++;
     return free_bytes;
 }
 
@@ -32,6 +34,11 @@ static void assert_shared(const char *reason) {
     ck_assert(!status.is_service_down && status.failures == 0 && echo.processes == 3);
 }
 
+static void assert_timeout(struct client *query, const char *reason) {
+    assert_problem(client_await(query), PROBLEM_TIMEOUT, false);
+    ck_assert_msg(strstr(query->problem.detail, reason) != NULL, "%s", query->problem.detail);
+}
+
 /* -- The view -- */
 
 START_TEST(a_query_keeps_its_view_while_the_node_applies_commands) {
@@ -49,9 +56,14 @@ START_TEST(a_query_keeps_its_view_while_the_node_applies_commands) {
 }
 END_TEST
 
+static bool report_ample_memory(void) {
+    return false;
+}
+
 START_TEST(a_view_that_grows_stops_the_applier_only_if_memory_is_short) {
+    bool (*const reports[])(void) = {NULL, report_short_memory, report_ample_memory};
     struct node *node = cluster_node(cluster, follower);
-    node->io.is_memory_short = _i == 1 ? report_short_memory : NULL;
+    node->io.is_memory_short = reports[_i];
     client_await(send_commands(expand_text(STORE("a", "\"*\""), 600000), NULL));
     client_await(send_commands(expand_text(STORE("b", "\"*\""), 600000), NULL));
     hold_query(follower);
@@ -59,7 +71,7 @@ START_TEST(a_view_that_grows_stops_the_applier_only_if_memory_is_short) {
     cluster_run(cluster, HEARTBEAT_MS);
     const raft_index index = client_await(send_commands(STORE("c", "1"), NULL))->lines[0].id.index;
     cluster_run(cluster, HEARTBEAT_MS);
-    ck_assert_int_eq(node->applier.applied.index < index, _i == 1);
+    ck_assert_uint_eq(node->applier.applied.index, _i == 1 ? index - 1 : index);
     release_queries();
     ck_assert_uint_eq(node->applier.applied.index, index);
 }
@@ -82,6 +94,25 @@ START_TEST(a_query_runs_again_on_the_state_of_an_installed_snapshot) {
     ck_assert(get_program(follower)->runner.is_querying);
     release_queries();
     assert_result(client_await(query), FOUND("2"));
+}
+END_TEST
+
+START_TEST(a_query_returns_no_result_from_a_state_that_has_turned_out_to_differ) {
+    struct client *query = hold_query(follower);
+    cluster_set_around(cluster, cluster->held, follower, true);
+    cluster_spoil_trust(cluster_node(cluster, follower), 1);
+    release_queries();
+    assert_problem(query, PROBLEM_NOT_READY, false);
+}
+END_TEST
+
+START_TEST(a_running_query_outlasts_its_timeout_and_a_waiting_one_does_not) {
+    allow_second();
+    echo.holds_queries = true;
+    struct client *running = QUERY(cluster, leader, .text = HELD_READ, .timeout_ms = HEARTBEAT_MS);
+    assert_timeout(QUERY(cluster, leader, .text = READ, .timeout_ms = ELECTION_MS), "busy with a long request");
+    release_queries();
+    assert_result(running, MISSING);
 }
 END_TEST
 
@@ -113,9 +144,20 @@ START_TEST(a_query_that_hangs_ends_at_its_deadline) {
 }
 END_TEST
 
+START_TEST(the_end_of_a_quarantine_wakes_the_node_for_a_query) {
+    struct quarantine *quarantine = &get_program(leader)->runner.quarantine;
+    quarantine_add(quarantine, json_span_of("{\"op\":\"a\"}"), "failed", cluster->now_ms, 7);
+    struct client *query = client_await(QUERY(cluster, leader, .text = "{\"op\":\"a\",\"result\":1}"));
+    assert_result(query, "1");
+    ck_assert_uint_eq(query->answered_ms, quarantine->delay_until_ms);
+}
+END_TEST
+
 static void release_during_handler(void) {
     const unsigned handlers = echo.handlers;
+    ck_assert_int_eq(node_get_query_event(cluster_node(cluster, leader)).fd, ECHO_DESCRIPTOR);
     release_queries();
+    ck_assert_int_eq(node_get_query_event(cluster_node(cluster, leader)).fd, -1);
     ck_assert(echo.handlers == handlers + 1 && !get_program(leader)->query_runner.is_querying && pending->answers == 0);
 }
 
@@ -159,6 +201,17 @@ START_TEST(a_program_serves_with_one_process_until_a_second_starts) {
 }
 END_TEST
 
+START_TEST(a_node_starts_no_process_before_it_is_in_a_cluster) {
+    for (size_t i = 0; i < cluster->count; i++) {
+        cluster_kill(cluster, i);
+    }
+    cluster_blank_disk(cluster, 0);
+    cluster_start(cluster, 0);
+    cluster_run(cluster, ELECTION_MS);
+    ck_assert_uint_eq(echo.processes, 0);
+}
+END_TEST
+
 START_TEST(queries_wait_only_a_moment_for_a_slow_second_start) {
     static const uint64_t usual_ms[] = {0, 600, 10000};
     static const uint64_t waited_ms[] = {500, 1700, 2000};
@@ -196,6 +249,42 @@ START_TEST(the_second_process_follows_the_free_memory) {
 }
 END_TEST
 
+START_TEST(short_memory_is_checked_once_a_second) {
+    allow_second();
+    cluster_node(cluster, leader)->io.free_memory_bytes = get_free_bytes;
+    free_bytes = 0;
+    assert_state(MISSING);
+    memory_checks = 0;
+    cluster_run(cluster, 3000);
+    ck_assert_uint_eq(memory_checks, 3);
+}
+END_TEST
+
+START_TEST(a_second_process_may_use_its_memory_while_it_starts) {
+    allow_second();
+    cluster_node(cluster, leader)->io.free_memory_bytes = get_free_bytes;
+    free_bytes = 200 * MIB;
+    echo.hangs_at_start = true;
+    assert_state(MISSING);
+    free_bytes = 150 * MIB;
+    cluster_run(cluster, 2000);
+    ck_assert_uint_eq(echo.processes, 4);
+}
+END_TEST
+
+START_TEST(a_leader_that_stops_serves_a_query_without_restarting_the_second_process) {
+    allow_second();
+    assert_state(MISSING);
+    runner_clear(&get_program(leader)->query_runner);
+    cluster_set_around(cluster, cluster->held, leader, true);
+    struct client *query = QUERY(cluster, leader, .text = READ, .consistency = NODE_STALE);
+    node_shut_down(cluster_node(cluster, leader));
+    cluster_settle(cluster);
+    assert_result(query, MISSING);
+    ck_assert_uint_eq(echo.processes, 3);
+}
+END_TEST
+
 /* -- Two processes -- */
 
 START_TEST(a_query_that_crashes_never_reaches_the_first_process) {
@@ -210,6 +299,24 @@ START_TEST(a_query_that_crashes_never_reaches_the_first_process) {
     assert_problem(client_await(query), PROBLEM_INVALID_COMMAND, false);
     ck_assert_uint_eq(get_program(leader)->runner.begun_ms, begun_ms);
     ck_assert_uint_eq(cluster_status(cluster, leader).machine.failures, 2);
+}
+END_TEST
+
+START_TEST(a_timeout_names_the_restart_of_the_second_process) {
+    allow_second();
+    assert_state(MISSING);
+    echo.hangs_at_start = true;
+    assert_timeout(QUERY(cluster, leader, .text = EXIT, .timeout_ms = ELECTION_MS), "restarting its service");
+}
+END_TEST
+
+START_TEST(the_status_has_the_sources_of_the_second_process_only_if_they_differ) {
+    snprintf(echo.features.sources, sizeof echo.features.sources, "old");
+    allow_second();
+    snprintf(echo.features.sources, sizeof echo.features.sources, "%s", _i == 0 ? "old" : "new");
+    assert_state(MISSING);
+    const struct node_machine_status status = cluster_status(cluster, leader).machine;
+    ck_assert_str_eq(status.query_sources, _i == 0 ? "" : "new");
 }
 END_TEST
 
@@ -253,17 +360,26 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_loop_test(tcase, a_query_keeps_its_view_while_the_node_applies_commands, 0, 2);
-    tcase_add_loop_test(tcase, a_view_that_grows_stops_the_applier_only_if_memory_is_short, 0, 2);
+    tcase_add_loop_test(tcase, a_view_that_grows_stops_the_applier_only_if_memory_is_short, 0, 3);
     tcase_add_test(tcase, a_query_runs_again_on_the_state_of_an_installed_snapshot);
+    tcase_add_test(tcase, a_query_returns_no_result_from_a_state_that_has_turned_out_to_differ);
+    tcase_add_test(tcase, a_running_query_outlasts_its_timeout_and_a_waiting_one_does_not);
     tcase_add_test(tcase, a_cancelled_query_frees_the_program_for_the_next);
     tcase_add_test(tcase, a_stop_does_not_wait_for_a_query);
     tcase_add_test(tcase, a_query_that_hangs_ends_at_its_deadline);
+    tcase_add_test(tcase, the_end_of_a_quarantine_wakes_the_node_for_a_query);
     tcase_add_test(tcase, a_busy_node_serves_the_reads_of_a_query);
     tcase_add_test(tcase, in_one_process_a_command_waits_for_the_running_query_and_goes_before_the_next);
     tcase_add_test(tcase, a_program_serves_with_one_process_until_a_second_starts);
+    tcase_add_test(tcase, a_node_starts_no_process_before_it_is_in_a_cluster);
     tcase_add_loop_test(tcase, queries_wait_only_a_moment_for_a_slow_second_start, 0, 3);
     tcase_add_test(tcase, the_second_process_follows_the_free_memory);
+    tcase_add_test(tcase, short_memory_is_checked_once_a_second);
+    tcase_add_test(tcase, a_second_process_may_use_its_memory_while_it_starts);
+    tcase_add_test(tcase, a_leader_that_stops_serves_a_query_without_restarting_the_second_process);
     tcase_add_test(tcase, a_query_that_crashes_never_reaches_the_first_process);
+    tcase_add_test(tcase, a_timeout_names_the_restart_of_the_second_process);
+    tcase_add_loop_test(tcase, the_status_has_the_sources_of_the_second_process_only_if_they_differ, 0, 2);
     tcase_add_test(tcase, a_query_that_has_ended_the_first_process_waits_for_the_second);
     tcase_add_test(tcase, the_second_process_ends_with_the_first);
     tcase_add_test(tcase, the_second_process_ends_with_the_leadership_after_its_query);

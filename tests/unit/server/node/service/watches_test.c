@@ -74,11 +74,13 @@ static const struct {
     {WATCH("[]"), STORE("c", "2"), true},
     {WATCH("{\"keys\":\"b\"}"), STORE("c", "2"), true},
     {WATCH("{\"keys\":[\"b\",1]}"), STORE("c", "2"), true},
+    {WATCH("{\"prefixes\":[\"b\",1]}"), STORE("c", "2"), true},
+    {WATCH("{\"too_long\":\"*\"}"), STORE("c", "2"), true},
 };
 
 START_TEST(a_change_reruns_only_a_query_that_may_have_read_it) {
     change(STORE("b", "1"));
-    add_watch(&first, changes[_i].query, NULL);
+    add_watch(&first, expand_text(changes[_i].query, 1 << 16), NULL);
     ck_assert_ptr_nonnull(strstr(echo.request, "\"watched\":true"));
     change(changes[_i].command);
     ck_assert_uint_eq(count_runs(), changes[_i].runs ? 2 : 1);
@@ -191,6 +193,34 @@ START_TEST(a_watch_ends_only_at_the_second_timeout_in_a_row) {
 }
 END_TEST
 
+START_TEST(a_watch_that_has_had_no_result_ends_at_the_first_timeout) {
+    echo.holds_queries = true;
+    add_watch(&first, WATCH_A, NULL);
+    cluster_run(cluster, RUNNER_DEADLINE_MS);
+    ck_assert_int_eq(first.end, PROBLEM_INVALID_COMMAND);
+}
+END_TEST
+
+static void kill_process(void) {
+    echo.is_killed = true;
+}
+
+static void kill_two_processes(void) {
+    kill_process();
+    echo.in_handler = kill_process;
+}
+
+/* A query fails once it has ended two processes. */
+START_TEST(a_watch_ends_at_the_first_error_that_is_no_timeout) {
+    add_watch(&first, WATCH_A, NULL);
+    echo.holds_queries = true;
+    change(STORE("a", "1"));
+    echo.in_handler = kill_two_processes;
+    finish_query();
+    ck_assert_int_eq(first.end, PROBLEM_INVALID_COMMAND);
+}
+END_TEST
+
 static void time_out_at_once(void) {
     echo.now_ms += RUNNER_DEADLINE_MS;
     echo.is_killed = true;
@@ -290,6 +320,57 @@ START_TEST(the_reads_are_charged_to_a_client_for_as_long_as_it_watches) {
 }
 END_TEST
 
+static void hold_next_query(void) {
+    echo.holds_queries = true;
+}
+
+START_TEST(a_watch_that_joins_during_a_failing_run_gets_neither_its_error_nor_its_reads) {
+    static const char query[] = "{\"refused\":\"no\",\"held\":true,\"reads\":{\"keys\":[\"a\"]}}";
+    struct account account = {.size = 1 << 20};
+    struct account_client *client = account_add_client(&account, NULL, NULL);
+    echo.holds_queries = true;
+    add_watch(&first, query, NULL);
+    change(STORE("a", "1"));
+    add_watch(&second, query, client);
+    echo.in_handler = hold_next_query;
+    release_queries();
+    ck_assert_int_eq(first.end, PROBLEM_INVALID_COMMAND);
+    ck_assert_int_eq(second.end, PROBLEM_NONE);
+    ck_assert_uint_eq(account_held(client), 0);
+    node_cancel(cluster_node(cluster, follower), second.ticket);
+    account_remove_client(client);
+}
+END_TEST
+
+START_TEST(any_change_reruns_a_query_whose_client_has_no_memory_for_the_reads) {
+    struct account account = {.size = 1 << 20};
+    struct account_client *client = account_add_client(&account, NULL, NULL);
+    struct charge request = charge_open(client, CHARGE_REQUEST);
+    charge_set(&request, account.size);
+    add_watch(&first, WATCH_A, client);
+    change(STORE("b", "1"));
+    ck_assert_uint_eq(count_runs(), 2);
+    node_cancel(cluster_node(cluster, follower), first.ticket);
+    charge_close(&request);
+    account_remove_client(client);
+}
+END_TEST
+
+START_TEST(a_large_result_waits_until_the_client_has_read_its_responses) {
+    struct account account = {.size = 1 << 20};
+    struct account_client *client = account_add_client(&account, NULL, NULL);
+    struct charge unread = charge_open(client, CHARGE_RESPONSE);
+    charge_set(&unread, account.size);
+    add_watch(&first, expand_text("{\"result\":\"*\"}", ACCOUNT_TINY_BYTES), client);
+    ck_assert_str_eq(first.result, "");
+    charge_close(&unread);
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert_str_eq(first.result, expand_text("\"*", sizeof first.result - 2));
+    node_cancel(cluster_node(cluster, follower), first.ticket);
+    account_remove_client(client);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_loop_test(tcase, a_change_reruns_only_a_query_that_may_have_read_it, 0, sizeof changes / sizeof *changes);
@@ -300,6 +381,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_quick_query_does_not_wait_for_the_rest_of_a_slow_one);
     tcase_add_loop_test(tcase, a_query_waits_for_other_slow_ones_only_if_it_is_slow_twice, 0, 2);
     tcase_add_loop_test(tcase, a_watch_ends_only_at_the_second_timeout_in_a_row, 0, 2);
+    tcase_add_test(tcase, a_watch_that_has_had_no_result_ends_at_the_first_timeout);
+    tcase_add_test(tcase, a_watch_ends_at_the_first_error_that_is_no_timeout);
     tcase_add_test(tcase, a_watch_survives_a_timeout_within_a_turn);
     tcase_add_test(tcase, a_watch_survives_a_timeout_after_the_state_is_replaced);
     tcase_add_test(tcase, a_quick_run_after_a_timeout_ends_the_rest);
@@ -308,6 +391,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_topic_may_lose_its_last_watch_during_a_run);
     tcase_add_test(tcase, a_watch_goes_before_the_next_query_of_a_client);
     tcase_add_test(tcase, the_reads_are_charged_to_a_client_for_as_long_as_it_watches);
+    tcase_add_test(tcase, a_watch_that_joins_during_a_failing_run_gets_neither_its_error_nor_its_reads);
+    tcase_add_test(tcase, any_change_reruns_a_query_whose_client_has_no_memory_for_the_reads);
+    tcase_add_test(tcase, a_large_result_waits_until_the_client_has_read_its_responses);
 }
 
 CHECK_MAIN(add_tests)
