@@ -69,7 +69,8 @@ static const struct command {
      "JSON object; or .env. The whole file is checked before the first write. Existing keys are overwritten, and others stay, "
      "so an import is safe to repeat. --timeout applies to each batch of keys."},
     {"export", "  raftctl export [PREFIX]         print one consistent state of the keys",
-     "Each line is a JSON object with a key, its value, and the time that it has left if it expires. raftctl import reads them."},
+     "Each line is a JSON object with a key, its value, and the time that it has left if it expires. raftctl import reads them. "
+     "--from needs no node and runs no handler, but needs the memory for the whole state."},
     {"sql",
      "  raftctl sql STATEMENT           run a statement of --machine sqlite\n"
      "  raftctl sql --file FILE         run a script, atomically; - is standard input",
@@ -211,6 +212,7 @@ static const struct row table[] = {
     {"empty-values", "", OF(IMPORT), STRICT_SWITCH, AT(empty_values), 0, 0,
      "accept a file of etcdctl in which no key has a value"},
     {"from", "INDEX", OF(WATCH), FROM, AT(from), 1, ID_MAX, "begin with this log index, or \"now\" (the default)"},
+    {"from", "FILE", OF(EXPORT), TEXT, AT(file), 0, 0, "read this backup or snapshot of etcd, instead of a cluster"},
     {"count", "N", OF(WATCH), NUMBER64, AT(count), 1, ID_MAX, "end after this many commands"},
     {"learner", "", OF(MEMBERS), SWITCH, AT(learner), 0, 0, "with add: the node receives the log, but does not vote"},
     {"evidence", "", OF(DOCTOR), STRICT_SWITCH, AT(evidence), 0, 0,

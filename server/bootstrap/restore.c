@@ -62,23 +62,13 @@ static bool on_progress(void *context, uint64_t done, uint64_t total) {
     return !told_to_end();
 }
 
-static size_t read_span(void *context, void *bytes, size_t capacity) {
-    struct json_span *rest = context;
-    size_t size = MIN(rest->size, capacity);
-    if (size > 0) {
-        memcpy(bytes, rest->data, size);
-        *rest = (struct json_span){rest->data + size, rest->size - size};
-    }
-    return size;
-}
-
 /* Validates the table of sessions in a file from raftd. It has the cluster time, from which the leases of a directory start
  * again, as they would in etcd. */
 static bool check_sessions(struct etcd_import *import) {
     struct sessions *sessions = sessions_create();
-    struct json_span rest = {import->sessions.data, import->sessions.size};
+    struct json_span rest;
     struct json_writer why = {0};
-    bool valid = sessions_restore(sessions, (struct machine_input){read_span, &rest}, applier_output(&why));
+    bool valid = sessions_restore(sessions, etcd_import_open_sessions(import, &rest), applier_output(&why));
     if (valid && import->is_directory) {
         etcd_import_renew_leases(import, sessions_time_ms(sessions));
     }

@@ -179,6 +179,21 @@ static bool on_lease(void *context, struct json_span key, struct json_span value
     return may_continue(importer);
 }
 
+static size_t read_span(void *context, void *bytes, size_t capacity) {
+    struct json_span *rest = context;
+    size_t size = MIN(rest->size, capacity);
+    if (size > 0) {
+        memcpy(bytes, rest->data, size);
+        *rest = (struct json_span){rest->data + size, rest->size - size};
+    }
+    return size;
+}
+
+struct machine_input etcd_import_open_sessions(const struct etcd_import *import, struct json_span *out_rest) {
+    *out_rest = (struct json_span){import->sessions.data, import->sessions.size};
+    return (struct machine_input){read_span, out_rest};
+}
+
 void etcd_import_renew_leases(struct etcd_import *import, uint64_t time_ms) {
     struct cow_tree before = cow_tree_share(&import->store->leases.all);
     struct cow_cursor cursor = cow_cursor_seek(&before, "", 0, false);

@@ -53,6 +53,8 @@ struct etcd_import *etcd_import_file(const char *path, const struct etcd_import_
 /* Like etcd_import_file, for the database in the first `size` bytes of `file`. Verifies no hash. */
 struct etcd_import *etcd_import_database(struct snapshot_blob *file, uint64_t size,
                                          const struct etcd_import_options *options, struct storage_message *out_message);
+/* Returns an input that reads `sessions`. It keeps its position in `out_rest`, which must outlive it. */
+struct machine_input etcd_import_open_sessions(const struct etcd_import *import, struct json_span *out_rest);
 /* Gives each lease its whole TTL, from the cluster time `time_ms`. */
 void etcd_import_renew_leases(struct etcd_import *import, uint64_t time_ms);
 void etcd_import_destroy(struct etcd_import *import); /* NULL is a no-op. */

@@ -48,10 +48,10 @@ _raftctl() {
             break
         fi
     done
-    # The line of the option or subcommand before the cursor names its value, and lists the choices.
+    # The line of the option or subcommand before the cursor names its value, and lists the choices. The command's own line counts first.
     read -r value text < <(awk -v name="$before" '
         /^  --/ && $1 == name { $1 = ""; print; exit }
-        /^  raftctl / && $3 == name && $3 ~ /^[a-z]/ { print $4; exit }' <<<"$overview")
+        /^  raftctl / && $3 == name && $3 ~ /^[a-z]/ { print $4; exit }' <<<"$help"$'\n'"$overview")
     case $value in
     FILE) mapfile -t COMPREPLY < <(compgen -f -- "$word") && return ;;
     FORMAT | LEVEL) mapfile -t COMPREPLY < <(compgen -W "$(sed -E 's/.*:|\(.*\)|,| or / /g' <<<"$text")" -- "$word") && return ;;
@@ -69,7 +69,7 @@ _raftctl() {
         mapfile -t COMPREPLY < <(compgen -W "$(_raftctl_ids "$program" voter)" -- "$word")
     elif [ "$command" = import ] && [ "$before" != --prefix ]; then
         mapfile -t COMPREPLY < <(compgen -f -- "$word")
-    elif [[ $command =~ ^(put|get|del|ls|export)$ ]] && _raftctl_expects_key "$i" "$overview"; then
+    elif [[ $command =~ ^(put|get|del|ls|export)$ && " ${COMP_WORDS[*]}" != *' --from'* ]] && _raftctl_expects_key "$i" "$overview"; then
         mapfile -t COMPREPLY < <(_raftctl_keys "$program" "$word")
         [[ ${COMPREPLY[0]-} != */ ]] || compopt -o nospace 2>/dev/null
     elif ((COMP_CWORD == i + 1)); then

@@ -253,7 +253,8 @@ class KeysTest(ClusterTest):
         command = ["bash", "-c", script, os.path.join(ROOT, "server", "package", "raftctl.bash"), RAFTCTL]
         for words, offered in ((["get", "app/"], "app/db/ app/x"), (["import", path[:-1]], path), (["put", "--if-a"], "--if-absent"),
                                (["put", "--output", "json", "--if-absent", "--ttl", "=", "1s", "app/x"], "app/x"),
-                               (["put", "k", "--json", "app/x"], "")):
+                               (["put", "k", "--json", "app/x"], ""), (["export", "--from", path[:-1]], path),
+                               (["export", "--from", path, "app/"], ""), (["watch", "--from", "n"], "now")):
             printed = subprocess.check_output(command + words, env={**self.environment, "PATH": os.environ["PATH"]}, text=True)
             self.assertEqual(printed, offered + "\n")
 

@@ -64,8 +64,8 @@ class ReplayTest(ShopTest):
 class RecipeTest(ReplayTest):
     def run_script(self, node: Node, script: str) -> str:
         environment = {**os.environ, "PATH": f"{BUILD}:{os.environ['PATH']}", "RAFTCTL_ENDPOINTS": f"http://127.0.0.1:{node.port}"}
-        port, peer_port = free_ports(2)
-        script = script.replace("/var/lib/raftd", node.directory).replace(":8009", f":{port}").replace(":8010", f":{peer_port}")
+        port, = free_ports(1)
+        script = script.replace("/var/lib/raftd", node.directory).replace(":8009", f":{port}")
         result = subprocess.run(["timeout", str(DEADLINE), "bash", "-ec", "trap 'jobs -p | xargs -r kill' EXIT\n" + script], env=environment,
                                 cwd=os.path.dirname(node.directory), capture_output=True, text=True, check=False)
         self.assertEqual(result.returncode, 0, result)
@@ -87,7 +87,7 @@ class RecipeTest(ReplayTest):
         self.assertEqual(self.run_script(restored, "raftctl get --prefix app/").split(), ["app/a", "1", "app/b", "2"])
 
     def test_undo_with_etcd_users(self) -> None:
-        find, save, bring_back, start_side = RECIPE_BLOCKS[:4]
+        find, save, bring_back = RECIPE_BLOCKS[:3]
         node = self.start_as_etcd()
         for path, body in (("user/add", {"name": "root", "password": "secret"}), ("user/grant", {"user": "root", "role": "root"}), ("enable", {})):
             self.assertEqual(node.ask("POST", f"/v3/auth/{path}", json.dumps(body)).status, 200)
@@ -95,11 +95,11 @@ class RecipeTest(ReplayTest):
         self.run_script(node, login + "raftctl put app/a 1; raftctl del --prefix app/; raftctl put app/later 3")
 
         index = json.loads(self.run_script(node, find))["index"]
-        self.run_script(node, login + save.replace("811", str(index - 1)) + start_side + bring_back.partition("\n")[2])
+        self.run_script(node, login + save.replace("811", str(index - 1)) + bring_back)
         self.assertEqual(self.run_script(node, login + "raftctl get --prefix app/").split(), ["app/a", "1", "app/later", "3"])
 
     def test_undo_with_a_service(self) -> None:
-        find, save, bring_back, _, propose = RECIPE_BLOCKS
+        find, save, bring_back, propose = RECIPE_BLOCKS[:4]
         handler, = re.findall(r"^```python\n(.*?)^```$", RECIPE, re.MULTILINE | re.DOTALL)
         node = self.start_node("--machine", key_service.ARGUMENT)
         put(node, "app/a", {"guest": "Zoë"})
@@ -110,7 +110,7 @@ class RecipeTest(ReplayTest):
         put(node, "app/c", "new")
 
         index = json.loads(self.run_script(node, find))["index"]
-        export = bring_back.partition("raftctl import")[0].replace(" &", f" --machine '{key_service.ARGUMENT}' &", 1)
+        export = bring_back.partition("raftctl import")[0]
         self.run_script(node, save.replace("811", str(index - 1)) + export)
         program = pathlib.Path(node.directory).with_name("deployed.py")
         program.write_text(f"import runpy\nservice = runpy.run_path('{key_service.FILE}')['service']\n{handler}service.run()\n")
@@ -127,10 +127,8 @@ class RecipeTest(ReplayTest):
         commit(node, {"sql": "CREATE TABLE lost AS SELECT 7"})
         index = commit(node, {"sql": "DROP TABLE lost"})
         save = RECIPE_BLOCKS[1].replace("811", str(index - 1))
-        start_side, wait, _, stop_side, _ = RECIPE_BLOCKS[2].splitlines()
-        export = re.findall(r"`(raftctl [^`]*snapshot export [^`]*)`", RECIPE)[0]
-        self.run_script(node, "\n".join([save, start_side.replace(" &", " --machine sqlite &"), wait, export, stop_side]))
-        database = sqlite3.connect(pathlib.Path(node.directory).with_name(export.split()[-1]))
+        self.run_script(node, save + RECIPE_BLOCKS[4])
+        database = sqlite3.connect(pathlib.Path(node.directory).with_name("lost.db"))
         self.addCleanup(database.close)
         self.assertEqual(database.execute("SELECT * FROM lost").fetchall(), [(7,)])
 
@@ -166,7 +164,7 @@ class RecipeTest(ReplayTest):
         self.assertLess(len(replay_state(node, index)), 10_000)
 
     def test_wait_ends_if_the_side_node_fails(self) -> None:
-        start_side, wait = RECIPE_BLOCKS[2].splitlines()[:2]
+        start_side, wait = RECIPE_BLOCKS[4].splitlines()[:2]
         self.assertIn("undo.snapshot", self.run_script(self.start_node(), f"exec 2>&1\n{start_side}\n{wait}"))
 
     def test_import_recognises_a_backup(self) -> None:

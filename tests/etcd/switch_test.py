@@ -80,6 +80,7 @@ class SwitchTest(LoggedTest):
         path = installation.save()
         report = json.loads(run(RAFTCTL, "snapshot", "verify", path, "--output", "json"))
         self.assertEqual((report["revision"], report["keys"], report["leases"]), (revision, len(contents["keys"]), len(LEASES)))
+        self.assertEqual(len(run(RAFTCTL, "export", "--from", path).splitlines()), len(contents["keys"]))
 
         installation.switch_to_raftd(path)
         for member in installation.nodes:

@@ -747,7 +747,7 @@ static enum reader_format detect_format(struct source *source) {
     if (is_backup(source)) {
         source_fail(
             source, source->line,
-            "this is a backup, not a file of keys; to bring keys back from it, see docs/backup.md, \"Undo a mistake\"");
+            "this is a backup, not a file of keys; raftctl export --from prints its keys: see docs/backup.md, \"Undo a mistake\"");
     }
     int first = source_skip_space(source);
     source->is_json = first == '[' || first == '{';

@@ -1,9 +1,10 @@
-"""`raftd replay` reads the data directory and the backups of a running node of the release PREVIOUS_RAFTD."""
+"""`raftd replay` and `raftctl export` read the data directory and the backups of a running node of the release PREVIOUS_RAFTD."""
 
 import os
 import unittest
 
 from harness import ClusterTest
+from raftctl import ctl, url
 from replays import commit, list_commands, replay_state, save_backup
 
 
@@ -19,7 +20,8 @@ class OlderLogTest(ClusterTest):
             self.assertEqual(list_commands(node)[response["index"]]["result"], response["result"])
             backups.append(save_backup(node))
         commit(node, {"op": "delete", "key": "a"})
-        for index, path in backups:
+        for number, (index, path) in enumerate(backups):
+            self.assertEqual(ctl("export", "--from", path, endpoints=url(node))[0], f'{{"op":"put","key":"a","value":{number}}}\n')
             self.assertEqual(replay_state(node, index), path.read_bytes())
             self.assertEqual(replay_state(node, index, "--from", backups[0][1]), path.read_bytes())
 

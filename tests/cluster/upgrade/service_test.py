@@ -102,7 +102,9 @@ class ServiceTests:
     def test_a_backup_restores_whole(self) -> None:
         [old] = self.start_release(1).nodes
         self.fill(old)
-        cluster = restoring(self.make_cluster(3, program="ledger"), 1, str(save_backup(old)[1])).start()
+        backup = str(save_backup(old)[1])
+        self.assertEqual(ctl("export", "--from", backup, "kept/", endpoints=url(old)), ctl("export", "kept/", endpoints=url(old)))
+        cluster = restoring(self.make_cluster(3, program="ledger"), 1, backup).start()
         all_vote(cluster)
         for node in cluster.nodes:
             self.check_data(node)
