@@ -181,7 +181,7 @@ static const struct finding_kind finding_limit_hit = {"limit_hit", CHECKUP_HINT}
 static const struct finding_kind finding_few_descriptors = {"few_descriptors", CHECKUP_WARNING};
 /* A clock runs too fast or too slow. A problem if `lease` reads may be wrong. */
 static const struct finding_kind finding_clock_drift = {"clock_drift", CHECKUP_WARNING};
-/* The time of day differs between nodes. */
+/* The time of day differs between nodes. A service's [timers depend on it](machine-libraries.md#if-a-clock-is-wrong). */
 static const struct finding_kind finding_wall_clock = {"wall_clock", CHECKUP_HINT};
 
 /* -- With etcd's options -- */

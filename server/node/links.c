@@ -206,11 +206,31 @@ static raft_node_id find_successor(struct node *node, const struct raft_status *
     return best;
 }
 
+void links_request_survey(struct node *node, bool is_needed) {
+    if (node->links->needs_survey != is_needed) {
+        node->links->needs_survey = is_needed;
+        node->links->next_tick_ms = 0;
+    }
+}
+
+bool links_allow_successor(const struct node *node, raft_node_id id, raft_index index) {
+    struct raft_status status;
+    list_active_voters(node, &status);
+    const size_t majority = (raft_current_configuration(node->core, NULL)->voter_count / 2) + 1;
+    const size_t own = count_linked(node, &status, node->options.id);
+    for (size_t i = 0; i < status.peer_count; i++) {
+        if (status.peers[i].id == id) {
+            return status.peers[i].match_index >= index && count_linked(node, &status, id) >= MAX(own, majority);
+        }
+    }
+    return false;
+}
+
 static void review_leadership(struct node *node) {
     struct links *links = node->links;
     struct raft_status status;
     list_active_voters(node, &status);
-    links->is_surveying = false;
+    links->is_surveying = links->needs_survey;
     for (size_t i = 0; i < status.peer_count; i++) {
         links->is_surveying |= !can_call(node, status.peers[i].id, node->options.id);
     }

@@ -25,6 +25,7 @@ struct links {
     raft_node_id leader;      /* The leader in the last turn; 0 if none was known. */
     bool reaches_leader;      /* A leader has responded since this node started or was last cut off, or this node leads. */
     bool is_surveying;        /* All voters check each other. */
+    bool needs_survey;        /* See links_request_survey. */
     uint64_t next_tick_ms;    /* The time of the next checks and of the leader's next decision. */
     uint64_t better_since_ms; /* Another voter has been better placed than this leader since then; 0 if none is. */
     uint64_t closed_number;   /* The node's number when the leader closed a connection; 0 if it has proved alive since. */
@@ -34,6 +35,11 @@ struct links {
 uint64_t links_tick_ms(const struct node *node);
 /* Sends the checks that are due. On the leader, starts a transfer if another voter is better placed. */
 void links_turn(struct node *node);
+/* Keeps a survey running although all links work, while the leader seeks a successor for another reason. */
+void links_request_survey(struct node *node, bool is_needed);
+/* Returns true if the voter responds, stores commands, has the log up to `index`, and is placed so well that it would keep
+ * the leadership. It requires a survey. */
+bool links_allow_successor(const struct node *node, raft_node_id id, raft_index index);
 /* Records a response of member `id` to any request. */
 void links_on_response(struct node *node, raft_node_id id, const struct message_answer *response);
 /* Starts a check if `id`, which has closed a connection, is the leader. */

@@ -41,6 +41,7 @@ void node_init_response(const struct node *node, enum message_kind kind, raft_ro
     out_response->suspended_at = out_response->unconfirmed_at = 0;
     out_response->retry_bytes = node->options.limits.retry_bytes;
     out_response->leaderless = 0;
+    out_response->utc_ms = 0;
     out_response->cannot_call_count = 0;
     out_response->storage_full = kind == MESSAGE_APPEND_ENTRIES && disk_space_stays_unwritable(node);
     out_response->disk_error = disk_space_get_error(node, node->options.id);

@@ -68,6 +68,7 @@ enum { NODE_SHUT_DOWN_GRACE_MS = 2000 };
     PART(read_sets)                                                                                                        \
     PART(timers)                                                                                                           \
     PART(preparer)                                                                                                         \
+    PART(clock_check)                                                                                                      \
     PART(events)                                                                                                           \
     PART(node_metrics)                                                                                                     \
     PART(traces)                                                                                                           \

@@ -13,6 +13,7 @@ struct call {
     char incarnation[STORAGE_INCARNATION_SIZE + 1]; /* The expected recipient; empty if any will do. */
     raft_round round;                               /* The round that the response must echo. */
     uint64_t context;                               /* The caller's own number for a request that is not the core's. */
+    uint64_t sent_ms;                               /* The time at which the request was sent. */
     uint64_t begun_us;                              /* 0 if the request is not timed (server/node/node_metrics). */
     bool heartbeat;                                 /* An AppendEntries without entries. */
     bool pre_vote;                                  /* A RequestVote that is a pre-vote. */

@@ -219,6 +219,8 @@ struct message_answer {
     size_t cannot_call_count;  /* APPEND_ENTRIES: the number of voters that its sender cannot call. */
     raft_node_id cannot_call[RAFT_MEMBERS_MAX];
     uint64_t leaderless; /* APPEND_ENTRIES: the number of voters without a leader that its sender is linked with. */
+    uint64_t utc_ms;     /* REQUEST_VOTE, APPEND_ENTRIES: the time of day, if its sender runs a service; otherwise 0. */
+    bool is_unfit;       /* With `utc_ms`: its sender should not be given the leadership. */
     union {
         struct raft_message raft;
         struct {

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { FIELDS_MAX = 4 + 15, HASH_DIGITS = 16, PROMISE_MS_MAX = 90 * 1000 };
+enum { FIELDS_MAX = 4 + 16, HASH_DIGITS = 16, PROMISE_MS_MAX = 90 * 1000 };
 
 static const struct message_place top = {NULL, 0};
 
@@ -26,6 +26,13 @@ static void write_vote(const struct raft_message *raft, struct json_writer *writ
     assert(raft->type == RAFT_VOTE_ANSWER);
     json_write_member_bool(writer, "vote_granted", raft->vote_answer.vote_granted);
     json_write_member_bool(writer, "pre_vote", raft->vote_answer.pre_vote);
+}
+
+static void write_clock(const struct message_answer *answer, struct json_writer *writer) {
+    if (answer->utc_ms != 0) {
+        json_write_member_uint64(writer, "utc_ms", answer->utc_ms);
+        json_write_optional_bool(writer, "unfit", answer->is_unfit);
+    }
 }
 
 static void write_hash(struct state_hash_report report, struct json_writer *writer) {
@@ -88,9 +95,11 @@ static void write_kind(const struct message_answer *answer, struct json_writer *
     switch (answer->kind) {
     case MESSAGE_REQUEST_VOTE:
         write_vote(&answer->raft, writer);
+        write_clock(answer, writer);
         break;
     case MESSAGE_APPEND_ENTRIES:
         write_append(answer, writer);
+        write_clock(answer, writer);
         break;
     case MESSAGE_READ_INDEX:
         json_write_member_uint64(writer, "read_index", answer->read_index);
@@ -169,6 +178,11 @@ static bool read_fields(struct json_span value, struct head *head) {
     return message_field_read(value, head->fields, head->field_count, top, NULL);
 }
 
+static void add_clock(struct head *head, struct message_answer *answer) {
+    add_field(head, "utc_ms", MESSAGE_FIELD_NUMBER, true, &answer->utc_ms);
+    add_field(head, "unfit", MESSAGE_FIELD_BOOL, true, &answer->is_unfit);
+}
+
 static bool read_vote(struct json_span value, struct head *head, struct raft_message *raft) {
     raft->type = RAFT_VOTE_ANSWER;
     add_field(head, "vote_granted", MESSAGE_FIELD_BOOL, false, &raft->vote_answer.vote_granted);
@@ -222,6 +236,7 @@ static bool read_append(struct json_span value, struct head *head, struct raft_m
     add_field(head, "unconfirmed_at", MESSAGE_FIELD_NUMBER, true, &out_answer->unconfirmed_at);
     struct json_span ids = {0};
     add_field(head, "cannot_call", MESSAGE_FIELD_ARRAY, true, &ids);
+    add_clock(head, out_answer);
     if (!read_fields(value, head) ||
         !message_ids_read("cannot_call", ids, out_answer->cannot_call, &out_answer->cannot_call_count, NULL)) {
         return false;
@@ -243,6 +258,7 @@ static bool read_raft(enum message_kind kind, struct json_span value, struct hea
     answer->raft = (struct raft_message){0};
     bool good = false;
     if (kind == MESSAGE_REQUEST_VOTE) {
+        add_clock(head, answer);
         good = read_vote(value, head, &answer->raft);
     } else if (kind == MESSAGE_TIMEOUT_NOW) {
         answer->raft.type = RAFT_TIMEOUT_NOW_ANSWER;
@@ -367,10 +383,10 @@ bool message_answer_read(enum message_kind kind, unsigned status, struct json_sp
     answer.from = answer.term = answer.round = 0;
     memset(answer.incarnation, 0, sizeof answer.incarnation);
     answer.problem = (struct problem){0};
-    answer.storage_full = answer.diverged = false;
+    answer.storage_full = answer.diverged = answer.is_unfit = false;
     answer.retry_bytes = answer.suspended_at = answer.unconfirmed_at = 0;
     answer.state_hash.index = 0;
-    answer.leaderless = answer.disk_error = 0;
+    answer.leaderless = answer.disk_error = answer.utc_ms = 0;
     answer.cannot_call_count = 0;
     bool refused = status != 200;
     add_head(&head, refused, &answer);

@@ -378,6 +378,9 @@ void faults_begin(struct simulation *simulation) {
     cluster->disk_ms = simulation->plan.disk_ms;
     for (size_t i = 0; i < cluster->count; i++) {
         int64_t drift_ppm = (int64_t)draw(simulation, FAULT_DRIFT, 90001) - 45000;
+        if (simulation->plan.slow && simulation_runs_service(&simulation->options)) {
+            drift_ppm /= 1000; /* Over hours, the times of day would part, and move the leadership after the faults. */
+        }
         cluster->members[i].drift_ppm = simulation->plan.rate[FAULT_DRIFT] == 0 ? 0 : drift_ppm;
         uint64_t late = draw(simulation, STREAM_CONFIGURATION, 4);
         simulation->down_until_ms[i] =

@@ -38,7 +38,7 @@ static void look_at_drift(const struct checkup *checkup, const struct checkup_no
     checkup_remark(found, "until it is fixed, do not use consistency=lease");
 }
 
-/* The time of the wall is nothing that raftd rests on. */
+/* Consensus and expiry do not use the time of day. */
 static void look_at_wall(const struct checkup *checkup, const struct checkup_node *node,
                          struct checkup_findings *findings) {
     const struct checkup_clock *clock = &node->clocks[1];
@@ -54,7 +54,7 @@ static void look_at_wall(const struct checkup *checkup, const struct checkup_nod
     struct checkup_finding *found = checkup_add(findings, &finding_wall_clock, node->id);
     checkup_say(found->problem, "the wall clock of node %s is off", node->label.text);
     checkup_say(found->evidence,
-                "%" PRIu64 " s %s that of node %s; raftd does not depend on it, but certificates and logs do",
+                "%" PRIu64 " s %s that of node %s; timers, the time that commands see, certificates and logs depend on it",
                 apart_ms / 1000, clock->wall_ms > clock->got_wall_ms ? "ahead of" : "behind",
                 checkup_label(checkup, checkup->self).text);
     checkup_advise_tool(checkup, found, "timedatectl set-ntp true", "both");

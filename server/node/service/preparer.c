@@ -8,6 +8,7 @@
 #include "server/node/disk_space.h"
 #include "server/node/membership/admission.h"
 #include "server/node/node_state.h"
+#include "server/node/service/clock_check.h"
 #include "server/node/service/service_batch.h"
 #include "server/node/service/timers.h"
 #include "server/node/service_program.h"
@@ -283,7 +284,7 @@ static void run_timers(struct node *node) {
         begin_handlers(node);
         timers_prepare(round, &node->service_program->runner);
         end_handlers(node);
-        const bool is_appended = append_batch(node, &batch, &problem);
+        const bool is_appended = clock_check_still_accepts(node) && append_batch(node, &batch, &problem);
         timers_finish(node, round, &problem);
         end_batch(node, &batch, is_appended);
         node->work = true;

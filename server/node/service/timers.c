@@ -4,6 +4,7 @@
 #include "server/base/text.h"
 #include "server/node/node_state.h"
 #include "server/node/outcomes.h"
+#include "server/node/service/clock_check.h"
 #include "server/node/service_program.h"
 
 #include <stdio.h>
@@ -56,6 +57,9 @@ static void let_others_pass(struct node *node, const struct hashmap_expiry_item 
 
 void timers_collect(struct node *node, uint64_t waited_ms, struct timer_round *round) {
     const uint64_t utc_ms = read_utc_ms(node);
+    if (!clock_check_accepts(node, utc_ms)) {
+        return; /* The next heartbeat causes a turn. */
+    }
     struct hashmap_expiry_item items[LISTED_MAX];
     size_t count = 0;
     if (waited_ms < utc_ms) {

@@ -318,6 +318,9 @@ static void check_fitness(struct node *node) {
     }
     if (node->core != NULL) {
         raft_set_unfit(node->core, !may_lead(node));
+        if (node->is_service) {
+            clock_check_turn(node, may_lead(node));
+        }
     }
     disk_space_turn(node);
     links_turn(node);

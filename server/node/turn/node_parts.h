@@ -37,6 +37,7 @@
 #include "server/node/node_state.h"
 #include "server/node/peer_table.h"
 #include "server/node/requests_in_flight.h"
+#include "server/node/service/clock_check.h"
 #include "server/node/service/preparer.h"
 #include "server/node/service/timers.h"
 #include "server/node/service_program.h"

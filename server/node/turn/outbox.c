@@ -8,6 +8,7 @@
 #include "server/node/links.h"
 #include "server/node/node_state.h"
 #include "server/node/requests_in_flight.h"
+#include "server/node/service/clock_check.h"
 #include "server/node/snapshots/snapshot_receipt.h"
 #include "server/node/snapshots/snapshot_sends.h"
 #include "server/node/snapshots/state_repair.h"
@@ -75,6 +76,9 @@ static void send_answer(struct node *node, const struct raft_message *message) {
         state_differs_complete_answer(node, &answer);
         lineage_complete_response(node, &answer);
         links_complete_response(node, &answer);
+    }
+    if (node->is_service) {
+        clock_check_complete_response(node, &answer);
     }
     node_reply(node, message->ticket, &answer);
 }

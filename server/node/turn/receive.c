@@ -265,6 +265,9 @@ static void raft_call_ended(struct node *node, const struct call *call, const st
     message.to = node->options.id;
     message.round = call->round;
     raft_receive(node->core, &message);
+    if (node->is_service) {
+        clock_check_on_response(node, call, answer);
+    }
     if (call->kind == MESSAGE_APPEND_ENTRIES) {
         traces_confirmed(node, call->to, message.append_answer.success ? message.append_answer.match_index : 0);
         state_repair_on_response(node, call->to, call->round, answer);

@@ -26,6 +26,7 @@ static void begin_prepare(const struct service *service, struct process *process
     if (json_member(request, "timers", &list)) {
         ck_assert_msg(process->code.features.runs_timers, "node %zu sends timers to an old library",
                       process->member->at + 1);
+        wrong_clock_check_round(service, process->member);
         process->timer = timers_describe_round(service, process->member);
         process->remaining_timers = json_open(list);
         take_next_timer(process);

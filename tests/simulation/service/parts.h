@@ -107,6 +107,7 @@ struct service {
     struct watched_run watched[KEYS_MAX]; /* By topic. */
     uint64_t jumps;                       /* The number of times that a clock has jumped. */
     uint64_t latest_utc_ms;               /* The latest time of day that a clock has shown before a jump. */
+    raft_index jump_indexes[CLUSTER_MAX]; /* No log was longer when the member's clock last jumped. */
 
     struct model_key keys[SERVICE_KEYS];
     raft_index touched[SERVICE_KEYS]; /* The last entry that has named each key. */
@@ -212,6 +213,11 @@ size_t watched_find_missing(const struct service *service, size_t topic, const s
 void watched_write_result(const struct service *service, size_t topic, const struct view *view, struct json_writer *writer);
 /* Mostly adds the reads of the finished query to the response. */
 void watched_write_report(struct service *service, struct process *process, size_t topic);
+
+/* -- wrong_clock.c -- */
+void wrong_clock_record_jump(struct service *service, const struct member *member);
+/* Checks the clock of a leader that sends timers to its program. */
+void wrong_clock_check_round(const struct service *service, struct member *leader);
 
 /* -- timers.c -- */
 void timers_draw_members(struct service *service);

@@ -17,6 +17,7 @@ static int64_t draw_shift_ms(struct simulation *simulation) {
 
 static void set_clock(struct service *service, struct member *member, uint64_t utc_ms) {
     service->jumps++;
+    wrong_clock_record_jump(service, member);
     service->latest_utc_ms = MAX(service->latest_utc_ms, member_utc_ms(member));
     member->utc_shift_ms += (int64_t)utc_ms - (int64_t)member_utc_ms(member);
     TELL(service->simulation, "the clock of node %zu shows %" PRIu64, member->at + 1, utc_ms);
@@ -41,7 +42,10 @@ static void jump_clock(struct service *service) {
     struct member *member =
         &simulation->cluster->members[leader != CLUSTER_MAX && draw(simulation, FAULT_CLOCKS, 2) == 0 ? leader : other];
     if (!member_is_busy(member)) {
-        set_clock(service, member, member_utc_ms(member) + (uint64_t)draw_shift_ms(simulation));
+        /* A jump from the true time also corrects an earlier one, so that a majority often agrees. */
+        const int64_t error_ms = member->utc_shift_ms + (int64_t)(member->at * HOUR_MS);
+        const int64_t corrected_ms = draw(simulation, FAULT_CLOCKS, 2) == 0 ? error_ms : 0;
+        set_clock(service, member, member_utc_ms(member) + (uint64_t)(draw_shift_ms(simulation) - corrected_ms));
     }
 }
 

@@ -1156,6 +1156,8 @@ START_TEST(another_time_of_day_is_a_hint) {
     says(found("wall_clock", CHECKUP_HINT, 3)->evidence, "6 s ahead of");
     clock->wall_ms = clock->got_wall_ms - CHECKUP_WALL_APART_MS - 1000;
     says(found("wall_clock", CHECKUP_HINT, 3)->evidence, "6 s behind");
+    says(found("wall_clock", CHECKUP_HINT, 3)->evidence,
+         "timers, the time that commands see, certificates and logs depend on it");
     end();
 }
 END_TEST

@@ -1,0 +1,53 @@
+/* Keeps a service's leader from running timers by a wrong time of day.
+ *
+ * Responses to RequestVote and AppendEntries carry their sender's time. The leader keeps each as an offset from its own
+ * monotonic clock. So it stays valid if the leader's time of day steps, and a voter that falls silent keeps its vote for
+ * the rest of the term. clock_votes.h has the rule; in a joint configuration, both sets of voters must accept the clock.
+ *
+ * A leader that is outvoted holds its timers, and transfers the leadership to a voter of that majority. The successor must
+ * be fit, up to date, and linked as well as the leader, so that no other rule moves the leadership back. Without one, the
+ * leader stays, and serves commands. A wrong clock never keeps a node from campaigning. */
+#ifndef RAFTD_CLOCK_CHECK_H
+#define RAFTD_CLOCK_CHECK_H
+
+#include "server/node/requests_in_flight.h"
+
+/* A member's response to the latest request. */
+struct clock_sample {
+    raft_node_id id;
+    uint64_t token;    /* The request's token; 0 if the slot is free. */
+    bool has_time;     /* False for a release before 0.9.0. */
+    int64_t offset_ms; /* The member's time of day minus this node's monotonic time. */
+    bool is_unfit;
+};
+
+struct clock_check {
+    bool is_unfit; /* This node should not be given the leadership. */
+
+    raft_term term; /* The term of the samples. */
+    struct clock_sample samples[RAFT_MEMBERS_MAX];
+    int64_t offset_ms;    /* This node's time of day minus its monotonic time, at `stepped_ms`. */
+    uint64_t stepped_ms;  /* The time of the last step of this node's clock, or else of the term's start. */
+    uint64_t fresh_token; /* The first token since then. */
+
+    uint64_t outvoted_token; /* The first token since this leader was outvoted; 0 if it is not. */
+    uint64_t review_ms;      /* The time of the next search for a successor. */
+    raft_index review_index; /* The commit index at the last one, which a successor must have reached. */
+
+    raft_node_id tried; /* The target of the last transfer, in any term. */
+    uint64_t tried_ms;  /* The start of that transfer. */
+    uint64_t pause_ms;  /* The least time from there to the next one. */
+};
+
+/* Adds this node's time of day and fitness to a response. */
+void clock_check_complete_response(const struct node *node, struct message_answer *response);
+/* Records the time in a response to one of the core's requests. */
+void clock_check_on_response(struct node *node, const struct call *call, const struct message_answer *response);
+/* Starts a transfer if this node leads, and is outvoted. Call it before the turn sends requests. */
+void clock_check_turn(struct node *node, bool may_lead);
+/* Returns true if the leader may run timers by `utc_ms`, which the caller has just read. A second reading might differ. */
+bool clock_check_accepts(struct node *node, uint64_t utc_ms);
+/* Reads the clock again after the timers' handlers. Returns false if they may have scheduled timers by a wrong time. */
+bool clock_check_still_accepts(struct node *node);
+
+#endif

@@ -1,0 +1,48 @@
+#include "server/node/service/clock_votes.h"
+
+#include <stdlib.h>
+
+enum { VOTERS_MIN = 3 /* Of fewer, no majority can exclude the leader. */ };
+
+static bool agrees_with(const struct clock_vote *vote, int64_t ahead_ms) {
+    return llabs(vote->ahead_ms - ahead_ms) <= CLOCK_TOLERANCE_MS;
+}
+
+static bool is_majority(const struct clock_votes *votes, size_t count) {
+    return count > votes->count / 2;
+}
+
+bool clock_votes_is_in_opposition(const struct clock_votes *votes, size_t position) {
+    const struct clock_vote *vote = &votes->list[position];
+    if (agrees_with(vote, 0)) {
+        return false;
+    }
+    size_t count = 0;
+    for (size_t i = 0; i < votes->count; i++) {
+        count += agrees_with(&votes->list[i], vote->ahead_ms) && !agrees_with(&votes->list[i], 0) ? 1 : 0;
+    }
+    return is_majority(votes, count);
+}
+
+enum clock_verdict clock_votes_decide(const struct clock_votes *votes) {
+    if (votes->count < VOTERS_MIN) {
+        return CLOCK_ACCEPTED;
+    }
+    size_t fresh = 0;
+    size_t supporters = 0;
+    for (size_t i = 0; i < votes->count; i++) {
+        if (clock_votes_is_in_opposition(votes, i)) {
+            return CLOCK_OUTVOTED;
+        }
+        if (votes->list[i].is_fresh) {
+            fresh++;
+            supporters += agrees_with(&votes->list[i], 0) ? 1 : 0;
+        }
+    }
+    if (!is_majority(votes, votes->count - supporters)) {
+        return CLOCK_ACCEPTED;
+    }
+    /* A tie must end, or one wrong follower would stop all timers while another node is down. */
+    const bool is_complete = votes->has_waited ? is_majority(votes, fresh) : fresh == votes->count;
+    return is_complete ? CLOCK_ACCEPTED : CLOCK_UNDECIDED;
+}

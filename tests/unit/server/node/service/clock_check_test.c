@@ -1,0 +1,332 @@
+/* A service's leader whose time of day differs from that of other voters. */
+#include "tests/unit/server/cluster_members.h"
+
+#include "fixture.h"
+#include "server/node/service/clock_votes.h"
+#include "tests/support/check_main.h"
+
+enum { HOUR_MS = 3600000, WRONG_MS = 2 * HOUR_MS, LONG_MS = 30 * ELECTION_MS };
+
+static size_t third;
+static raft_term first_term;
+static unsigned transfers[CLUSTER_MAX]; /* The number of TimeoutNow requests to each member. */
+static bool loses_transfers;
+
+static struct cluster_fate count_transfers(void *context, size_t from, size_t to, enum message_kind kind,
+                                           bool is_response) {
+    (void)context;
+    (void)from;
+    const bool is_transfer = kind == MESSAGE_TIMEOUT_NOW && !is_response;
+    transfers[to] += is_transfer ? 1 : 0;
+    return (struct cluster_fate){.lost = is_transfer && loses_transfers};
+}
+
+static void set_clock(size_t at, int64_t error_ms) {
+    cluster->members[at].utc_shift_ms = error_ms - (int64_t)(at * HOUR_MS);
+}
+
+/* Sets the timer "t", by the leader's clock. */
+static void schedule(uint64_t after_ms) {
+    char text[256];
+    snprintf(text, sizeof text, "{\"result\":1,\"put\":{\"t\":%s},\"schedule\":{\"t\":%" PRIu64 "}}", STORE("a", "1"),
+             member_utc_ms(&cluster->members[leader]) + after_ms);
+    assert_result(client_await(send_commands(text, NULL)), "1");
+    echo.handlers = 0;
+}
+
+/* All clocks are right, and the timer is due in an hour. */
+static void set_up_clocks(void) {
+    set_up();
+    third = 3 - leader - follower;
+    echo.features.runs_timers = true;
+    loses_transfers = false;
+    for (size_t i = 0; i < cluster->count; i++) {
+        set_clock(i, 0);
+        transfers[i] = 0;
+        runner_clear(&cluster_node(cluster, i)->service_program->runner);
+    }
+    cluster->fate = count_transfers;
+    cluster_run(cluster, 4 * ELECTION_MS);
+    first_term = raft_current_term(cluster_node(cluster, leader)->core);
+    schedule(HOUR_MS);
+}
+
+/* Runs the cluster, and checks the totals of the timer's runs and of elections. */
+static void assert_after(uint64_t ms, unsigned runs, raft_term elections) {
+    cluster_run(cluster, ms);
+    ck_assert_uint_eq(echo.handlers, runs);
+    ck_assert_uint_eq(raft_current_term(cluster_node(cluster, cluster_leader(cluster))->core), first_term + elections);
+}
+
+static void hold_responses(bool holds) {
+    cluster->held[follower][leader] = cluster->held[third][leader] = holds;
+}
+
+/* -- The verdict -- */
+
+#define FRESH(ms)                                                                                                          \
+    { .is_fresh = true, .ahead_ms = (ms) }
+#define STALE(ms)                                                                                                          \
+    { .ahead_ms = (ms) }
+
+START_TEST(the_verdict_follows_from_the_votes) {
+    static const struct {
+        struct clock_votes votes;
+        enum clock_verdict verdict;
+    } rows[] = {
+        {{{FRESH(0)}, 1, false}, CLOCK_ACCEPTED},
+        {{{FRESH(0), STALE(HOUR_MS)}, 2, false}, CLOCK_ACCEPTED},
+        {{{FRESH(HOUR_MS), FRESH(HOUR_MS)}, 2, false}, CLOCK_ACCEPTED},
+        {{{FRESH(0), FRESH(60000), FRESH(60001)}, 3, false}, CLOCK_ACCEPTED},
+        {{{FRESH(0), FRESH(60001), FRESH(120001)}, 3, false}, CLOCK_OUTVOTED},
+        {{{FRESH(0), FRESH(60001), FRESH(120002)}, 3, false}, CLOCK_ACCEPTED},
+        {{{FRESH(0), FRESH(-60001), STALE(-60001)}, 3, true}, CLOCK_OUTVOTED},
+        {{{FRESH(0), FRESH(HOUR_MS), FRESH(-HOUR_MS)}, 3, false}, CLOCK_ACCEPTED},
+        {{{FRESH(0), FRESH(0), STALE(HOUR_MS)}, 3, false}, CLOCK_ACCEPTED},
+        {{{FRESH(0), FRESH(HOUR_MS), STALE(0)}, 3, false}, CLOCK_UNDECIDED},
+        {{{FRESH(0), FRESH(HOUR_MS), STALE(0)}, 3, true}, CLOCK_ACCEPTED},
+        {{{FRESH(0), STALE(0), STALE(0)}, 3, true}, CLOCK_UNDECIDED},
+        {{{FRESH(0), FRESH(0), STALE(HOUR_MS), FRESH(HOUR_MS)}, 4, false}, CLOCK_ACCEPTED},
+        {{{FRESH(0), FRESH(0), STALE(0), FRESH(HOUR_MS), FRESH(HOUR_MS)}, 5, false}, CLOCK_UNDECIDED},
+        {{{FRESH(0), FRESH(0), FRESH(HOUR_MS), FRESH(HOUR_MS), FRESH(HOUR_MS)}, 5, false}, CLOCK_OUTVOTED},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        ck_assert_msg(clock_votes_decide(&rows[i].votes) == rows[i].verdict, "row %zu has another verdict", i);
+    }
+    const struct clock_votes between = {{FRESH(0), FRESH(50000), FRESH(70000), FRESH(70000), FRESH(70000)}, 5, false};
+    ck_assert(!clock_votes_is_in_opposition(&between, 1) && clock_votes_is_in_opposition(&between, 2));
+}
+END_TEST
+
+/* -- Timers -- */
+
+START_TEST(a_wrong_leader_transfers_and_the_timer_runs_on_time) {
+    schedule(LONG_MS);
+    set_clock(leader, _i == 0 ? WRONG_MS : -WRONG_MS);
+    assert_after(2 * ELECTION_MS, 0, 1);
+    assert_after(LONG_MS - (2 * ELECTION_MS) - 1, 0, 1);
+    assert_after(1, 1, 1);
+}
+END_TEST
+
+START_TEST(a_wrong_follower_changes_nothing) {
+    schedule(LONG_MS);
+    set_clock(follower, WRONG_MS);
+    cluster->members[third].paused = _i == 1;
+    assert_after(LONG_MS, 1, 0);
+}
+END_TEST
+
+START_TEST(a_silent_voter_keeps_its_vote_and_the_successor_ends_the_tie) {
+    schedule(2 * LONG_MS);
+    cluster->members[follower].paused = true;
+    cluster_run(cluster, LONG_MS);
+    set_clock(leader, WRONG_MS);
+    assert_after(LONG_MS - 1, 0, 1);
+    assert_after(1, 1, 1);
+    ck_assert_uint_eq(transfers[follower], 0);
+}
+END_TEST
+
+START_TEST(a_wrong_node_may_be_elected_but_waits_for_a_late_voter) {
+    set_clock(follower, WRONG_MS);
+    cluster->held[third][follower] = true;
+    cluster_transfer(cluster, leader, follower);
+    assert_after(2 * ELECTION_MS, 0, 1);
+    cluster->held[third][follower] = false;
+    assert_after(LONG_MS, 0, 2);
+}
+END_TEST
+
+START_TEST(the_votes_of_an_earlier_term_do_not_count) {
+    client_await(cluster_transfer(cluster, leader, follower));
+    cluster->members[third].paused = true;
+    set_clock(leader, WRONG_MS);
+    client_await(cluster_transfer(cluster, follower, leader));
+    assert_after(LONG_MS, 1, 2);
+}
+END_TEST
+
+START_TEST(clocks_that_step_together_keep_the_leader) {
+    hold_responses(true);
+    for (size_t i = 0; i < cluster->count; i++) {
+        set_clock(i, WRONG_MS);
+    }
+    assert_after(7 * HEARTBEAT_MS, 0, 0);
+    hold_responses(false);
+    assert_after(2 * HEARTBEAT_MS, 1, 0);
+    assert_after(LONG_MS, 1, 0);
+}
+END_TEST
+
+/* The leader steps to the time that a follower has shown, and has left since. */
+START_TEST(after_a_step_only_responses_to_later_requests_release_timers) {
+    set_clock(follower, WRONG_MS);
+    cluster_run(cluster, ELECTION_MS);
+    hold_responses(true);
+    cluster_run(cluster, HEARTBEAT_MS);
+    set_clock(follower, 0);
+    set_clock(leader, WRONG_MS);
+    cluster->held[leader][follower] = true;
+    assert_after(HEARTBEAT_MS, 0, 0);
+    hold_responses(false);
+    assert_after(HEARTBEAT_MS, 0, 0);
+    cluster->held[leader][follower] = false;
+    assert_after(LONG_MS, 0, 1);
+}
+END_TEST
+
+START_TEST(only_a_timely_response_to_the_latest_request_shows_a_clock) {
+    cluster_run(cluster, CLOCK_TOLERANCE_MS);
+    struct node *node = cluster_node(cluster, leader);
+    const uint64_t utc_ms = member_utc_ms(&cluster->members[leader]);
+    const struct call calls[] = {
+        {.kind = MESSAGE_REQUEST_VOTE, .token = node->next_number, .sent_ms = node->now_ms - CLOCK_TOLERANCE_MS},
+        {.kind = MESSAGE_APPEND_ENTRIES, .token = node->next_number, .sent_ms = node->now_ms - CLOCK_TOLERANCE_MS - 1},
+        {.kind = MESSAGE_APPEND_ENTRIES, .token = 1, .sent_ms = node->now_ms},
+        {.kind = MESSAGE_TIMEOUT_NOW, .token = node->next_number, .sent_ms = node->now_ms}};
+    struct call call = calls[_i];
+    for (size_t i = 0; i < 2; i++) {
+        call.to = (i == 0 ? follower : third) + 1;
+        clock_check_on_response(node, &call, &(struct message_answer){.utc_ms = utc_ms - WRONG_MS});
+    }
+    ck_assert(clock_check_accepts(node, utc_ms) == (_i > 0));
+}
+END_TEST
+
+static unsigned readings;
+static unsigned correct_readings;
+
+static uint64_t read_stepping_clock(void *member) {
+    return member_utc_ms(member) + (readings++ < correct_readings ? 0 : WRONG_MS);
+}
+
+/* Another timer is due, so that the turn chooses timers. */
+START_TEST(a_step_between_any_two_readings_runs_no_timer_early) {
+    cluster_propose(cluster, leader, "{\"result\":1,\"put\":{\"s\":{\"result\":1}},\"schedule\":{\"s\":1}}");
+    readings = 0;
+    correct_readings = (unsigned)_i;
+    cluster_node(cluster, leader)->io.utc_ms = read_stepping_clock;
+    cluster_run(cluster, 5 * ELECTION_MS);
+    assert_result(client_await(QUERY(cluster, leader, .text = READ)),
+                  "{\"do\":\"continue\",\"count\":1,\"values\":[null]}");
+}
+END_TEST
+
+static void step_leader(void) {
+    set_clock(leader, WRONG_MS);
+}
+
+/* The handler has read the wrong clock, so a recurring timer would pause for two hours. */
+START_TEST(a_timer_runs_again_if_the_clock_steps_during_its_handler) {
+    schedule(HEARTBEAT_MS);
+    echo.in_handler = step_leader;
+    assert_after(LONG_MS, 2, 1);
+}
+END_TEST
+
+static uint64_t read_no_clock(void *member) {
+    (void)member;
+    return 0;
+}
+
+START_TEST(older_nodes_have_no_opinion) {
+    cluster_node(cluster, follower)->io.utc_ms = read_no_clock;
+    cluster_node(cluster, third)->io.utc_ms = _i == 0 ? read_no_clock : member_utc_ms;
+    set_clock(leader, WRONG_MS);
+    assert_after(2 * HEARTBEAT_MS, 1, 0);
+}
+END_TEST
+
+START_TEST(outgoing_voters_count_until_the_change_ends) {
+    const struct change change = {.kind = CHANGE_PUT, .members = {.count = 1, .list = {members_at(cluster, leader, true)}}};
+    cluster->disk_ms = HEARTBEAT_MS;
+    members_change(cluster, leader, &change, NODE_TIMEOUT_MAX_MS, false);
+    const struct raft *core = cluster_node(cluster, leader)->core;
+    for (unsigned ms = 0; raft_current_configuration(core, NULL)->outgoing_count == 0; ms++) {
+        ck_assert_uint_lt(ms, ELECTION_MS);
+        cluster_run(cluster, 1);
+    }
+    hold_commits(true);
+    set_clock(leader, WRONG_MS);
+    assert_after(3 * HEARTBEAT_MS, 0, 0);
+    hold_commits(false);
+    assert_after(LONG_MS, 1, 0);
+}
+END_TEST
+
+/* -- The successor -- */
+
+enum { PROGRAM_DOWN, LOG_LOST, SHUTTING_DOWN, LOG_BEHIND, DEFECTS };
+
+START_TEST(without_a_fit_successor_the_leader_serves_commands_and_holds_timers) {
+    echo.cannot_start = true;
+    runner_clear(&cluster_node(cluster, third)->service_program->runner);
+    cluster_run(cluster, LONG_MS);
+    struct node *other = cluster_node(cluster, follower);
+    if (_i == PROGRAM_DOWN) {
+        runner_clear(&other->service_program->runner);
+    } else if (_i == LOG_LOST) {
+        other->fitness.has_lost_log = true;
+    } else if (_i == SHUTTING_DOWN) {
+        node_shut_down(other);
+    } else {
+        cluster->members[follower].hold_writes = true;
+        schedule(HOUR_MS);
+    }
+    set_clock(leader, WRONG_MS);
+    for (unsigned i = 0; i < 20; i++) {
+        assert_after(HEARTBEAT_MS, 0, 0);
+        ck_assert(!handover_is_pending(cluster_node(cluster, leader)));
+    }
+    assert_result(send_commands(STORE("b", "1"), NULL), "1");
+    set_clock(leader, 0);
+    schedule(ELECTION_MS);
+    assert_after(ELECTION_MS, 1, 0);
+}
+END_TEST
+
+/* The rule for links would move the leadership back. */
+START_TEST(the_only_voter_that_all_can_call_keeps_the_leadership) {
+    cluster->blocked[follower][third] = cluster->blocked[third][follower] = true;
+    set_clock(leader, WRONG_MS);
+    assert_after(LONG_MS, 0, 0);
+    cluster->blocked[follower][third] = cluster->blocked[third][follower] = false;
+    assert_after(LONG_MS, 0, 1);
+}
+END_TEST
+
+START_TEST(failing_transfers_take_turns_and_become_rare) {
+    loses_transfers = true;
+    set_clock(leader, WRONG_MS);
+    assert_after(50 * ELECTION_MS, 0, 0); /* The pauses are 4, 8, 16 and 32 election timeouts. */
+    ck_assert(transfers[follower] == 2 && transfers[third] == 2);
+    set_clock(leader, 0);
+    cluster_run(cluster, 512 * ELECTION_MS);
+    set_clock(leader, WRONG_MS);
+    assert_after(7 * ELECTION_MS, 0, 0);
+    ck_assert(transfers[follower] == 3 && transfers[third] == 3);
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_checked_fixture(tcase, set_up_clocks, tear_down);
+    tcase_add_test(tcase, the_verdict_follows_from_the_votes);
+    tcase_add_loop_test(tcase, a_wrong_leader_transfers_and_the_timer_runs_on_time, 0, 2);
+    tcase_add_loop_test(tcase, a_wrong_follower_changes_nothing, 0, 2);
+    tcase_add_test(tcase, a_silent_voter_keeps_its_vote_and_the_successor_ends_the_tie);
+    tcase_add_test(tcase, a_wrong_node_may_be_elected_but_waits_for_a_late_voter);
+    tcase_add_test(tcase, the_votes_of_an_earlier_term_do_not_count);
+    tcase_add_test(tcase, clocks_that_step_together_keep_the_leader);
+    tcase_add_test(tcase, after_a_step_only_responses_to_later_requests_release_timers);
+    tcase_add_loop_test(tcase, only_a_timely_response_to_the_latest_request_shows_a_clock, 0, 4);
+    tcase_add_loop_test(tcase, a_step_between_any_two_readings_runs_no_timer_early, 0, 16);
+    tcase_add_test(tcase, a_timer_runs_again_if_the_clock_steps_during_its_handler);
+    tcase_add_loop_test(tcase, older_nodes_have_no_opinion, 0, 2);
+    tcase_add_test(tcase, outgoing_voters_count_until_the_change_ends);
+    tcase_add_loop_test(tcase, without_a_fit_successor_the_leader_serves_commands_and_holds_timers, 0, DEFECTS);
+    tcase_add_test(tcase, the_only_voter_that_all_can_call_keeps_the_leadership);
+    tcase_add_test(tcase, failing_transfers_take_turns_and_become_rare);
+}
+
+CHECK_MAIN(add_tests)
