@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from backups import all_vote, restoring
-from harness import RAFTD, ROOT, Cluster, Node, wait_for
+from harness import LIBRARIES, RAFTD, ROOT, Cluster, Node, wait_for
 from ledgers import Clients, LedgerTest
 from raftctl import FAILED, ctl, url
 from replays import commit, run_replay, save_backup
@@ -20,10 +20,16 @@ TRANSFER = {"op": "transfer", "name": "first", "source": "ann", "target": "bob"}
 # A result with a random ID, a refusal with one, and an exception. The ledger refuses an amount that its fee rounds up to 5.
 COMMANDS = {"result": TRANSFER | {"amount": 1}, "refusal": TRANSFER | {"amount": 4}, "error": TRANSFER | {"amount": 1, "target": "missing"}}
 TIMERS_LEVEL = 7
+HOUR = 3600
 
 
-def defer_transfer(name: str) -> dict[str, Any]:
-    return {"op": "defer", "key": f"timer/{name}", "command": COMMANDS["result"] | {"name": name}, "seconds": 1}
+def defer_transfer(name: str, seconds: int = 1) -> dict[str, Any]:
+    return {"op": "defer", "key": f"timer/{name}", "command": COMMANDS["result"] | {"name": name}, "seconds": seconds}
+
+
+def list_timers(node: Node) -> dict[str, int]:
+    """Returns the time of each waiting timer, by name."""
+    return {entry["key"].removeprefix("timer/"): entry["at_ms"] for entry in node.ask("GET", "/v1/kv/timer/?prefix").json()["entries"]}
 
 
 class ServiceTests:
@@ -67,12 +73,15 @@ class ServiceTests:
         for batch in "snapshot", "log":
             commit(node, {"op": "put", "values": {f"kept/{batch}/{key}": value for key, value in VALUES.items()}})
             commit(node, {"op": "put", "values": {f"lease/{batch}": 1}, "seconds": 86400})
+            if level(node)[0] >= TIMERS_LEVEL:
+                commit(node, defer_transfer(batch, HOUR))
             session = node.ask("POST", "/v1/sessions").json()["session"]
             self.batches[batch] = session, self.send_commands(node, batch, session)
             commit(node, {"op": "put", "values": {f"brief/{batch}": 1}, "seconds": 3})
             if batch == "snapshot":
                 self.assertEqual(node.ask("POST", "/v1/snapshot").status, 200)
         self.values = {key: value for key, value in self.dump(node, "").items() if not key.startswith("brief/")}
+        self.timers = list_timers(node)
 
     def check_data(self, node: Node) -> None:
         wait_for(lambda: self.get_result(node.query({"op": "dump", "prefix": "brief/"})) == {}, "the keys expire")
@@ -82,6 +91,7 @@ class ServiceTests:
                 for member in "result", "detail", "refusal":
                     self.assertEqual(retry.get(member), first.get(member))
         self.assertEqual(self.dump(node, ""), self.values)
+        self.assertEqual(list_timers(node), self.timers)
 
     def test_a_data_directory_opens_whole(self) -> None:
         cluster = self.start_release(1)
@@ -140,6 +150,47 @@ class ServiceTests:
         for node in third, first:
             self.replace(cluster, clients, node, RAFTD, self.folder)
         self.check_books(cluster, clients)
+
+    def defer_around_snapshot(self, cluster: Cluster, prefix: str) -> None:
+        """Stores one timer in each node's snapshot, and one in the log after it. Both are due in an hour."""
+        commit(cluster.leader(), defer_transfer(f"{prefix} snapshot", HOUR))
+        cluster.wait_equal()
+        for node in cluster.nodes:
+            self.assertEqual(node.ask("POST", "/v1/snapshot").status, 200)
+        commit(cluster.leader(), defer_transfer(f"{prefix} log", HOUR))
+
+    def restart_later(self, cluster: Cluster, program: str, folder: Path, seconds: int) -> None:
+        """Replaces one node after the other. Only the new ones have a clock that is so far ahead."""
+        for node in cluster.nodes:
+            self.assertEqual(node.stop(), 0)
+            node.environment.update(LD_PRELOAD=f"{LIBRARIES}/clock_ahead.so", TEST_AHEAD_SECONDS=str(seconds))
+            self.install(node, program, folder).start()
+            cluster.wait_ready()
+
+    def check_timers(self, cluster: Cluster, waiting: dict[str, int], fees: dict[str, int]) -> None:
+        """Checks the times of the waiting timers, and that each of the others has run once, with that fee."""
+        for node in cluster.nodes:
+            wait_for(lambda node=node: list_timers(node) == waiting, f"only {waiting} wait on node {node.number}")
+            self.assertCountEqual([(receipt["name"], receipt["fee"]) for receipt in self.dump(node, "receipt/").values()], fees.items())
+
+    def test_timers_wait_across_an_upgrade_and_back(self) -> None:
+        cluster = self.start_release(3)
+        leader = cluster.leader()
+        if level(leader)[0] < TIMERS_LEVEL:
+            self.skipTest("the earlier version has no timers")
+        self.open_accounts(leader)
+        commit(leader, defer_transfer("both ways", 3 * HOUR))
+        commit(leader, defer_transfer("never", 5 * HOUR))
+        waiting = list_timers(leader)
+
+        self.defer_around_snapshot(cluster, "old")
+        self.restart_later(cluster, RAFTD, self.folder, 2 * HOUR)
+        fees = {"old snapshot": 2, "old log": 2}
+        self.check_timers(cluster, waiting, fees)
+
+        self.defer_around_snapshot(cluster, "new")
+        self.restart_later(cluster, PREVIOUS, self.old_folder, 4 * HOUR)
+        self.check_timers(cluster, {"never": waiting["never"]}, fees | {"new snapshot": 1, "new log": 1, "both ways": 1})
 
     def start_release_without_timers(self, count: int) -> Cluster:
         cluster = self.start_release(count)
