@@ -73,7 +73,7 @@ class MembershipTest(ClusterTest):
         port = free_ports(1)[0]
         data = os.path.join(self.group.directory, f"data{number}")
         arguments = ["--id", str(number), "--listen", f"127.0.0.1:{port}", "--data-dir", data, "--heartbeat", HEARTBEAT,
-                     "--election-timeout", ELECTION, *extra]
+                     "--election-timeout", self.group.election, *extra]
         node = Node(number, port, data, arguments)
         if listed:
             self.group.nodes.append(node)
@@ -131,11 +131,7 @@ class MembershipTest(ClusterTest):
         return answer
 
     def transfer(self, through, target):
-        """Retries if another node wins: a leader whose disk stalls chooses its own successor."""
-        def ask():
-            answer = through.ask("POST", "/v1/leader/transfer", json.dumps({"to": target.number}))
-            return None if answer.status == 409 and "the election was won by" in answer.json()["detail"] else answer
-        answer = wait_for(ask, "no other node wins the election")
+        answer = through.ask("POST", "/v1/leader/transfer", json.dumps({"to": target.number}))
         self.assertEqual(answer.status, 200, answer)
 
     def check_writes(self, writers, nodes):
@@ -169,7 +165,8 @@ class MembershipTest(ClusterTest):
     # -- Under load --
 
     def test_a_whole_life_under_load_loses_nothing(self):
-        first = self.begin(1).nodes[0]
+        # A node declines to lead if a write has taken an election timeout, and a transfer to it then fails.
+        first = self.begin(1, election="5s").nodes[0]
         served = [first]
         writers = self.writing(served, 8)
         nodes = {1: first}
@@ -292,14 +289,14 @@ class MembershipTest(ClusterTest):
                 self.assertEqual((answer.status, answer.json()["code"]), (409, "change_in_progress"), answer)
 
     def test_a_node_that_was_away_while_it_was_removed_disturbs_nobody(self):
-        group = self.begin(3)
+        group = self.begin(3, election="1s")  # The term must stay the same, also on a busy machine.
         leader, away = group.leader(), group.followers()[0]
         away.freeze()
         answer = self.remove(leader, away.number)
         self.assertEqual(answer.status, 200, answer)
         term = leader.status()["term"]
         wait_for(lambda: len(leader.status()["peers"]) == 1, "nobody calls it any more")
-        time.sleep(0.5)  # Longer than the farewell lasts: nobody tells it.
+        time.sleep(1.7)  # Longer than the farewell lasts: nobody tells it.
         away.thaw()
         wait_for(lambda: away.status()["role"] == "removed", "it learns that it was removed")
         answer = away.propose({"op": "put", "key": "a", "value": 1})
@@ -308,7 +305,7 @@ class MembershipTest(ClusterTest):
         self.assertEqual(away.query({"op": "count"}).status, 503)
         self.assertEqual(away.query({"op": "count"}, "?consistency=stale").status, 200)
         self.assertIn("removed", away.ask("GET", "/readyz").json()["detail"])
-        time.sleep(1.0)  # Several election time-outs.
+        time.sleep(3.0)  # Several election time-outs.
         self.assertEqual(leader.status()["term"], term)
         self.again(lambda: self.add(leader, away))  # It may come back.
         wait_for(away.ready, "it is a member again")

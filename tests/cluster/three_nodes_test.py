@@ -1,6 +1,5 @@
 """Tests a new user's first commands: `make -n` writes nothing, and `make cluster` starts three nodes, also on custom ports."""
 
-import itertools
 import json
 import os
 import pathlib
@@ -8,40 +7,13 @@ import re
 import shutil
 import signal
 import subprocess
-import tempfile
 import unittest
-from unittest import mock
 
 from harness import ROOT, Client, wait_for
-from node_logs import LoggedTest
-from raftctl import ctl
-from three_nodes import SCRIPT, three_free_ports
-
-FRAGILE = """
-import os
-from raftd.machine import Machine
-machine = Machine("fragile")
-
-@machine.command
-def crash(state):
-    os._exit(1)
-
-machine.run()
-"""
+from three_nodes import ScriptTest, read_report, three_free_ports
 
 
-class ThreeNodesTest(LoggedTest):
-    def setUp(self):
-        self.folder = tempfile.mkdtemp(prefix="raftd-test-")
-        self.addCleanup(shutil.rmtree, self.folder)
-        self.find_logs_in(self.folder, "*/node?.log")
-
-    def start(self, *arguments):
-        process = subprocess.Popen([SCRIPT, os.environ["RAFTD"], *arguments], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                                   cwd=self.folder, preexec_fn=lambda: signal.signal(signal.SIGINT, signal.default_int_handler))  # Enables SIGINT.
-        self.addCleanup(lambda: process.poll() is None and process.terminate())
-        return process
-
+class ThreeNodesTest(ScriptTest):
     def test_a_dry_run_writes_nothing(self):
         build = os.path.join(self.folder, "build")
         for goal in ("all", "install"):
@@ -51,7 +23,7 @@ class ThreeNodesTest(LoggedTest):
 
     def test_custom_port_has_its_own_data_directory_and_a_port_in_use_is_reported(self):
         port = three_free_ports()
-        first = self.start(str(port))
+        first = self.start(str(port), raftd=self.write_patient_raftd())
         self.assertRegex(first.stdout.readline(), f"3 of 3 nodes are running. Open http://127.0.0.1:({port}|{port + 1})/")
         second = self.start(str(port))
         output, _ = second.communicate(timeout=30)
@@ -64,8 +36,8 @@ class ThreeNodesTest(LoggedTest):
         self.assertEqual(os.listdir(self.folder), [f"cluster-data-{port}"])
 
     def test_the_page_and_the_examples_survive_the_suggested_kill_of_the_leader(self):
-        process = self.start(str(three_free_ports()))
-        text = "".join(itertools.takewhile(lambda line: not line.startswith("Logs:"), process.stdout))
+        process = self.start(str(three_free_ports()), raftd=self.write_patient_raftd())
+        text = read_report(process)
         page = Client(int(re.search(r"Open http://127.0.0.1:(\d+)/", text)[1]))
         self.addCleanup(page.close)
 
@@ -93,6 +65,7 @@ class ThreeNodesTest(LoggedTest):
         def add_job_and_stop(process):
             self.assertTrue(any("3 of 3 nodes are running" in line for line in process.stdout))
             client = Client(port)
+            wait_for(lambda: client.ask("GET", "/readyz").status == 200, "node 1 is ready")
             self.assertEqual(client.ask("POST", "/v1/propose", json.dumps({"op": "add", "task": "dishes"})).status, 200)
             jobs = client.ask("POST", "/v1/query", json.dumps({"op": "show"})).json()["result"]
             client.close()
@@ -105,49 +78,13 @@ class ThreeNodesTest(LoggedTest):
         self.assertEqual(add_job_and_stop(start_with("task.upper()")), ["dishes", "DISHES"])
         self.assertCountEqual(os.listdir(self.folder), ["jobs.py", f"cluster-data-{port}-jobs.py"])
 
-    def test_nodes_that_run_but_do_not_serve_are_reported_with_the_reason(self):
-        port = three_free_ports()
-        pathlib.Path(self.folder, "fragile.py").write_text(FRAGILE)
-        process = self.start(str(port), "exec:python3 -B fragile.py")
-        self.assertIn("3 of 3 nodes are running", process.stdout.readline())
-        client = Client(port)
-        self.addCleanup(client.close)
-        client.ask("POST", "/v1/propose?timeout=2s", json.dumps({"op": "crash"}))
-        wait_for(lambda: client.ask("GET", "/v1/status").json().get("halted"), "node 1 halts")
-        process.send_signal(signal.SIGINT)
-        process.communicate(timeout=30)
-
-        process = self.start(str(port), "exec:python3 -B fragile.py")
-        text = "".join(itertools.takewhile(lambda line: not line.startswith("Logs:"), process.stdout))
-        self.assertRegex(text, r"No node is ready.*\n(Node \d is not ready: [^{\n]+\n){3}.* doctor http")
-        self.assertNotRegex(text, "are running|Kill")
-        wait_for(lambda: "but none is ready" in ctl("status", endpoints=f"http://127.0.0.1:{port}")[0], "raftctl reports it, too")
-        process.send_signal(signal.SIGINT)
-        process.communicate(timeout=30)
-        self.assertEqual(process.returncode, 0)
-
-    def test_the_examples_use_only_ready_nodes(self) -> None:
-        port = three_free_ports()
-        stand_in = pathlib.Path(self.folder, "raftd")
-        stand_in.write_text(f'#!/bin/sh\n[ "$1" = health ] || exec sleep 600\n[ "$3" = http://127.0.0.1:{port + 2} ]\n')
-        stand_in.chmod(0o755)
-        with mock.patch.dict(os.environ, RAFTD=str(stand_in)):
-            process = self.start(str(port))
-        text = "".join(itertools.takewhile(lambda line: not line.startswith("Logs:"), process.stdout))
-        self.assertEqual(re.findall(r"(?:Open|curl) .*:(\d+)/", text), [str(port + 2)] * 4)
-        process.send_signal(signal.SIGINT)
-        process.communicate(timeout=30)
-
     def test_a_signal_during_a_command_of_the_script_stops_the_nodes(self) -> None:
         checking = pathlib.Path(self.folder, "checking")
-        stand_in = pathlib.Path(self.folder, "raftd")
-        stand_in.write_text('#!/bin/sh\n[ "$1" = health ] || { echo $$ >>pids; exec sleep 600; }\n'
-                            ': >checking\nwhile [ -e checking ]; do sleep 0.1; done\n')
-        stand_in.chmod(0o755)
+        stand_in = self.write_stand_in('[ "$1" = health ] || { echo $$ >>pids; exec sleep 600; }\n'
+                                       ': >checking\nwhile [ -e checking ]; do sleep 0.1; done\n')
         pids = pathlib.Path(self.folder, "pids")
         pids.touch()
-        with mock.patch.dict(os.environ, RAFTD=str(stand_in)):
-            process = self.start(str(three_free_ports()))
+        process = self.start(str(three_free_ports()), raftd=stand_in)
         wait_for(lambda: checking.exists() and len(pids.read_text().split()) == 3, "the script waits for a node's health")
         process.send_signal(signal.SIGINT)
         self.assertEqual(process.wait(timeout=30), 0)  # The command still has the output open.

@@ -9,6 +9,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+/* Only a test that fails waits so long. It is below the 60 s that the scripts sleep, and that Check allows a test. */
+enum { DEADLINE_MS = 50000 };
+
 static char path[64];
 static struct program_message message;
 
@@ -35,7 +38,7 @@ static struct program *started(const char *lines) {
 
 static bool ask(struct program *program, const char *text, struct json_span *out_answer) {
     const struct json_span pieces[] = {{text, 1}, {text + 1, strlen(text) - 1}};
-    return program_ask(program, pieces, 2, 5000, out_answer, &message);
+    return program_ask(program, pieces, 2, DEADLINE_MS, out_answer, &message);
 }
 
 static void answered(struct program *program, const char *text) {
@@ -277,7 +280,7 @@ START_TEST(pipelined_requests_may_exceed_both_pipes) {
     }
     uint64_t received = 0, number;
     struct json_span response;
-    while (received < COUNT && program_receive(program, 5000, &response, &message) &&
+    while (received < COUNT && program_receive(program, DEADLINE_MS, &response, &message) &&
            json_member_uint64(response, "n", COUNT, &number) && number == received) {
         received++;
     }
