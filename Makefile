@@ -1,5 +1,6 @@
 # raftd: `make` builds the two programs, build/raftd and build/raftctl. `make help` lists what else there is to make.
 .DEFAULT_GOAL := all
+.SUFFIXES: # Trying the built-in rules on every file would be most of the time that make itself takes.
 VERSION := $(file <VERSION)
 include server/make/compile.mk
 
