@@ -148,11 +148,10 @@ static void try_transfer(struct node *node, raft_node_id to) {
 }
 
 static void review_leadership(struct node *node, const struct clock_votes *votes) {
-    size_t position = 0;
-    while (!clock_votes_is_in_opposition(votes, position)) {
-        position++;
+    int64_t behind_ms = 0;
+    for (size_t i = 0; i < votes->count; i++) {
+        behind_ms = clock_votes_is_in_opposition(votes, i) ? votes->list[i].ahead_ms : behind_ms;
     }
-    const int64_t behind_ms = votes->list[position].ahead_ms;
     const raft_node_id to = choose_successor(node, votes);
     const char *action = to != 0 ? "transfers the leadership" : "finds no other node that is fit to lead";
     diagnostics_write(node->io.diagnostics, node_log_level(node, DIAGNOSTICS_WARNING, "clock", action), "machine",
