@@ -25,12 +25,13 @@ static bool find_record(const struct node *node, const struct sessions_origin *o
            (command.size == 0 || !applier_denies(node, command));
 }
 
+/* The caller's read has shown that the state is usable. The request has no effect, so later commands do not matter. */
 static enum retry_verdict judge_rejected(const struct node *node, const struct retry *retry,
                                          const struct sessions_origin *origin, struct sessions_answer *out_record) {
     if (!find_record(node, origin, retry->command, out_record)) {
         return RETRY_ABSENT;
     }
-    return is_table_reliable(node) ? RETRY_FOUND : RETRY_UNKNOWN;
+    return fitness_is_unconfirmed(&node->fitness.version, out_record->id.index) ? RETRY_UNKNOWN : RETRY_FOUND;
 }
 
 /* Returns true if this node has applied whatever the request can cause. Until a new leader has applied an entry of its

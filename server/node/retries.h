@@ -1,6 +1,6 @@
 /* Decides whether a record in this node's table of sessions may answer a retry, outside the log.
  *
- * A record counts if the node's state is confirmed, the client is permitted, and the request can no longer take effect.
+ * A record counts if its result is confirmed, the client is permitted, and the request can no longer take effect.
  * Without the last condition, the table could drop the key after the response, and the request would be applied again. */
 #ifndef RAFTD_NODE_RETRIES_H
 #define RAFTD_NODE_RETRIES_H

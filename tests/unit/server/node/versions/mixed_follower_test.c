@@ -76,6 +76,19 @@ START_TEST(follower_returns_no_result_of_its_own_for_a_retry_that_it_rejects) {
 }
 END_TEST
 
+START_TEST(follower_returns_a_confirmed_result_for_a_retry_that_it_rejects) {
+    form_mixed_cluster();
+    client_await(cluster_propose_once(cluster, leader, PUT("a", "1"), "key", 0, 0));
+    stop(cluster, third);
+    start(cluster, third, &newer);
+    client_await(cluster_propose_once(cluster, leader, PUT("a", "1"), "later", 0, 0));
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+    ck_assert_int_eq(find_rejected(third, "\"key\""), RETRY_FOUND);
+    ck_assert_int_eq(find_rejected(third, "\"later\""), RETRY_UNKNOWN);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(follower_wins_the_first_transfer_that_it_accepts) {
     form_mixed_cluster();
     suspend_leader();
@@ -185,6 +198,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, follower_of_a_suspended_leader_serves_no_linearizable_query);
     tcase_add_test(tcase, follower_returns_no_result_of_its_own_for_a_retry_that_it_rejects);
+    tcase_add_test(tcase, follower_returns_a_confirmed_result_for_a_retry_that_it_rejects);
     tcase_add_test(tcase, follower_wins_the_first_transfer_that_it_accepts);
     tcase_add_test(tcase, suspended_leader_pauses_between_transfers_that_cannot_connect);
     tcase_add_test(tcase, follower_without_a_leader_returns_no_unconfirmed_result_for_a_lost_response);
