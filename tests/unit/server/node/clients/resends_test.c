@@ -137,6 +137,15 @@ START_TEST(new_leader_uses_its_table_only_after_it_has_caught_up) {
     struct client *retry = propose_with_key(ADD);
     cluster->breaking[follower][successor] = false;
     cluster_run(cluster, 2 * HEARTBEAT_MS);
+
+    /* That also holds for a request that the successor has rejected. */
+    const struct node *node = cluster_node(cluster, successor);
+    const struct origin origin = {.type = RAFT_COMMAND, .key = json_span_of("\"key\"")};
+    const struct retry settled = {
+        .origin = &origin, .command = json_span_of(ADD), .term = raft_current_term(node->core), .is_settled = true};
+    struct message_outcome outcome;
+    ck_assert_int_eq(retries_find_outcome(node, &settled, &outcome), RETRY_UNKNOWN);
+
     cluster->members[leader].paused = false;
     cluster->breaking[successor][follower] = false;
     assert_problem(client_await(retry), PROBLEM_LEADERSHIP_LOST, true);
@@ -210,6 +219,24 @@ START_TEST(leader_returns_a_record_while_other_requests_of_the_sender_are_pendin
 }
 END_TEST
 
+enum { SAME_REQUEST, OTHER_SENDER, OTHER_NUMBER, BIT_OWNERS };
+
+/* While a request is pending, its bit may pass to another request. */
+START_TEST(outcome_settles_only_its_own_request) {
+    form_cluster(0);
+    hold_commits(true);
+    struct client *client = propose_with_key(ADD);
+    struct forwards_sender *sender = &cluster_node(cluster, leader)->forwards->senders[0];
+    ck_assert_uint_eq(sender->settled[0], 0);
+    sender->run += _i == OTHER_SENDER ? 1 : 0;
+    sender->highest += _i == OTHER_NUMBER ? FORWARDS_WINDOW : FORWARDS_WINDOW - 1;
+    hold_commits(false);
+    assert_result(client_await(client), "{\"value\":1}");
+    ck_assert_uint_eq(sender->settled[0], _i == SAME_REQUEST ? sender->taken[0] : 0);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(end_of_the_wait_is_no_rejection) {
     form_cluster(1);
     cluster->breaking[follower][leader] = true;
@@ -229,6 +256,15 @@ START_TEST(end_of_the_wait_is_no_rejection) {
 }
 END_TEST
 
+static void form_etcd_cluster(void) {
+    cluster = cluster_create(3, 1);
+    for (size_t i = 0; i < cluster->count; i++) {
+        cluster->members[i].options.machine = machine_etcd();
+    }
+    leader = cluster_form(cluster);
+    follower = cluster_other(cluster, leader);
+}
+
 static void enable_auth(void) {
     static const char *const commands[] = {"{\"useradd\":{\"name\":\"root\",\"hashedPassword\":\"aGFzaA==\"}}",
                                            "{\"usergrantrole\":{\"user\":\"root\",\"role\":\"root\"}}",
@@ -242,12 +278,7 @@ static void enable_auth(void) {
 START_TEST(retry_gets_the_stored_result_only_with_permission) {
     const bool is_denied = _i == 1;
     const char *command = "{\"put\":{\"key\":\"YQ==\",\"prev_kv\":true}}";
-    cluster = cluster_create(3, 1);
-    for (size_t i = 0; i < cluster->count; i++) {
-        cluster->members[i].options.machine = machine_etcd();
-    }
-    leader = cluster_form(cluster);
-    follower = cluster_other(cluster, leader);
+    form_etcd_cluster();
     assert_problem(client_await(propose_with_key(command)), PROBLEM_NONE, false);
     if (is_denied) {
         enable_auth();
@@ -267,6 +298,22 @@ START_TEST(retry_gets_the_stored_result_only_with_permission) {
 }
 END_TEST
 
+/* The API omits such a command, so Auth has nothing to check. The session belongs to its user. */
+START_TEST(rejected_retry_in_a_session_gets_its_result_with_auth) {
+    form_etcd_cluster();
+    const uint64_t session = client_await(cluster_change_session(cluster, leader, 0))->lines[0].id.index;
+    const struct client *first =
+        client_await(cluster_propose_once(cluster, leader, "{\"put\":{\"key\":\"YQ==\"}}", NULL, session, 1));
+    enable_auth();
+    const struct origin origin = {.type = RAFT_COMMAND, .session = session, .sequence = 1};
+    const struct retry retry = {.origin = &origin, .command = json_span_of(""), .is_rejected = true};
+    struct message_outcome outcome;
+    ck_assert_int_eq(retries_find_outcome(cluster_node(cluster, leader), &retry, &outcome), RETRY_FOUND);
+    ck_assert_uint_eq(outcome.id.index, first->lines[0].id.index);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, next_leader_does_not_apply_a_command_whose_key_was_dropped);
     tcase_add_test(tcase, same_leader_does_not_apply_a_command_whose_key_was_dropped);
@@ -277,8 +324,10 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, new_leader_uses_its_table_only_after_it_has_caught_up);
     tcase_add_loop_test(tcase, leader_returns_no_record_while_the_request_can_take_effect, 0, PENDING_CASES);
     tcase_add_test(tcase, leader_returns_a_record_while_other_requests_of_the_sender_are_pending);
+    tcase_add_loop_test(tcase, outcome_settles_only_its_own_request, 0, BIT_OWNERS);
     tcase_add_loop_test(tcase, end_of_the_wait_is_no_rejection, 0, 2);
     tcase_add_loop_test(tcase, retry_gets_the_stored_result_only_with_permission, 0, 2);
+    tcase_add_test(tcase, rejected_retry_in_a_session_gets_its_result_with_auth);
 }
 
 CHECK_MAIN(add_tests)
