@@ -169,6 +169,16 @@ bool access_is_denied_by_prefix(const struct access_principal *principal, const 
     return problem->code != PROBLEM_NONE && problem->cause.by_prefix && principal->prefixes != NULL && !principal->is_user;
 }
 
+/* Removes the quote of frame_describe_stray, which may have the data of any client. Only its text marks such an error,
+ * because it may come from the log or from another node. */
+static void hide_program_output(struct problem *problem) {
+    char *begin = strstr(problem->detail, "the program has written \"");
+    if (begin != NULL) {
+        snprintf(begin, sizeof problem->detail - (size_t)(begin - problem->detail),
+                 "the program has written stray text to standard output; see the node's log");
+    }
+}
+
 struct problem access_restate_problem(const struct user_source *users, const struct access_principal *principal,
                                       const struct problem *problem) {
     const enum user_denial denial =
@@ -178,6 +188,9 @@ struct problem access_restate_problem(const struct user_source *users, const str
         restated.code = PROBLEM_UNAUTHORIZED;
     } else if (denial == USER_FORBIDDEN || access_is_denied_by_prefix(principal, problem)) {
         restated.code = PROBLEM_FORBIDDEN;
+    }
+    if (prefixes_are_operations(principal->prefixes)) {
+        hide_program_output(&restated);
     }
     return restated;
 }

@@ -88,7 +88,7 @@ static inline const char *access_find_denial(const struct problem *problem) {
     return problem->code == PROBLEM_FORBIDDEN && problem->cause.by_prefix ? problem->detail : NULL;
 }
 /* Returns the problem as the client gets it: `forbidden` or `unauthorized` if the state machine has denied the request.
- * `users` may be NULL. */
+ * A token that is limited to operations gets no quote of the program's output. `users` may be NULL. */
 struct problem access_restate_problem(const struct user_source *users, const struct access_principal *principal,
                                       const struct problem *problem);
 

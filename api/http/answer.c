@@ -351,6 +351,7 @@ void answer_problem_at(struct request *request, const struct problem *problem, r
 }
 
 void answer_refusal_body(struct request *request, struct message_outcome outcome, struct json_writer *writer) {
+    outcome.problem = access_restate_problem(request->api->options.users, &request->who, &outcome.problem);
     outcome.omitted |= !answer_has_room(request, outcome.result.size + API_LINE_BYTES);
     json_write_object_begin(writer);
     message_problem_write(&outcome.problem, problem_status(outcome.problem.code), is_changing(request), writer);

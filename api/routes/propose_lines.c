@@ -385,7 +385,9 @@ static void on_turn(void *context, const struct node_query_answer *response) {
 
 void propose_lines_handle(struct request *request) {
     struct problem problem;
-    if (!access_check_role(request->api->options.tokens, &request->who, TOKENS_WRITE, &problem)) {
+    /* A token that is limited to operations gets an error for each line, which names the operation. */
+    if (!prefixes_are_operations(request->who.prefixes) &&
+        !access_check_role(request->api->options.tokens, &request->who, TOKENS_WRITE, &problem)) {
         answer_problem(request, &problem);
         return;
     }

@@ -10,16 +10,18 @@ import shutil
 import subprocess
 import sys
 import unittest
+import urllib.parse
 from pathlib import Path
 from typing import Any
 
 from credentials import bearer, put_tokens
-from harness import DEADLINE, ROOT, ClusterTest
+from harness import DEADLINE, ROOT, ClusterTest, wait_for
 from raftctl import FAILED, ctl, url
 
 SEED = int(os.environ.get("OPERATIONS_SEED", "1"))
 REQUESTS = int(os.environ.get("OPERATIONS_REQUESTS", "2000"))
 BATCH_LINES, QUERIES_PER_BATCH = 500, 50
+NDJSON = {"Content-Type": "application/x-ndjson"}
 
 ALLOWED = ["send", "s\u00e4\U0001f4e8", "s\ufffd"]
 NAMES = [*ALLOWED, "pay", "sen", "send_all", "Send", "send ", "sa\u0308\U0001f4e8"]
@@ -58,6 +60,21 @@ for (const call of ["propose", "query", "waitFor"]) {{
   console.log((await db[call]({{ op: "send" }})).result, await db[call]({{ op: "pay" }}).catch((error) => error.code));
 }}
 await db.close();
+"""
+# Without a library, nothing diverts a print. After the command `pay`, the program's next start hangs.
+PRINTER = """
+import json, pathlib, sys, time
+hold = pathlib.Path(__file__).with_name("hold")
+while hold.exists():
+    time.sleep(0.01)
+while size := sys.stdin.buffer.readline():
+    request = sys.stdin.buffer.read(int(size) + 1)
+    if b"pay" in request:
+        hold.touch()
+    if json.loads(request)["do"] != "hello":
+        print("card 4111", flush=True)
+    response = json.dumps({"name": "printer", "version": 2})
+    print(len(response), response, sep="\\n", flush=True)
 """
 
 SPELLINGS = ["op", "OP", "Op", "oP", "op\0", "op\0x"]
@@ -104,11 +121,11 @@ class Generator(random.Random):
 class OperationTokensTest(ClusterTest):
     def start(self, interpreter: str, file: str, source: str) -> None:
         cluster = self.cluster(1)
-        program, tokens = Path(cluster.directory, file), os.path.join(cluster.directory, "tokens")
-        program.write_text(source, encoding="ascii")
-        put_tokens(tokens, f"{ROLE} limited worker\nwrite unlimited\npeer p-1\n")
+        self.program, tokens = Path(cluster.directory, file), os.path.join(cluster.directory, "tokens")
+        self.program.write_text(source, encoding="ascii")
+        put_tokens(tokens, f"{ROLE} limited worker\nquery:send asker\nread:send reader\nwrite unlimited\npeer p-1\n")
         self.node = cluster.nodes[0]
-        self.node.arguments += ["--machine", f"exec:env -u LD_PRELOAD {interpreter} {program}", "--token-file", tokens]
+        self.node.arguments += ["--machine", f"exec:env -u LD_PRELOAD {interpreter} {self.program}", "--token-file", tokens]
         self.node.headers = bearer("unlimited")
         cluster.start()
 
@@ -117,7 +134,7 @@ class OperationTokensTest(ClusterTest):
 
     def send(self, token: str, texts: list[str]) -> list[Any]:
         """Returns the responses to all texts as commands, and then to the first ones as queries."""
-        headers = {**bearer(token), "Content-Type": "application/x-ndjson"}
+        headers = {**bearer(token), **NDJSON}
         batch = self.node.ask("POST", "/v1/propose?timeout=20s", "\n".join(texts).encode(), headers)
         queries = [self.node.ask("POST", "/v1/query?timeout=20s", text.encode(), bearer(token)) for text in texts[:QUERIES_PER_BATCH]]
         return [*map(json.loads, batch.body.splitlines()), *(query.json() for query in queries)]
@@ -145,6 +162,37 @@ class OperationTokensTest(ClusterTest):
     def test_javascript_runs_the_operation_that_the_node_has_checked(self) -> None:
         self.start("node", "names.mjs", JAVASCRIPT)
         self.fuzz()
+
+    def test_batch_of_a_token_without_commands_names_each_operation(self) -> None:
+        self.start_python()
+        batches = {token: self.node.ask("POST", "/v1/propose", '{"op":"send"}\n{"op":"pay"}', {**bearer(token), **NDJSON})
+                   for token in ("asker", "reader")}
+        self.assertEqual([json.loads(line)["detail"] for line in batches["asker"].body.splitlines()],
+                         [f'the token is limited to operations, and may not call the command "{name}"' for name in ("send", "pay")])
+        self.assertEqual(batches["reader"].status, 403)
+
+    def test_errors_do_not_quote_the_output_of_the_program(self) -> None:
+        self.start(f"{sys.executable} -S", "printer.py", PRINTER)
+        request = '{"op":"send"}'
+
+        def check(method: str, path: str, headers: dict[str, str]) -> None:
+            for token in ("limited", "unlimited"):
+                with self.subTest(path=path, headers=headers, token=token):
+                    body = self.node.ask(method, path, request if method == "POST" else None, {**bearer(token), **headers}).body
+                    self.assertEqual(b"card 4111" in body, token == "unlimited", body)
+                    self.assertIn(b"to standard output", body)
+
+        for headers in ({}, NDJSON):
+            check("POST", "/v1/propose?timeout=20s", headers)
+        for path in ("/v1/query?timeout=20s&q=", "/v1/query/watch?q="):
+            check("GET", path + urllib.parse.quote(request), {})
+
+        # The restart follows another client's command. On a slow host, the error may already be that of an overdue start.
+        wait_for(lambda: self.node.propose({"op": "pay"}, "?timeout=200ms") and self.program.with_name("hold").exists(), "`pay` has run")
+        for path in ("/v1/propose", "/v1/query"):
+            detail = self.node.ask("POST", path + "?timeout=200ms", request, bearer("limited")).json()["detail"]
+            with self.subTest(path):
+                self.assertNotIn("card 4111", detail)
 
     def test_raftctl(self) -> None:
         """For lines of standard input, raftctl first tries a session, as the C library does."""

@@ -64,6 +64,7 @@ enum frame_status frame_parse(struct json_span output, struct frame *out_frame, 
     return parse_body(rest.data, (size_t)head.body_size, &out_frame->object, out_message) ? FRAME_COMPLETE : FRAME_INVALID;
 }
 
+/* access_restate_problem recognizes the message by its first words. */
 void frame_describe_stray(struct json_span output, struct program_message *out_message) {
     size_t start = 0;
     while (start < output.size && output.data[start] == '\n') {
