@@ -20,10 +20,12 @@ void arrivals_on_tick(struct node *node) {
     }
 }
 
-/* Returns the arrival of a request that this node receives now, from a node that has kept it for `waited_ms`. */
+/* Returns the arrival of a request that this node receives now, from a node that has kept it for `waited_ms`. A wait
+ * that began while this leader was new may have followed one at the previous leader. */
 static uint64_t find_arrival_ms(const struct node *node, uint64_t waited_ms) {
     const struct arrivals *arrivals = node->arrivals;
-    return arrivals->turn_ms - MIN(arrivals->turn_ms, waited_ms);
+    const bool was_settled = node->now_ms >= arrivals->settled_ms + waited_ms;
+    return was_settled ? arrivals->turn_ms - MIN(arrivals->turn_ms, waited_ms) : 0;
 }
 
 /* -- The queue -- */
@@ -66,46 +68,11 @@ void arrivals_put_back(struct node *node, struct proposal_list *taken) {
     }
 }
 
-/* -- Blocked followers -- */
-
-void arrivals_on_new_sender(struct node *node, size_t position) {
-    node->arrivals->senders[position] = (struct arrivals_sender){0};
-}
-
-void arrivals_on_forward(struct node *node, size_t position, uint64_t waited_ms) {
-    struct arrivals_sender *sender = &node->arrivals->senders[position];
-    sender->arrived_ms = find_arrival_ms(node, waited_ms);
-    if (++sender->pending >= node->forwards->at_once) {
-        sender->blocked_until_ms = UINT64_MAX;
-    }
-}
-
-void arrivals_on_response(struct node *node, size_t position) {
-    struct arrivals_sender *sender = &node->arrivals->senders[position];
-    sender->pending -= MIN(sender->pending, 1); /* Another sender may have taken that position. */
-    sender->blocked_until_ms = MIN(sender->blocked_until_ms, node->now_ms + (node->options.election_timeout_ms / 2));
-}
-
-static uint64_t find_first_blocked_ms(const struct node *node) {
-    uint64_t first_ms = UINT64_MAX;
-    for (size_t i = 0; i < node->forwards->sender_count; i++) {
-        const struct arrivals_sender *sender = &node->arrivals->senders[i];
-        first_ms = node->now_ms < sender->blocked_until_ms ? MIN(first_ms, sender->arrived_ms) : first_ms;
-    }
-    return first_ms;
-}
-
 /* -- Kept places -- */
 
-void arrivals_on_timeout(struct node *node, const struct proposal *proposal) {
-    struct arrivals *arrivals = node->arrivals;
-    for (size_t line = proposal->resolved; proposal->origins != NULL && line < proposal->count; line++) {
-        const uint64_t origin = origin_identify(&proposal->origins[line]);
-        if (origin != 0 && arrivals->place_count < KEPT_PLACES_MAX) {
-            const uint64_t arrived_ms = proposal->arrivals_ms != NULL ? proposal->arrivals_ms[line] : proposal->arrived_ms;
-            arrivals->places[arrivals->place_count++] =
-                (struct kept_place){origin, arrived_ms, node->now_ms + KEPT_PLACES_MS};
-        }
+static void add_place(struct arrivals *arrivals, struct kept_place place) {
+    if (arrivals->place_count < KEPT_PLACES_MAX) {
+        arrivals->places[arrivals->place_count++] = place;
     }
 }
 
@@ -118,6 +85,21 @@ static struct kept_place *find_place(struct arrivals *arrivals, const struct pro
         }
     }
     return NULL;
+}
+
+void arrivals_on_timeout(struct node *node, const struct proposal *proposal) {
+    struct arrivals *arrivals = node->arrivals;
+    const uint64_t until_ms = node->now_ms + KEPT_PLACES_MS;
+    for (size_t line = proposal->resolved; proposal->origins != NULL && line < proposal->count; line++) {
+        const uint64_t origin = origin_identify(&proposal->origins[line]);
+        const uint64_t arrived_ms = proposal->arrivals_ms != NULL ? proposal->arrivals_ms[line] : proposal->arrived_ms;
+        struct kept_place *place = find_place(arrivals, proposal, line); /* No retry takes its place during a handler. */
+        if (place != NULL) {
+            *place = (struct kept_place){origin, MIN(place->arrived_ms, arrived_ms), until_ms};
+        } else if (origin != 0) {
+            add_place(arrivals, (struct kept_place){origin, arrived_ms, until_ms});
+        }
+    }
 }
 
 static bool has_place(const struct node *node, const struct proposal *proposal) {
@@ -140,7 +122,8 @@ static void take_place(struct node *node, struct proposal *proposal) {
         }
     }
     for (size_t line = proposal->resolved; line < proposal->count; line++) {
-        for (struct kept_place *place; (place = find_place(arrivals, proposal, line)) != NULL;) {
+        struct kept_place *place = find_place(arrivals, proposal, line);
+        if (place != NULL) {
             proposal->arrivals_ms[line] = MIN(proposal->arrivals_ms[line], place->arrived_ms);
             proposal->arrived_ms = MIN(proposal->arrived_ms, place->arrived_ms);
             *place = arrivals->places[--arrivals->place_count];
@@ -168,6 +151,48 @@ static uint64_t find_first_place_ms(const struct arrivals *arrivals) {
     uint64_t first_ms = UINT64_MAX;
     for (size_t i = 0; i < arrivals->place_count; i++) {
         first_ms = MIN(first_ms, arrivals->places[i].arrived_ms);
+    }
+    return first_ms;
+}
+
+/* -- Blocked followers -- */
+
+static uint64_t find_transit_end_ms(const struct node *node) {
+    return node->now_ms + (node->options.election_timeout_ms / 2);
+}
+
+void arrivals_on_new_sender(struct node *node, size_t position) {
+    node->arrivals->senders[position] = (struct arrivals_sender){0};
+}
+
+void arrivals_on_overtaken(struct node *node, size_t position) {
+    const struct arrivals_sender *sender = &node->arrivals->senders[position];
+    if (node->now_ms < sender->blocked_until_ms) {
+        add_place(node->arrivals, (struct kept_place){0, sender->arrived_ms, find_transit_end_ms(node)});
+    }
+}
+
+void arrivals_on_forward(struct node *node, size_t position, uint64_t waited_ms) {
+    struct arrivals_sender *sender = &node->arrivals->senders[position];
+    sender->arrived_ms = find_arrival_ms(node, waited_ms);
+    if (++sender->pending >= node->forwards->at_once) {
+        sender->blocked_until_ms = UINT64_MAX;
+    }
+}
+
+void arrivals_on_response(struct node *node, size_t position) {
+    struct arrivals_sender *sender = &node->arrivals->senders[position];
+    sender->pending -= MIN(sender->pending, 1); /* Another sender may have taken that position. */
+    if (sender->pending < node->forwards->at_once) {
+        sender->blocked_until_ms = MIN(sender->blocked_until_ms, find_transit_end_ms(node));
+    }
+}
+
+static uint64_t find_first_blocked_ms(const struct node *node) {
+    uint64_t first_ms = UINT64_MAX;
+    for (size_t i = 0; i < node->forwards->sender_count; i++) {
+        const struct arrivals_sender *sender = &node->arrivals->senders[i];
+        first_ms = node->now_ms < sender->blocked_until_ms ? MIN(first_ms, sender->arrived_ms) : first_ms;
     }
     return first_ms;
 }

@@ -19,7 +19,7 @@ enum {
 };
 
 struct kept_place {
-    uint64_t origin; /* See origin_identify. */
+    uint64_t origin; /* See origin_identify; 0 for a forward that was overtaken. */
     uint64_t arrived_ms;
     uint64_t until_ms; /* The node's time at which the place is dropped. */
 };
@@ -47,6 +47,8 @@ void arrivals_on_elected(struct node *node);
 /* Call it in each turn, after a leader's clock has advanced. */
 void arrivals_on_tick(struct node *node);
 void arrivals_on_new_sender(struct node *node, size_t position);
+/* One of the sender's forwards is lost or still in transit, although a later one is here. */
+void arrivals_on_overtaken(struct node *node, size_t position);
 /* The leader has accepted a forward that its sender has kept for `waited_ms`. */
 void arrivals_on_forward(struct node *node, size_t position, uint64_t waited_ms);
 void arrivals_on_response(struct node *node, size_t position);

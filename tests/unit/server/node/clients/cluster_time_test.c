@@ -266,6 +266,59 @@ START_TEST(stop_right_after_a_standstill_expires_no_lease) {
 }
 END_TEST
 
+START_TEST(standstill_does_not_use_up_a_lease_that_is_not_applied_yet) {
+    size_t leader;
+    struct cluster *cluster = time_cluster(1, 1, &leader);
+    struct member *member = &cluster->members[leader];
+    member->hold_writes = true;
+    cluster_propose(cluster, leader, HOLD(0));
+    cluster_settle(cluster);
+    member->paused = true;
+    cluster_run(cluster, 2 * (uint64_t)TTL_MS);
+    member->paused = member->hold_writes = false;
+    cluster_run(cluster, LATE_MS);
+    renew(cluster, leader, RENEW(0));
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(stop_does_not_expire_the_lease_whose_renewal_it_rejects) {
+    size_t leader;
+    struct cluster *cluster = time_cluster(1, 1, &leader);
+    struct node *node = cluster_node(cluster, leader);
+    hold(cluster, leader, HOLD(0));
+    cluster_run(cluster, TTL_MS - 1);
+    struct client *renewal = cluster_propose(cluster, leader, RENEW(0));
+    node_tick(node, ++cluster->now_ms);
+    node_shut_down(node);
+    assert_problem(client_await(renewal), PROBLEM_SHUTTING_DOWN, false);
+    ck_assert(is_held(cluster, leader, 0));
+    cluster_destroy(cluster);
+}
+END_TEST
+
+/* The clock starts only in the leader's first turn. */
+START_TEST(stop_right_after_an_election_logs_no_time) {
+    size_t leader;
+    struct cluster *cluster = time_cluster(3, 1, &leader);
+    const size_t next = cluster_other(cluster, leader);
+    struct node *node = cluster_node(cluster, next);
+    hold(cluster, leader, HOLD(0));
+    cluster_transfer(cluster, leader, next);
+    for (size_t turn = 0; !node_is_leader(node); turn++) {
+        ck_assert_uint_lt(turn, TURNS_MAX);
+        struct member *member = &cluster->members[turn % cluster->count];
+        member_run_disk(member);
+        node_turn(member->node, cluster->now_ms);
+        network_deliver(cluster);
+    }
+    const raft_index last = raft_last_index(node->core);
+    node_shut_down(node);
+    ck_assert_uint_eq(raft_last_index(node->core), last);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(snapshot_restores_cluster_time) {
     size_t leader;
     struct cluster *cluster = time_cluster(1, 10, &leader);
@@ -332,6 +385,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, nothing_expires_while_a_restored_cluster_admits_its_nodes);
     tcase_add_test(tcase, resumed_leader_receives_renewals_before_it_expires_leases);
     tcase_add_test(tcase, stop_right_after_a_standstill_expires_no_lease);
+    tcase_add_test(tcase, standstill_does_not_use_up_a_lease_that_is_not_applied_yet);
+    tcase_add_test(tcase, stop_does_not_expire_the_lease_whose_renewal_it_rejects);
+    tcase_add_test(tcase, stop_right_after_an_election_logs_no_time);
     tcase_add_test(tcase, snapshot_restores_cluster_time);
     tcase_add_loop_test(tcase, stuck_expiry_logs_one_warning, 0, 2);
 }

@@ -76,6 +76,52 @@ START_TEST(a_batch_yields_to_a_later_request) {
 }
 END_TEST
 
+START_TEST(a_batch_continues_behind_all_queued_requests) {
+    echo.in_handler = send_later_commands;
+    const raft_index index = await_index(cluster_propose(cluster, leader, SLOW "\n" SLOW));
+    ck_assert_uint_gt(index, await_index(pending));
+}
+END_TEST
+
+START_TEST(a_batch_that_has_yielded_stays_behind_the_requests_that_are_put_back) {
+    struct node *node = cluster_node(cluster, leader);
+    struct proposal batch = {.arrived_ms = 1, .count = 2, .resolved = 1};
+    struct proposal request = {.arrived_ms = 2, .count = 1};
+    arrivals_requeue(node, &batch);
+    arrivals_put_back(node, &(struct proposal_list){&request, &request});
+    ck_assert_ptr_eq(proposal_list_pop(&node->proposals->queued), &request);
+    ck_assert_ptr_eq(proposal_list_pop(&node->proposals->queued), &batch);
+}
+END_TEST
+
+static void count_outcomes(void *total, const struct json_span *commands, const struct message_outcome *outcomes,
+                           size_t count) {
+    (void)commands;
+    (void)outcomes;
+    *(size_t *)total += count;
+}
+
+static void time_out_with_observer(void) {
+    size_t observed = 0;
+    struct buffer *body = buffer_copy(READ, strlen(READ));
+    const struct node_proposal proposal = {.body = body,
+                                           .commands = &(struct json_span){body->data, body->size},
+                                           .count = 1,
+                                           .observer = {count_outcomes, &observed}};
+    pending = client_new(cluster, leader);
+    node_propose(cluster_node(cluster, leader), &proposal, (struct node_wait){100, true}, client_proposed, pending);
+    buffer_release(body);
+    cluster_run(cluster, 100);
+    ck_assert_uint_eq(observed, 1);
+}
+
+START_TEST(the_timeout_of_an_observed_request_waits_for_no_handler) {
+    echo.in_handler = time_out_with_observer;
+    send_commands(READ, NULL);
+    assert_problem(pending, PROBLEM_TIMEOUT, false);
+}
+END_TEST
+
 static void block_follower(void) {
     for (size_t i = 0; i < FORWARDS_AT_ONCE; i++) {
         cluster_propose(cluster, follower, SLOW);
@@ -196,6 +242,69 @@ START_TEST(a_renewal_holds_while_a_blocked_follower_keeps_it) {
 }
 END_TEST
 
+static struct cluster_fate delay_forwards(void *context, size_t from, size_t to, enum message_kind kind, bool is_answer) {
+    (void)context;
+    (void)from;
+    (void)to;
+    return (struct cluster_fate){.delay_ms = kind == MESSAGE_PROPOSE && !is_answer ? 50 : 0};
+}
+
+/* In the second run, two later forwards overtake it. */
+START_TEST(a_renewal_holds_on_its_way_from_a_follower_that_was_blocked) {
+    send_commands(LEASE("100"), NULL);
+    echo.in_handler = renew_at_blocked_follower;
+    send_commands(READ, NULL);
+    cluster->fate = delay_forwards;
+    hold_commits(false);
+    cluster->fate = NULL;
+    for (int i = 0; i < 2 * _i; i++) {
+        await_index(cluster_propose(cluster, follower, SLOW));
+    }
+    ck_assert_uint_eq(pending->answers, 0);
+    assert_line(client_await(pending), 0, FOUND("1"));
+}
+END_TEST
+
+START_TEST(a_response_on_a_broken_connection_unblocks_no_follower) {
+    send_commands(LEASE("100"), NULL);
+    hold_commits(true);
+    cluster->breaking[follower][leader] = true;
+    assert_problem(client_await(cluster_propose_with(cluster, follower, SLOW, 50, true)), PROBLEM_LEADERSHIP_LOST, true);
+    cluster->breaking[follower][leader] = false;
+    block_follower();
+    pending = cluster_propose(cluster, follower, RENEW);
+    cluster_run(cluster, 100 + (ELECTION_MS / 2));
+    hold_commits(false);
+    assert_line(client_await(pending), 0, FOUND("1"));
+}
+END_TEST
+
+START_TEST(a_follower_that_was_blocked_delays_an_expiry_only_until_its_next_forward) {
+    send_commands(LEASE("100"), NULL);
+    echo.in_handler = block_follower;
+    send_commands(READ, NULL);
+    cluster_run(cluster, 200);
+    assert_state(FOUND("1"));
+    await_index(cluster_propose(cluster, follower, SLOW));
+    cluster_run(cluster, 1);
+    assert_state(MISSING);
+}
+END_TEST
+
+START_TEST(a_lost_forward_delays_an_expiry_briefly_and_only_if_its_sender_was_blocked) {
+    send_commands(LEASE("100"), NULL);
+    echo.in_handler = _i == 0 ? block_follower : NULL;
+    send_commands(READ, NULL);
+    cluster_run(cluster, 99);
+    cluster_node(cluster, follower)->forwards->next_sequence++;
+    await_index(cluster_propose(cluster, follower, SLOW));
+    cluster_run(cluster, (ELECTION_MS / 2) - 1);
+    assert_state(_i == 0 ? FOUND("1") : MISSING);
+    cluster_run(cluster, 1);
+    assert_state(MISSING);
+}
+END_TEST
+
 START_TEST(a_blocked_follower_that_falls_silent_delays_an_expiry_only_briefly) {
     send_commands(LEASE("100"), NULL);
     echo.in_handler = block_follower;
@@ -226,6 +335,34 @@ START_TEST(a_retry_keeps_the_place_of_the_attempt_that_has_timed_out) {
     ck_assert_uint_lt(await_index(kept), await_index(pending));
     cluster_run(cluster, 1);
     assert_state(MISSING);
+}
+END_TEST
+
+/* Reports the timeout of a command in a session. */
+static void report_timeout(uint64_t session, uint64_t arrived_ms) {
+    struct origin origin = {.type = RAFT_COMMAND, .session = session, .sequence = 1};
+    const struct proposal proposal = {.count = 1, .origins = &origin, .arrived_ms = arrived_ms};
+    arrivals_on_timeout(cluster_node(cluster, leader), &proposal);
+}
+
+/* That happens during a handler, when no retry moves. */
+START_TEST(a_retry_that_times_out_before_it_has_taken_its_place_keeps_it) {
+    report_timeout(1, 10);
+    cluster_run(cluster, KEPT_PLACES_MS - 1);
+    report_timeout(1, 20);
+    cluster_run(cluster, KEPT_PLACES_MS - 1);
+    ck_assert_uint_eq(arrivals_find_prepared_until_ms(cluster_node(cluster, leader)), 10);
+}
+END_TEST
+
+START_TEST(a_command_loses_its_place_if_too_many_are_kept) {
+    const struct node *node = cluster_node(cluster, leader);
+    for (uint64_t session = 1; session <= KEPT_PLACES_MAX; session++) {
+        report_timeout(session, 20);
+    }
+    report_timeout(KEPT_PLACES_MAX + 1, 10);
+    ck_assert_uint_eq(node->arrivals->place_count, KEPT_PLACES_MAX);
+    ck_assert_uint_eq(arrivals_find_prepared_until_ms(node), 20);
 }
 END_TEST
 
@@ -271,6 +408,20 @@ START_TEST(a_renewal_that_has_waited_at_the_previous_leader_holds) {
     assert_problem(client_await(transfer), PROBLEM_NONE, false);
     assert_line(client_await(pending), 0, FOUND("1"));
     ck_assert_uint_lt(running->lines[0].id.term, pending->lines[0].id.term);
+}
+END_TEST
+
+/* The follower reports only its wait for this leader, but the previous one may have returned the request. */
+START_TEST(a_request_that_was_kept_since_the_leader_was_new_precedes_all_expiries) {
+    struct node *node = cluster_node(cluster, leader);
+    struct proposal_list list = {0};
+    struct proposal early = {0};
+    struct proposal late = {0};
+    cluster_run(cluster, 200);
+    arrivals_add(node, &list, &early, 201);
+    arrivals_add(node, &list, &late, 200);
+    ck_assert_uint_eq(early.arrived_ms, 0);
+    ck_assert_uint_eq(late.arrived_ms, cluster_clock_now(&node->clock) - 200);
 }
 END_TEST
 
@@ -346,6 +497,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_forward_that_has_waited_for_a_commit_returns_to_its_place);
     tcase_add_test(tcase, the_first_clients_of_a_forward_get_their_results_if_the_last_ones_time_out);
     tcase_add_loop_test(tcase, a_batch_yields_to_a_later_request, 0, 2);
+    tcase_add_test(tcase, a_batch_continues_behind_all_queued_requests);
+    tcase_add_test(tcase, a_batch_that_has_yielded_stays_behind_the_requests_that_are_put_back);
+    tcase_add_test(tcase, the_timeout_of_an_observed_request_waits_for_no_handler);
     tcase_add_loop_test(tcase, a_request_that_a_blocked_follower_has_kept_runs_before_later_ones, 0, 2);
     tcase_add_test(tcase, a_kept_request_keeps_its_place_if_a_new_one_is_forwarded_with_it);
     tcase_add_test(tcase, a_key_expires_only_after_the_commands_that_arrived_in_time);
@@ -353,11 +507,18 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_uncommitted_renewal_prevents_the_expiry);
     tcase_add_test(tcase, no_key_expires_while_no_program_can_renew_it);
     tcase_add_test(tcase, a_renewal_holds_while_a_blocked_follower_keeps_it);
+    tcase_add_loop_test(tcase, a_renewal_holds_on_its_way_from_a_follower_that_was_blocked, 0, 2);
+    tcase_add_test(tcase, a_response_on_a_broken_connection_unblocks_no_follower);
+    tcase_add_test(tcase, a_follower_that_was_blocked_delays_an_expiry_only_until_its_next_forward);
+    tcase_add_loop_test(tcase, a_lost_forward_delays_an_expiry_briefly_and_only_if_its_sender_was_blocked, 0, 2);
     tcase_add_test(tcase, a_blocked_follower_that_falls_silent_delays_an_expiry_only_briefly);
     tcase_add_test(tcase, a_retry_keeps_the_place_of_the_attempt_that_has_timed_out);
+    tcase_add_test(tcase, a_retry_that_times_out_before_it_has_taken_its_place_keeps_it);
+    tcase_add_test(tcase, a_command_loses_its_place_if_too_many_are_kept);
     tcase_add_test(tcase, an_expiry_waits_only_briefly_for_a_retry);
     tcase_add_test(tcase, a_command_that_is_forwarded_with_a_retry_does_not_keep_its_place);
     tcase_add_test(tcase, a_renewal_that_has_waited_at_the_previous_leader_holds);
+    tcase_add_test(tcase, a_request_that_was_kept_since_the_leader_was_new_precedes_all_expiries);
     tcase_add_test(tcase, a_transfer_does_not_time_out_for_a_handler);
     tcase_add_test(tcase, a_leader_that_has_stood_still_first_runs_the_renewals_of_that_time);
     tcase_add_test(tcase, the_clock_runs_during_a_handler);

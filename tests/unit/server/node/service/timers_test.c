@@ -147,6 +147,15 @@ START_TEST(a_batch_holds_no_timer_back) {
 }
 END_TEST
 
+START_TEST(the_last_request_of_a_forward_may_cancel_a_timer) {
+    schedule("t", STORE("a", "1"), 100);
+    echo.in_handler = linger;
+    cluster_propose(cluster, follower, SLOW);
+    assert_result(client_await(cluster_propose(cluster, follower, CANCEL("t"))), "1");
+    ck_assert_uint_eq(find_key("t") + find_key("a"), 0);
+}
+END_TEST
+
 static void send_later_command(void) {
     pending = cluster_propose(cluster, leader, STORE("b", "1"));
 }
@@ -263,6 +272,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_command_that_was_queued_before_a_timer_fell_due_may_cancel_it);
     tcase_add_test(tcase, a_pause_of_cluster_time_lets_no_timer_overtake_a_command);
     tcase_add_test(tcase, a_batch_holds_no_timer_back);
+    tcase_add_test(tcase, the_last_request_of_a_forward_may_cancel_a_timer);
     tcase_add_test(tcase, due_timers_hold_no_client_back);
     tcase_add_loop_test(tcase, a_timer_that_fails_stays_without_an_entry_and_lets_others_pass, 0, 2);
     tcase_add_test(tcase, a_timer_that_fails_waits_as_long_as_it_is_late_but_at_most_a_minute);
