@@ -23,7 +23,7 @@ const machineMembers = ["halted_at", "rebuilding", "service_down", "suspended", 
     "checkpoint_preferred_at", "checkpoint_ignored_at", "results_replaced_at", "timer_error", "shared_process"];
 const tones = { problem: "bad", warning: "warn", hint: "idle" };
 // The evidence of these findings quotes a program or a path, so its numbers are not formatted.
-const quoting = ["halted", "service_down", "machine_failed", "timer_fails", "shared_process",
+const quoting = ["halted", "service_down", "machine_failed", "timer_fails", "timer_refused", "shared_process",
     "operation_fails", "operation_unfinished", "mixed_sources", "backup_failed", "files_deleted", "files_repaired"];
 
 export class DoctorPanel {

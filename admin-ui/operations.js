@@ -17,9 +17,11 @@ import { getJson } from "./token.js";
 
 const kindWords = { command: "command", private: "timers only", query: "query" };
 const figures = ["Calls", "Refusals", "Errors", "Mean time"];
-const incidentKinds = /** @type {const} */ (["errors", "warnings", "delays"]);
+const incidentKinds = /** @type {const} */ (["errors", "warnings", "delays", "timer_refusals"]);
 // The doctor reports an incident for as long.
 const recentMs = 5 * 60 * 1000;
+// The doctor reports timers that are this late.
+const lateMs = 60 * 1000;
 
 /** @param {Api.Incidents | undefined} incidents */
 const isRecent = (incidents) => incidents?.ago_ms < recentMs;
@@ -30,7 +32,7 @@ const isRecent = (incidents) => incidents?.ago_ms < recentMs;
  */
 export function summarizeService(status) {
     const troubled = (status?.operations ?? []).flatMap((one) => incidentKinds.filter((kind) => isRecent(one[kind])).map((kind) => one.op + kind));
-    return [status?.sources, status?.query_sources, ...troubled].join();
+    return [status?.sources, status?.query_sources, status?.timer_lateness_ms >= lateMs, ...troubled].join();
 }
 
 /**
@@ -153,6 +155,7 @@ function fillRow(target, { kind, parts }) {
 function fillIncident(target, incident) {
     const [message, place] = target.children;
     target.dataset.tone = !isRecent(incident) ? "idle" : incident.id === "errors" ? "bad" : "warn";
-    setPlain(message, incident.last_message ?? `${number(incident.count)} ${incident.id}`);
+    const text = incident.last_message ?? `${number(incident.count)} ${incident.id.replace("_", " ")}`;
+    setPlain(message, incident.id === "timer_refusals" ? `Ended a timer: ${text}` : text);
     setText(place, describePlace(incident.node, incident.ago_ms));
 }

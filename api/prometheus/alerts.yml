@@ -262,6 +262,16 @@ groups:
           summary: "{{ $labels.job }}: the nodes belong to {{ $value }} clusters"
           description: "Some were bootstrapped or restored separately. raftd_node_info says which node belongs to which cluster."
 
+      # Fires if a service's oldest due timer has been a minute or more late for 5 minutes.
+      - alert: RaftdTimersLate
+        expr: raftd_timer_lateness_seconds{job="raftd"} >= 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          findings: timers_late
+          summary: "{{ $labels.instance }}: a timer is {{ $value | humanizeDuration }} late"
+          description: "Timers fail, or fall due faster than their handlers run. raftctl doctor names a timer that fails."
+
       # Fires if a certificate expires within 14 days.
       - alert: RaftdCertificateExpires
         expr: raftd_tls_certificate_expires_seconds{job="raftd"} - time() < 14 * 86400

@@ -320,6 +320,16 @@ tests:
         eval_time: 11m
         exp_samples: [{labels: 'ALERTS{alertname="RaftdCertificateExpires", alertstate="firing", instance="a", job="raftd", severity="warning"}', value: 1}]
 
+  - name: "RaftdTimersLate: timers fall behind from 5 minutes on"
+    interval: 15s
+    input_series:
+      - {series: 'raftd_timer_lateness_seconds{job="raftd", instance="a"}', values: '0x19 0+15x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="RaftdTimersLate", alertstate="firing"}', eval_time: 10m, exp_samples: []}
+      - expr: 'ALERTS{alertname="RaftdTimersLate", alertstate="firing"}'
+        eval_time: 12m
+        exp_samples: [{labels: 'ALERTS{alertname="RaftdTimersLate", alertstate="firing", instance="a", job="raftd", severity="warning"}', value: 1}]
+
   - name: "RaftdAuditFails: a line is lost after 5 minutes"
     interval: 15s
     input_series:

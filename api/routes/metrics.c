@@ -453,7 +453,7 @@ void metrics_handle(struct request *request) {
     write_members(&text, status);
     write_log(&text, status);
     write_machine(&text, api, status);
-    operations_write_metrics(api, &text);
+    operations_write_metrics(api, status, &text);
     write_snapshots(&text, status);
     write_disk(&text, api, &status->disk);
     write_proposals(&text, &api->http_metrics);

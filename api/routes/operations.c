@@ -106,7 +106,7 @@ static void on_time_row(void *text, const struct operation_row *row) {
     exposition_seconds(text, format_labels(row, labels), row->time_us);
 }
 
-void operations_write_metrics(const struct api *api, struct exposition *text) {
+void operations_write_metrics(const struct api *api, const struct node_status *status, struct exposition *text) {
     if (!is_service(api)) {
         return;
     }
@@ -126,4 +126,7 @@ void operations_write_metrics(const struct api *api, struct exposition *text) {
     exposition_begin(text, "raftd_operation_seconds_total", "counter",
                      "Time that the program has spent on the calls, including their reads.");
     operation_stats_visit(stats, on_time_row, text);
+    /* It includes timers that fail, and is 0 on a follower. */
+    exposition_begin(text, "raftd_timer_lateness_seconds", "gauge", "Time since the oldest waiting timer fell due.");
+    exposition_seconds(text, NULL, 1000 * status->machine.timer_lateness_ms);
 }

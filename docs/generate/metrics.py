@@ -19,7 +19,7 @@ GROUPS = {
     "storage": r"raftd_(disk|storage|snapshots?|backups?)_",
     "state": r"raftd_(state_|divergence_|apply_|work_|sessions|idempotency_)",
     "raft": r"raftd_(node_info|role|ready|term|leader|elections|level|members|voters|\w+_index)",
-    "operations": r"raftd_operation_",
+    "operations": r"raftd_(operation|timer)_",
     "clients": r"raftd_",
 }
 

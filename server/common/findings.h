@@ -106,6 +106,10 @@ static const struct finding_kind finding_halted = {"halted", CHECKUP_PROBLEM};
 static const struct finding_kind finding_service_down = {"service_down", CHECKUP_PROBLEM};
 /* A [timer](own-state-machine.md#act-later) of the service fails. It stays, and runs again. */
 static const struct finding_kind finding_timer_fails = {"timer_fails", CHECKUP_WARNING};
+/* The oldest due [timer](machine-libraries.md#late-timers) is a minute or more late. */
+static const struct finding_kind finding_timers_late = {"timers_late", CHECKUP_HINT};
+/* A `Refused` has [ended a timer](machine-libraries.md#timers-that-fail) within the last 5 minutes. */
+static const struct finding_kind finding_timer_refused = {"timer_refused", CHECKUP_HINT};
 /* A service's [slow queries delay writes](troubleshooting.md#when-your-service-fails), because the leader has no second
  * process for them. */
 static const struct finding_kind finding_shared_process = {"shared_process", CHECKUP_HINT};

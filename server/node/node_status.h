@@ -78,6 +78,7 @@ struct node_machine_status {
     uint64_t failures;                   /* The number of failures since the node started. */
     char failure[NODE_FAILURE_SIZE];     /* The last error, as one line of UTF-8; empty if there was none. */
     char timer_error[NODE_FAILURE_SIZE]; /* The key and the error of a service's timer that fails; empty if none does. */
+    uint64_t timer_lateness_ms;          /* The time since the oldest timer fell due; 0 if none is due. */
     char shared_process[NODE_FAILURE_SIZE]; /* The reason why a leader has no second process for queries, or empty. */
     char sources[NODE_VERSION_SIZE];        /* The hash of a service's source files; empty if it reports none. */
     char query_sources[NODE_VERSION_SIZE];  /* The hash from a leader's second process, if it differs; otherwise empty. */

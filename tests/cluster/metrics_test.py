@@ -14,7 +14,7 @@ from shop import read_findings
 FOLDER = os.path.join(ROOT, "api", "prometheus")
 ONLY_WITH_TLS = {"raftd_tls_certificate_expires_seconds"}  # tls_test looks for it.
 # operations_test looks for these.
-ONLY_WITH_SERVICE = {f"raftd_operation_{name}_total" for name in ("calls", "refusals", "errors", "seconds")}
+ONLY_WITH_SERVICE = {f"raftd_operation_{name}_total" for name in ("calls", "refusals", "errors", "seconds")} | {"raftd_timer_lateness_seconds"}
 PROMTOOL = shutil.which(os.environ.get("PROMTOOL", "promtool"))
 
 
@@ -105,11 +105,11 @@ class Metrics(ClusterTest):
             expressions = dashboard_expressions() + alert_expressions()
             self.assertGreaterEqual(len(alert_expressions()), len(alert_names()))
             for expression in expressions:
-                for name in names_in(expression) - ONLY_WITH_TLS:
+                for name in names_in(expression) - ONLY_WITH_TLS - ONLY_WITH_SERVICE:
                     self.assertIsNotNone(family_of(name, families), f"{name} in {expression}")
                 for name, selector in re.findall(r"\b((?:raftd|process)_\w+)\{([^}]*)\}", expression):
                     asked = set(re.findall(r"(\w+)(?:=|!=|=~)\"", selector)) - {"job", "le"}
-                    if name not in ONLY_WITH_TLS:
+                    if name not in ONLY_WITH_TLS | ONLY_WITH_SERVICE:
                         self.assertLessEqual(asked, families[family_of(name, families)][1], expression)
         with self.subTest("each alert is tried in calm and in trouble"):
             tried = read(FOLDER, "alerts_test.yml")

@@ -156,7 +156,7 @@ static size_t read_bytes(void *context, void *out_bytes, size_t capacity) {
 
 /* Requires that the queue has each timer with its time, and that a descending scan finds all keys. */
 static void check_timers(const struct service_state *state) {
-    const struct hashmap_expiry *queue = &state->map.timers;
+    const struct hashmap_expiry *queue = &state->map.timers.lanes[0];
     const struct draft draft = draft_of(state);
     struct draft_cursor cursor;
     uint64_t keys = 0;

@@ -147,6 +147,7 @@ struct checkup_node {
     uint64_t machine_failures;
     char machine_error[CHECKUP_TEXT_SIZE];
     char timer_error[CHECKUP_TEXT_SIZE];
+    uint64_t timer_lateness_ms;
     char shared_process[CHECKUP_TEXT_SIZE]; /* The reason why its queries have no process of their own. */
     char sources[65];                       /* Empty if the node reports none. */
     char query_sources[65];                 /* Empty unless its second process has other sources. */

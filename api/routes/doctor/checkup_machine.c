@@ -15,6 +15,8 @@
 #define COPIES_ADVICE     "if older copies of data directories were put back, writes may be lost, so verify the data"
 #define MEMORY_ADVICE     "if it happens again, test the node's memory (memtest86+)"
 
+enum { LATE_TIMER_MS = 60000 }; /* The threshold of the alert RaftdTimersLate. */
+
 static bool has_status(const struct checkup *checkup, const struct checkup_node *node) {
     return !node->awaited && checkup_is_ours(checkup, node);
 }
@@ -154,9 +156,16 @@ static void check_failures(const struct checkup *checkup, const struct checkup_n
 static void check_timers(const struct checkup_node *node, struct checkup_findings *findings) {
     if (node->timer_error[0] != '\0') {
         struct checkup_finding *found = checkup_add(findings, &finding_timer_fails, node->id);
-        checkup_say(found->problem, "a timer of the service fails, and runs again at least once a minute");
+        checkup_say(found->problem, "a timer of the service fails, and will run again");
         checkup_say(found->evidence, "the timer %s", node->timer_error);
         checkup_advise_text(found, "remove the cause, or cancel the timer with a command that deletes its key");
+    }
+    if (node->timer_lateness_ms >= LATE_TIMER_MS) {
+        struct checkup_finding *found = checkup_add(findings, &finding_timers_late, node->id);
+        checkup_say(found->problem, "timers of the service are late");
+        checkup_say(found->evidence, "the oldest fell due %" PRIu64 " s ago", node->timer_lateness_ms / 1000);
+        checkup_advise_text(found, "after an outage, wait until they catch up; otherwise repair those that fail, "
+                                   "make their handlers faster, or schedule fewer");
     }
 }
 

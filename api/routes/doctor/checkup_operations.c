@@ -43,6 +43,9 @@ static void report_incidents(const struct checkup *checkup, struct checkup_culpr
         [OPERATION_DELAYS] = {&finding_operation_slow, "keeps other requests waiting", NULL},
         [OPERATION_WARNINGS] = {&finding_operation_unfinished, "leaves async work behind, whose changes are lost",
                                 "shows the place; a handler cannot await, so make its helpers synchronous"},
+        [OPERATION_TIMER_REFUSALS] =
+            {&finding_timer_refused, "has ended a timer with a refusal",
+             "names a timer; a refusal also undoes `schedule`, so catch it if the timer must recur"},
     };
     const struct checkup_operation *operation = culprit.operation;
     struct checkup_finding *found = checkup_add(findings, forms[kind].finding, culprit.node->id);

@@ -71,6 +71,7 @@ static void read_machine(const cJSON *status, struct checkup_node *node) {
     /* Unlike read_text, this keeps the letters of any language. response_json_print removes control characters. */
     checkup_say(node->machine_error, "%s", response_json_text(status, "machine_error"));
     checkup_say(node->timer_error, "%s", response_json_text(status, "timer_error"));
+    node->timer_lateness_ms = response_json_uint64(status, "timer_lateness_ms");
     checkup_say(node->shared_process, "%s", response_json_text(status, "shared_process"));
 }
 

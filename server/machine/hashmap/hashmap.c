@@ -17,7 +17,7 @@ static void destroy(void *state) {
     struct hashmap *map = state;
     if (map != NULL) {
         hashmap_expiry_clear(&map->dues);
-        hashmap_expiry_clear(&map->timers);
+        hashmap_timers_clear(&map->timers);
         cow_tree_clear(&map->now.tree);
         cow_garbage_clear(&map->garbage);
         free(map);

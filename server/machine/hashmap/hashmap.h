@@ -11,6 +11,7 @@
 #include "server/machine/btree/cow_garbage.h"
 #include "server/machine/hashmap/hashmap_expiry.h"
 #include "server/machine/hashmap/hashmap_changes.h"
+#include "server/machine/hashmap/hashmap_timers.h"
 #include "server/machine/machine.h"
 #include "server/machine/operation.h"
 
@@ -47,7 +48,7 @@ struct hashmap_view {
 struct hashmap {
     struct hashmap_view now;
     struct hashmap_expiry dues;
-    struct hashmap_expiry timers; /* Only a service schedules timers. */
+    struct hashmap_timers timers; /* Only a service schedules timers. */
     struct hashmap_changes news;
     struct cow_garbage garbage; /* Keys that were deleted by prefix. Later writes free them. */
     struct hashmap_undo *undo;  /* While a transaction runs. */

@@ -18,6 +18,10 @@ static bool is_before(const struct hashmap_expiry_item *left, const struct hashm
     return pair_compare(left->pair->bytes, left->pair->key_size, right->pair) < 0;
 }
 
+bool hashmap_expiry_is_before(const struct hashmap_expiry_item *left, const struct hashmap_expiry_item *right) {
+    return is_before(left, right);
+}
+
 static void set_slot(struct hashmap_expiry *queue, size_t at, struct hashmap_expiry_item item) {
     queue->heap[at] = item;
     struct hashmap_ttl_head *head = pair_mutable_head(item.pair);
@@ -59,11 +63,15 @@ void hashmap_expiry_clear(struct hashmap_expiry *queue) {
     *queue = (struct hashmap_expiry){0};
 }
 
-void hashmap_expiry_add(struct hashmap_expiry *queue, struct pair *pair) {
+void hashmap_expiry_insert(struct hashmap_expiry *queue, struct hashmap_expiry_item item) {
     queue->heap = memory_grow(queue->heap, &queue->capacity, queue->count + 1, sizeof *queue->heap);
     queue->count++;
+    sift_up(queue, queue->count - 1, item);
+}
+
+void hashmap_expiry_add(struct hashmap_expiry *queue, struct pair *pair) {
     const uint64_t time_ms = ttl_head_of(pair)->expires_ms & ~HASHMAP_TIMER_BIT;
-    sift_up(queue, queue->count - 1, (struct hashmap_expiry_item){.expires_ms = time_ms, .pair = pair});
+    hashmap_expiry_insert(queue, (struct hashmap_expiry_item){.expires_ms = time_ms, .pair = pair});
 }
 
 void hashmap_expiry_remove(struct hashmap_expiry *queue, const struct pair *pair) {
@@ -75,49 +83,14 @@ void hashmap_expiry_remove(struct hashmap_expiry *queue, const struct pair *pair
     }
 }
 
-void hashmap_expiry_move(struct hashmap_expiry *queue, const struct pair *pair, uint64_t slot_ms) {
-    size_t at = ttl_head_of(pair)->position;
-    assert(at < queue->count && queue->heap[at].pair == pair);
-    sift_item(queue, at, (struct hashmap_expiry_item){.expires_ms = slot_ms, .pair = queue->heap[at].pair});
-}
-
-/* Inserts the item into a sorted list, whose last item it may push out. Returns the new count. */
-static size_t insert_sorted(struct hashmap_expiry_item *list, size_t count, size_t count_max,
-                            const struct hashmap_expiry_item *item) {
-    size_t low = 0;
-    for (size_t high = count; low < high;) {
-        const size_t middle = low + ((high - low) / 2);
-        if (is_before(&list[middle], item)) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
+bool hashmap_expiry_find(const struct hashmap_expiry *queue, const struct pair *pair,
+                         struct hashmap_expiry_item *out_item) {
+    const size_t at = ttl_head_of(pair)->position;
+    if (at >= queue->count || queue->heap[at].pair != pair) {
+        return false;
     }
-    if (low == count_max) {
-        return count;
-    }
-    count += count < count_max ? 1 : 0;
-    memmove(list + low + 1, list + low, (count - low - 1) * sizeof *list);
-    list[low] = *item;
-    return count;
-}
-
-/* The children of an item follow it in the order, so they never displace one that was visited. */
-size_t hashmap_expiry_list_first(const struct hashmap_expiry *queue, uint64_t until_ms,
-                                 struct hashmap_expiry_item *out_items, size_t count_max) {
-    size_t count = 0;
-    if (queue->count > 0 && queue->heap[0].expires_ms <= until_ms) {
-        count = insert_sorted(out_items, 0, count_max, &queue->heap[0]);
-    }
-    for (size_t visited = 0; visited < count; visited++) {
-        const size_t first_child = (2 * ttl_head_of(out_items[visited].pair)->position) + 1;
-        for (size_t child = first_child; child <= first_child + 1 && child < queue->count; child++) {
-            if (queue->heap[child].expires_ms <= until_ms) {
-                count = insert_sorted(out_items, count, count_max, &queue->heap[child]);
-            }
-        }
-    }
-    return count;
+    *out_item = queue->heap[at];
+    return true;
 }
 
 void hashmap_expiry_mark(struct hashmap_expiry *queue, const struct pair *pair) {

@@ -4,7 +4,7 @@
  * Among keys with the same expiry time, the lower key comes first. So the order of expiry depends only on the state, not on
  * its history, and is the same on every node.
  *
- * The timers of a service have a second queue of this type. Only the leader reads its order. */
+ * The timers of a service have further queues of this type (hashmap_timers.h). */
 #ifndef RAFTD_MACHINE_HASHMAP_EXPIRY_H
 #define RAFTD_MACHINE_HASHMAP_EXPIRY_H
 
@@ -24,7 +24,7 @@ struct hashmap_ttl_head {
 };
 
 struct hashmap_expiry_item {
-    uint64_t expires_ms; /* The pair's time without HASHMAP_TIMER_BIT, or that of hashmap_expiry_move. */
+    uint64_t expires_ms; /* The pair's time without HASHMAP_TIMER_BIT, or that of hashmap_expiry_insert. */
     struct pair *pair;   /* Borrowed. */
 };
 
@@ -39,11 +39,11 @@ struct hashmap_expiry {
 void hashmap_expiry_clear(struct hashmap_expiry *queue);
 void hashmap_expiry_add(struct hashmap_expiry *queue, struct pair *pair);
 void hashmap_expiry_remove(struct hashmap_expiry *queue, const struct pair *pair);
-/* Changes the time of the pair's item, but not the pair. */
-void hashmap_expiry_move(struct hashmap_expiry *queue, const struct pair *pair, uint64_t slot_ms);
-/* Copies the first items, up to `count_max` and the time `until_ms`, in order. Returns their number. */
-size_t hashmap_expiry_list_first(const struct hashmap_expiry *queue, uint64_t until_ms,
-                                 struct hashmap_expiry_item *out_items, size_t count_max);
+/* Adds a pair at a time that need not be its own. */
+void hashmap_expiry_insert(struct hashmap_expiry *queue, struct hashmap_expiry_item item);
+/* Copies the pair's item. Returns false if the pair is in another queue. */
+bool hashmap_expiry_find(const struct hashmap_expiry *queue, const struct pair *pair, struct hashmap_expiry_item *out_item);
+bool hashmap_expiry_is_before(const struct hashmap_expiry_item *left, const struct hashmap_expiry_item *right);
 
 /* Removes many pairs in linear time: mark each, then sweep once. No other function may be called in between. */
 void hashmap_expiry_mark(struct hashmap_expiry *queue, const struct pair *pair);

@@ -109,14 +109,18 @@ static void record_change(struct hashmap *map, struct pair *before, struct pair 
 }
 
 static void enqueue_pair(struct hashmap *map, struct pair *pair) {
-    if (hashmap_raw_expiry(pair) != 0) {
-        hashmap_expiry_add(hashmap_is_timer(pair) ? &map->timers : &map->dues, pair);
+    if (hashmap_is_timer(pair)) {
+        hashmap_timers_add(&map->timers, pair);
+    } else if (has_ttl(pair)) {
+        hashmap_expiry_add(&map->dues, pair);
     }
 }
 
 static void dequeue_pair(struct hashmap *map, const struct pair *pair) {
-    if (hashmap_raw_expiry(pair) != 0) {
-        hashmap_expiry_remove(hashmap_is_timer(pair) ? &map->timers : &map->dues, pair);
+    if (hashmap_is_timer(pair)) {
+        hashmap_timers_remove(&map->timers, pair);
+    } else if (has_ttl(pair)) {
+        hashmap_expiry_remove(&map->dues, pair);
     }
 }
 

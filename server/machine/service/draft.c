@@ -1,7 +1,10 @@
 #include "server/machine/service/draft.h"
 
+#include "server/base/memory.h"
 #include "server/base/min_max.h"
 #include "server/machine/btree/key_walk.h"
+
+#include <stdlib.h>
 
 enum { EXPIRED_KEYS_MAX = 2000, EXPIRED_BYTES_MAX = 256 * 1024 };
 
@@ -16,6 +19,25 @@ struct draft draft_of(const struct service_state *state) {
 void draft_clear(struct draft *draft) {
     cow_tree_clear(&draft->newer);
     cow_tree_clear(&draft->older);
+    draft_drop_new_timers(draft);
+}
+
+struct draft draft_copy(const struct draft *draft) {
+    struct draft copy = *draft;
+    copy.newer = cow_tree_share(&draft->newer);
+    copy.older = cow_tree_share(&draft->older);
+    copy.new_timers = NULL;
+    copy.new_timer_count = copy.new_timer_capacity = 0;
+    return copy;
+}
+
+void draft_drop_new_timers(struct draft *draft) {
+    for (size_t i = 0; i < draft->new_timer_count; i++) {
+        pair_release(draft->new_timers[i]);
+    }
+    free(draft->new_timers);
+    draft->new_timers = NULL;
+    draft->new_timer_count = draft->new_timer_capacity = 0;
 }
 
 void draft_drop_applied(struct draft *draft) {
@@ -166,6 +188,11 @@ static void put_pair(void *context, const struct pair *previous, struct pair *pa
     if (pair_take->value_size > 0) {
         draft->count++;
         draft->bytes += hashmap_key_bytes(pair_take->key_size, pair_take->value_size);
+    }
+    if (hashmap_is_timer(pair_take)) {
+        draft->new_timers =
+            memory_grow(draft->new_timers, &draft->new_timer_capacity, draft->new_timer_count + 1, sizeof(struct pair *));
+        draft->new_timers[draft->new_timer_count++] = pair_retain(pair_take);
     }
     pair_release(cow_tree_put(&draft->newer, pair_take));
 }

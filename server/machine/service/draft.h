@@ -17,11 +17,18 @@ struct draft {
     uint64_t changed_index; /* The base for the next effects. */
     uint64_t count;         /* The number of keys. */
     uint64_t bytes;         /* The size for the quota. */
+
+    struct pair **new_timers; /* Owned, with a reference each: the timers that were set since draft_drop_new_timers. */
+    size_t new_timer_count;
+    size_t new_timer_capacity;
 };
 
 /* Returns a draft without changes, which owns no memory yet. */
 struct draft draft_of(const struct service_state *state);
 void draft_clear(struct draft *draft);
+/* Returns a copy in constant time, without `new_timers`. The caller clears it. */
+struct draft draft_copy(const struct draft *draft);
+void draft_drop_new_timers(struct draft *draft);
 
 /* Adds the effects that will be the entry at `index`, and sets their base. */
 void draft_add(struct draft *draft, struct effects *effects, uint64_t index, uint64_t time_ms);

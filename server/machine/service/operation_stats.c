@@ -19,8 +19,10 @@ const char *operation_kind_name(enum operation_kind kind) {
 }
 
 const char *operation_incident_name(enum operation_incident_kind kind) {
-    static const char *const names[] = {
-        [OPERATION_ERRORS] = "errors", [OPERATION_DELAYS] = "delays", [OPERATION_WARNINGS] = "warnings"};
+    static const char *const names[] = {[OPERATION_ERRORS] = "errors",
+                                        [OPERATION_DELAYS] = "delays",
+                                        [OPERATION_WARNINGS] = "warnings",
+                                        [OPERATION_TIMER_REFUSALS] = "timer_refusals"};
     return names[kind];
 }
 
@@ -218,6 +220,9 @@ void operation_stats_count(struct operation_stats *stats, const struct operation
         row->calls++;
         if (outcome->refused.size > 0 && outcome->refusal.size > 0) {
             row->refusals++;
+            if (call->kind == OPERATION_PRIVATE) {
+                record_incident(&row->incidents[OPERATION_TIMER_REFUSALS], outcome->refused, call->now_ms);
+            }
         } else if (outcome->refused.size > 0) {
             record_incident(&row->incidents[OPERATION_ERRORS], outcome->refused, call->now_ms);
         }

@@ -23,7 +23,13 @@ enum operation_kind {
     OPERATION_QUERY
 };
 
-enum operation_incident_kind { OPERATION_ERRORS, OPERATION_DELAYS, OPERATION_WARNINGS, OPERATION_INCIDENT_KINDS };
+enum operation_incident_kind {
+    OPERATION_ERRORS,
+    OPERATION_DELAYS,
+    OPERATION_WARNINGS,
+    OPERATION_TIMER_REFUSALS, /* No client receives these. */
+    OPERATION_INCIDENT_KINDS
+};
 
 struct operation_incidents {
     uint64_t count;

@@ -18,7 +18,7 @@ static uint64_t hash_text(struct json_span text) {
     return fnv_add(FNV_BASIS, text.data, text.size);
 }
 
-static uint64_t hash_operation(struct json_span request) {
+uint64_t quarantine_hash_operation(struct json_span request) {
     struct json_span operation;
     return json_member(request, "op", &operation) ? hash_text(operation) : 0;
 }
@@ -35,7 +35,7 @@ static struct history find_history(const struct quarantine *quarantine, struct j
     if (now_ms >= quarantine->until_ms) {
         return history;
     }
-    const uint64_t operation_hash = hash_operation(request);
+    const uint64_t operation_hash = quarantine_hash_operation(request);
     const uint64_t request_hash = hash_text(request);
     for (size_t i = 0; i < QUARANTINE_REQUESTS; i++) {
         const struct quarantined *slot = &quarantine->requests[i];
@@ -57,7 +57,7 @@ void quarantine_add(struct quarantine *quarantine, struct json_span request, con
     struct quarantined *slot = &quarantine->requests[quarantine->next++ % QUARANTINE_REQUESTS];
     *slot = (struct quarantined){
         .request_hash = hash_text(request),
-        .operation_hash = hash_operation(request),
+        .operation_hash = quarantine_hash_operation(request),
         .until_ms = now_ms + (DURATION_FACTOR * cost_ms),
         .rejects_request = history.has_request,
     };

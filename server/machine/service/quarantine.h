@@ -27,6 +27,8 @@ struct quarantine {
     uint64_t delay_until_ms;
 };
 
+/* Returns a hash of the request's "op". */
+uint64_t quarantine_hash_operation(struct json_span request);
 /* Records a request that has just failed, and has kept the program from other work for `cost_ms`. */
 void quarantine_add(struct quarantine *quarantine, struct json_span request, const char *error, uint64_t now_ms,
                     uint64_t cost_ms);

@@ -188,7 +188,9 @@ static struct operation_call get_next_call(const struct runner_exchange *exchang
 /* Counts the outcome of the exchange's next request, and passes it to the client. */
 static void deliver_outcome(const struct runner *runner, struct runner_exchange *exchange, struct effects *outcome) {
     const struct operation_call call = get_next_call(exchange);
-    operation_stats_count(runner->stats, &call, outcome);
+    if (exchange->client->is_dropping == NULL || !*exchange->client->is_dropping) {
+        operation_stats_count(runner->stats, &call, outcome);
+    }
     exchange->done++;
     exchange->client->on_outcome(exchange->client->context, outcome);
 }

@@ -27,6 +27,7 @@ struct runner_client {
     void (*on_outcome)(void *context, struct effects *outcome);
     void *context;
     struct json_writer *reads; /* Receives the reads that a watched query reports; NULL for other requests. */
+    const bool *is_dropping;   /* True while the client drops outcomes, which then are not counted; may be NULL. */
 };
 
 /* Borrowed commands: all from clients, or all from timers. */

@@ -112,8 +112,10 @@ void service_queries_begin(struct node *node, const struct service_query *query)
     queries->runner = service_program_find_runner(node, query->text);
     queries->query = *query;
     buffer_retain(query->body);
-    queries->client =
-        (struct runner_client){&queries->draft, on_outcome, queries, query->is_watched ? &queries->reads : NULL};
+    queries->client = (struct runner_client){.draft = &queries->draft,
+                                             .on_outcome = on_outcome,
+                                             .context = queries,
+                                             .reads = query->is_watched ? &queries->reads : NULL};
     queries->begun_ms = node->now_ms;
     queries->has_outcome = false;
     queries->problem = (struct problem){.code = PROBLEM_NONE};

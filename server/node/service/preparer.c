@@ -40,13 +40,16 @@ static bool update_draft(struct node *node) {
     struct preparer *preparer = node->preparer;
     if (is_draft_valid(node)) {
         draft_drop_applied(&preparer->draft);
+        timers_update(node, &preparer->draft);
         pending_origins_trim(&preparer->origins, node->applier.applied.index, raft_last_index(node->core));
         return true;
     }
+    timers_update(node, NULL);
     preparer_clear(preparer);
     if (!node_is_leader(node) || node->applier.applied.index < raft_last_index(node->core)) {
         return false;
     }
+    timers_begin_draft(node);
     preparer->term = raft_current_term(node->core);
     preparer->replaced = node->applier.replaced;
     preparer->draft = draft_of(node->applier.state);
@@ -123,6 +126,7 @@ static void run_handlers(struct node *node, struct service_batch *batch) {
     begin_handlers(node);
     service_batch_prepare(batch, &node->service_program->runner);
     end_handlers(node);
+    timers_record_other_work(node);
 }
 
 /* Frees the batch, and removes what it has added to the draft, but not to the log. */
@@ -285,7 +289,8 @@ static void run_timers(struct node *node) {
         timers_prepare(round, &node->service_program->runner);
         end_handlers(node);
         const bool is_appended = clock_check_still_accepts(node) && append_batch(node, &batch, &problem);
-        timers_finish(node, round, &problem);
+        timers_finish(node, round, is_appended, &problem);
+        node->timers->commands_go_next = true;
         end_batch(node, &batch, is_appended);
         node->work = true;
     }
@@ -299,16 +304,26 @@ static bool may_run_handlers(const struct node *node) {
            node->preparer->unapplied_bytes < UNAPPLIED_BYTES_MAX && !disk_space_is_awaited(node);
 }
 
+static void run_commands(struct node *node, bool has_skipped_timers) {
+    if (!continue_forward(node) && node->proposals->queued.head != NULL) {
+        prepare_queued(node);
+    }
+    /* A command at the quota is rejected only once the log is applied, so it gets a second chance before the next round. */
+    node->timers->commands_go_next &= !has_skipped_timers && !is_draft_valid(node);
+    node->work |= has_skipped_timers || node->preparer->draft.new_timer_count > 0;
+}
+
 void preparer_turn(struct node *node) {
     if (!update_draft(node) || !proposals_may_append(node) || admission_delays_commands(node)) {
         return;
     }
     arrivals_turn(node);
     expire_keys(node);
-    if (!node->cluster_time->paused && may_run_handlers(node) && timers_are_due(node)) {
+    const bool skips_timers = node->timers->commands_go_next;
+    if (!skips_timers && !node->cluster_time->paused && may_run_handlers(node) && timers_are_due(node)) {
         run_timers(node);
     }
-    if (may_run_handlers(node) && !continue_forward(node) && node->proposals->queued.head != NULL) {
-        prepare_queued(node);
+    if (may_run_handlers(node)) {
+        run_commands(node, skips_timers);
     }
 }

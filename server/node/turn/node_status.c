@@ -105,7 +105,7 @@ static void fill_state_status(const struct node *node, struct node_status *out_s
     out_status->machine.is_service_down = service_program_is_down(node);
     memcpy(out_status->machine.shared_process, node->service_program->second.obstacle, NODE_FAILURE_SIZE);
     service_program_describe_sources(node, &out_status->machine);
-    timers_describe_failure(node, out_status->machine.timer_error);
+    timer_reports_describe(&node->timers->reports, node, &out_status->machine);
     out_status->is_suspended = fitness_is_suspended(&node->fitness);
     out_status->diverged_since = node->fitness.diverged_since;
     out_status->contradicted_at = node->fitness.contradiction.index;

@@ -35,6 +35,7 @@ class TimerTests:
         self.assertEqual(self.count_runs(follower), {})
         self.assertEqual(follower.ask("GET", "/v1/kv/timer/secret").json()["op"], "ring")
         self.assertIn("timer/secret", leader.status()["timer_error"])
+        self.assertRegex(leader.ask("GET", "/metrics").body, rb"\nraftd_timer_lateness_seconds [0.]*[1-9]")
         self.assertEqual(leader.ask("GET", "/v1/status", headers=bearer("limited-token")).json()["role"], "leader")
         for node in leader, follower:
             for path in "/v1/status", "/v1/cluster", "/v1/members", "/v1/doctor", "/v1/events", "/metrics":

@@ -15,7 +15,7 @@ static void take_next_timer(struct process *process) {
     ck_assert(process->timer.key < SERVICE_KEYS && json_member_uint64(timer, "at_ms", UINT64_MAX, &process->timer.at_ms));
 }
 
-static void begin_prepare(const struct service *service, struct process *process, struct json_span request) {
+static void begin_prepare(struct service *service, struct process *process, struct json_span request) {
     ck_assert_msg(!process->is_second, "node %zu sends commands to its second process", process->member->at + 1);
     process->remaining = json_open(service_get_member(request, "commands"));
     ck_assert(json_next_element(&process->remaining, &process->request));
@@ -23,7 +23,9 @@ static void begin_prepare(const struct service *service, struct process *process
     process->may_schedule = json_type(service_get_member(request, "may_schedule")) == JSON_TRUE;
     process->changed_keys = 0;
     struct json_span list;
-    if (json_member(request, "timers", &list)) {
+    const bool has_timers = json_member(request, "timers", &list);
+    timers_check_alternation(service, process->member, has_timers);
+    if (has_timers) {
         ck_assert_msg(process->code.features.runs_timers, "node %zu sends timers to an old library",
                       process->member->at + 1);
         wrong_clock_check_round(service, process->member);

@@ -103,7 +103,8 @@ static struct key_effect draw_timer_effect(const struct service *service, const 
     struct key_effect effect = draw_effect(service, may_grow);
     if (process->may_schedule && process->code.features.runs_timers && service_draw(service, 3) > 0) {
         effect.value = may_grow && service_draw(service, 4) > 0 ? 1 + service_draw(service, 100000) : 0;
-        effect.at_ms = member_utc_ms(process->member) + service_draw_ttl_ms(service);
+        const bool recurs = process->timer.at_ms != 0 && service_draw(service, 2) == 0; /* From its planned time. */
+        effect.at_ms = (recurs ? process->timer.at_ms : member_utc_ms(process->member)) + service_draw_ttl_ms(service);
         effect.at_ms -= service_draw_ttl_ms(service) / 4;
     }
     return effect;

@@ -67,14 +67,29 @@ static void check_renewal(const struct service *service, const struct raft_entry
 
 /* -- Timers -- */
 
-/* Checks that the timer has overtaken no earlier one that the leader knew, and that had not failed. */
-static void check_timer_order(const struct service *service, const struct timer_run *timer) {
+/* Checks that the timer has overtaken none that must run first. A new leader does not know which timers went behind. */
+static void check_timer_order(const struct service *service, const struct timer_run *timer, raft_term term) {
+    const struct model_key *own = &service->keys[timer->key];
     for (size_t key = FIRST_TIMER_KEY; key < SERVICE_KEYS; key++) {
         const struct model_key *other = &service->keys[key];
-        ck_assert_msg(other->at_ms == 0 || other->at_ms >= timer->at_ms || other->modified > timer->applied ||
-                          (timer->passed_keys >> key & 1) != 0,
-                      "the timer %s of %" PRIu64 " ms runs before %s, which was due earlier", service_keys[timer->key].name,
-                      timer->at_ms, service_keys[key].name);
+        if (other->at_ms == 0 || other->behind_term != 0 || (timer->passed_keys >> key & 1) != 0) {
+            continue;
+        }
+        ck_assert_msg(other->at_ms >= timer->at_ms, "the timer %s of %" PRIu64 " ms runs before %s, which was due earlier",
+                      service_keys[timer->key].name, timer->at_ms, service_keys[key].name);
+        ck_assert_msg(own->behind_term != term || other->at_ms > own->behind_ms,
+                      "the timer %s runs before %s, which was already due when a timer scheduled it",
+                      service_keys[timer->key].name, service_keys[key].name);
+    }
+}
+
+/* Records whether a key that the run has changed is now a timer that goes behind those already due. */
+static void record_place(struct model_key *key, const struct key_effect *effect, const struct timer_run *timer,
+                         raft_term term) {
+    if (!key_effect_is_empty(effect)) {
+        const bool goes_behind = effect->at_ms != 0 && effect->at_ms <= timer->at_ms;
+        key->behind_term = goes_behind ? term : 0;
+        key->behind_ms = goes_behind ? timer->utc_ms : 0;
     }
 }
 
@@ -92,7 +107,7 @@ static void end_timer(struct service *service, const struct raft_entry *entry, c
                   service_keys[key].name);
     ck_assert_msg(timer->utc_ms >= timer->at_ms, "the timer at index %" PRIu64 " runs %" PRIu64 " ms early",
                   entry->id.index, timer->at_ms - timer->utc_ms);
-    check_timer_order(service, timer);
+    check_timer_order(service, timer, entry->id.term);
     const bool is_same_clock = service->timer_term == entry->id.term && service->timer_jumps == timer->jumps;
     service->timer_ms = MAX(is_same_clock ? service->timer_ms : 0, timer->at_ms);
     service->timer_term = entry->id.term;
@@ -191,6 +206,7 @@ void service_model_apply(struct service *service, const struct raft_entry *entry
     check_base(service, entry);
     for (size_t key = 0; key < SERVICE_KEYS; key++) {
         change_key(&service->keys[key], &run->effects[key], entry->id.index, now_ms);
+        record_place(&service->keys[key], &run->effects[key], &run->timer, entry->id.term);
         service->touched[key] = key_effect_is_empty(&run->effects[key]) ? service->touched[key] : entry->id.index;
         service->changed_index = MAX(service->changed_index, service->touched[key]);
     }

@@ -49,8 +49,13 @@ struct timer_run {
     uint64_t at_ms;       /* The time that the node has announced; 0 if the command is a client's. */
     uint64_t utc_ms;      /* The leader's time of day. */
     uint64_t jumps;       /* The service's `jumps` at that time. */
-    raft_index applied;   /* The leader's applied index. */
     unsigned passed_keys; /* The timers that it may overtake, because of a failure. */
+};
+
+/* The command that was first in a leader's queue when its last round of timers began. */
+struct waiting_command {
+    raft_term term; /* 0 if there was none, or if commands have run since. */
+    uint64_t ticket;
 };
 
 /* The last run of a watched query that has begun. */
@@ -91,6 +96,9 @@ struct model_key {
     raft_index modified;
     uint64_t expires_ms; /* 0: never. */
     uint64_t at_ms;      /* 0: the key is no timer. */
+    /* If a timer has scheduled this one at or before its own time: that timer's term and time of day. Otherwise 0. */
+    raft_term behind_term;
+    uint64_t behind_ms;
 };
 
 struct service {
@@ -108,6 +116,7 @@ struct service {
     uint64_t jumps;                       /* The number of times that a clock has jumped. */
     uint64_t latest_utc_ms;               /* The latest time of day that a clock has shown before a jump. */
     raft_index jump_indexes[CLUSTER_MAX]; /* No log was longer when the member's clock last jumped. */
+    struct waiting_command waiting[CLUSTER_MAX];
 
     struct model_key keys[SERVICE_KEYS];
     raft_index touched[SERVICE_KEYS]; /* The last entry that has named each key. */
@@ -224,6 +233,8 @@ void timers_draw_members(struct service *service);
 void timers_step(struct service *service);
 /* Sets all clocks to this long after the latest time that one has shown. */
 void timers_advance_clocks(struct service *service, uint64_t ms);
+/* Checks that no command waits for two rounds of timers. Call it for each `prepare`. */
+void timers_check_alternation(struct service *service, const struct member *member, bool has_timers);
 /* Returns the circumstances of the `prepare` that the member sends now, without a key and its time. */
 struct timer_run timers_describe_round(const struct service *service, struct member *member);
 

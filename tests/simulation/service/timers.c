@@ -3,9 +3,10 @@
 
 #include "server/base/min_max.h"
 #include "server/machine/service/service_state.h"
+#include "server/node/service/timers.h"
 #include "server/node/service_program.h"
 
-enum { HOUR_MS = 3600000 };
+enum { HOUR_MS = 3600000, FAILURES_TO_PASS = 3 };
 
 /* -- Clocks -- */
 
@@ -88,25 +89,49 @@ void timers_step(struct service *service) {
 
 /* -- Rounds -- */
 
-/* Returns the timers that the node has postponed. The program does not see every failure, such as one at the quota. */
-static unsigned find_postponed(const struct node *node) {
-    const struct hashmap_expiry *queue = &((const struct service_state *)node->applier.state)->map.timers;
+/* Returns true if the node has postponed the timer, or has counted three failures of its operation. The program does not
+ * see every failure, such as one at the quota. */
+static bool may_be_passed(const struct node *node, const struct hashmap_expiry_item *item) {
+    const struct timer_backoff *backoff = &node->timers->backoff;
+    return item->expires_ms != hashmap_timer_ms(item->pair) ||
+           backoff->lanes[timer_backoff_find_lane(backoff, pair_value(item->pair))].failures >= FAILURES_TO_PASS;
+}
+
+static unsigned find_passable(const struct node *node, const struct hashmap_timers *timers) {
     unsigned keys = 0;
-    for (size_t i = 0; i < queue->count; i++) {
-        const struct pair *pair = queue->heap[i].pair;
-        for (size_t key = FIRST_TIMER_KEY; key < SERVICE_KEYS && queue->heap[i].expires_ms != hashmap_timer_ms(pair);
-             key++) {
-            keys |= json_span_is((struct json_span){pair->bytes, pair->key_size}, service_keys[key].name) ? 1U << key : 0;
+    for (const struct hashmap_expiry *lane = timers->lanes; lane < timers->lanes + HASHMAP_TIMER_LANES; lane++) {
+        for (size_t i = 0; i < lane->count; i++) {
+            const struct pair *pair = lane->heap[i].pair;
+            for (size_t key = FIRST_TIMER_KEY; key < SERVICE_KEYS && may_be_passed(node, &lane->heap[i]); key++) {
+                keys |=
+                    json_span_is((struct json_span){pair->bytes, pair->key_size}, service_keys[key].name) ? 1U << key : 0;
+            }
         }
     }
     return keys;
 }
 
 struct timer_run timers_describe_round(const struct service *service, struct member *member) {
-    const struct service_program *program = member->node->service_program;
-    const bool has_quarantine = program->call_ms < program->runner.quarantine.delay_until_ms;
-    return (struct timer_run){.utc_ms = member_utc_ms(member),
-                              .jumps = service->jumps,
-                              .applied = member->node->applier.applied.index,
-                              .passed_keys = has_quarantine ? ~0U : find_postponed(member->node)};
+    const struct timer_queue *queue = &member->node->timers->queue;
+    const unsigned keys =
+        find_passable(member->node, &queue->state->map.timers) | find_passable(member->node, &queue->unapplied);
+    return (struct timer_run){.utc_ms = member_utc_ms(member), .jumps = service->jumps, .passed_keys = keys};
+}
+
+/* Returns true if the proposal is one command, which waits neither for an earlier attempt nor for the quarantine. */
+static bool is_runnable(const struct node *node, const struct proposal *proposal) {
+    return proposal != NULL && proposal->count == 1 && proposal->origins == NULL &&
+           !quarantine_has_operation(&node->service_program->runner.quarantine, proposal->commands[0], node->now_ms);
+}
+
+void timers_check_alternation(struct service *service, const struct member *member, bool has_timers) {
+    const struct proposal *first = member->node->proposals->queued.head;
+    const struct waiting_command previous = service->waiting[member->at];
+    struct waiting_command current = {0};
+    if (has_timers && is_runnable(member->node, first)) {
+        current = (struct waiting_command){raft_current_term(member->node->core), first->ticket};
+        ck_assert_msg(current.term != previous.term || current.ticket != previous.ticket,
+                      "node %zu runs a second round of timers while a command waits", member->at + 1);
+    }
+    service->waiting[member->at] = current;
 }

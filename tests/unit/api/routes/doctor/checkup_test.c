@@ -928,6 +928,16 @@ START_TEST(a_failing_timer_is_a_warning_and_a_shared_process_a_hint) {
 }
 END_TEST
 
+START_TEST(timers_that_are_a_minute_late_are_a_hint) {
+    given_a_healthy_cluster();
+    take_members(0, "\"timer_lateness_ms\":60000");
+    take_members(1, "\"timer_lateness_ms\":59999");
+    ck_assert_str_eq(found("timers_late", CHECKUP_HINT, 1)->evidence, "the oldest fell due 60 s ago");
+    ck_assert_uint_eq(findings->count, 1);
+    end();
+}
+END_TEST
+
 START_TEST(halt_hides_only_its_consequences) {
     halt_all_nodes();
     checkup->peers[0][0].match_index = checkup->peers[1][0].match_index = 35;
@@ -1620,6 +1630,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, states_that_differ_are_problems);
     tcase_add_test(tcase, nodes_halted_at_one_entry_share_a_finding);
     tcase_add_loop_test(tcase, a_failing_timer_is_a_warning_and_a_shared_process_a_hint, 0, 2);
+    tcase_add_test(tcase, timers_that_are_a_minute_late_are_a_hint);
     tcase_add_test(tcase, halt_hides_only_its_consequences);
     tcase_add_test(tcase, applied_entry_is_never_to_be_discarded);
     tcase_add_test(tcase, past_failures_replays_and_repairs_are_warnings);

@@ -1,4 +1,4 @@
-#include "server/machine/hashmap/hashmap_expiry.h"
+#include "server/machine/hashmap/hashmap_timers.h"
 
 #include "tests/support/check_main.h"
 #include "tests/unit/server/machine/driver.h"
@@ -54,53 +54,31 @@ START_TEST(pairs_expire_in_order_after_arbitrary_removals) {
 }
 END_TEST
 
-START_TEST(the_first_items_are_listed_in_the_order_of_their_removal) {
-    enum { PAIRS = 500 };
-    struct hashmap_expiry queue = {0};
-    struct hashmap_expiry_item items[PAIRS];
-    uint64_t seed = 7 + (uint64_t)_i;
-    for (unsigned i = 0; i < PAIRS; i++) {
-        hashmap_expiry_add(&queue, pair_with_ttl((i * 37) % PAIRS, 1 + draw(&seed) % 50));
-    }
-    const uint64_t until_ms = draw(&seed) % 60;
-    const size_t count_max = 1 + draw(&seed) % PAIRS;
-    const size_t count = hashmap_expiry_list_first(&queue, until_ms, items, count_max);
-    ck_assert_uint_le(count, count_max);
-    for (size_t i = 0; queue.count > 0; i++) {
-        const struct hashmap_expiry_item first = queue.heap[0];
-        ck_assert(i < count ? items[i].pair == first.pair && first.expires_ms <= until_ms
-                            : count == count_max || first.expires_ms > until_ms);
-        hashmap_expiry_remove(&queue, first.pair);
-        pair_release(first.pair);
-    }
-    hashmap_expiry_clear(&queue);
-}
-END_TEST
-
-START_TEST(moved_pairs_come_in_the_order_of_their_slots) {
+START_TEST(moved_timers_come_in_the_order_of_their_slots_across_lanes) {
     enum { PAIRS = 101 };
-    struct hashmap_expiry queue = {0};
+    struct hashmap_timers timers = {0};
     struct pair *pairs[PAIRS]; /* By their final slot. */
     for (unsigned i = 0; i < PAIRS; i++) {
         pairs[i] = pair_with_ttl(PAIRS - i, (i * 37) % PAIRS);
-        hashmap_expiry_add(&queue, pairs[i]);
+        hashmap_timers_add(&timers, pairs[i]);
     }
     for (unsigned i = 0; i < PAIRS; i++) {
         const unsigned slot = (i * 59) % PAIRS;
-        hashmap_expiry_move(&queue, pairs[slot], slot);
+        hashmap_timers_move(&timers, pairs[slot], slot % HASHMAP_TIMER_LANES, slot);
     }
     for (unsigned i = 0; i < PAIRS; i++) {
-        ck_assert(queue.heap[0].pair == pairs[i] && queue.heap[0].expires_ms == i);
-        hashmap_expiry_remove(&queue, pairs[i]);
+        struct timer_place first = {0};
+        hashmap_timers_find_first(&timers, UINT32_MAX, &first);
+        ck_assert(first.item.pair == pairs[i] && first.item.expires_ms == i);
+        ck_assert_uint_eq(hashmap_timers_remove(&timers, pairs[i]).lane, i % HASHMAP_TIMER_LANES);
         pair_release(pairs[i]);
     }
-    hashmap_expiry_clear(&queue);
+    ck_assert(timers.count == 0 && timers.occupied == 0);
 }
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_loop_test(tcase, the_first_items_are_listed_in_the_order_of_their_removal, 0, 20);
-    tcase_add_test(tcase, moved_pairs_come_in_the_order_of_their_slots);
+    tcase_add_test(tcase, moved_timers_come_in_the_order_of_their_slots_across_lanes);
     tcase_add_loop_test(tcase, pairs_expire_in_order_after_arbitrary_removals, 0, 5);
 }
 

@@ -44,7 +44,7 @@ static void assert_timer(const char *value, uint64_t at_ms) {
     ck_assert_uint_eq(hashmap_expires_ms(pair), 0);
     ck_assert_uint_eq(driver.machine->due(state), UINT64_MAX);
     ck_assert_uint_eq(state->map.timers.count, 1);
-    ck_assert(state->map.timers.heap[0].pair == pair && state->map.timers.heap[0].expires_ms == at_ms);
+    ck_assert(state->map.timers.lanes[0].heap[0].pair == pair && state->map.timers.lanes[0].heap[0].expires_ms == at_ms);
 }
 
 static const struct {
@@ -214,7 +214,7 @@ END_TEST
 START_TEST(a_snapshot_has_the_time_of_a_timer_but_not_its_postponement) {
     struct service_state *state = driver.state;
     ck_assert(apply_text(7, "{\"base\":0,\"put\":{\"a\":[1]},\"schedule\":{\"a\":261}}"));
-    hashmap_expiry_move(&state->map.timers, state->map.timers.heap[0].pair, 999);
+    hashmap_timers_move(&state->map.timers, state->map.timers.lanes[0].heap[0].pair, 2, 999);
     struct bytes snapshot = driver_snapshot(&driver);
     ck_assert_uint_eq(snapshot.size, sizeof stored - 1);
     ck_assert_mem_eq(snapshot.data + snapshot.size - 12,

@@ -4,8 +4,9 @@
 
 START_TEST(an_applied_timer_does_not_wait_for_the_commit_of_later_commands) {
     char schedule[256];
-    snprintf(schedule, sizeof schedule, "{\"result\":1,\"put\":{\"t\":%s},\"schedule\":{\"t\":1}}", STORE("a", "1"));
     cluster_run(cluster, 2 * ELECTION_MS);
+    snprintf(schedule, sizeof schedule, "{\"result\":1,\"put\":{\"t\":%s},\"schedule\":{\"t\":%" PRIu64 "}}",
+             STORE("a", "1"), member_utc_ms(&cluster->members[leader]) + 1);
     struct node *node = cluster_node(cluster, leader);
     node->service_program->runner.features.runs_timers = true;
     const raft_index index = raft_last_index(node->core);

@@ -5,6 +5,13 @@
 #define CANCEL(key) "{\"result\":1,\"delete\":[\"" key "\"]}"
 #define SLOW        "{\"ms\":30,\"respond\":{\"outcomes\":[{\"result\":1}]}}" /* Ends its batch. */
 #define BROKEN      "{\"refused\":\"KeyError\"}"
+/* Commands of one operation. */
+#define FEE(key)  "{\"op\":\"fee\",\"result\":1,\"put\":{\"" key "\":1}}"
+#define BAD_FEE   "{\"op\":\"fee\",\"ms\":30,\"respond\":{\"outcomes\":[" BROKEN "]}}"
+#define FATAL_FEE "{\"op\":\"fee\",\"ms\":30,\"exit\":true}"
+#define LARGE_FEE "{\"op\":\"fee\",\"ms\":30,\"result\":1,\"put\":{\"w\":1,\"x\":2,\"y\":3,\"z\":4}}"
+
+enum { FEE_MS = 30 };
 
 static void restart_programs(void) {
     for (size_t i = 0; i < cluster->count; i++) {
@@ -16,15 +23,47 @@ static void restart_programs(void) {
 static void set_up_timers(void) {
     set_up();
     echo.features.runs_timers = true;
+    echo.features.hello = json_span_of("{\"operations\":{\"commands\":[{\"op\":\"fee\"}]}}");
     restart_programs();
 }
 
-/* The command is due `after_ms` from now, by the leader's clock. */
+struct command {
+    char text[1024];
+};
+
+/* Returns a command that schedules another, which is due `after_ms` from now, by the leader's clock. */
+static struct command make_schedule(const char *key, const char *command, int64_t after_ms) {
+    struct command made;
+    snprintf(made.text, sizeof made.text, "{\"result\":1,\"put\":{\"%s\":%.900s},\"schedule\":{\"%s\":%" PRId64 "}}", key,
+             command, key, (int64_t)member_utc_ms(&cluster->members[leader]) + after_ms);
+    return made;
+}
+
 static struct client *schedule(const char *key, const char *command, int64_t after_ms) {
-    char text[512];
-    snprintf(text, sizeof text, "{\"result\":1,\"put\":{\"%s\":%s},\"schedule\":{\"%s\":%" PRId64 "}}", key, command, key,
-             (int64_t)member_utc_ms(&cluster->members[leader]) + after_ms);
-    return client_await(send_commands(text, NULL));
+    return client_await(send_commands(make_schedule(key, command, after_ms).text, NULL));
+}
+
+/* Each command gets a number, since the quarantine rejects equal ones. */
+static void schedule_many(const char *prefix, size_t count, const char *command, int64_t after_ms) {
+    for (size_t i = 0; i < count; i++) {
+        char key[32];
+        snprintf(key, sizeof key, "%s/%zu", prefix, i);
+        char numbered[256];
+        snprintf(numbered, sizeof numbered, "{\"n\":%zu,%s", i, command + 1);
+        schedule(key, numbered, after_ms);
+    }
+}
+
+/* Stops the leader for 400 ms, so that its timers are late, and lets it continue. */
+static void pause_leader(void) {
+    cluster->members[leader].paused = true;
+    cluster_run(cluster, 400);
+    cluster->members[leader].paused = false;
+    cluster_run(cluster, HEARTBEAT_MS);
+}
+
+static const struct operation_row *get_fee_row(void) {
+    return &node_get_operation_stats(cluster_node(cluster, leader))->rows[0];
 }
 
 /* Returns the index of the key's last change on the leader, or 0 if it is absent. */
@@ -32,6 +71,11 @@ static raft_index find_key(const char *key) {
     const struct service_state *state = cluster_node(cluster, leader)->applier.state;
     const struct pair *pair = cow_tree_get(&state->map.now.tree, key, strlen(key));
     return pair != NULL ? hashmap_modified(&state->map.now, pair) : 0;
+}
+
+static void assert_order(const char *first, const char *second) {
+    ck_assert_msg(find_key(first) > 0 && find_key(first) < find_key(second),
+                  "%s has the index %" PRIu64 ", and %s has %" PRIu64, first, find_key(first), second, find_key(second));
 }
 
 static void assert_error(const char *part) {
@@ -92,11 +136,71 @@ START_TEST(timers_run_in_the_order_of_their_times_after_an_outage) {
     schedule("x", STORE("c", "1"), 300);
     schedule("y", STORE("a", "1"), 100);
     schedule("z", STORE("b", "1"), 200);
-    cluster->members[leader].paused = true;
-    cluster_run(cluster, 400);
-    cluster->members[leader].paused = false;
-    cluster_run(cluster, HEARTBEAT_MS);
+    pause_leader();
     ck_assert(find_key("a") > 0 && find_key("a") < find_key("b") && find_key("b") < find_key("c"));
+}
+END_TEST
+
+/* In the second run, no entry is applied meanwhile. */
+START_TEST(a_late_timer_that_a_timer_schedules_runs_before_later_ones) {
+    schedule("t", make_schedule("t", make_schedule("t", STORE("a", "1"), 120).text, 110).text, 100);
+    schedule("end", FEE("b"), 130);
+    hold_commits(_i == 1);
+    pause_leader();
+    ck_assert_uint_eq(echo.handlers, 2 + 4 + 1); /* Only the first round runs "end" in vain. */
+    hold_commits(false);
+    assert_order("a", "b");
+    ck_assert_uint_eq(get_fee_row()->calls, 1);
+}
+END_TEST
+
+START_TEST(a_dropped_outcome_leaves_no_trace) {
+    schedule("t", make_schedule("t", CANCEL("end"), 110).text, 100);
+    schedule("end", make_schedule("u", STORE("a", "1"), 140).text, 130);
+    pause_leader();
+    ck_assert_ptr_nonnull(strstr(echo.request, "\"cached\":false"));
+    assert_result(send_commands(READ, NULL), MISSING);
+}
+END_TEST
+
+START_TEST(a_timer_of_an_uncommitted_command_runs_before_later_ones) {
+    schedule("end", STORE("b", "1"), 100);
+    hold_commits(true);
+    send_commands(make_schedule("t", STORE("a", "1"), 50).text, NULL);
+    cluster_run(cluster, 200);
+    hold_commits(false);
+    assert_order("a", "b");
+}
+END_TEST
+
+START_TEST(a_timer_that_is_scheduled_at_or_before_its_parent_goes_behind_those_that_are_due) {
+    schedule("t", make_schedule("u", STORE("b", "1"), 100 - _i).text, 100);
+    struct command chain = {STORE("a", "1")}; /* It takes so many rounds that the entry of "t" is applied meanwhile. */
+    for (int64_t after_ms = 210; after_ms > 200; after_ms--) {
+        chain = make_schedule("v", chain.text, after_ms);
+    }
+    send_commands(chain.text, NULL);
+    pause_leader();
+    assert_order("a", "b");
+}
+END_TEST
+
+START_TEST(a_timer_may_schedule_a_key_that_is_absent) {
+    schedule("t", "{\"result\":1,\"schedule\":{\"u\":1}}", 10);
+    cluster_run(cluster, 10);
+    ck_assert_uint_eq(find_key("t") + find_key("u"), 0);
+}
+END_TEST
+
+START_TEST(only_two_full_rounds_wait_for_their_commit) {
+    schedule_many("t", 2 * TIMERS_ROUND_MAX, "{\"result\":1}", 10);
+    schedule("u", STORE("a", "1"), 10);
+    echo.handlers = 0;
+    hold_commits(true);
+    cluster_run(cluster, 100);
+    ck_assert_uint_eq(echo.handlers, 2 * TIMERS_ROUND_MAX);
+    hold_commits(false);
+    ck_assert_uint_gt(find_key("a"), 0);
 }
 END_TEST
 
@@ -170,7 +274,181 @@ START_TEST(due_timers_hold_no_client_back) {
 }
 END_TEST
 
+static void reach_quota(void) {
+    cluster_node(cluster, leader)->options.limits.state_bytes_max = 1;
+}
+
+static void cancel_second_timer(void) {
+    pending = cluster_propose(cluster, leader, CANCEL("t/1"));
+}
+
+/* The first round meets the quota, or ends the process. */
+START_TEST(a_waiting_command_goes_next_after_a_round_that_fails) {
+    schedule("t/1", _i == 0 ? LARGE_FEE : FATAL_FEE, 10);
+    schedule("t/0", _i == 0 ? LARGE_FEE : "{\"result\":1}", 10);
+    if (_i == 0) {
+        reach_quota();
+    }
+    echo.in_handler = cancel_second_timer;
+    cluster_run(cluster, 500);
+    assert_result(pending, "1");
+    ck_assert_uint_eq(get_fee_row()->calls, _i == 0 ? 1 : 0);
+    ck_assert_uint_eq(pending->lines[0].id.index + (unsigned)_i, raft_last_index(cluster_node(cluster, leader)->core));
+}
+END_TEST
+
+static void send_write_and_cancellation(void) {
+    send_later_command();
+    cluster_propose(cluster, leader, CANCEL("last"));
+}
+
+START_TEST(at_the_quota_timers_that_succeed_delay_no_rejection) {
+    schedule_many("a", 20, "{\"result\":1}", 10);
+    schedule("last", "{\"op\":\"fee\",\"result\":1}", 10);
+    reach_quota();
+    echo.in_handler = send_write_and_cancellation;
+    cluster_run(cluster, 100);
+    assert_problem(pending, PROBLEM_STORAGE_FULL, false);
+    ck_assert_uint_eq(get_fee_row()->calls, 0);
+}
+END_TEST
+
+static void begin_transfer(void) {
+    cluster->members[follower].paused = true;
+    send_later_command();
+    ck_assert(raft_transfer(cluster_node(cluster, leader)->core, follower + 1));
+}
+
+START_TEST(no_handler_runs_after_a_transfer_has_begun_during_a_round) {
+    schedule("t", BROKEN, 10);
+    echo.in_handler = begin_transfer;
+    cluster_run(cluster, 20);
+    ck_assert_uint_eq(echo.handlers, 2);
+}
+END_TEST
+
 /* -- Failures -- */
+
+START_TEST(an_operation_is_passed_after_three_failures_in_a_row) {
+    schedule_many("bad", (size_t)_i, BAD_FEE, 100);
+    schedule("good", FEE("a"), 101);
+    schedule("other", STORE("b", "1"), 102);
+    cluster_run(cluster, 2000);
+    assert_order(_i < 3 ? "a" : "b", _i < 3 ? "b" : "a");
+}
+END_TEST
+
+START_TEST(retries_of_one_timer_do_not_count_against_its_operation) {
+    schedule("first", BAD_FEE, 10);
+    schedule("second", BAD_FEE, 4020);
+    schedule("good", FEE("a"), 4021);
+    schedule("other", STORE("b", "1"), 4022);
+    cluster_run(cluster, 5000);
+    assert_order("a", "b");
+}
+END_TEST
+
+START_TEST(a_success_clears_an_operation) {
+    schedule_many("bad", 3, BAD_FEE, 10);
+    schedule("clears", FEE("c"), 11);
+    schedule("fourth", BAD_FEE, 900);
+    schedule("good", FEE("a"), 901);
+    schedule("other", STORE("b", "1"), 902);
+    cluster_run(cluster, 2000);
+    assert_order("a", "b");
+}
+END_TEST
+
+START_TEST(one_timer_that_ends_the_process_reorders_no_others) {
+    schedule("bad", FATAL_FEE, 10);
+    schedule("good", FEE("a"), 11);
+    schedule("other", STORE("b", "1"), 12);
+    cluster_run(cluster, FEE_MS);
+    ck_assert_uint_eq(find_key("a"), 0); /* The quarantine leaves this time to clients. */
+    cluster_run(cluster, 900);
+    assert_order("a", "b");
+}
+END_TEST
+
+START_TEST(a_client_that_ends_the_process_delays_no_timer) {
+    schedule("good", FEE("a"), 10);
+    send_commands(FATAL_FEE, NULL);
+    cluster_run(cluster, FEE_MS);
+    ck_assert_uint_gt(find_key("a"), 0);
+}
+END_TEST
+
+START_TEST(beside_clients_failing_timers_get_a_tenth_of_the_time) {
+    enum { WRITES = 30 };
+    schedule_many("bad", 200, ((const char *[]){BAD_FEE, FATAL_FEE, LARGE_FEE})[_i], 10);
+    if (_i == 2) {
+        reach_quota();
+    }
+    cluster_run(cluster, 1000);
+    echo.now_ms = 0; /* Only the timers take time. */
+    for (size_t i = 0; i < WRITES; i++) {
+        assert_result(send_commands(DELETE, NULL), "1");
+        cluster_run(cluster, 1000);
+    }
+    ck_assert_uint_ge(echo.now_ms, WRITES * 1000 / 15);
+    ck_assert_uint_le(echo.now_ms, WRITES * 1000 / 8);
+}
+END_TEST
+
+START_TEST(without_other_work_failing_timers_do_not_rest) {
+    schedule_many("bad", 16, BAD_FEE, 10);
+    schedule("good", "{\"op\":\"fee\",\"respond\":{\"outcomes\":[" STORE("a", "1") "]}}", 11);
+    cluster_run(cluster, 6000);
+    ck_assert_uint_gt(find_key("a"), 0);
+}
+END_TEST
+
+/* The first timer fills the state, and schedules one between the next two. */
+START_TEST(a_round_that_reaches_the_quota_keeps_its_earlier_outcomes) {
+    char fills[256];
+    snprintf(fills, sizeof fills,
+             "{\"result\":1,\"put\":{\"a\":1,\"b\":1,\"c\":1,\"d\":1,\"u\":{\"result\":1}},\"schedule\":{\"u\":%" PRIu64
+             "}}",
+             member_utc_ms(&cluster->members[leader]) + 120);
+    schedule("t", fills, 100);
+    schedule("grows", LARGE_FEE, 110);
+    schedule("v", "{\"result\":1}", 130);
+    struct node *node = cluster_node(cluster, leader);
+    node->options.limits.state_bytes_max = applier_state_bytes(node) + 1;
+    pause_leader();
+    assert_error("\"grows\": it adds data");
+    ck_assert(find_key("a") > 0 && find_key("u") + find_key("v") + find_key("w") == 0);
+    ck_assert_uint_eq(echo.handlers, 3 + 3 + 2);
+}
+END_TEST
+
+START_TEST(a_refusal_is_an_incident_only_if_it_ends_a_timer) {
+    static const char refuses[] = "{\"op\":\"fee\",\"refused\":\"would overdraw\",\"refusal\":{}}";
+    send_commands(refuses, NULL);
+    schedule("t", refuses, 10);
+    cluster_run(cluster, 10);
+    const struct operation_incidents *incidents = &get_fee_row()->incidents[OPERATION_TIMER_REFUSALS];
+    ck_assert(get_fee_row()->refusals == 2 && incidents->count == 1);
+    ck_assert_str_eq(incidents->message, "would overdraw");
+    assert_error("");
+}
+END_TEST
+
+/* The timer fails, or waits for a process. */
+START_TEST(the_leader_reports_the_lateness_of_the_oldest_timer) {
+    schedule("bad", BROKEN, 100);
+    ck_assert_uint_eq(cluster_status(cluster, leader).machine.timer_lateness_ms, 0);
+    echo.hangs_at_start = _i == 1;
+    runner_clear(&cluster_node(cluster, leader)->service_program->runner);
+    cluster_run(cluster, 2600);
+    ck_assert_uint_eq(cluster_status(cluster, leader).machine.timer_lateness_ms, 2500);
+    ck_assert_uint_eq(cluster_status(cluster, follower).machine.timer_lateness_ms, 0);
+    echo.hangs_at_start = false;
+    schedule("bad", BROKEN, 5000);
+    ck_assert_uint_eq(cluster_status(cluster, leader).machine.timer_lateness_ms, 0);
+    assert_error(""); /* The key now has another timer. */
+}
+END_TEST
 
 START_TEST(a_timer_that_fails_stays_without_an_entry_and_lets_others_pass) {
     schedule("bad", _i == 0 ? BROKEN : "{\"exit\":true}", 10);
@@ -211,15 +489,10 @@ START_TEST(only_the_leader_reports_a_failing_timer) {
 END_TEST
 
 START_TEST(thousands_of_timers_in_quarantine_let_another_pass) {
-    for (size_t i = 0; i < 3 * TIMERS_ROUND_MAX; i++) {
-        char key[16];
-        snprintf(key, sizeof key, "hangs/%zu", i);
-        schedule(key, "{\"op\":\"hang\"}", 10);
-    }
+    schedule_many("bad", 3 * TIMERS_ROUND_MAX, FATAL_FEE, 10);
     schedule("t", STORE("a", "1"), 11);
-    struct node *node = cluster_node(cluster, leader);
-    quarantine_add(&node->service_program->runner.quarantine, json_span_of("{\"op\":\"hang\"}"), "", node->now_ms, 3000);
-    cluster_run(cluster, 100);
+    cluster_run(cluster, 500);
+    ck_assert_uint_eq(get_fee_row()->calls, 3);
     ck_assert_uint_gt(find_key("a"), 0);
 }
 END_TEST
@@ -269,11 +542,30 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_program_cannot_run_a_timer_that_an_earlier_one_has_cancelled);
     tcase_add_test(tcase, a_program_cannot_pass_a_command_off_as_a_timer);
     tcase_add_test(tcase, timers_run_in_the_order_of_their_times_after_an_outage);
+    tcase_add_loop_test(tcase, a_late_timer_that_a_timer_schedules_runs_before_later_ones, 0, 2);
+    tcase_add_test(tcase, a_dropped_outcome_leaves_no_trace);
+    tcase_add_test(tcase, a_timer_of_an_uncommitted_command_runs_before_later_ones);
+    tcase_add_loop_test(tcase, a_timer_that_is_scheduled_at_or_before_its_parent_goes_behind_those_that_are_due, 0, 2);
+    tcase_add_test(tcase, a_timer_may_schedule_a_key_that_is_absent);
+    tcase_add_test(tcase, only_two_full_rounds_wait_for_their_commit);
     tcase_add_test(tcase, a_command_that_was_queued_before_a_timer_fell_due_may_cancel_it);
     tcase_add_test(tcase, a_pause_of_cluster_time_lets_no_timer_overtake_a_command);
     tcase_add_test(tcase, a_batch_holds_no_timer_back);
     tcase_add_test(tcase, the_last_request_of_a_forward_may_cancel_a_timer);
     tcase_add_test(tcase, due_timers_hold_no_client_back);
+    tcase_add_loop_test(tcase, a_waiting_command_goes_next_after_a_round_that_fails, 0, 2);
+    tcase_add_test(tcase, at_the_quota_timers_that_succeed_delay_no_rejection);
+    tcase_add_test(tcase, no_handler_runs_after_a_transfer_has_begun_during_a_round);
+    tcase_add_loop_test(tcase, an_operation_is_passed_after_three_failures_in_a_row, 2, 4);
+    tcase_add_test(tcase, retries_of_one_timer_do_not_count_against_its_operation);
+    tcase_add_test(tcase, a_success_clears_an_operation);
+    tcase_add_test(tcase, one_timer_that_ends_the_process_reorders_no_others);
+    tcase_add_test(tcase, a_client_that_ends_the_process_delays_no_timer);
+    tcase_add_loop_test(tcase, beside_clients_failing_timers_get_a_tenth_of_the_time, 0, 3);
+    tcase_add_test(tcase, without_other_work_failing_timers_do_not_rest);
+    tcase_add_test(tcase, a_round_that_reaches_the_quota_keeps_its_earlier_outcomes);
+    tcase_add_test(tcase, a_refusal_is_an_incident_only_if_it_ends_a_timer);
+    tcase_add_loop_test(tcase, the_leader_reports_the_lateness_of_the_oldest_timer, 0, 2);
     tcase_add_loop_test(tcase, a_timer_that_fails_stays_without_an_entry_and_lets_others_pass, 0, 2);
     tcase_add_test(tcase, a_timer_that_fails_waits_as_long_as_it_is_late_but_at_most_a_minute);
     tcase_add_test(tcase, only_the_leader_reports_a_failing_timer);
