@@ -236,3 +236,13 @@ test("advance throws if timers recur without a delay", () => {
   afterMs = 0;
   assert.throws(() => box.advance(1), /such as "tick"; give them a delay/);
 });
+
+test("a timer that another schedules at or before its own time goes behind those that are due", () => {
+  for (const [earlyMs, order] of [[4000, "acd"], [5000, "cad"], [6000, "cad"]]) {
+    const box = makeSandbox();
+    const parent = schedule("b", { afterMs: -5000 }, schedule("a", { afterMs: -earlyMs }, ["log", "a"]));
+    box.propose(script(parent, schedule("c", { afterMs: 0 }, ["log", "c"]), schedule("d", { afterMs: 1 }, ["log", "d"])));
+    box.advance(1);
+    assert.equal(readLog(box).map(([name]) => name).join(""), order);
+  }
+});

@@ -266,3 +266,20 @@ class PythonSandboxTimerTest(TimerTest):
         self.on_fire = lambda state, name: self.make_scheduler(t=0)(state)
         self.schedule(t=1)
         self.assertRaisesRegex(RuntimeError, 'already due, such as "t"', self.box.advance, 1)
+
+    def test_a_timer_at_or_before_its_parent_goes_behind_those_that_are_due(self) -> None:
+        @self.service.command
+        def begin(state: State, early: int) -> None:
+            state["early"] = early
+            self.make_scheduler(b=-5, c=0, d=1)(state)
+
+        def fire(state: State, name: str) -> None:
+            state["order"] = state.get("order", "") + name
+            if name == "b":
+                self.make_scheduler(a=-state["early"])(state)
+        self.on_fire = fire
+        for early, order in (4, "bacd"), (5, "bcad"), (6, "bcad"):
+            sandbox = self.service.sandbox()
+            sandbox.propose({"op": "begin", "early": early})
+            sandbox.advance(1)
+            self.assertEqual(sandbox.query({"op": "dump"})["order"], order)

@@ -18,8 +18,10 @@ const MAX_CHAINED_TIMERS = 100000;
 
 export class ServiceSandbox {
   #store = new Store();
-  /** The keys that are timers, each with its time since 1970 as the deadline. One that has failed has none until `advance` ends. */
+  /** The keys that are timers, each with its time since 1970 as the value. One without a deadline has failed, or is in `#behind`. */
   #timers = new Store();
+  /** @type {Set<string>} The timers that wait until no other is due, because a timer has scheduled them at or before its own time. */
+  #behind = new Set();
   /** @type {import("./service-state.js").Host} */
   #host;
   #index = 0;
@@ -51,8 +53,9 @@ export class ServiceSandbox {
     try {
       this.#runTimers(end, failures);
     } finally {
+      this.#releaseBehind();
       for (const [key, deadline] of new Map(failures.map(({ key, deadline }) => [key, deadline]))) {
-        if (this.#timers.get(key)?.deadline === null) this.#setTimer(key, deadline);
+        if (this.#timers.get(key)?.deadline === null) this.#moveTimer(key, deadline);
       }
     }
     this.#moveTime(end);
@@ -65,7 +68,7 @@ export class ServiceSandbox {
    */
   #runTimers(end, failures) {
     let runsLeft = this.#timers.size + MAX_CHAINED_TIMERS;
-    for (let timer; (timer = this.#timers.findNextDeadline()) && timer.deadline <= START_UTC_MS + end; ) {
+    for (let timer; (timer = this.#findNextTimer()) && timer.deadline <= START_UTC_MS + end; ) {
       const time = Math.max(this.#time, timer.deadline - START_UTC_MS);
       if (time > this.#time) runsLeft = this.#timers.size + MAX_CHAINED_TIMERS;
       if (runsLeft-- === 0) {
@@ -76,9 +79,19 @@ export class ServiceSandbox {
         this.#runTimer(timer.key);
       } catch (error) {
         failures.push({ ...timer, error });
-        this.#setTimer(timer.key, null);
+        this.#moveTimer(timer.key, null);
       }
     }
+  }
+
+  #findNextTimer() {
+    if ((this.#timers.nextDeadline ?? Infinity) > START_UTC_MS + this.#time) this.#releaseBehind();
+    return this.#timers.findNextDeadline();
+  }
+
+  #releaseBehind() {
+    for (const key of this.#behind) this.#moveTimer(key, START_UTC_MS + this.#time);
+    this.#behind.clear();
   }
 
   /** @param {number} time */
@@ -102,8 +115,15 @@ export class ServiceSandbox {
       if (!(error instanceof Refused) || error instanceof Invalid) throw error;
     }
     this.#index++;
+    const ownMs = this.#getDueMs(key);
     this.#applyEffect({ key, json: undefined, ttl: KEPT, dueMs: undefined });
-    for (const effect of effects) this.#applyEffect(effect);
+    for (const effect of effects) {
+      this.#applyEffect(effect);
+      if ((effect.dueMs ?? Infinity) <= ownMs) {
+        this.#moveTimer(effect.key, null);
+        this.#behind.add(effect.key);
+      }
+    }
   }
 
   /** @param {import("./service-call.js").Effect} effect */
@@ -112,12 +132,24 @@ export class ServiceSandbox {
     let deadline = dueMs === undefined ? before?.deadline ?? null : null;
     if (ttl !== KEPT) deadline = ttl === null ? null : this.#time + ttl;
     this.#store.commit([{ key, before, after: json === undefined ? undefined : { json, deadline } }]);
-    if (json === undefined || ttl !== KEPT || dueMs !== undefined) this.#setTimer(key, dueMs); // A mere write keeps the timer.
+    if (json === undefined || ttl !== KEPT || dueMs !== undefined) this.#setTimer(key, dueMs);
+    else if (this.#timers.get(key)?.deadline || this.#behind.has(key)) this.#setTimer(key, this.#getDueMs(key)); // A write keeps only the time.
   }
 
-  /** @param {string} key @param {number | null | undefined} deadline `undefined` cancels the timer. */
-  #setTimer(key, deadline) {
-    this.#timers.commit([{ key, before: this.#timers.get(key), after: deadline === undefined ? undefined : { json: "", deadline } }]);
+  /** @param {string} key */
+  #getDueMs(key) {
+    return Number(this.#timers.get(key)?.json);
+  }
+
+  /** @param {string} key @param {number | undefined} dueMs `undefined` cancels the timer. */
+  #setTimer(key, dueMs) {
+    this.#behind.delete(key);
+    this.#timers.commit([{ key, before: this.#timers.get(key), after: dueMs === undefined ? undefined : { json: `${dueMs}`, deadline: dueMs } }]);
+  }
+
+  /** @param {string} key @param {number | null} deadline */
+  #moveTimer(key, deadline) {
+    this.#timers.commit([{ key, before: this.#timers.get(key), after: { json: `${this.#getDueMs(key)}`, deadline } }]);
   }
 }
 

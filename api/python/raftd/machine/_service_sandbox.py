@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from contextlib import ExitStack
 from heapq import heappop, heappush
+from typing import NamedTuple
 
 from ._errors import Refused, Rejected
 from ._handlers import Handlers
@@ -18,27 +19,38 @@ from ._watchdog import Watchdog, describe_timeout
 MAX_CHAINED_TIMERS = 100_000  # Timers that other timers may add and run while no time passes.
 
 
+class Timer(NamedTuple):
+    """Timers run in the order of these tuples. Times are in ms since 1970."""
+
+    slot_ms: int
+    generation: int  # Above 0 if it has gone behind the timers that were due at `slot_ms`.
+    key: str
+    due_ms: int
+
+
 class ServiceSandbox(Sandbox):
     def __init__(self, commands: Handlers, queries: Handlers) -> None:
         super().__init__(commands, queries)
-        self._timers: dict[str, int] = {}  # The time of each, in ms since 1970.
-        self._queue: list[tuple[int, str]] = []  # A heap of times and keys. An entry that differs from `_timers` is obsolete.
+        self._timers: dict[str, Timer] = {}
+        self._queue: list[Timer] = []  # A heap. An entry that differs from `_timers` is obsolete.
+        self._generation = 0  # The highest of a timer that has run.
 
     def _advance_to(self, time_ms: int) -> None:
-        failures: dict[tuple[int, str], Exception] = {}  # By the timer's entry in the queue.
+        failures: dict[Timer, Exception] = {}
         runs_left = len(self._timers) + MAX_CHAINED_TIMERS
         try:
-            while self._queue and self._queue[0][0] <= START_UTC_MS + time_ms:
-                due_ms, key = entry = self._queue[0]
-                if self._timers.get(key) != due_ms or entry in failures:
+            while self._queue and self._queue[0].slot_ms <= START_UTC_MS + time_ms:
+                slot_ms, _, key, _ = entry = self._queue[0]
+                if self._timers.get(key) != entry or entry in failures:
                     heappop(self._queue)
                     continue
-                if due_ms > START_UTC_MS + self._time_ms:
+                if slot_ms > START_UTC_MS + self._time_ms:
                     runs_left = len(self._timers) + MAX_CHAINED_TIMERS
                 if not runs_left:
                     raise RuntimeError(f"timers keep scheduling others that are already due, such as {encode(key)}; give them a delay")
                 runs_left -= 1
-                super()._advance_to(max(self._time_ms, due_ms - START_UTC_MS))
+                self._generation = max(self._generation, entry.generation)
+                super()._advance_to(max(self._time_ms, slot_ms - START_UTC_MS))
                 try:
                     self._run_timer(key)
                 except Exception as error:
@@ -86,12 +98,21 @@ class ServiceSandbox(Sandbox):
                     raise Rejected(describe_timeout(handler.op, watchdog.timeout, Sources([handler.function]), is_query))
         deadlines = {key: None if delay is None else self._time_ms + delay for key, delay in delays.items()}
         deadlines.update((key, None) for key, text in writes if text is None)
-        self._update_timers(deadlines, timers)
+        self._update_timers(dict(writes), deadlines, timers, None if timer_key is None else self._timers[timer_key])
         return encode(decode(outcome.decode())["result"]), (writes, deadlines | dict.fromkeys(timers))
 
-    def _update_timers(self, cancelled: Iterable[str], scheduled: dict[str, int]) -> None:
+    def _update_timers(self, written: Iterable[str], cancelled: Iterable[str], scheduled: dict[str, int], running: Timer | None) -> None:
         for key in cancelled:
             self._timers.pop(key, None)
+        for key in written:
+            if key in self._timers and self._timers[key].generation:
+                self._set_timer(key, self._timers[key].due_ms, None)  # As on a node, a write keeps only the time.
         for key, due_ms in scheduled.items():
-            self._timers[key] = due_ms
-            heappush(self._queue, (due_ms, key))
+            self._set_timer(key, due_ms, running)
+
+    def _set_timer(self, key: str, due_ms: int, running: Timer | None) -> None:
+        timer = Timer(due_ms, 0, key, due_ms)
+        if running and due_ms <= running.due_ms:
+            timer = Timer(START_UTC_MS + self._time_ms, self._generation + 1, key, due_ms)
+        self._timers[key] = timer
+        heappush(self._queue, timer)
