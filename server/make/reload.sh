@@ -23,11 +23,12 @@ list_sources() {
         \( -regex '.*\.(py|[cm]?[jt]s|json)' -o -path "$program" \) -printf '%C@ %p\n' | sort -u
 }
 
-# Prints the new lines of the logs, except for the nodes' own below the level of errors.
+# Prints the new lines of the logs, except for the nodes' own below the level of errors. Those about timers appear at any level
+# but debug, since no client gets their errors.
 show_output() {
     local log
     for log in "${log_descriptors[@]}"; do
-        grep -avE '^[0-9-]{10}T[0-9:.]{12}Z (debug|info|warning) ' <&"$log"
+        sed -E '/^\S+ (info|warning) machine a timer /b; /^[0-9-]{10}T[0-9:.]{12}Z (debug|info|warning) /d' <&"$log"
     done
 }
 

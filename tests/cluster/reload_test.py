@@ -27,6 +27,23 @@ def deposit(state, amount: int):
 
 bank.run()
 """
+TIMERS = """
+from raftd.machine import Refused, Service
+bank = Service("bank")
+
+@bank.command
+def deposit(state):
+    for key in "fee", "renamed", "changed":
+        state.schedule(key, {"op": "charge"}, after=0)
+    state["renamed"] = {"op": "gone"}
+    state["changed"] = {"op": "charge", "surplus": 1}
+
+@bank.private_command
+def charge(state):
+    raise Refused("would overdraw")
+
+bank.run()
+"""
 JAVASCRIPT_BANK = f"""
 import {{ Service }} from "{Path(ROOT, "api/javascript/machine.js").as_uri()}";
 const bank = new Service("bank");
@@ -121,6 +138,16 @@ class ReloadTest(LoggedTest):
         for text in ("SyntaxError", "ZeroDivisionError", "ModuleNotFoundError", "depositing 0"):
             self.assertEqual(self.count(text), 1, text)
         wait_for(lambda: not self.list_processes(), "all processes have ended")
+
+    def test_timers_that_fail_without_a_traceback_are_reported(self) -> None:
+        self.save("bank.py", TIMERS)
+        self.start("exec:python3 bank.py")
+        self.await_output(STARTED)
+        self.deposit()
+        for text in 'has ended: "fee": would overdraw', 'run again: "renamed": unknown command', 'run again: "changed": ':
+            self.await_output(text)
+        [hint] = [finding for finding in self.ask("GET", "doctor")["findings"] if finding["code"] == "timer_refused"]
+        self.assertIn("would overdraw", hint["evidence"])
 
     @unittest.skipUnless(shutil.which("node"), "needs Node.js")
     def test_javascript_reloads_for_its_sources_only(self) -> None:
