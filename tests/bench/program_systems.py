@@ -22,6 +22,10 @@ class Build:
     root: Path = ROOT
     version: str = ""  # Empty for this tree.
 
+    @property
+    def has_timers(self) -> bool:
+        return (self.root / "api/python/raftd/machine/_timers.py").exists()
+
 
 @dataclass(frozen=True)
 class System:

@@ -12,6 +12,7 @@ from steady_writes import SteadyWrites, find_percentile
 
 WAITING = int(os.environ.get("BENCH_KEYS") or 1_000_000)
 DUE = int(os.environ.get("BENCH_DUE") or 100_000)
+PERIODS = 10_000
 ALARM_GAP_MS = 37  # The cluster is idle again by then, and heartbeats have another period.
 LEAD_MS = 500
 DAY_MS = 86_400_000
@@ -76,20 +77,33 @@ def measure_waiting(system: System, seconds: float, count: int = WAITING) -> Fig
             "MiB of a node with expiring keys": keys_mib, "MiB of a node": mib, "memory, ratio": mib / keys_mib}
 
 
-def measure_due(system: System, seconds: float, count: int = DUE) -> Figures:
+def measure_due(system: System, seconds: float, count: int = DUE, recurs: bool = False) -> Figures:
     """An alarm that is due just after all other timers runs last, so its lateness is their duration."""
+    op = "fill_recurring" if recurs else "fill_timers"
     with start_service(system, seconds) as cluster:
         batches = cluster.measure(Workload("batches", 4, batch=1000), seconds / 4)["per_second"]
         begin_ms = read_clock_ms()
-        fill_keys(cluster, "fill_timers", count, at_ms=begin_ms + DAY_MS)  # This shows how long it takes.
+        fill_keys(cluster, op, count, at_ms=begin_ms + DAY_MS)  # This shows how long it takes.
         due_ms = read_clock_ms() + 2 * (read_clock_ms() - begin_ms) + LEAD_MS
-        fill_keys(cluster, "fill_timers", count, at_ms=due_ms)
+        fill_keys(cluster, op, count, at_ms=due_ms)
         cluster.propose({"op": "set_alarms", "times_ms": [due_ms + 1]})
         port = cluster.cluster.leader().port
         sleep_until(due_ms)
         with SteadyWrites(port, WRITES_PER_SECOND) as steady:
             wait_for_alarm(cluster, due_ms + 1)
-        assert list_values(cluster, "t") == []
+        if recurs:
+            assert cluster.cluster.leader().ask("GET", f"/v1/kv/t{count - 1:011}").json()["at_ms"] == due_ms + DAY_MS
+        else:
+            assert list_values(cluster, "t") == []
         rate = 1000 * count / (1 + list_values(cluster, "late/")[0])
     return {"batches, commands a second": batches, "timers a second": rate, "ratio": rate / batches,
             "longest wait of a client, ms": max(write.milliseconds for write in steady.writes)}
+
+
+def measure_catch_up(system: System, seconds: float, periods: int = PERIODS) -> Figures:
+    """One timer recurs every second from its planned time, and begins that many periods late."""
+    with start_service(system, seconds) as cluster:
+        begin_ms = read_clock_ms()
+        cluster.propose({"op": "tick", "at_ms": begin_ms - 1000 * periods, "left": periods, "begin_ms": begin_ms})
+        wait_for_alarm(cluster, begin_ms)
+        return {"seconds": list_values(cluster, "late/")[0] / 1000}

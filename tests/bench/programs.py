@@ -17,7 +17,7 @@ from peers.compare import ratio
 from program_maps import KEYS, RaftdMap, Setup, SyncObjMap, Workload
 from program_queries import measure_crash, measure_quick_queries, measure_report
 from program_systems import LANGUAGES, System, list_systems, unpack_release
-from program_timers import measure_due, measure_lateness, measure_waiting
+from program_timers import measure_catch_up, measure_due, measure_lateness, measure_waiting
 from program_watches import measure_watches
 from servers import fill
 
@@ -46,7 +46,8 @@ RESTART_COMMANDS = 100_000
 
 QUERY_ROWS = {"writes beside a report": measure_report, "writes beside a crashing query": measure_crash,
               "delay of a watch": measure_watches, "quick queries": measure_quick_queries}
-TIMER_ROWS = {"lateness of timers": measure_lateness, "waiting timers": measure_waiting, "due timers": measure_due}
+TIMER_ROWS = {"lateness of timers": measure_lateness, "waiting timers": measure_waiting, "due timers": measure_due,
+              "due timers that recur": partial(measure_due, recurs=True), "catch-up of timers": measure_catch_up}
 SERVICE_SECONDS = 4 * SECONDS  # A 99th percentile needs hundreds of samples.
 
 SYNCOBJ_SETTINGS = {"default PySyncObj": {}, "tuned PySyncObj": {"autoTickPeriod": 0.001, "appendEntriesPeriod": 0.002}}
@@ -93,8 +94,8 @@ def measure_restarts(systems: list[System], commands: int, rounds: int) -> Itera
 
 
 def measure_services(services: list[System], title: str, rounds: int, seconds: float) -> Iterator[Sample]:
-    """Yields and prints the figures of a row of queries or timers. Only this tree's timers are measured."""
-    for system in [system for system in services if title in QUERY_ROWS or not system.build.version] * rounds:
+    """Yields and prints the figures of a row of queries or timers."""
+    for system in [system for system in services if title in QUERY_ROWS or system.build.has_timers] * rounds:
         for name, figure in (QUERY_ROWS | TIMER_ROWS)[title](system, seconds).items():
             print(f"{title}: {name}: {system.name}: {format_figure([figure])}", flush=True)
             yield f"{title}: {name}", system.name, figure

@@ -395,7 +395,9 @@ class Programs(unittest.TestCase):
     def test_queries_and_timers_are_measured(self):
         rows = programs.QUERY_ROWS | programs.TIMER_ROWS | {"delay of a watch": partial(program_watches.measure_watches, count=3),
                                                             "waiting timers": partial(program_timers.measure_waiting, count=100),
-                                                            "due timers": partial(program_timers.measure_due, count=100)}
+                                                            "due timers": partial(program_timers.measure_due, count=100),
+                                                            "due timers that recur": partial(program_timers.measure_due, count=100, recurs=True),
+                                                            "catch-up of timers": partial(program_timers.measure_catch_up, periods=100)}
         with ThreadPoolExecutor(4) as pool:  # They mostly wait.
             futures = {(title, language): pool.submit(measure, System(language, "Service"), 0.2)
                        for title, measure in rows.items() for language in LANGUAGES}

@@ -22,6 +22,24 @@ service.command("fill_timers", (state, { start, end, value, at_ms: at }) => {
   for (let number = start; number < end; number++) state.schedule(`t${pad(number)}`, makePut(number, value), { at });
 });
 
+function scheduleRecurring(state, number, value, at) {
+  state.schedule(`t${pad(number)}`, { op: "recur", number, value, at_ms: at }, { at });
+}
+
+service.command("fill_recurring", (state, { start, end, value, at_ms: at }) => {
+  for (let number = start; number < end; number++) scheduleRecurring(state, number, value, at);
+});
+
+service.command("recur", (state, { number, value, at_ms: at }) => {
+  state.set(`k${pad(number % 1000)}`, pad(number) + value);
+  scheduleRecurring(state, number, value, at + DAY_MS);
+});
+
+service.command("tick", (state, { at_ms: at, left, begin_ms: begin }) => {
+  if (left) state.schedule("tick", { op: "tick", at_ms: at + 1000, left: left - 1, begin_ms: begin }, { at });
+  else state.set(`late/${begin}`, state.now - begin);
+});
+
 service.command("set_alarms", (state, { times_ms: times }) => {
   for (const at of times) state.schedule(`alarm/${at}`, { op: "ring", at_ms: at }, { at });
 });

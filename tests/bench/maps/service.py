@@ -32,6 +32,26 @@ def fill_timers(state: State, start: int, end: int, value: str, at_ms: int) -> N
 
 
 @service.command
+def fill_recurring(state: State, start: int, end: int, value: str, at_ms: int) -> None:
+    for number in range(start, end):
+        state.schedule(f"t{number:011}", {"op": "recur", "number": number, "value": value, "at_ms": at_ms}, at=at_ms / 1000)
+
+
+@service.command
+def recur(state: State, number: int, value: str, at_ms: int) -> None:
+    state[f"k{number % 1000:011}"] = f"{number:011}{value}"
+    fill_recurring(state, number, number + 1, value, at_ms + 1000 * DAY_SECONDS)
+
+
+@service.command
+def tick(state: State, at_ms: int, left: int, begin_ms: int) -> None:
+    if left:
+        state.schedule("tick", {"op": "tick", "at_ms": at_ms + 1000, "left": left - 1, "begin_ms": begin_ms}, at=at_ms / 1000)
+    else:
+        ring(state, begin_ms)
+
+
+@service.command
 def set_alarms(state: State, times_ms: list[int]) -> None:
     for at_ms in times_ms:
         state.schedule(f"alarm/{at_ms}", {"op": "ring", "at_ms": at_ms}, at=at_ms / 1000)
