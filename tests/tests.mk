@@ -155,10 +155,25 @@ THREAD_TESTS := $(foreach test,$(foreach r,$(ARCHIVES),$(call unit_sources,$(r),
 .PHONY: archive-units other-units units thread-units corpora preloads cluster-tests objects unlinked
 # One queue keeps the cores busy. The archives with the longest tests come first.
 slow_archives := api storage machine server
-archive-units: $(foreach a,$(slow_archives) $(filter-out $(slow_archives),$(ARCHIVES)),$($(a)_tests))
+archive_units := $(foreach a,$(slow_archives) $(filter-out $(slow_archives),$(ARCHIVES)),$($(a)_tests))
+archive-units: $(archive_units)
 	@tests/run-units $^
+
+# `make test` omits the long programs, and runs others in a short form. `make test-full` adds both kinds in full.
+long_units := $(patsubst %,$(BUILD)/tests/unit/%_test,storage/leveldb/internals/table_drop_inject \
+    $(addprefix server/machine/sqlite/sqlite_,script machine_work generated))
+shortened_units := $(patsubst %.c,$(BUILD)/%,$(shell grep -rlF --include='*_test.c' support/short_form.h tests/unit tests/raft))
+quick_units := $(filter-out $(long_units),$(archive_units))
+# These mostly wait, so they start first. At the end of the queue they would leave the cores idle.
+waiting_units := $(filter %/resolver_test %/discover_self_test %/disk_batch_test %/peers_test %/call_test,$(quick_units))
+.PHONY: quick-units long-units
+quick-units: $(waiting_units) $(quick_units)
+	@tests/run-units $^
+long-units: $(long_units) $(shortened_units)
+	@tests/run-units $^
+
 other-units: unit-thesis unit-linear
-# tests/run-all names these three parts.
+# tests/run-all names these three parts, the first one as quick-units and long-units.
 units: ## run all unit tests; SANITIZE= builds them with sanitizers
 	@$(UNLESS_DRY) tests/summarize $(MAKE) --no-print-directory archive-units unit-crash other-units
 
@@ -184,9 +199,9 @@ production-faults: all linear $(BUILD)/tests/cluster/hold_sync.so | $(SETUP)-fau
 # Every program that `make test-full` runs.
 .PHONY: test-programs unit-programs quick-programs thread-programs crash-programs
 test-programs: all libraries preloads unit-programs
-unit-programs: quick-programs crash-programs
+unit-programs: quick-programs crash-programs $(long_units)
 quick-programs: linear simulate-program $(BUILD)/scenarios $(FUZZERS:%=$(BUILD)/tests/fuzz/%_replay) \
-    $(foreach a,$(ARCHIVES),$($(a)_tests)) $(thesis_tests) $(linear_tests)
+    $(quick_units) $(thesis_tests) $(linear_tests)
 crash-programs: $(crash_tests)
 thread-programs: $(THREAD_TESTS:%.c=$(BUILD)/%)
 

@@ -4,6 +4,7 @@
  * RAFT_SEEDS=n runs the first n seeds, RAFT_SEED=n that one alone and tells all. */
 #include "tests/support/check_main.h"
 #include "tests/support/number_from.h"
+#include "tests/support/short_form.h"
 
 #include "tests/raft/thesis/cluster.h"
 
@@ -365,7 +366,7 @@ START_TEST(invariants_hold_through_trouble_and_calm_brings_progress) {
     if (only != 0) {
         run_seeds_apart(only, only, true);
     } else {
-        run_seeds_apart(1, number_from("RAFT_SEEDS", SEEDS), false);
+        run_seeds_apart(1, number_from("RAFT_SEEDS", is_short_form() ? SEEDS / 4 : SEEDS), false);
     }
 }
 END_TEST

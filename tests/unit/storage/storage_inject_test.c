@@ -3,6 +3,7 @@
 #include "storage/space.h"
 
 #include "tests/support/check_main.h"
+#include "tests/support/short_form.h"
 #include "tests/crash/inject.h"
 #include "tests/unit/storage/snapshot/snapshot_fixture.h"
 
@@ -479,16 +480,17 @@ START_TEST(a_reserve_is_held_whole_or_not_at_all) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_loop_test(tcase, a_store_that_cannot_be_made_is_made_the_next_time, 0, FAILURES);
-    tcase_add_loop_test(tcase, a_start_that_fails_says_so_and_loses_nothing, 0, FAILURES);
+    const int kinds = is_short_form() ? 1 : FAILURES;
+    tcase_add_loop_test(tcase, a_store_that_cannot_be_made_is_made_the_next_time, 0, kinds);
+    tcase_add_loop_test(tcase, a_start_that_fails_says_so_and_loses_nothing, 0, kinds);
     tcase_add_loop_test(tcase, a_write_that_has_no_room_once_is_done_all_the_same, 0, 2);
     tcase_add_loop_test(tcase, a_start_that_has_no_room_once_lets_the_reserve_go, 0, 2);
     tcase_add_test(tcase, a_table_that_has_no_room_costs_no_write);
     tcase_add_test(tcase, a_write_that_never_has_room_is_refused_and_what_was_promised_is_there);
     tcase_add_test(tcase, readings_beside_a_write_without_room_see_all);
     tcase_add_test(tcase, readings_wait_until_the_log_is_open_again_however_many_tries_it_takes);
-    tcase_add_loop_test(tcase, a_snapshot_is_whole_or_the_failure_is_said, 0, FAILURES);
-    tcase_add_loop_test(tcase, receiving_goes_on_after_a_failure_and_ends_with_the_whole_file, 0, FAILURES);
+    tcase_add_loop_test(tcase, a_snapshot_is_whole_or_the_failure_is_said, 0, kinds);
+    tcase_add_loop_test(tcase, receiving_goes_on_after_a_failure_and_ends_with_the_whole_file, 0, kinds);
     tcase_add_test(tcase, a_received_file_that_could_not_be_synced_is_received_again);
     tcase_add_test(tcase, a_received_file_whose_name_could_not_be_synced_is_synced_when_it_is_finished_again);
     tcase_add_test_raise_signal(tcase, a_checked_snapshot_that_cannot_be_read_ends_the_process, SIGABRT);

@@ -4,6 +4,7 @@
 #include "api/http/http.h"
 #include "api/limits/lingering.h"
 #include "tests/support/check_main.h"
+#include "tests/support/short_form.h"
 #include "tests/unit/api/harness.h"
 
 #include <stdio.h>
@@ -974,7 +975,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, large_bodies_together_are_bounded);
     tcase_add_test(tcase, a_large_command_that_would_find_no_room_is_refused_before_it_is_sent);
     tcase_add_test(tcase, heads_of_24_kib_are_answered_by_us);
-    tcase_add_test(tcase, what_there_is_no_room_to_answer_is_not_done);
+    if (!is_short_form()) {
+        tcase_add_test(tcase, what_there_is_no_room_to_answer_is_not_done);
+    }
     tcase_add_test(tcase, cookies_take_their_room_too);
     tcase_add_test(tcase, what_is_not_http_ends_the_connection_and_nothing_else);
 }

@@ -2,6 +2,7 @@
 #include "server/base/text.h"
 #include "server/peers/resolver.h"
 #include "tests/unit/server/peers_side.h"
+#include "tests/support/short_form.h"
 
 #include <semaphore.h>
 
@@ -419,7 +420,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, added_address_needs_no_trial);
     tcase_add_test(tcase, trial_of_an_address_that_the_name_has_lost_changes_nothing);
     tcase_add_loop_test(tcase, shared_name_moves_only_with_all_of_its_members, 0, 4);
-    tcase_add_loop_test(tcase, working_address_is_left_only_for_the_same_member, 0, sizeof servers / sizeof *servers);
+    tcase_add_loop_test(tcase, working_address_is_left_only_for_the_same_member, 0,
+                        is_short_form() ? 2 : (int)(sizeof servers / sizeof *servers));
     tcase_add_test(tcase, request_tries_all_addresses_and_keeps_its_host);
     tcase_add_test(tcase, name_that_appears_later_is_found_at_once);
     tcase_add_loop_test(tcase, last_address_is_used_until_both_name_and_host_are_gone, 0, 2);

@@ -3,6 +3,7 @@
 #include "storage/leveldb/internals/reclaim.h"
 #include "tests/support/check_main.h"
 #include "tests/support/storage/memory.h"
+#include "tests/support/short_form.h"
 #include "tests/unit/storage/fixture.h"
 
 #include <glob.h>
@@ -288,7 +289,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, values_are_packed_never_merged_and_finally_freed);
     tcase_add_loop_test(tcase, tables_are_dropped_unread_and_only_up_to_the_base, 0, 2);
     tcase_add_test(tcase, a_restart_between_deleting_and_merging_leaks_nothing);
-    tcase_add_test(tcase, entries_that_fill_a_table_each_are_freed);
+    if (!is_short_form()) {
+        tcase_add_test(tcase, entries_that_fill_a_table_each_are_freed);
+    }
     tcase_add_test(tcase, large_batches_get_no_zeros);
     tcase_add_test(tcase, damage_is_detected);
     tcase_set_timeout(tcase, 120);

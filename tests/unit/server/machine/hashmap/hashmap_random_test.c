@@ -2,6 +2,7 @@
  * at any time, and occasional restarts from a snapshot. */
 
 #include "tests/support/check_main.h"
+#include "tests/support/short_form.h"
 #include "tests/unit/server/machine/driver.h"
 
 #include <inttypes.h>
@@ -236,7 +237,7 @@ START_TEST(random_commands_agree_with_a_naive_map) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_loop_test(tcase, random_commands_agree_with_a_naive_map, 0, 8);
+    tcase_add_loop_test(tcase, random_commands_agree_with_a_naive_map, 0, is_short_form() ? 2 : 8);
 }
 
 CHECK_MAIN(add_tests)

@@ -6,6 +6,7 @@
 #include "server/machine/etcd/service_request.h"
 #include "tests/support/check_main.h"
 #include "tests/support/number_from.h"
+#include "tests/support/short_form.h"
 #include "tests/unit/server/machine/properties/etcd_requests.h"
 #include "tests/unit/server/machine/properties/keys.h"
 #include "tests/unit/server/machine/sqlite/sqlite_machine.h"
@@ -67,12 +68,13 @@ static void add_seeds(TCase *tcase, const char *name, const TTest *test, uint64_
 }
 
 static void add_tests(TCase *tcase) {
+    enum { SHORT_SEEDS = 9 }; /* One for each feature level, and one with large values and a raise of the level. */
     add_seeds(tcase, "register", register_has_the_properties, 9);
-    add_seeds(tcase, "hashmap", hashmap_has_the_properties, 18);
-    add_seeds(tcase, "etcd", etcd_has_the_properties, 26);
+    add_seeds(tcase, "hashmap", hashmap_has_the_properties, is_short_form() ? SHORT_SEEDS : 18);
+    add_seeds(tcase, "etcd", etcd_has_the_properties, is_short_form() ? SHORT_SEEDS : 26);
     add_seeds(tcase, "etcd", other_etcd_requests_are_the_same_in_both_encodings, 10);
     add_seeds(tcase, "hashmap", hashmap_reports_all_keys, 8);
-    add_seeds(tcase, "etcd", etcd_reports_all_keys, 24);
+    add_seeds(tcase, "etcd", etcd_reports_all_keys, is_short_form() ? SHORT_SEEDS : 24);
     add_seeds(tcase, "sqlite", sqlite_has_the_properties, 6);
 }
 

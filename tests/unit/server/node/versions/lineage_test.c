@@ -1,6 +1,7 @@
 #include "tests/unit/server/cluster_members.h"
 #include "tests/unit/server/cluster_versions.h"
 #include "tests/support/check_main.h"
+#include "tests/support/short_form.h"
 
 #include "server/node/snapshots/snapshot_receipt.h"
 #include "server/node/snapshots/snapshots.h"
@@ -631,28 +632,29 @@ START_TEST(deleted_record_ends_the_wait_for_a_lost_voter) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
+    const int seeds = is_short_form() ? 2 : SEEDS;
     tcase_set_timeout(tcase, 60);
     tcase_add_loop_test(tcase, rolling_upgrade_keeps_the_state_after_stops_and_crashes, 0, SEEDS);
-    tcase_add_loop_test(tcase, node_does_not_apply_what_it_has_missed, 0, SEEDS);
-    tcase_add_loop_test(tcase, drift_ends_with_the_upgrade, 0, SEEDS);
-    tcase_add_loop_test(tcase, majority_waits_for_the_only_node_that_applied_a_command, 0, SEEDS);
-    tcase_add_loop_test(tcase, command_that_no_node_applied_does_not_block, 0, SEEDS);
-    tcase_add_loop_test(tcase, after_a_crash_of_all_one_node_must_go_back, 0, SEEDS);
-    tcase_add_loop_test(tcase, rejection_stands_against_a_majority_of_another_version, 0, SEEDS);
-    tcase_add_loop_test(tcase, node_that_has_drifted_declines_leadership, 0, SEEDS);
-    tcase_add_loop_test(tcase, new_member_does_not_replay_for_a_suspended_cluster, 0, SEEDS);
-    tcase_add_loop_test(tcase, snapshot_of_a_suspended_leader_suspends, 0, SEEDS);
-    tcase_add_loop_test(tcase, snapshot_that_ends_after_an_election_does_not_resume_the_winner, 0, SEEDS);
-    tcase_add_loop_test(tcase, snapshot_from_before_an_edit_of_the_leader_does_not_resume, 0, SEEDS);
-    tcase_add_loop_test(tcase, leader_that_is_suspended_within_its_term_names_its_lineage, 0, SEEDS);
-    tcase_add_loop_test(tcase, node_that_missed_an_edit_within_a_term_does_not_apply_its_commands, 0, SEEDS);
-    tcase_add_loop_test(tcase, node_reports_commands_that_only_its_snapshot_has, 0, SEEDS);
-    tcase_add_loop_test(tcase, leader_that_has_drifted_sends_no_snapshot, 0, SEEDS);
-    tcase_add_loop_test(tcase, restarted_leader_does_not_suspend_a_follower_of_its_last_lineage, 0, SEEDS);
-    tcase_add_loop_test(tcase, halted_leader_of_another_version_begins_no_lineage, 0, SEEDS);
-    tcase_add_loop_test(tcase, snapshot_confirms_the_commands_of_a_mixed_follower, 0, 2 * SEEDS);
+    tcase_add_loop_test(tcase, node_does_not_apply_what_it_has_missed, 0, seeds);
+    tcase_add_loop_test(tcase, drift_ends_with_the_upgrade, 0, seeds);
+    tcase_add_loop_test(tcase, majority_waits_for_the_only_node_that_applied_a_command, 0, seeds);
+    tcase_add_loop_test(tcase, command_that_no_node_applied_does_not_block, 0, seeds);
+    tcase_add_loop_test(tcase, after_a_crash_of_all_one_node_must_go_back, 0, seeds);
+    tcase_add_loop_test(tcase, rejection_stands_against_a_majority_of_another_version, 0, seeds);
+    tcase_add_loop_test(tcase, node_that_has_drifted_declines_leadership, 0, seeds);
+    tcase_add_loop_test(tcase, new_member_does_not_replay_for_a_suspended_cluster, 0, seeds);
+    tcase_add_loop_test(tcase, snapshot_of_a_suspended_leader_suspends, 0, seeds);
+    tcase_add_loop_test(tcase, snapshot_that_ends_after_an_election_does_not_resume_the_winner, 0, seeds);
+    tcase_add_loop_test(tcase, snapshot_from_before_an_edit_of_the_leader_does_not_resume, 0, seeds);
+    tcase_add_loop_test(tcase, leader_that_is_suspended_within_its_term_names_its_lineage, 0, seeds);
+    tcase_add_loop_test(tcase, node_that_missed_an_edit_within_a_term_does_not_apply_its_commands, 0, seeds);
+    tcase_add_loop_test(tcase, node_reports_commands_that_only_its_snapshot_has, 0, seeds);
+    tcase_add_loop_test(tcase, leader_that_has_drifted_sends_no_snapshot, 0, seeds);
+    tcase_add_loop_test(tcase, restarted_leader_does_not_suspend_a_follower_of_its_last_lineage, 0, seeds);
+    tcase_add_loop_test(tcase, halted_leader_of_another_version_begins_no_lineage, 0, seeds);
+    tcase_add_loop_test(tcase, snapshot_confirms_the_commands_of_a_mixed_follower, 0, 2 * seeds);
     tcase_add_loop_test(tcase, leader_awaits_its_disk_only_while_versions_are_mixed, 0, 2);
-    tcase_add_loop_test(tcase, deleted_record_ends_the_wait_for_a_lost_voter, 0, SEEDS);
+    tcase_add_loop_test(tcase, deleted_record_ends_the_wait_for_a_lost_voter, 0, seeds);
     tcase_add_test(tcase, candidate_resumes_if_its_snapshot_has_all_commands);
     tcase_add_test(tcase, node_that_stays_suspended_reports_its_new_state);
     tcase_add_test(tcase, request_that_was_overtaken_does_not_restore_a_lineage);

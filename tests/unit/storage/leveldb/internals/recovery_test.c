@@ -4,6 +4,7 @@
 
 #include "storage/crc32c.h"
 #include "tests/support/check_main.h"
+#include "tests/support/short_form.h"
 #include "tests/unit/storage/fixture.h"
 
 enum { BATCHES = 5, PIECES = 16 };
@@ -470,15 +471,18 @@ START_TEST(a_store_cut_and_written_again_goes_on) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
+    const int pieces = is_short_form() ? 1 : PIECES;
     tcase_add_test(tcase, a_killed_process_loses_nothing);
     tcase_add_test(tcase, a_deleted_log_is_damage);
-    tcase_add_test(tcase, a_log_cut_at_any_byte_is_damage);
+    if (!is_short_form()) { /* The next test cuts the log, too. */
+        tcase_add_test(tcase, a_log_cut_at_any_byte_is_damage);
+    }
     tcase_add_test(tcase, a_last_batch_torn_by_a_loss_of_power_is_cut_off);
     tcase_add_test(tcase, a_last_batch_that_is_zeros_from_any_byte_on_is_cut_off);
     tcase_add_test(tcase, a_lost_page_of_a_large_last_batch_cuts_all_of_it);
     tcase_add_test(tcase, a_log_that_ends_in_zeros_is_whole);
-    tcase_add_loop_test(tcase, any_flipped_bit_of_the_log_is_damage, 0, PIECES);
-    tcase_add_loop_test(tcase, any_flipped_bit_of_the_log_without_a_floor_costs_no_more_than_the_last_batch, 0, PIECES);
+    tcase_add_loop_test(tcase, any_flipped_bit_of_the_log_is_damage, 0, pieces);
+    tcase_add_loop_test(tcase, any_flipped_bit_of_the_log_without_a_floor_costs_no_more_than_the_last_batch, 0, pieces);
     tcase_add_test(tcase, a_flipped_bit_of_the_manifest_is_damage_or_without_effect);
     tcase_add_test(tcase, a_length_in_the_manifest_that_swallows_a_record_is_damage);
     tcase_add_test(tcase, a_manifest_cut_at_any_byte_is_damage);
