@@ -8,7 +8,7 @@ import tempfile
 import unittest
 
 from followers import Streamer
-from harness import ROOT, ClusterTest, wait_for
+from harness import ROOT, SLOW_CLOCK, ClusterTest, wait_for
 from processes import list_children
 from replays import commit
 
@@ -42,7 +42,9 @@ class ServiceTest(ClusterTest):
         self.program = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="raftd-test-")), "alarms.py")
         self.program.write_text(PROGRAM)
         options = ["--machine", f"exec:{sys.executable} -SB {self.program}"]
-        self.nodes = self.cluster(3, election="2s", extra=options, environment={"PYTHONPATH": f"{ROOT}/api/python"}).start().nodes
+        # A node also refreshes a watch after 10 s, which would hide a missed change. The slow clock puts that beyond the deadline.
+        environment = {"PYTHONPATH": f"{ROOT}/api/python", **SLOW_CLOCK, "TEST_DRIFT_PERCENT": "25"}
+        self.nodes = self.cluster(3, election="500ms", extra=options, environment=environment).start().nodes
 
     def watch(self, operation: str) -> Streamer:
         """The stream has no timeout, since a new one would run the query again."""
