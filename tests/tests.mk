@@ -13,10 +13,24 @@ $(LIB)/libmemory_storage.a: $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/support
 	$(call say,archive)$(AR) rcs $@ $^
 test_archives = $(patsubst %,$(LIB)/lib%.a,$(if $(filter storage,$(1)),memory_storage) $(1))
 
+# Whole clusters in one process. As an archive, the harness pulls the node only into the tests that use it.
+cluster_source := tests/unit/server/cluster.c
+cluster_object := $(cluster_source:%.c=$(BUILD)/%.o)
+server_harness := $(LIB)/libcluster.a
+$(cluster_object): | $(SETUP)-test
+$(server_harness): $(cluster_object)
+	@mkdir -p $(@D)
+	@rm -f $@
+	$(call say,archive)$(AR) rcs $@ $^
+# The simulator and the fuzzer of the node compile it with their stand-ins for Check.
+$(BUILD)/tests/simulation/cluster.o $(BUILD)/tests/fuzz/cluster.o: $(cluster_source) $(BUILD)/flags
+	@mkdir -p $(@D)
+	$(call say,compile)$(CC) $(ALL_CFLAGS) $(TEST_CFLAGS) -MMD -MP -c -o $@ $<
+
 define archive_tests
 $(1)_tests := $$(patsubst %.c,$$(BUILD)/%,$$(call unit_sources,$(1),*_test.c))
-$(1)_helpers := $$(patsubst %.c,$$(BUILD)/%.o,$$(filter-out %_test.c,$$(call unit_sources,$(1),*.c)))
-$$($(1)_tests): %: %.o $$($(1)_helpers) $$(call test_archives,$$(uses_$(1)))
+$(1)_helpers := $$(patsubst %.c,$$(BUILD)/%.o,$$(filter-out %_test.c $$(cluster_source),$$(call unit_sources,$(1),*.c)))
+$$($(1)_tests): %: %.o $$($(1)_helpers) $$($(1)_harness) $$(call test_archives,$$(uses_$(1)))
 	$$(call say,link)$$(CC) $$(ALL_LDFLAGS) $$(FAST_LINKER) -o $$@ $$^ $$(LIBS) $$(CHECK_LIBS)
 $$($(1)_tests:=.o) $$($(1)_helpers): | $$(SETUP)-test
 .PHONY: unit-$(1)
@@ -130,7 +144,7 @@ unit-linear: $(linear_tests) $(BUILD)/linear
 	    tests/run-test support/linear/program_test python3 -B tests/support/linear/program_test.py -v'
 
 # The simulator: whole clusters in one process. Its harness is the unit tests', with a stand-in for Check.
-simulation_objects := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/simulation/*.c tests/simulation/*/*.c))
+simulation_objects := $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/simulation/*.c tests/simulation/*/*.c)) $(BUILD)/tests/simulation/cluster.o
 $(simulation_objects): ALL_CFLAGS += -Itests/simulation/check
 # tests/simulation/etcd/transport.c replaces these functions of the gRPC server.
 simulation_wraps := $(patsubst %,-Xlinker --wrap=grpc_%,send send_source unsent end)
@@ -294,6 +308,6 @@ coverage: ## show what the tests run of each file: build/coverage/index.html
 # Compiles all C files, to show their warnings. The tests are not linked.
 test_objects := $(foreach r,$(ARCHIVES),$($(r)_tests:=.o) $($(r)_helpers)) $(thesis_tests:=.o) $(thesis_helpers) $(story_objects) \
     $(crash_tests:=.o) $(crash_calls) $(crash_helpers) $(linear_tests:=.o) $(BUILD)/tests/support/linear/main.o $(simulation_objects) $(load_objects) \
-    $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/fuzz/*.c)) $(BUILD)/tests/support/client/hammer.o $(BUILD)/tests/crash/leave.o
+    $(patsubst %.c,$(BUILD)/%.o,$(wildcard tests/fuzz/*.c)) $(BUILD)/tests/support/client/hammer.o $(BUILD)/tests/crash/leave.o $(cluster_object)
 unlinked: $(ARCHIVES:%=$(LIB)/lib%.a) $(patsubst %.c,$(BUILD)/%.o,$(TOP_SOURCES) $(CTL_SOURCES))
 objects: all libraries $(LIB)/liblinear.a $(test_objects) $(PRELOADS) $(TEST_MACHINES) ## compile everything, tests included, and run nothing

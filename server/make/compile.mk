@@ -66,12 +66,13 @@ endif
 # Tests override functions of the C library. _FORTIFY_SOURCE would bypass the overrides with its inline variants (raftd and LevelDB use none
 # of those for system calls on files). Default visibility lets shared libraries resolve to the overrides, too.
 TEST_CFLAGS = $(if $(filter tests/%,$<),-isystem tests/support/check -U_FORTIFY_SOURCE -fvisibility=default) $(TEST_OPTIMIZE)
-# Optimizing a test takes longer than running it. The randomized tests and the simulator are the exception.
-TEST_OPTIMIZE = $(if $(UNOPTIMIZED),-O0 $(QUICK),$(if $(filter -O2,$(OPTIMIZE)),$(if $(filter %_random_test.c tests/simulation/%,$<),-O1 $(QUICK))))
+# Optimizing a test takes longer than running it. The randomized tests, the simulator and its harness are the exception.
+TEST_OPTIMIZE = $(if $(UNOPTIMIZED),-O0 $(QUICK),$(if $(filter -O2,$(OPTIMIZE)),$(if $(filter $(LIGHTLY_OPTIMIZED),$<),-O1 $(QUICK))))
 # Line numbers and hardening take an eighth of a test's compile time. Sanitizers or other CFLAGS keep them.
 QUICK := $(if $(SANITIZE)$(subst -g1,,$(CFLAGS)),,-g0 -fno-stack-protector -fno-stack-clash-protection)
-RANDOMIZED := %_random_test.c tests/raft/thesis/random% tests/raft/thesis/cluster% tests/fuzz/vector_fuzz.c
-UNOPTIMIZED = $(strip $(if $(SANITIZE),$(filter tests/unit/% tests/raft/thesis/% tests/crash/%,$<), \
+LIGHTLY_OPTIMIZED := %_random_test.c tests/simulation/% tests/unit/server/cluster.c
+RANDOMIZED := $(LIGHTLY_OPTIMIZED) tests/raft/thesis/random% tests/raft/thesis/cluster% tests/fuzz/vector_fuzz.c
+UNOPTIMIZED = $(strip $(if $(SANITIZE),$(filter tests/unit/% tests/raft/thesis/% tests/crash/%,$(filter-out tests/unit/server/cluster.c,$<)), \
     $(filter-out $(RANDOMIZED),$(filter tests/unit/% tests/raft/% tests/fuzz/%,$<))))
 ALL_CFLAGS := -std=c11 -D_GNU_SOURCE -DRAFTD_VERSION='"$(VERSION)"' '-ffile-prefix-map=$(CURDIR)=.' -I. $(WARNINGS) $(OPTIMIZE) $(HARDENING) $(SANITIZE_FLAGS) -pthread $(CFLAGS)
 ALL_LDFLAGS := $(HARDENED_LINK) $(SANITIZE_FLAGS) $(SANITIZE_LINK) -pthread $(LDFLAGS)

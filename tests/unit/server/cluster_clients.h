@@ -34,17 +34,7 @@ struct client {
     raft_index floor; /* What others had been told when it asked. */
 };
 
-static inline struct client *client_new(struct cluster *cluster, size_t at) {
-    struct client *client = memory_zalloc(sizeof *client);
-    client->member = &cluster->members[at];
-    client->life = client->member->life;
-    client->asked_ms = cluster->now_ms;
-    client->asked_at = ++cluster->moments;
-    cluster->clients =
-        memory_grow(cluster->clients, &cluster->client_capacity, cluster->client_count + 1, sizeof *cluster->clients);
-    cluster->clients[cluster->client_count++] = client;
-    return client;
-}
+struct client *client_new(struct cluster *cluster, size_t at);
 
 static inline void client_answered(struct client *client, size_t count) {
     ck_assert_msg(!client->cancelled, "a cancelled client was answered");
@@ -76,30 +66,8 @@ static inline void client_proposed(void *context, const struct message_outcome *
 }
 
 /* Commands, one a line. */
-static inline struct client *cluster_propose_with(struct cluster *cluster, size_t at, const char *commands,
-                                                  uint32_t timeout_ms, bool forward) {
-    struct client *client = client_new(cluster, at);
-    struct buffer *body = buffer_copy(commands, strlen(commands));
-    struct json_span spans[1024];
-    size_t count = 0;
-    const char *line = body->data;
-    const char *end = body->data + body->size;
-    while (line < end) {
-        const char *next = memchr(line, '\n', (size_t)(end - line));
-        size_t size = (size_t)((next == NULL ? end : next) - line);
-        size_t offset;
-        ck_assert_uint_lt(count, sizeof spans / sizeof *spans);
-        ck_assert(json_scan(line, size, &spans[count], &offset));
-        count++;
-        line = next == NULL ? end : next + 1;
-    }
-    const struct node_proposal proposal = {.body = body, .commands = spans, .count = count};
-    const struct node_wait wait = {timeout_ms, forward};
-    client->ticket = node_propose(cluster_node(cluster, at), &proposal, wait, client_proposed, client);
-    ck_assert_uint_eq(client->answers, 0);
-    buffer_release(body);
-    return client;
-}
+struct client *cluster_propose_with(struct cluster *cluster, size_t at, const char *commands, uint32_t timeout_ms,
+                                    bool forward);
 
 static inline struct client *cluster_propose(struct cluster *cluster, size_t at, const char *commands) {
     return cluster_propose_with(cluster, at, commands, NODE_TIMEOUT_DEFAULT_MS, true);
@@ -179,23 +147,7 @@ struct query {
     bool stay;           /* forward=false */
 };
 
-static inline struct client *cluster_query_with(struct cluster *cluster, size_t at, struct query query) {
-    struct client *client = client_new(cluster, at);
-    const char *text = query.text == NULL ? GET("a") : query.text;
-    struct buffer *body = buffer_copy(text, strlen(text));
-    const struct node_query wanted = {
-        .body = body,
-        .query = {body->data, body->size},
-        .consistency = query.consistency,
-        .catch_up = query.catch_up,
-        .min_index = query.min_index,
-        .wait = {query.timeout_ms == 0 ? NODE_TIMEOUT_DEFAULT_MS : query.timeout_ms, !query.stay},
-    };
-    client->ticket = node_query(cluster_node(cluster, at), &wanted, client_queried, client);
-    ck_assert_uint_eq(client->answers, 0);
-    buffer_release(body);
-    return client;
-}
+struct client *cluster_query_with(struct cluster *cluster, size_t at, struct query query);
 
 static inline struct client *cluster_read_session(struct cluster *cluster, size_t at, uint64_t session) {
     struct client *client = client_new(cluster, at);
@@ -308,25 +260,9 @@ static inline struct client *client_await(struct client *client) {
     return client;
 }
 
-static inline void assert_problem(const struct client *client, enum problem_code code, bool unknown) {
-    ck_assert_uint_eq(client->answers, 1);
-    for (size_t i = 0; i < client->count; i++) {
-        const struct problem *problem = &client->lines[i].problem;
-        ck_assert_msg(problem->code == code, "line %zu: %s (%s), not %s", i,
-                      problem->code == PROBLEM_NONE ? client->lines[i].text : problem_name(problem->code), problem->detail,
-                      code == PROBLEM_NONE ? "done" : problem_name(code));
-        ck_assert_msg(problem->outcome_unknown == unknown, "line %zu: %s: unknown %d", i, problem->detail,
-                      problem->outcome_unknown);
-    }
-}
+void assert_problem(const struct client *client, enum problem_code code, bool unknown);
 
-static inline void assert_line(const struct client *client, size_t line, const char *result) {
-    ck_assert_uint_eq(client->answers, 1);
-    ck_assert_uint_lt(line, client->count);
-    ck_assert_msg(client->lines[line].problem.code == PROBLEM_NONE, "%s: %s",
-                  problem_name(client->lines[line].problem.code), client->lines[line].problem.detail);
-    ck_assert_str_eq(client->lines[line].text, result);
-}
+void assert_line(const struct client *client, size_t line, const char *result);
 
 static inline void assert_result(const struct client *client, const char *result) {
     ck_assert_uint_eq(client->count, 1);
@@ -361,21 +297,6 @@ static inline char *machine_contents(struct cluster *cluster, size_t at) {
     return json_writer_take(&contents, &size);
 }
 
-static inline void assert_machines_equal(struct cluster *cluster) {
-    char *first = NULL;
-    for (size_t i = 0; i < cluster->count; i++) {
-        if (cluster->members[i].node == NULL) {
-            continue;
-        }
-        char *contents = machine_contents(cluster, i);
-        if (first == NULL) {
-            first = contents;
-        } else {
-            ck_assert_str_eq(contents, first);
-            free(contents);
-        }
-    }
-    free(first);
-}
+void assert_machines_equal(struct cluster *cluster);
 
 #endif
