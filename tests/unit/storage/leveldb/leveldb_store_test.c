@@ -1,6 +1,7 @@
 /* The store on disk: against its twin in memory, reopened, locked, failing, and with damaged tables. */
 #include "tests/support/check_main.h"
 #include "tests/support/storage/memory.h"
+#include "tests/support/short_form.h"
 #include "tests/unit/storage/fixture.h"
 
 #include <signal.h>
@@ -455,8 +456,11 @@ START_TEST(a_table_damaged_while_the_store_is_open_is_seen_by_every_reading) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_loop_test(tcase, random_writes_leave_what_they_leave_in_memory_also_after_reopening, 0, SEEDS);
-    tcase_add_test(tcase, batches_larger_than_the_write_buffer_come_back);
+    tcase_add_loop_test(tcase, random_writes_leave_what_they_leave_in_memory_also_after_reopening, 0,
+                        is_short_form() ? 2 : SEEDS);
+    if (!is_short_form()) {
+        tcase_add_test(tcase, batches_larger_than_the_write_buffer_come_back);
+    }
     tcase_add_test(tcase, what_was_known_to_be_committed_is_known_after_a_start);
     tcase_add_test(tcase, a_store_in_use_is_locked);
     tcase_add_test(tcase, a_store_in_use_by_another_process_is_locked_until_that_ends);

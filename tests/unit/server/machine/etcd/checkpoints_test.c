@@ -3,6 +3,7 @@
 #include "server/machine/btree/cow_cursor.h"
 #include "server/machine/etcd/snapshot.h"
 #include "server/machine/etcd/store.h"
+#include "tests/support/short_form.h"
 #include "tests/unit/server/machine/etcd/etcd.h"
 
 #include <stdio.h>
@@ -53,7 +54,8 @@ static void check_equal(struct cow_tree *left, struct cow_tree *right, const str
 /* Compares reads of old revisions with and without checkpoints. */
 static void check_views(const struct store *store, uint64_t *random) {
     ck_assert_uint_gt(store->checkpoints.count, 0);
-    for (int i = 0; i < READS; i++) {
+    const int reads = is_short_form() ? READS / 8 : READS;
+    for (int i = 0; i < reads; i++) {
         int64_t oldest = store->compacted > 1 ? store->compacted : 1;
         int64_t revision = oldest + (int64_t)(draw(random) % (uint64_t)(store->revision - oldest + 1));
         struct key_range range = key_range_of((struct json_span){"100", 3}, (struct json_span){"3", 1});

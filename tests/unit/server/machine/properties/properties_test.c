@@ -75,7 +75,7 @@ static void add_tests(TCase *tcase) {
     add_seeds(tcase, "etcd", other_etcd_requests_are_the_same_in_both_encodings, 10);
     add_seeds(tcase, "hashmap", hashmap_reports_all_keys, 8);
     add_seeds(tcase, "etcd", etcd_reports_all_keys, is_short_form() ? SHORT_SEEDS : 24);
-    add_seeds(tcase, "sqlite", sqlite_has_the_properties, 6);
+    add_seeds(tcase, "sqlite", sqlite_has_the_properties, is_short_form() ? 2 : 6);
 }
 
 CHECK_MAIN(add_tests)
