@@ -44,6 +44,7 @@ void service_model_expire(struct service *service, const struct raft_entry *entr
         const uint64_t expires_ms = service->keys[key].expires_ms;
         ck_assert_msg(expires_ms != 0 && expires_ms <= now_ms, "%s expires early, at index %" PRIu64,
                       service_keys[key].name, entry->id.index);
+        renewals_check_expiry(service->renewals, entry->id.index, expires_ms);
         service->expired_ms = MAX(service->expired_ms, expires_ms);
         service->keys[key] = (struct model_key){0};
         service->touched[key] = entry->id.index;

@@ -103,6 +103,8 @@ struct model_key {
 
 struct service {
     struct simulation *simulation;
+    struct renewals *renewals; /* Owned. */
+
     bool is_calm; /* The faults have ended: handlers do not refuse, draw a TTL, or change a timer. */
     uint64_t broken_until_ms[CLUSTER_MAX]; /* The member's program cannot start before this time. */
     uint64_t failures;                     /* The calls that have failed. */
@@ -211,6 +213,15 @@ bool handlers_run_command(struct service *service, struct process *process);
 void handlers_run_query(struct service *service, struct process *process);
 /* Writes the result of a query that finds this value. */
 void handlers_write_value(uint64_t value, struct json_writer *writer);
+
+/* -- renewals.c -- */
+void renewals_create(struct service *service);
+void renewals_destroy(struct renewals *renewals);
+void renewals_step(struct service *service);
+/* In some seeds, lets the clients renew with slow handlers and transfers, but without the faults that exempt them. */
+void renewals_run_drill(struct service *service);
+/* Checks that the entry at `index`, which expires a key that fell due at `due_ms`, has overtaken no renewal. */
+void renewals_check_expiry(const struct renewals *renewals, raft_index index, uint64_t due_ms);
 
 /* -- watched.c -- */
 /* Returns the topic of a watched query, or KEYS_MAX for another request. */

@@ -12,6 +12,7 @@ static uint64_t read_clock_us(void *member) {
 void service_create(struct simulation *simulation) {
     struct service *service = simulation->service = memory_zalloc(sizeof *service);
     service->simulation = simulation;
+    renewals_create(service);
     const struct machine *machine = service_state_open("random", program_create_driver(service), (struct json_span){0});
     for (size_t i = 0; i < simulation->cluster->count; i++) {
         simulation->cluster->members[i].options.machine = machine;
@@ -27,6 +28,7 @@ void service_destroy(struct service *service) {
             free(service->runs[i].outcome);
         }
         free(service->runs);
+        renewals_destroy(service->renewals);
         free(service);
     }
 }
@@ -119,6 +121,7 @@ static void change_memory(struct service *service) {
 }
 
 void service_step(struct service *service) {
+    renewals_step(service);
     renew_key(service);
     timers_step(service);
     if (fault_happens(service->simulation, FAULT_PROGRAM)) {
@@ -230,6 +233,7 @@ static void check_majority(struct service *service, const char *command) {
 }
 
 void service_finish(struct service *service, const char *command) {
+    renewals_run_drill(service);
     await_expiries(service);
     check_majority(service, command);
 }

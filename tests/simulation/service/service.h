@@ -4,6 +4,7 @@
  *     exchanges.c   the library: the messages of docs/service-protocol.md, and the caches
  *     reads.c       the library's `get` and `scan`
  *     handlers.c    the author's code, whose outcomes and changes are random
+ *     renewals.c    clients that renew keys through any node, and the check that no expiry overtakes them
  *     watched.c     the handler of watched queries, whose reads depend on the values that it finds
  *     timers.c      the clocks and the feature level that timers depend on
  *     model.c       replays the committed log from the records of the handlers
