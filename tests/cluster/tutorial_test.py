@@ -102,7 +102,7 @@ class TutorialTest(LoggedTest):
         self.assertEqual(self.post("propose", **cheque, amount=5, issued="9999-01-01")["refusal"]["code"], "postdated")
 
     def test_the_migration_converts_every_key_once(self) -> None:
-        handler, loop = find_blocks("python", "Migrate in batches")
+        _, handler, loop = find_blocks("python", "Migrate in batches")
         self.write_bank(handler + "@bank.command\ndef fill(state):\n    for n in range(2500): state[f'{n:04}'] = n\n"
                         "@bank.query\ndef dump(state): return list(state.values())\n")
         (self.folder / "loop.py").write_text(loop)
@@ -112,18 +112,41 @@ class TutorialTest(LoggedTest):
             self.run_shell(f"PYTHONPATH=api/python RAFTD_URLS={self.url} python3 loop.py")
             self.assertEqual(self.post("query", op="dump")["result"], [{"balance": n} for n in range(2500)])
 
-    def test_the_migration_keeps_the_second_index(self) -> None:
-        self.write_bank(find_blocks("python", "Keep a second index")[0] + find_blocks("python", "Migrate in batches")[0])
-        self.start_cluster("bank.py")
-        self.post("propose", op="add_payment", account="ann", amount=5)
-        self.assertIsNone(self.post("propose", op="migrate")["result"])
-        self.assertEqual(self.post("query", op="newest_payments", account="ann")["result"], [{"account": "ann", "amount": 5}])
+    def check_examples(self, text: str, min_count: int) -> None:
+        manual.check(self, re.sub(r":800([123])/", lambda port: f":{self.port + int(port[1]) - 1}/", text), [], min_count)
 
-    def test_the_fee_recurs_without_drift(self) -> None:
-        self.write_bank(find_blocks("python", "Act later")[0])
-        (self.folder / "fee.py").write_text("from bank import bank\nbox = bank.sandbox()\nbox.propose({'op': 'subscribe', 'account': 'ann'})\n"
+    def test_the_bank_works_from_the_first_deposit_until_after_the_migration(self) -> None:
+        self.write_bank("".join([*find_blocks("python", "Keep a second index"), *find_blocks("python", "Act later"),
+                                 find_blocks("python", "Send mail through a worker")[0]]))
+        self.start_cluster("bank.py")
+        for heading in "A bank in fifteen lines", "Keep a second index", "Send mail through a worker":
+            self.check_examples(manual.page(TUTORIAL, heading), 2)
+        schedule, read = find_blocks("sh", "Act later")[0].split("sleep 3\n")
+        self.check_examples(f"```sh\n{schedule}```", 1)
+        wait_for(lambda: self.post("query", op="balance", account="bob")["result"], "the timer has run")
+        self.check_examples(f"```sh\n{read}```", 1)
+        self.stop_cluster()
+
+        handlers, migrate, loop = find_blocks("python", "Migrate in batches")
+        [first_handlers] = re.findall(r"(?s)@bank.*(?=if __name__)", find_blocks("python", "A bank in fifteen lines")[0])
+        bank = self.folder / "bank.py"
+        bank.write_text(bank.read_text().replace(first_handlers, handlers + migrate))
+        (self.folder / "loop.py").write_text(loop)
+        self.start_cluster("bank.py")
+        self.assertEqual(self.post("query", op="balance", account="ann")["result"], 5)
+        self.run_shell(f"PYTHONPATH=api/python RAFTD_URLS={self.url} python3 loop.py")
+        self.check_examples(manual.page(TUTORIAL, "Migrate in batches"), 2)
+        self.post("propose", op="subscribe", account="bob")
+        self.assertEqual(self.post("query", op="balance", account="bob")["result"], 8)
+        self.assertEqual(self.post("query", op="newest_payments", account="ann")["result"],
+                         [{"account": "ann", "amount": amount} for amount in (4, 3)])
+        self.assertEqual(self.post("query", op="next_mail")["result"][1]["to"], "ann")
+
+    def test_the_bonus_recurs_without_drift(self) -> None:
+        self.write_bank(find_blocks("python", "Act later")[1])
+        (self.folder / "pay.py").write_text("from bank import bank\nbox = bank.sandbox()\nbox.propose({'op': 'subscribe', 'account': 'ann'})\n"
                                             "box.advance(3 * 24 * 3600)\nprint(box.query({'op': 'balance', 'account': 'ann'}))\n")
-        self.assertEqual(self.run_shell("PYTHONPATH=api/python python3 fee.py"), "-4\n")
+        self.assertEqual(self.run_shell("PYTHONPATH=api/python python3 pay.py"), "4\n")
 
     def test_the_second_index_lists_the_newest_payments(self) -> None:
         self.write_bank(find_blocks("python", "Keep a second index")[0])
