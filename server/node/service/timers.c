@@ -300,7 +300,8 @@ static size_t choose_limit(const struct timer_round *round, size_t limit) {
     if (next.expires_ms <= round->utc_ms && timer_queue_get_index(round->queue, next.pair) >= round->batch->first_index) {
         return done; /* Timers are catching up, so a longer round would be overtaken. */
     }
-    return MIN(round->done < round->count ? 2 * done : MAX(2 * done, limit), TIMERS_ROUND_MAX);
+    const size_t least = round->done < round->count ? limit / 2 : limit; /* One short round may be due to the host. */
+    return MIN(MAX(2 * done, least), TIMERS_ROUND_MAX);
 }
 
 void timers_finish(struct node *node, struct timer_round *round, bool is_appended, const struct problem *problem) {
