@@ -9,7 +9,7 @@ compose_file=docker-compose.yml
 . tests/packaging/docker/common.sh
 require_free_ports 8701 8702 8703
 top=$PWD
-page=$top/docs/upgrade.md
+page=$top/docs/machine-interface.md
 example=server/machine/examples/jobs
 copy=$(mktemp -d)
 app="$copy/my code/$project"
@@ -151,10 +151,10 @@ run_compose up --build -d
 until_true 60 "the released example takes a job" post 1 propose '{"op":"add","task":"laundry"}'
 run_compose kill
 cp -R "$top/$example/." .
-rejects "after a pull, compose prints the step" "$(grep '^sed .*jobs.py' "$page")" "${compose[@]}" up --build -d
+rejects "after a pull, compose prints the step" "$(grep '^sed .*jobs.py' "$top/CHANGELOG.md")" "${compose[@]}" up --build -d
 cd "$copy/clone"
 rejects "without the step, the script points to it" "Move from a Machine" server/package/deploy.sh "$app"
-(cd "$app" && from_page s/Service/Machine/)
+(cd "$app" && page=$top/CHANGELOG.md from_page s/Service/Machine/)
 run server/package/deploy.sh "$app"
 [[ $(tail -n 1 "$log") == *"needs no token"* ]] || fail "the last line says that the cluster is open"
 until_true 60 "after the step, the data opens" has_tasks 2 laundry
