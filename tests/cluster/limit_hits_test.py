@@ -59,7 +59,7 @@ class LimitHits(ClusterTest):
 
     def check_manual(self, known):
         listed = {"sqlite": set()}  # All limits of SQLite share this name, so their table has no column for it.
-        for page in ("limits", "http-api", "architecture", "machine-interface", "etcd-limits"):
+        for page in ("limits", "http-api", "architecture", "machine-interface", "etcd-reference"):
             tables = re.findall(r"^\| limit \|.* name \|\n.*\n((?:\|.*\n)+)", manual.page(f"docs/{page}.md"), re.MULTILINE)
             for line in re.findall(r"^\| (.*)\|$", "".join(tables), re.MULTILINE):
                 *cells, beyond, names = line.split("|")

@@ -1,5 +1,5 @@
 """Compares every field of the response to every call of etcd, over gRPC and JSON, in each situation of a member. Where raftd differs on
-purpose (docs/etcd-differences.md), the test states the result of both servers."""
+purpose (docs/etcd-reference.md), the test states the result of both servers."""
 
 import base64
 import hashlib

@@ -13,7 +13,7 @@ enum {
                        ONLY(METHOD_KEEPALIVE) | ONLY(METHOD_WATCH) | ONLY(METHOD_OBSERVE))
 };
 
-/* The errors that the model does not predict. See "Did a failed call take effect?" in docs/etcd-differences.md. */
+/* The errors that the model does not predict. See "Did a failed call take effect?" in docs/etcd-reference.md. */
 static const struct known_error {
     int code;
     const char *prefix;
