@@ -81,7 +81,7 @@ uint64_t memory_limit_state_bytes(uint64_t limit_bytes, uint64_t machine_bytes) 
 }
 
 /* The account gets the fifth that the state leaves, or a third of the memory up to `ample_bytes` if that is more.
- * That amount holds 256 MiB of large bodies beside 256 MiB of responses, and keeps the sum in docs/capacity.md
+ * That amount holds 256 MiB of large bodies beside 256 MiB of responses, and keeps the sum in docs/limits.md
  * below 2 GiB. */
 uint64_t memory_limit_account_bytes(uint64_t limit_bytes, uint64_t machine_bytes, uint64_t request_bytes) {
     const uint64_t base_bytes = UINT64_C(96) << 20;

@@ -1,4 +1,4 @@
-"""Compares programs in Python and JavaScript with `hashmap` and PySyncObj, on three nodes. Prints the tables of docs/performance.md."""
+"""Compares programs in Python and JavaScript with `hashmap` and PySyncObj, on three nodes. Prints the tables of README.md."""
 
 import os
 import re

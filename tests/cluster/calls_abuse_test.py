@@ -1,5 +1,5 @@
 """Abusive gRPC clients against a cluster under load: the leader does not change, other clients keep writing, and memory stays
-below the total in docs/capacity.md."""
+below the total in docs/limits.md."""
 
 import base64
 import json

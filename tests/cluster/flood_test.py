@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """256 clients flood a cluster with proposals of 1 MiB: they wait in line or get 429, its memory stays below the sum that
-docs/capacity.md gives, its leader leads on, and what others ask is still answered. A long import and ordinary clients keep each
+docs/limits.md gives, its leader leads on, and what others ask is still answered. A long import and ordinary clients keep each
 other from nothing."""
 
 import collections

@@ -20,8 +20,8 @@ def page(name, heading=None):
 
 
 def memory_mib():
-    """Returns the memory table of docs/capacity.md as {consumer: maximum MiB with default options}."""
-    return {row: int(mib) for row, mib in re.findall(r"^\| ([^|]+) \|[^|]*\| ([\d,]+) MiB \|$", page("docs/capacity.md", "Memory"), re.MULTILINE)}
+    """Returns the memory table of docs/limits.md as {consumer: maximum MiB with default options}."""
+    return {row: int(mib) for row, mib in re.findall(r"^\| ([^|]+) \|[^|]*\| ([\d,]+) MiB \|$", page("docs/limits.md", "Memory"), re.MULTILINE)}
 
 
 def examples(text):

@@ -31,7 +31,7 @@ class ManualTest(unittest.TestCase):
     def test_the_sum_of_the_memory_table_is_right(self):
         parts = manual.memory_mib()
         self.assertEqual(len(parts), 6)
-        self.assertIn(f"The sum is {sum(parts.values()) / 1024:.1f} GiB by default", manual.page("docs/capacity.md", "Memory"))
+        self.assertIn(f"The sum is {sum(parts.values()) / 1024:.1f} GiB by default", manual.page("docs/limits.md", "Memory"))
 
     def test_c_client_example_matches_its_header(self):
         shown = re.search(r"^```c\n(.*?)^```$", manual.page("docs/clients.md"), re.MULTILINE | re.DOTALL)[1]

@@ -27,7 +27,7 @@ const struct storage_snapshot *snapshots_current(const struct node *node) {
 /* -- Requests -- */
 
 enum {
-    COMPACTS = 1 << 0,      /* The snapshot ends the undo. docs/backup.md lists these reasons. */
+    COMPACTS = 1 << 0,      /* The snapshot ends the undo. docs/options.md lists these reasons. */
     IGNORES_DELAY = 1 << 1, /* The request does not wait for the delay after a failure. */
     HOLDS_UP_STOP = 1 << 2, /* A node that shuts down still takes the snapshot. */
     IS_RENEWED = 1 << 3     /* The caller repeats the request in each turn, so the request schedules none. */
