@@ -1,4 +1,4 @@
-/* Decides whether a record in this node's table of sessions may answer a retry, outside the log.
+/* Decides whether a record in this node's table of sessions may be the response to a retry, outside the log.
  *
  * A record counts if its result is confirmed, the client is permitted, and the request can no longer take effect.
  * Without the last condition, the table could drop the key after the response, and the request would be applied again. */
@@ -25,7 +25,7 @@ enum retry_verdict {
     RETRY_UNKNOWN
 };
 
-/* Looks up the request. Sets `out_outcome` only for RETRY_FOUND; its result is borrowed until the next entry is applied. */
+/* Returns the verdict. Sets `out_outcome` only for RETRY_FOUND; its result is borrowed until the next entry is applied. */
 enum retry_verdict retries_find_outcome(const struct node *node, const struct retry *retry,
                                         struct message_outcome *out_outcome);
 /* Returns true if waiting will not change RETRY_UNKNOWN for a request of `term`. */
