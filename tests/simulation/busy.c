@@ -14,6 +14,7 @@ static size_t count_busy_nodes(const struct cluster *cluster) {
 
 static bool run_long_call(void *context, struct member *member) {
     struct simulation *simulation = context;
+    simulation->call_utc_ms[member->at] = member_utc_ms(member);
     if (simulation->step == 0 || count_busy_nodes(simulation->cluster) > BUSY_NODES_MAX ||
         simulation->busy_steps >= simulation->options.steps || !fault_happens(simulation, FAULT_BUSY)) {
         return false;

@@ -251,7 +251,10 @@ struct simulation {
     struct service *service; /* Owned; NULL unless the nodes run a service. */
     bool keeps_versions;     /* FAULT_VERSIONS has ended. */
     uint64_t busy_steps;     /* The steps that have run inside calls of the state machine. */
-    bool had_quota;          /* A node has had a quota, so leaders may have proposed compactions. */
+
+    uint64_t call_utc_ms[CLUSTER_MAX]; /* Each member's time of day when its last call of the state machine began. */
+
+    bool had_quota; /* A node has had a quota, so leaders may have proposed compactions. */
 
     struct trouble troubles[TROUBLES_MAX];
     size_t trouble_count;

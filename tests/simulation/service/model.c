@@ -90,7 +90,7 @@ static void record_place(struct model_key *key, const struct key_effect *effect,
     if (!key_effect_is_empty(effect)) {
         const bool goes_behind = effect->at_ms != 0 && effect->at_ms <= timer->at_ms;
         key->behind_term = goes_behind ? term : 0;
-        key->behind_ms = goes_behind ? timer->utc_ms : 0;
+        key->behind_ms = goes_behind ? timer->chosen_ms : 0;
     }
 }
 

@@ -115,7 +115,10 @@ struct timer_run timers_describe_round(const struct service *service, struct mem
     const struct timer_queue *queue = &member->node->timers->queue;
     const unsigned keys =
         find_passable(member->node, &queue->state->map.timers) | find_passable(member->node, &queue->unapplied);
-    return (struct timer_run){.utc_ms = member_utc_ms(member), .jumps = service->jumps, .passed_keys = keys};
+    return (struct timer_run){.utc_ms = member_utc_ms(member),
+                              .jumps = service->jumps,
+                              .chosen_ms = service->simulation->call_utc_ms[member->at],
+                              .passed_keys = keys};
 }
 
 /* Returns true if the proposal is one command, which waits neither for an earlier attempt nor for the quarantine. */
