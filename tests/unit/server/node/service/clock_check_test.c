@@ -225,6 +225,19 @@ START_TEST(a_timer_runs_again_if_the_clock_steps_during_its_handler) {
 }
 END_TEST
 
+START_TEST(a_step_during_a_handler_that_fails_does_not_delay_its_retry) {
+    enum { RETRY_MS = 1000 };
+    schedule(HEARTBEAT_MS);
+    assert_result(send_commands(STORE("t", "{\"refused\":\"KeyError\"}"), NULL), "1"); /* A write keeps the time. */
+    echo.handlers = 0;
+    echo.in_handler = step_leader;
+    assert_after(HEARTBEAT_MS, 1, 0);
+    set_clock(leader, 0);
+    assert_after(RETRY_MS - 1, 1, 0);
+    assert_after(1, 2, 0);
+}
+END_TEST
+
 static uint64_t read_no_clock(void *member) {
     (void)member;
     return 0;
@@ -322,6 +335,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, only_a_timely_response_to_the_latest_request_shows_a_clock, 0, 4);
     tcase_add_loop_test(tcase, a_step_between_any_two_readings_runs_no_timer_early, 0, 16);
     tcase_add_test(tcase, a_timer_runs_again_if_the_clock_steps_during_its_handler);
+    tcase_add_test(tcase, a_step_during_a_handler_that_fails_does_not_delay_its_retry);
     tcase_add_loop_test(tcase, older_nodes_have_no_opinion, 0, 2);
     tcase_add_test(tcase, outgoing_voters_count_until_the_change_ends);
     tcase_add_loop_test(tcase, without_a_fit_successor_the_leader_serves_commands_and_holds_timers, 0, DEFECTS);
