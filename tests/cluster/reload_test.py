@@ -33,7 +33,7 @@ bank = Service("bank")
 
 @bank.command
 def deposit(state):
-    for key in "fee", "renamed", "changed":
+    for key in "fee", "other fee", "renamed", "changed":
         state.schedule(key, {"op": "charge"}, after=0)
     state["renamed"] = {"op": "gone"}
     state["changed"] = {"op": "charge", "surplus": 1}
@@ -146,6 +146,7 @@ class ReloadTest(LoggedTest):
         self.deposit()
         for text in 'has ended: "fee": would overdraw', 'run again: "renamed": unknown command', 'run again: "changed": ':
             self.await_output(text)
+        self.await_output('has ended: "other fee": would overdraw')
         [hint] = [finding for finding in self.ask("GET", "doctor")["findings"] if finding["code"] == "timer_refused"]
         self.assertIn("would overdraw", hint["evidence"])
 

@@ -35,7 +35,7 @@ static void format_problem(const struct pair *timer, const struct problem *probl
 }
 
 static enum diagnostics_level choose_level(struct timer_reports *reports, const struct node *node,
-                                           const struct problem *problem) {
+                                           const struct problem *problem, bool is_retry) {
     if (reports->logged_second != node->now_ms / 1000) {
         reports->logged_second = node->now_ms / 1000;
         reports->logged_lines = 0;
@@ -43,18 +43,19 @@ static enum diagnostics_level choose_level(struct timer_reports *reports, const 
     if (reports->logged_lines == LINES_PER_SECOND) {
         return DIAGNOSTICS_DEBUG;
     }
-    const enum diagnostics_level level =
-        node_log_level(node, problem->is_deliberate ? DIAGNOSTICS_INFO : DIAGNOSTICS_WARNING, "timer", problem->detail);
+    const enum diagnostics_level usual = problem->is_deliberate ? DIAGNOSTICS_INFO : DIAGNOSTICS_WARNING;
+    const enum diagnostics_level unless_repeated = node_log_level(node, usual, "timer", problem->detail);
+    const enum diagnostics_level level = is_retry ? unless_repeated : usual;
     reports->logged_lines += level != DIAGNOSTICS_DEBUG ? 1 : 0;
     return level;
 }
 
 void timer_reports_add(struct timer_reports *reports, const struct node *node, const struct pair *timer,
-                       const struct problem *problem) {
+                       const struct problem *problem, bool is_retry) {
     char text[NODE_FAILURE_SIZE];
     format_problem(timer, problem, text);
     /* server/make/reload.sh finds these lines by their first words. */
-    diagnostics_write(node->io.diagnostics, choose_level(reports, node, problem), "machine", "a timer %s: %s",
+    diagnostics_write(node->io.diagnostics, choose_level(reports, node, problem, is_retry), "machine", "a timer %s: %s",
                       problem->is_deliberate ? "was refused, and has ended" : "failed, and will run again", text);
     if (!problem->is_deliberate) {
         memcpy(reports->error, text, strlen(text) + 1);

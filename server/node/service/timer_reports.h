@@ -19,9 +19,10 @@ struct timer_reports {
 };
 
 void timer_reports_clear(struct timer_reports *reports);
-/* Reports a timer's failure, or its refusal if the problem is deliberate. */
+/* Reports a timer's failure, or its refusal if the problem is deliberate. A failed retry is logged only if its cause is
+ * new. */
 void timer_reports_add(struct timer_reports *reports, const struct node *node, const struct pair *timer,
-                       const struct problem *problem);
+                       const struct problem *problem, bool is_retry);
 /* Sets `timer_error` and `timer_lateness_ms`. Only the leader of a service has either. */
 void timer_reports_describe(struct timer_reports *reports, const struct node *node, struct node_machine_status *out_status);
 

@@ -283,13 +283,13 @@ static void record_failure(struct node *node, const struct timer_place *place, c
     if (place->lane != TIMER_LANE_FAILED) {
         timer_backoff_record_failure(&timers->backoff, pair_value(pair), timer_queue_get_occupied(&timers->queue));
     }
-    timer_reports_add(&timers->reports, node, pair, problem);
+    timer_reports_add(&timers->reports, node, pair, problem, place->lane == TIMER_LANE_FAILED);
 }
 
 static void record_success(struct node *node, const struct pair *pair, const struct problem *refusal) {
     timer_backoff_record_success(&node->timers->backoff, pair_value(pair));
     if (refusal != NULL) {
-        timer_reports_add(&node->timers->reports, node, pair, refusal);
+        timer_reports_add(&node->timers->reports, node, pair, refusal, false);
     }
 }
 
