@@ -270,7 +270,7 @@ groups:
         annotations:
           findings: timers_late
           summary: "{{ $labels.instance }}: a timer is {{ $value | humanizeDuration }} late"
-          description: "Timers fail, or fall due faster than their handlers run. raftctl doctor names a timer that fails."
+          description: "Timers fail, fall due faster than their handlers run, or wait because the leader's clock is wrong. raftctl doctor names a timer that fails."
 
       # Fires if a certificate expires within 14 days.
       - alert: RaftdCertificateExpires

@@ -165,7 +165,7 @@ static void check_timers(const struct checkup_node *node, struct checkup_finding
         checkup_say(found->problem, "timers of the service are late");
         checkup_say(found->evidence, "the oldest fell due %" PRIu64 " s ago", node->timer_lateness_ms / 1000);
         checkup_advise_text(found, "after an outage, wait until they catch up; otherwise repair those that fail, "
-                                   "make their handlers faster, or schedule fewer");
+                                   "correct the leader's clock, make their handlers faster, or schedule fewer");
     }
 }
 
