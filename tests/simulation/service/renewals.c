@@ -288,6 +288,7 @@ static void run_steps(struct service *service) {
 static bool run_slow_handler(void *context, struct member *member) {
     struct service *service = context;
     struct cluster *cluster = member->cluster;
+    service->simulation->call_utc_ms[member->at] = member_utc_ms(member);
     if (!service->renewals->is_handler_slow || !node_is_preparing(member->node)) {
         return false;
     }
