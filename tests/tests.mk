@@ -174,7 +174,7 @@ archive-units: $(archive_units)
 	@tests/run-units $^
 
 # `make test` omits the long programs, and runs others in a short form. `make test-full` adds both kinds in full.
-long_units := $(patsubst %,$(BUILD)/tests/unit/%_test,$(addprefix storage/leveldb/,internals/table_drop_inject removal_inject salvage_thread) \
+long_units := $(patsubst %,$(BUILD)/tests/unit/%_test,storage/leveldb/salvage_thread \
     $(addprefix server/machine/sqlite/sqlite_,script machine_work generated))
 shortened_units := $(patsubst %.c,$(BUILD)/%,$(shell grep -rlF --include='*_test.c' support/short_form.h tests/unit tests/raft))
 quick_units := $(filter-out $(long_units),$(archive_units))

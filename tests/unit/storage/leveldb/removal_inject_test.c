@@ -3,6 +3,7 @@
 #include "storage/leveldb/removal.h"
 
 #include "tests/support/check_main.h"
+#include "tests/support/short_form.h"
 #include "tests/crash/inject.h"
 #include "tests/unit/storage/fixture.h"
 
@@ -173,9 +174,12 @@ START_TEST(compaction_resumes_without_a_write_after_a_full_disk) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
+    tcase_add_test(tcase, a_disk_that_fills_up_during_a_compaction_ends_no_process);
+    if (is_short_form()) {
+        return;
+    }
     tcase_add_loop_test(tcase, nothing_is_promised_behind_a_record_that_failed, 0, 2);
     tcase_add_test(tcase, compaction_resumes_without_a_write_after_a_full_disk);
-    tcase_add_test(tcase, a_disk_that_fills_up_during_a_compaction_ends_no_process);
     tcase_add_test(tcase, a_log_begun_after_a_write_without_room_is_no_damage);
 }
 
