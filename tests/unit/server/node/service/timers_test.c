@@ -192,8 +192,9 @@ START_TEST(a_timer_may_schedule_a_key_that_is_absent) {
 }
 END_TEST
 
+/* More than a round is left after the commit, and must not overflow the next one. */
 START_TEST(only_two_full_rounds_wait_for_their_commit) {
-    schedule_many("t", 2 * TIMERS_ROUND_MAX, "{\"result\":1}", 10);
+    schedule_many("t", 4 * TIMERS_ROUND_MAX, "{\"result\":1}", 10);
     schedule("u", STORE("a", "1"), 10);
     echo.handlers = 0;
     hold_commits(true);
