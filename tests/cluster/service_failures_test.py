@@ -46,6 +46,10 @@ class Repeater(Writer):
         if answer.json()["code"] != "timeout":
             self.problems.append(answer.json())
 
+    def count_runs(self) -> int:
+        """Returns the number of commands that have failed in the handler, and not in the quarantine."""
+        return sum(problem["code"] == "invalid_command" and "not run again" not in problem["detail"] for problem in self.problems)
+
 
 def find_program(node: Node) -> int:
     """Waits for the process of the node's program, and returns its ID."""
@@ -84,7 +88,10 @@ class FailureTest(SeatsTest):
             self.addCleanup(client.stop)
         wait_for(lambda: all(len(repeater.problems) >= 2 for repeater in repeaters), "the commands fail repeatedly", 2 * DEADLINE)
         goal = 20 + max(len(booker.acknowledged) for booker in bookers)
-        wait_for(lambda: all(len(booker.acknowledged) >= goal for booker in bookers), "other clients are served")
+        # The limit is a number of failures, because on a busy host each start of the program can take many seconds.
+        failures_max = 10 + sum(repeater.count_runs() for repeater in repeaters)
+        wait_for(lambda: all(len(booker.acknowledged) >= goal for booker in bookers), "other clients are served", 4 * DEADLINE)
+        self.assertLessEqual(sum(repeater.count_runs() for repeater in repeaters), failures_max)
         for client in bookers + repeaters:
             client.stop()
         for problem in repeaters[0].problems + repeaters[1].problems:
