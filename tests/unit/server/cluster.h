@@ -7,6 +7,7 @@
 #ifndef RAFTD_TESTS_SERVER_CLUSTER_H
 #define RAFTD_TESTS_SERVER_CLUSTER_H
 
+#include <assert.h>
 #include <check.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -493,6 +494,7 @@ static inline size_t cluster_form_old(struct cluster *cluster) {
 
 /* Some member that is not `other`. */
 static inline size_t cluster_other(const struct cluster *cluster, size_t other) {
+    assert(cluster->count > 0);
     return (other + 1) % cluster->count;
 }
 
