@@ -11,6 +11,17 @@ from harness import RAFTD, wait_for
 from node_logs import LoggedTest
 
 SCRIPTS = pathlib.Path(__file__).resolve().parents[2] / "server/package/image"
+SILENT_MEMBER = """#!/usr/bin/env python3
+import os, signal, socket, sys
+signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
+listener = socket.create_server(("127.0.0.2", 0))
+with open(sys.argv[sys.argv.index("--data-dir") + 1] + "/lock", "w") as lock:
+    print(f"http://127.0.0.2:{listener.getsockname()[1]}", file=lock)
+connection, _ = listener.accept()
+print("got a request", file=sys.stderr, flush=True)
+while connection.recv(1024):
+    pass
+"""
 
 
 class RootPasswordTest(LoggedTest):
@@ -83,6 +94,15 @@ class RootPasswordTest(LoggedTest):
         node, = self.create_nodes()
         node.environment["RAFTD_TOKEN_FILE"] = self.write("tokens", f"admin {TOKEN} root\n")
         self.assert_protected(node.start(), TOKEN)
+
+    def test_a_stop_interrupts_a_request_that_gets_no_response(self):
+        node, = self.create_nodes()
+        (self.directory / "raftd").unlink()
+        os.chmod(self.write("raftd", SILENT_MEMBER), 0o700)
+        node.start()
+        wait_for(lambda: "got a request" in node.log(), "the script waits for a response")
+        self.assertEqual(node.stop(), 0)
+        self.assertEqual(list(self.directory.rglob("root-password-applied")), [])
 
     def test_errors_stop_the_start(self):
         node, = self.create_nodes()

@@ -49,20 +49,36 @@ enable_auth() { # Other members may make the same calls at the same time.
     return 1 # Only the status shows that this member has applied the change.
 }
 
+wait_for_auth() { # Fails if the member ends first.
+    local attempts=0 response=
+    until enable_auth; do
+        kill -0 "$node" 2>/dev/null || return
+        ((++attempts % 50)) || echo "raftd: ETCD_ROOT_PASSWORD: still waiting. ${response##*$'\n'}" >&2
+        sleep 0.2
+    done
+}
+
+stop_member() { # Returns its exit code.
+    kill "$node" 2>/dev/null || true
+    wait "$node"
+}
+
 [ -e "$mark" ] || password=$(read_password)
 unset ETCD_ROOT_PASSWORD ETCD_ROOT_PASSWORD_FILE
 if [ ! -e "$mark" ]; then
     echo "raftd: ETCD_ROOT_PASSWORD: the client ports open once the cluster has authentication enabled" >&2
+    is_stopping=false
+    trap 'is_stopping=true' TERM INT # Until the member's process ID is known.
     run_privately "$@" &
-    node=$! attempts=0 response=
-    trap 'kill $node; wait $node; exit' TERM INT
-    until enable_auth; do
-        kill -0 $node 2>/dev/null || { wait $node && exit; } || exit
-        ((++attempts % 50)) || echo "raftd: ETCD_ROOT_PASSWORD: still waiting. ${response##*$'\n'}" >&2
-        sleep 0.2
-    done
-    kill $node
-    wait $node
+    node=$!
+    trap 'stop_member; exit $?' TERM INT
+    # Bash delays or loses a trapped signal that arrives while it runs a command, so this shell only waits.
+    wait_for_auth &
+    if $is_stopping || ! wait $!; then
+        stop_member
+        exit
+    fi
+    stop_member
     : >"$mark"
 fi
 exec /usr/bin/etcd "$@"
