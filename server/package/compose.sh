@@ -145,6 +145,11 @@ move_data() { # OLD_DATA SERVICE...: empties the data directories of stopped nod
     done
 }
 
+print_stopped_log() { # CONTAINERS: prints the last lines of the first one that has stopped or restarted.
+    xargs docker inspect -f '{{.State.Status}} {{.RestartCount}} {{.Id}}' <<<"$1" | awk '!/^running 0 / && !found++ { print $3 }' |
+        xargs docker logs --tail 10 2>&1
+}
+
 wait_until_ready() { # OLD_DATA SERVICE...: OLD_DATA is empty if none was moved.
     local container containers states attempts=0
     containers=$("${compose[@]}" ps -a -q "${@:2}")
@@ -153,8 +158,8 @@ wait_until_ready() { # OLD_DATA SERVICE...: OLD_DATA is empty if none was moved.
             states=$(xargs docker inspect -f '{{.State.Status}} {{.RestartCount}}' <<<"$containers") ||
                 fail "a node's container was removed or replaced meanwhile: run this script again"
             if grep -qvx 'running 0' <<<"$states"; then
-                "${compose[@]}" logs --tail 5 >&2
-                fail "a node has stopped${1:+. The earlier data is in the volume backups, in ${1##*/}}"
+                fail "a node has stopped${1:+. The earlier data is in the volume backups, in ${1##*/}}. Its log ends with:
+$(print_stopped_log "$containers")"
             fi
             if ((++attempts == 20)); then # A large state takes long to load, so this is no failure.
                 echo "Still waiting for a node. One that has lost its volume never gets ready. To find out, run this in $PWD:" \

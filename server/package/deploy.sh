@@ -81,14 +81,42 @@ check_volume() {
         fail "the image's user cannot write to the nodes' volumes: end $app/Dockerfile with USER raftd, and keep its ID 8001"
 }
 
+# Prints the line of a failed start that names its cause: the program's exception, or else the node's error.
+find_cause() { # OUTPUT
+    {
+        grep -E '^[A-Za-z0-9_.]*(Error|Exception)( \[[A-Z_]+\])?: ' <<<"$1" || grep -E '^(raftd:|[^ ]+Z error) ' <<<"$1" || echo "$1"
+    } | tail -n 1
+}
+
+reject_code() { # OUTPUT
+    local cause guide='"Run your own code" in docs/containers.md'
+    cause=$(find_cause "$1")
+    echo "$1" >&2
+    if [[ -n $file && $cause =~ ModuleNotFound|FileNotFound|Cannot\ find|ENOENT ]]; then
+        echo "The image has $file, but no file beside it. For packages and more files, see $guide." >&2
+    elif [[ $cause == *'belongs to'* ]]; then
+        echo "To use this clone for another service, see $guide." >&2
+    fi
+    fail "the nodes would not start, so nothing was changed: $cause"
+}
+
 # Fails with the reason if the new code does not start, or if a node's data belongs to another state machine.
 check_code() {
-    local node
-    check_image_options || return
-    check_volume || return
+    local node output
+    check_image_options || return 1
+    check_volume || return 1
     for node in "${nodes[@]}"; do
-        check_start "$node" "RAFTD_MACHINE=$machine" || return
+        output=$(check_start "$node" "RAFTD_MACHINE=$machine" 2>&1) || reject_code "$output"
     done
+}
+
+# Prints the title and runs the command. Its output appears only if it fails.
+run_step() { # TITLE COMMAND...
+    local output status=0
+    echo "$1"
+    output=$("${@:2}" 2>&1) || status=$?
+    [ $status = 0 ] || echo "$output" >&2
+    return $status
 }
 
 # Makes a folder for a single file. It gets nothing else but the lists of packages, so no secret beside the file reaches the engine.
@@ -111,8 +139,8 @@ image=raftd-$project
 candidate=$image:candidate-$$ # No other run can replace the image after its checks.
 trap 'rm -rf "$staging"; docker rmi --no-prune "$candidate" >/dev/null 2>&1 || true' EXIT # Its layers speed up the next build.
 [ -z "$file" ] || make_folder "$staging"
-docker build ${DEBIAN:+--build-arg "DEBIAN=$DEBIAN"} -t raftd .
-docker build -t "$candidate" "$context"
+run_step "Building raftd's image. The first time, this takes some minutes." docker build ${DEBIAN:+--build-arg "DEBIAN=$DEBIAN"} -t raftd .
+run_step "Adding your code and its packages." docker build -t "$candidate" "$context"
 check_inherited ENTRYPOINT Entrypoint
 check_inherited VOLUME Volumes # A further volume would keep the old code, or hide the data.
 check_inherited STOPSIGNAL StopSignal
@@ -120,8 +148,7 @@ docker run --rm "$candidate" true || fail "the image of $app/Dockerfile does not
 # Compose removes the image's value of an option that .env lacks.
 machine=$(docker run --rm "$candidate" printenv RAFTD_MACHINE) || fail "$app/Dockerfile must set RAFTD_MACHINE with ENV"
 quoted_machine=$(quote "$machine")
-hint=". The image has $file, but no file beside it. For more files, or for another service, see \"Run your own code\" in docs/containers.md"
-COMPOSE_PROJECT_NAME=$project RAFTD_IMAGE=$candidate check_code || fail "the nodes would not start, so nothing was changed${file:+$hint}"
+COMPOSE_PROJECT_NAME=$project RAFTD_IMAGE=$candidate run_step "Checking that the nodes can start with it." check_code
 
 : >>.env || fail "cannot write $PWD/.env"
 docker tag "$candidate" "$image"
@@ -130,7 +157,7 @@ save_variable RAFTD_IMAGE "$image" # Before RAFTD_APP, so that compose never bui
 save_variable RAFTD_APP "$quoted_app"
 save_variable COMPOSE_PROJECT_NAME "$project"
 save_variable RAFTD_MACHINE "$quoted_machine"
-"${compose[@]}" up -d --force-recreate "${nodes[@]}"
+run_step "Starting the nodes." "${compose[@]}" up -d --force-recreate "${nodes[@]}"
 exec 9<&- # The following wait may never end.
 wait_until_ready "" "${nodes[@]}"
 access=

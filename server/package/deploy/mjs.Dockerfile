@@ -4,12 +4,18 @@ FROM raftd AS interpreter
 USER root
 RUN apt-get update && apt-get install -y --no-install-recommends nodejs ca-certificates && rm -rf /var/lib/apt/lists/*
 
-# The lists stay in this stage, because their URLs may have tokens. raftd's image has the library raftd-client.
+# npm is large, so only a folder with a package.json gets it. The empty marker keeps its layer cached when that file changes.
+FROM interpreter AS needs
+COPY Dockerfile package*.json /list/
+RUN mkdir /needs && if [ -e /list/package.json ]; then touch /needs/npm; fi
+
+# The lists do not reach the last stage, because their URLs may have tokens. raftd's image has the library raftd-client.
 FROM interpreter AS packages
+COPY --from=needs /needs /needs
+RUN [ ! -e /needs/npm ] || { apt-get update && apt-get install -y --no-install-recommends npm; }
 WORKDIR /list
 COPY Dockerfile package*.json ./
-RUN [ ! -e package.json ] || { apt-get update && apt-get install -y --no-install-recommends npm \
-    && npm pkg delete scripts devDependencies dependencies.raftd-client && npm install --no-audit --no-fund; }
+RUN [ ! -e package.json ] || { npm pkg delete scripts devDependencies dependencies.raftd-client && npm install --no-audit --no-fund; }
 RUN mkdir -p node_modules && rm -f node_modules/.package-lock.json && ln -s /usr/share/raftd/javascript node_modules/raftd-client
 
 FROM interpreter

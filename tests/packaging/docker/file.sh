@@ -34,10 +34,10 @@ deposit_gives() { # BALANCE DESCRIPTION
     check "$2"
 }
 
-rejects() { # FILE MESSAGE
+rejects() { # FILE MESSAGE_IN_THE_LAST_LINE
     local before
     before=$(cat .env && ls -A .deploy && cat .deploy/*/* && "${compose[@]}" ps -q)
-    if server/package/deploy.sh "$1" >"$log" 2>&1 || ! grep -qF "$2" "$log"; then
+    if server/package/deploy.sh "$1" >"$log" 2>&1 || [[ $(tail -n 1 "$log") != *"$2"* ]]; then
         fail "$1 is rejected with '$2': $(tail -n 30 "$log")"
     fi
     [ "$(cat .env && ls -A .deploy && cat .deploy/*/* && "${compose[@]}" ps -q)" = "$before" ] || fail "$1 changes nothing"
@@ -52,12 +52,18 @@ check_secrets() {
 # -- In the top of the clone --
 print_block "$readme" python >bank.py
 run_from_page "$readme" bank.py
+[ "$(wc -l <"$log")" -le 6 ] || fail "each step prints one line: $(cat "$log")"
 deposit_gives 5 "the README's bank runs"
 print_block "$tutorial" js >bank.mjs
 run_from_page "$tutorial" bank.mjs
 deposit_gives 10 "the tutorial's bank in JavaScript runs on the same data"
 sed 's/Service("bank")/Service("shop")/' bank.py >shop.py
 rejects shop.py "belongs to the Service bank"
+for file in broken.py broken.mjs; do
+    echo 'total = (' >$file
+    rejects $file SyntaxError
+    ! grep -q "no file beside it" "$log" || fail "a syntax error gets no advice about files"
+done
 
 # -- Beside secrets, with packages from a server of this test --
 mkdir -p "$copy"/packages/{package,extra-1.dist-info}
@@ -79,6 +85,7 @@ for name in .env .npmrc .git/config id.key settings.py settings.mjs; do
 done
 sed '1i import settings' bank.py >"$app/my bank.py"
 rejects "$app/my bank.py" "No module named 'settings'"
+grep -q "no file beside it" "$log" || fail "a missing module gets advice about files"
 printf '%s\n' "http://$gateway:8800/extra-1-py3-none-any.whl?token=$secret" 'raftd-client @ file:///clone/build/dist/raftd_client.whl' >"$app/requirements.txt"
 (umask 077 && sed '1i import extra' bank.py | sed 's/+ amount/+ 2 * amount/' >"$app/new" && mv "$app/new" "$app/my bank.py")
 run server/package/deploy.sh "$app/my bank.py"
@@ -97,6 +104,10 @@ sed '1i import "extra"; crypto.randomUUID();' bank.mjs >"$app/my bank.mjs"
 run server/package/deploy.sh "$app/my bank.mjs"
 deposit_gives 25 "JavaScript runs with a package"
 check_secrets
+sed -i 's/"scripts"/"private": true, &/' ".deploy/$project/package.json"
+run docker build ".deploy/$project"
+[[ $(<"$log") == *"added 1 package"* && $(<"$log") != *"Setting up"* ]] || fail "only npm runs again: $(tail -n 30 "$log")"
+check "an edit of package.json installs none of Debian's packages"
 
 cp -R ".deploy/$project" "$copy/folder"
 echo "RAFTD_APP=$(realpath "$copy/folder")" >>.env
