@@ -6,21 +6,39 @@
 export RAFTD_HEARTBEAT=${RAFTD_HEARTBEAT:-50ms} RAFTD_ELECTION_TIMEOUT=${RAFTD_ELECTION_TIMEOUT:-300ms}
 urls=("http://127.0.0.1:$first_port" "http://127.0.0.1:$((first_port + 1))" "http://127.0.0.1:$((first_port + 2))")
 
-# The sources are in the program's folder, and in those of PYTHONPATH. After `-m`, the program is no file.
+# The libraries append the paths of the files that the program has imported, each ended by a zero byte.
+export RELOAD_IMPORTS_FILE=$PWD/$data/imports
+imports=()
+
+# A program that fails at its start lists nothing, and none lists the files that it reads later. So the program's folder is watched, too,
+# and those of PYTHONPATH. After `-m`, the program is no file.
 mapfile -t words < <(xargs printf '%s\n' <<<"$command") # Like the node, xargs honours quotes and expands nothing.
 program=$(find_program "${words[@]}")
 folder=$PWD
-if [ -f "$program" ]; then
-    program=$(realpath "$program")
-    folder=$(dirname "$program")
-fi
+[ "${words[*]:0:2}" != "env -C" ] || folder=$(realpath -m "${words[2]:-.}")
+[[ $program = /* ]] || program=$folder/$program
+[ ! -f "$program" ] || folder=$(dirname "$(realpath "$program")")
 IFS=: read -ra python_folders <<<"$PYTHONPATH"
+
+list_files() { # FIND_TEST...: lists the program and its imports.
+    find -L "$(realpath "$program")" "${imports[@]}" -maxdepth 0 -type f "$@" -printf '%C@ %p\n'
+}
+
+list_folders() {
+    find -L "$folder" "${python_folders[@]}" -mindepth 1 -regextype posix-extended \
+        \( -name '.*' -o -name build -o -name 'cluster-data*' -o -name node_modules -o -name site-packages \) -prune -o \
+        -regex '.*\.(py|[cm]?[jt]s|json)' -printf '%C@ %p\n'
+}
 
 # Prints the time of the last change and the path of each source file.
 list_sources() {
-    find -H "$folder" "${python_folders[@]}" -mindepth 1 -regextype posix-extended \
-        \( -name '.*' -o -name build -o -name 'cluster-data*' -o -name node_modules -o -name site-packages \) -prune -o \
-        \( -regex '.*\.(py|[cm]?[jt]s|json)' -o -path "$program" \) -printf '%C@ %p\n' | sort -u
+    sort -u <(list_files) <(list_folders)
+}
+
+# Adds the imports to `sources`. One that was saved during the start is left out, so that it counts as changed.
+watch_imports() { # START_TIME
+    mapfile -d '' -t imports < <(sort -zu "$RELOAD_IMPORTS_FILE")
+    sources=$(sort -u <(echo "$sources") <(list_files ! -newerct "@$1") | grep .)
 }
 
 # Prints the new lines of the logs, except for the nodes' own below the level of errors. Those about timers appear at any level
@@ -66,6 +84,7 @@ are_all_ready() {
 
 # Node 1 starts alone, so that a faulty program reports its error once. Fails if a source file changes meanwhile.
 start_nodes() {
+    local start_time=${EPOCHREALTIME/,/.}
     start_node 1
     watch_until 0.05 is_first_node_up || return 1
     if [[ $(fetch_status "$first_port") != *'"service":true'* ]]; then
@@ -73,6 +92,7 @@ start_nodes() {
         trap stop_nodes EXIT
         exit 2
     fi
+    watch_imports "$start_time"
     start_node 2
     start_node 3
     watch_until 0.05 are_all_ready
@@ -120,6 +140,7 @@ for id in 1 2 3; do
     cat <&"$descriptor" >/dev/null # Skips the lines of earlier runs.
     log_descriptors+=("$descriptor")
 done
+: >"$RELOAD_IMPORTS_FILE"
 sources=$(list_sources)
 examples=
 

@@ -16,7 +16,8 @@ from rig import Rig  # Also puts tests/cluster on the path.
 
 import manual
 from applications import Banks
-from harness import ClusterTest, free_ports
+from harness import ClusterTest, free_ports, wait_for
+from three_nodes import three_free_ports
 
 ROOT = Path(__file__).resolve().parents[2]
 VERSION = (ROOT / "VERSION").read_text().strip()
@@ -125,6 +126,30 @@ class InstallTest(ClusterTest):
         self.check_bank("node", "js", ".mjs")
         self.check_commonjs()
         self.check_auction()
+
+    def test_typescript_runs_and_reloads_with_the_line_of_the_manual(self):
+        clone, self.folder = self.folder / "clone", self.folder / "bank"
+        for folder in clone, self.folder:
+            folder.mkdir()
+        self.install_javascript()
+        self.call("npm", "install", "--no-audit", "--no-update-notifier", "tsx@4.19.2")
+        bank = examples("js", TUTORIAL)[0].replace("const bank =", "const bank: Service =")
+        self.write("bank.ts", bank)
+        port = three_free_ports()
+        recipe = f'"{ROOT}/server/make/three-nodes" "{os.environ["RAFTD"]}" {port} "$$MACHINE" $(RELOAD)'
+        (clone / "Makefile").write_text(f"cluster:\n\t@exec {recipe}\n")  # Builds nothing.
+        [line] = re.findall("^make cluster .*tsx.*", (ROOT / "docs/machine-libraries.md").read_text(), re.MULTILINE)
+        terminal = clone / "terminal"
+        with subprocess.Popen(f"exec {line} >terminal", shell=True, cwd=clone, env=self.environment) as make:
+            try:
+                wait_for(lambda: "3 of 3 nodes" in terminal.read_text(), "the cluster runs")
+                self.write("bank.ts", bank.replace('"deposit"', '"pay_in"'))
+                wait_for(lambda: "The new code is live" in terminal.read_text(), "the edit is live")
+                command = b'{"op":"pay_in","to":"ann","amount":5}'
+                with urllib.request.urlopen(f"http://127.0.0.1:{port}/v1/propose", command) as response:
+                    self.assertEqual(json.load(response)["result"], 5)
+            finally:
+                make.terminate()
 
     def copy_auction(self, name):
         return shutil.copytree(ROOT / "server/machine/examples/auction", self.folder / name, ignore=shutil.ignore_patterns("node_modules"))

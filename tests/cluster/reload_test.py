@@ -167,6 +167,46 @@ class ReloadTest(LoggedTest):
         self.assertEqual(self.deposit(), 6)
         self.assertEqual((self.count("Changed:"), self.count("Changed: bank.mjs"), self.count("ReferenceError")), (2, 2, 1))
 
+    def test_files_behind_links_and_imports_from_other_folders_are_watched(self) -> None:
+        self.save("bank/bank.py", "import sys\nsys.path.append('far')" + BANK)
+        self.save("linked/rates.py", "(")
+        self.save("linked/fees/__init__.py", "(")
+        self.save("far/factors.py", "FACTOR = 1")
+        for name in "rates.py", "fees":
+            (self.folder / "bank" / name).symlink_to(f"../linked/{name}")
+        self.start("exec:python3 bank/bank.py")
+        self.await_output(ENDED)
+        self.save("linked/rates.py", "from fees import FACTOR")
+        self.await_output(ENDED, 2)
+        self.save("linked/fees/__init__.py", "from factors import FACTOR")
+        self.await_output(STARTED)
+        self.save("far/factors.py", "(")
+        self.await_output(ENDED, 3)
+        self.save("far/factors.py", "FACTOR = 5")
+        self.await_output(LIVE)
+        self.assertEqual((self.deposit(amount=1), self.count("Changed:")), (5, 4))
+
+    @unittest.skipUnless(shutil.which("node"), "needs Node.js")
+    def test_a_loader_is_not_taken_for_the_program(self) -> None:
+        self.save("tools/loader.cjs", "")
+        self.save("shared/amount.mjs", "export default 1;")
+        self.save("bank/bank.mjs", "(")
+        self.start("exec:env -C tools node --require ./loader.cjs ../bank/bank.mjs")
+        self.await_output(ENDED)
+        self.save("bank/bank.mjs", 'import AMOUNT from "../shared/amount.mjs";' + JAVASCRIPT_BANK)
+        self.await_output(f"save a source file in {self.folder}/bank.")
+        self.save("shared/amount.mjs", "export default 5;")
+        self.await_output(LIVE)
+        self.assertEqual(self.deposit(), 5)
+        self.assertTrue((self.folder / f"cluster-data-{self.port}-bank.mjs").is_dir())
+
+    def test_the_data_is_named_after_the_program_unless_it_has_the_name_of_a_loader(self) -> None:
+        for name in "bank.ts", "cli.mjs":
+            (self.folder / f"cluster-data-{self.port}-{name}").mkdir()
+            self.start("exec:false node_modules/tsx/cli.mjs bank.ts", "0")
+            self.process.wait(timeout=30)
+            self.assertEqual(self.count(f"continue with the data in ./cluster-data-{self.port}-{name}."), 1)
+
     def test_a_save_and_a_stop_interrupt_a_start_that_hangs(self) -> None:
         hang = "import signal, sys\nprint('hanging', file=sys.stderr)\nsignal.pause()\n"
         self.save("bank.py", hang)

@@ -55,6 +55,7 @@ declare module "node:fs" {
   function fstatSync(fd: number): { dev: number; ino: number; isFIFO(): boolean };
   function statSync(path: string): { dev: number; ino: number };
   function readFileSync(path: string, encoding: "utf8"): string;
+  function appendFileSync(path: string, data: string): void;
   function readSync(fd: number, buffer: Buffer, offset: number, length: number, position: null): number;
   function writeSync(fd: number, buffer: Buffer, offset: number): number;
 }

@@ -1,6 +1,6 @@
 // Finds the program's own source files, for its version and for the place of an exception.
 import { createHash } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { appendFileSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, relative } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -53,6 +53,7 @@ export function hashSources() {
   const sources = readCompiledSources();
   // V8 does not know JSON files, and may already have freed the script of a CommonJS file.
   for (const file of Object.keys(requireHere.cache).filter(isOwnFile)) sources.set(file, readFileSync(file, "utf8"));
+  reportImports([...sources.keys()]);
   const hashes = Array.from(sources, ([file, source]) => {
     const text = source.replace(/^\uFEFF/, "").replaceAll("\r\n", "\n");
     return hashText(file === MAIN_FILE ? text : `${relative(dirname(MAIN_FILE), file)}\0${text}`);
@@ -82,6 +83,15 @@ function readCompiledSources() {
   }
   session.disconnect();
   return sources;
+}
+
+/**
+ * Tells `make cluster RELOAD=1`, which sets the variable, what to watch.
+ * @param {string[]} files
+ */
+function reportImports(files) {
+  const destination = process.env.RELOAD_IMPORTS_FILE;
+  if (destination) appendFileSync(destination, files.map((file) => `${file}\0`).join(""));
 }
 
 function findMainFile() {

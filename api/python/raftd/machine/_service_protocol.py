@@ -72,6 +72,7 @@ class ServiceProtocol:
         hello = {"name": self._name, "version": 2, "operations": operations, "parallel": True, "timers": True}
         with suppress(Exception, SystemExit):  # A service also runs without readable sources.
             hello["sources"] = self._sources.compute_version()
+            self._sources.report_imports()
         return hello
 
     def _query(self, message: Message) -> bytes:

@@ -36,6 +36,12 @@ class Sources:
         options = "-O" * sys.flags.optimize  # This option removes assertions.
         return sha256("".join([*sorted(files), options]).encode()).hexdigest()[:16]
 
+    def report_imports(self) -> None:
+        """Tells `make cluster RELOAD=1`, which sets the variable, what to watch."""
+        if destination := os.environ.get("RELOAD_IMPORTS_FILE"):
+            with open(destination, "ab") as file:
+                file.write(b"".join(os.fsencode(os.path.abspath(path)) + b"\0" for _, path, _ in self._list_modules()))
+
     def has_stale_bytecode(self) -> bool:
         """Returns whether __pycache__ hides an edit. Python misses one that keeps a file's size and its time in seconds."""
         return any(loader.get_code(loader.name) != loader.source_to_code(loader.get_data(path), path)
