@@ -171,9 +171,9 @@ static void record_confirmation(struct watcher *watcher) {
         add_sighting(watcher, (struct raft_entry_id){index, simulation->truth->at[index].committed},
                      json_span_of(watcher->result));
     }
-    ck_assert_msg(node->query_watches->rest_ms <= node->now_ms + SILENT_MS,
+    ck_assert_msg(node->query_watches->pacing.rest_ms <= node->now_ms + SILENT_MS,
                   "the watches of node %zu rest for %" PRIu64 " ms", watcher->member->at + 1,
-                  node->query_watches->rest_ms - node->now_ms);
+                  node->query_watches->pacing.rest_ms - node->now_ms);
 }
 
 void watchers_begin(struct simulation *simulation) {
@@ -215,9 +215,9 @@ static bool is_up_to_date(const struct simulation *simulation, const struct watc
 
 static bool is_any_resting(const struct node *node) {
     const struct query_watches *watches = node->query_watches;
-    bool is_resting = node->now_ms < watches->rest_ms;
+    bool is_resting = node->now_ms < watches->pacing.rest_ms;
     for (size_t i = 0; i < watches->count; i++) {
-        is_resting |= node->now_ms < watches->list[i]->rest_ms;
+        is_resting |= node->now_ms < watches->list[i]->pacing.rest_ms;
     }
     return is_resting;
 }

@@ -5,14 +5,10 @@
 #include "server/base/table.h"
 #include "server/base/work.h"
 #include "server/common/account.h"
-#include "server/machine/registry.h"
-#include "server/machine/operation.h"
-#include "server/node/clients/service_queries.h"
+#include "server/node/clients/queries.h"
 #include "server/node/contradiction.h"
-#include "server/node/machine_failures.h"
 #include "server/node/node_state.h"
 #include "server/node/outcomes.h"
-#include "server/node/service_program.h"
 #include "server/node/requests_in_flight.h"
 
 #include <assert.h>
@@ -362,54 +358,11 @@ static void query_session(struct node *node, const struct reads_query *query) {
     json_writer_discard(&result);
 }
 
-bool reads_ask_machine(struct node *node, struct json_span query, struct json_writer *out_result,
-                       struct problem *out_problem) {
-    struct operation_reply reply = {.writer = out_result};
-    enum machine_verdict verdict = machine_check_operations(
-        node->options.machine, query, (uint32_t)node->options.limits.txn_operations_max, operation_output(&reply));
-    if (verdict == MACHINE_DONE) {
-        const uint64_t begun_ms = node->now_ms;
-        applier_begin_call(node);
-        verdict = machine_query(node->options.machine, node->applier.state, query, operation_output(&reply));
-        applier_end_call(node);
-        if (node->has_custom_machine && !applier_check(&node->applier)) {
-            machine_failures_record_query(node, query, begun_ms);
-            machine_failures_set_request_problem(node, out_problem);
-            return false;
-        }
-    }
-    work_count(1, query.size + out_result->size);
-    if (verdict == MACHINE_REFUSED) {
-        problem_set_invalid(out_problem, reply.cause, out_result->data, out_result->size);
-    }
-    return verdict != MACHINE_REFUSED;
+static struct query_request make_request(const struct reads_query *query) {
+    return (struct query_request){.body = query->body, .text = query->query, .reads_keys = query->reads_keys};
 }
 
-/* Runs the query at position `at`. It may be cancelled during the call, and the list may move. */
-static void query_machine(struct node *node, size_t at) {
-    struct reads_query *query = &node->reads->list[at];
-    struct buffer *body = buffer_retain(query->body);
-    struct json_writer result = {0};
-    const struct raft_entry_id applied = node->applier.applied;
-    struct node_query_answer answer = {.index = applied.index, .term = applied.term};
-    query->state = READS_RUNNING;
-    if (query->query.size == 0 || reads_ask_machine(node, query->query, &result, &answer.problem)) {
-        answer.result = (struct json_span){result.data, result.size};
-    }
-    query = &node->reads->list[at];
-    query->state = READS_ENDED;
-    if (query->done != NULL) {
-        query->done(query->context, &answer);
-    }
-    json_writer_discard(&result);
-    buffer_release(body);
-}
-
-static bool needs_program(const struct node *node, const struct reads_query *query) {
-    return node->is_service && query->query.size > 0 && !query->reads_keys;
-}
-
-/* Responds to the query at position `at`, outside of deliver_one. It ends, unless the callback postpones it. */
+/* Responds to the query at position `at`. It ends, unless the callback postpones it. */
 static void deliver_response(struct reads *reads, size_t at, const struct node_query_answer *response) {
     struct reads_query *query = &reads->list[at];
     const size_t outer = reads->delivering;
@@ -426,7 +379,8 @@ static void deliver_response(struct reads *reads, size_t at, const struct node_q
     }
 }
 
-static void on_program_end(struct node *node, uint64_t ticket, const struct service_query_end *end) {
+/* The list may have moved since the query began. */
+static void on_query_end(struct node *node, uint64_t ticket, const struct query_end *end) {
     struct reads_query *query = find_query(node->reads, ticket);
     if (query != NULL && end->must_repeat) {
         query->state = READS_WAITING;
@@ -435,28 +389,14 @@ static void on_program_end(struct node *node, uint64_t ticket, const struct serv
     }
 }
 
-static void query_program(struct node *node, size_t at) {
-    struct reads_query *query = &node->reads->list[at];
-    query->state = READS_RUNNING;
-    service_queries_begin(
-        node, &(struct service_query){
-                  .body = query->body, .text = query->query, .ticket = query->ticket, .on_end = on_program_end});
-}
-
 static void overdue_problem(const struct node *node, const struct reads_query *query, struct problem *out_problem) {
+    const struct query_request request = make_request(query);
     if (node->shutting_down) {
         waiting_shutting_down_problem(node, false, out_problem);
     } else if (node->core != NULL && query->state == READS_WAITING && node_is_new(node)) {
         own_membership_new_problem(node, PROBLEM_TIMEOUT, out_problem);
-    } else if (query->state == READS_WAITING && machine_failures_delays_query(node, query->query)) {
-        machine_failures_set_delay_problem(node, query->query, out_problem);
-    } else if (query->state == READS_WAITING && needs_program(node, query) &&
-               (service_program_is_absent(node) || service_program_restarts_second(node))) {
-        service_program_set_problem(node, out_problem);
-    } else if (query->state == READS_WAITING &&
-               (node_is_busy(node) || (needs_program(node, query) && service_queries_is_running(node->service_queries)))) {
-        problem_set(out_problem, PROBLEM_TIMEOUT, false,
-                    "the state machine of node %" PRIu64 " is busy with a long request", node->options.id);
+    } else if (query->state == READS_WAITING && queries_explain_wait(node, &request, out_problem)) {
+        return;
     } else if (node->core != NULL &&
                (query->state == READS_WAITING || (query->is_for_leader && query->index > raft_commit_index(node->core)))) {
         problem_set(out_problem, PROBLEM_TIMEOUT, false,
@@ -522,14 +462,17 @@ static bool give_up_on_served(struct node *node, const struct reads_query *query
     return true;
 }
 
+static bool must_wait(struct node *node, const struct reads_query *query) {
+    const struct query_request request = make_request(query);
+    return queries_must_wait(node, &request);
+}
+
 /* A new node serves nothing, not even what is stale: its incomplete state would pass for lost data. Nor does a node whose
  * state differs from the majority's. */
 static bool is_ready(struct node *node, const struct reads_query *query) {
     return !node_is_new(node) && fitness_is_usable(&node->fitness) && query->state == READS_WAITING &&
            query->index <= node->applier.applied.index &&
-           (query->served <= node->applier.applied.index || give_up_on_served(node, query)) &&
-           (!node->has_custom_machine || machine_failures_admits_query(node, query->query)) &&
-           (!needs_program(node, query) || !service_queries_delay(node, query->query));
+           (query->served <= node->applier.applied.index || give_up_on_served(node, query)) && !must_wait(node, query);
 }
 
 bool reads_awaits_memory(const struct node *node, struct account_client *client, size_t bytes) {
@@ -559,10 +502,10 @@ static void deliver_one(struct node *node, size_t at, const struct reads_query *
         node->reads->delivering = at;
         if (query->session != 0) {
             query_session(node, query);
-        } else if (needs_program(node, query)) {
-            query_program(node, at);
         } else {
-            query_machine(node, at);
+            const struct query_request request = make_request(query);
+            node->reads->list[at].state = READS_RUNNING;
+            queries_begin(node, &request, on_query_end, query->ticket);
         }
         return;
     }
@@ -625,8 +568,9 @@ static void deliver_queries(struct node *node, bool is_slice_over) {
         }
         struct reads_query query = reads->list[i];
         struct problem problem;
-        /* A running query may exceed its timeout, but a node that stops does not wait for a service's. */
-        if (query.state == READS_ENDED || (query.state == READS_RUNNING && !(node->is_service && is_ending(node)))) {
+        /* A running query may exceed its timeout, but a node that stops does not wait for one across turns. */
+        if (query.state == READS_ENDED ||
+            (query.state == READS_RUNNING && !(is_ending(node) && queries_is_pending(node)))) {
             continue;
         }
         bool over = is_over(node, &query, &problem);

@@ -97,10 +97,6 @@ struct reads {
 
 void reads_clear(struct reads *reads);
 
-/* Runs a query at once; the caller has checked that the state is recent enough. The node is busy during it (see
- * applier_begin_call). Returns false if the query is rejected. A service's handlers run through service_queries.h. */
-bool reads_ask_machine(struct node *node, struct json_span query, struct json_writer *out_result,
-                       struct problem *out_problem);
 /* Who begins with "now" waits for a mark: it is there until all that was committed when it was set is applied here, but for
  * READS_MARK_MS at most. */
 uint64_t reads_catch_up(struct node *node, uint32_t timeout_ms);

@@ -62,21 +62,20 @@ static void on_outcome(void *context, struct effects *effects) {
 static void end_query(struct node *node) {
     struct service_queries *queries = node->service_queries;
     const uint64_t elapsed_ms = queries->runner->query.elapsed_ms;
-    const struct service_query_end end = {
-        /* A replaced state may have differed from the majority's. */
-        .must_repeat =
-            !queries->has_outcome || queries->replaced != node->applier.replaced || !fitness_is_usable(&node->fitness),
-        .response = {.problem = queries->problem,
-                     .index = queries->applied.index,
-                     .term = queries->applied.term,
-                     .result = {queries->result.data, queries->result.size}},
-        .reads = {queries->reads.data, queries->reads.size},
-        .duration_ms = MIN(node->now_ms - queries->begun_ms, elapsed_ms),
-        .is_timeout = queries->problem.code != PROBLEM_NONE && elapsed_ms >= RUNNER_HANDLER_MS};
+    const struct query_end end = {/* A replaced state may have differed from the majority's. */
+                                  .must_repeat = !queries->has_outcome || queries->replaced != node->applier.replaced ||
+                                                 !fitness_is_usable(&node->fitness),
+                                  .response = {.problem = queries->problem,
+                                               .index = queries->applied.index,
+                                               .term = queries->applied.term,
+                                               .result = {queries->result.data, queries->result.size}},
+                                  .reads = {queries->reads.data, queries->reads.size},
+                                  .duration_ms = MIN(node->now_ms - queries->begun_ms, elapsed_ms),
+                                  .is_timeout = queries->problem.code != PROBLEM_NONE && elapsed_ms >= RUNNER_HANDLER_MS};
     service_program_report_failure(node, queries->runner);
     work_count(1, queries->query.text.size + queries->result.size);
     node->work |= end.must_repeat;
-    queries->query.on_end(node, queries->query.ticket, &end);
+    queries->on_end(node, queries->ticket, &end);
     service_queries_clear(queries);
 }
 
@@ -99,18 +98,19 @@ static void run_query(struct node *node, uint32_t wait_ms) {
     }
 }
 
-void service_queries_begin(struct node *node, const struct service_query *query) {
+void service_queries_begin(struct node *node, const struct query_request *query, query_on_end on_end, uint64_t ticket) {
     struct service_queries *queries = node->service_queries;
     if (service_program_is_down(node)) {
-        struct service_query_end end = {
-            .response = {.index = node->applier.applied.index, .term = node->applier.applied.term}};
+        struct query_end end = {.response = {.index = node->applier.applied.index, .term = node->applier.applied.term}};
         service_program_set_problem(node, &end.response.problem);
-        query->on_end(node, query->ticket, &end);
+        on_end(node, ticket, &end);
         return;
     }
     assert(!service_queries_is_running(queries));
     queries->runner = service_program_find_runner(node, query->text);
     queries->query = *query;
+    queries->on_end = on_end;
+    queries->ticket = ticket;
     buffer_retain(query->body);
     queries->client = (struct runner_client){.draft = &queries->draft,
                                              .on_outcome = on_outcome,

@@ -7,28 +7,13 @@
 #define RAFTD_SERVICE_QUERIES_H
 
 #include "server/machine/service/runner.h"
-#include "server/node/node.h"
-
-/* The end of a query. The spans are borrowed for the call. */
-struct service_query_end {
-    bool must_repeat;                  /* The process or the state was lost. The other members are meaningless. */
-    struct node_query_answer response; /* It has the view's index. With a problem, the result is a deliberate refusal. */
-    struct json_span reads;            /* The reads that a watched query has reported; empty if it has reported none. */
-    uint64_t duration_ms;              /* Without any time in which the node stood still. */
-    bool is_timeout;                   /* It has failed at the time limit of a handler. */
-};
-
-struct service_query {
-    struct buffer *body;
-    struct json_span text; /* It lies in the body. */
-    bool is_watched;
-    uint64_t ticket; /* It is only passed to `on_end`. */
-    void (*on_end)(struct node *node, uint64_t ticket, const struct service_query_end *end);
-};
+#include "server/node/clients/queries.h"
 
 struct service_queries {
     struct runner *runner; /* The runner of the current query; NULL if there is no query. */
-    struct service_query query;
+    struct query_request query;
+    query_on_end on_end;
+    uint64_t ticket;
     struct runner_client client;
     uint64_t begun_ms;
 
@@ -56,11 +41,9 @@ static inline bool service_queries_is_running(const struct service_queries *quer
     return queries->runner != NULL;
 }
 
-/* Returns true if the query must wait. A turn follows once it may run. The node must not be busy. */
+/* These implement queries_must_wait and queries_begin for the program. */
 bool service_queries_delay(struct node *node, struct json_span text);
-/* Begins a query that need not wait, on the applied state. `on_end` is called once: during this call, or in a later
- * service_queries_turn. */
-void service_queries_begin(struct node *node, const struct service_query *query);
+void service_queries_begin(struct node *node, const struct query_request *query, query_on_end on_end, uint64_t ticket);
 /* Continues the current query. Call it before preparer_turn, so that commands go before the next query. */
 void service_queries_turn(struct node *node);
 /* Returns true if entries must wait, because the view keeps what they replace, and memory is short. */

@@ -1,5 +1,5 @@
 /* A query that changes the state of a built-in state machine ends the process. */
-#include "server/node/clients/reads.h"
+#include "server/node/clients/queries.h"
 
 #include "tests/unit/server/cluster.h"
 #include "tests/support/check_main.h"
@@ -21,6 +21,7 @@ enum { CASE_COUNT = sizeof cases / sizeof cases[0] };
 
 static const struct machine *built_in;
 static void *writable_state;
+static size_t result_size;
 static const char *change; /* The command that the next query applies, or NULL. */
 
 static void apply(const char *command) {
@@ -36,6 +37,12 @@ static enum machine_verdict faulty_query(const void *state, const char *query, s
     return built_in->query(state, query, size, result);
 }
 
+static void on_end(struct node *node, uint64_t ticket, const struct query_end *end) {
+    (void)node;
+    (void)ticket;
+    result_size = end->response.result.size;
+}
+
 static void run_query(int i, bool changes_state) {
     built_in = machine_by_name(cases[i].machine);
     writable_state = built_in->create();
@@ -45,11 +52,9 @@ static void run_query(int i, bool changes_state) {
     struct machine faulty = *built_in;
     faulty.query = faulty_query;
     struct node node = {.options.machine = &faulty, .applier.state = writable_state};
-    struct json_writer result = {0};
-    struct problem problem;
-    ck_assert(reads_ask_machine(&node, (struct json_span){cases[i].query, strlen(cases[i].query)}, &result, &problem));
-    ck_assert_uint_gt(result.size, 0);
-    json_writer_discard(&result);
+    result_size = 0;
+    queries_begin(&node, &(struct query_request){.text = json_span_of(cases[i].query)}, on_end, 0);
+    ck_assert_uint_gt(result_size, 0);
     built_in->destroy(writable_state);
 }
 
