@@ -30,14 +30,19 @@ static void on_ended(void *context, const struct problem *problem) {
     watcher->was_quarantined = strstr(problem->detail, "not run again") != NULL;
 }
 
-static void add_watch(struct watcher *watcher, const char *text, struct account_client *client) {
+static void open_watch(struct watcher *watcher, const char *text, struct account_client *client, bool reads_keys) {
     struct buffer *body = buffer_copy(text, strlen(text));
-    const struct node_query query = {.body = body, .query = {body->data, body->size}, .wait = CLIENT_WAIT};
+    const struct node_query query = {
+        .body = body, .query = {body->data, body->size}, .reads_keys = reads_keys, .wait = CLIENT_WAIT};
     const struct node_query_watcher callbacks = {
         .context = watcher, .client = client, .result = on_result, .ended = on_ended};
     *watcher = (struct watcher){.ticket = node_watch_query(cluster_node(cluster, follower), &query, NULL, &callbacks)};
     buffer_release(body);
     cluster_run(cluster, HEARTBEAT_MS);
+}
+
+static void add_watch(struct watcher *watcher, const char *text, struct account_client *client) {
+    open_watch(watcher, text, client, false);
 }
 
 static uint64_t count_runs(void) {
@@ -306,6 +311,54 @@ START_TEST(a_watch_goes_before_the_next_query_of_a_client) {
 }
 END_TEST
 
+static void run_standby(void) {
+    struct node *node = cluster_node(cluster, leader);
+    ck_assert(node_is_busy(node));
+    node_turn(node, node->now_ms);
+    ck_assert_uint_eq(count_runs(), 0);
+}
+
+static void run_standby_in_next_handler(void) {
+    echo.in_handler = run_standby;
+}
+
+START_TEST(a_watch_that_goes_first_still_waits_for_a_long_command) {
+    follower = leader;
+    hold_query(leader);
+    add_watch(&first, "{\"result\":2}", NULL);
+    struct client *command = send_commands(STORE("a", "1"), NULL);
+    echo.in_handler = run_standby_in_next_handler;
+    finish_query();
+    assert_result(command, "1");
+    ck_assert_str_eq(first.result, "2");
+}
+END_TEST
+
+START_TEST(a_query_of_the_keys_overtakes_one_of_the_program) {
+    change(STORE("a", "7"));
+    hold_query(follower);
+    struct client *client = client_new(cluster, follower);
+    const struct node_query query = {.query = json_span_of(GET("a")), .reads_keys = true, .wait = CLIENT_WAIT};
+    client->ticket = node_query(cluster_node(cluster, follower), &query, client_queried, client);
+    ck_assert_int_eq(client_await(client)->problem.code, PROBLEM_NONE);
+    ck_assert(queries_is_pending(cluster_node(cluster, follower)));
+    ck_assert_ptr_nonnull(strstr(client->lines[0].text, "\"value\":7"));
+}
+END_TEST
+
+START_TEST(a_watch_of_the_keys_overtakes_one_of_the_program) {
+    echo.holds_queries = true;
+    add_watch(&first, WATCH_A, NULL);
+    open_watch(&second, GET("b"), NULL, true);
+    change(STORE("b", "7"));
+    ck_assert_ptr_nonnull(strstr(second.result, "\"value\":7"));
+    ck_assert_str_eq(first.result, "");
+    finish_query();
+    ck_assert_str_eq(first.result, MISSING);
+    ck_assert_uint_eq(count_runs(), 3);
+}
+END_TEST
+
 START_TEST(the_reads_are_charged_to_a_client_for_as_long_as_it_watches) {
     struct account account = {.size = 100 * 1024 * 1024};
     struct account_client *client = account_add_client(&account, NULL, NULL);
@@ -390,6 +443,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_watch_that_joins_during_a_run_gets_no_older_result);
     tcase_add_test(tcase, a_topic_may_lose_its_last_watch_during_a_run);
     tcase_add_test(tcase, a_watch_goes_before_the_next_query_of_a_client);
+    tcase_add_test(tcase, a_watch_that_goes_first_still_waits_for_a_long_command);
+    tcase_add_test(tcase, a_query_of_the_keys_overtakes_one_of_the_program);
+    tcase_add_test(tcase, a_watch_of_the_keys_overtakes_one_of_the_program);
     tcase_add_test(tcase, the_reads_are_charged_to_a_client_for_as_long_as_it_watches);
     tcase_add_test(tcase, a_watch_that_joins_during_a_failing_run_gets_neither_its_error_nor_its_reads);
     tcase_add_test(tcase, any_change_reruns_a_query_whose_client_has_no_memory_for_the_reads);
