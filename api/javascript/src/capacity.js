@@ -7,6 +7,11 @@ import { IS_BROWSER } from "./platform.js";
 export const OVERFLOW_AFTER = 0.25;
 export const OVERFLOW_MAX = 384;
 
+// If hundreds of streams reconnect at once, the event loop is so busy that they and all calls time out, and begin again. So they take turns.
+// A turn is a pause, which grows with the load of the loop. It does not include the attempt, so a slow query or node blocks no other.
+export const RECONNECTS_MAX = 4;
+export const RECONNECT_TURN_MS = 5;
+
 const CALLS_MAX = 32;
 const BROWSER_CONNECTIONS = 6; // A browser opens no more to one node.
 const BROWSER_STREAMS_MAX = 4;

@@ -1,12 +1,16 @@
 // The calls that follow the result of a query.
 import { Unavailable } from "./errors.js";
+import { decode, encode } from "./json.js";
 import { startStopwatch, yieldToEventLoop } from "./platform.js";
-import { Scope } from "./scope.js";
+import { Scope, sleep } from "./scope.js";
 import { Stream } from "./stream.js";
 import { makeQueryTopic } from "./topics.js";
 
 /** @typedef {import("../raftd.js").Result} Result */
 /** @typedef {import("./transport.js").Transport} Transport */
+
+const LAST_READ_LEAD_MS = 2000; // Before the deadline, or half of a short wait. The read's hedge needs time to pass a frozen node.
+const LAST_READ_LEAD_MIN_MS = 500; // In a shorter wait, the first read is recent enough.
 
 /**
  * Reads the results ahead of the caller, and yields only the newest, so that a slow loop has no backlog.
@@ -57,19 +61,50 @@ export async function* watchNewest(transport, query, options) {
  * @returns {Promise<Result>}
  */
 export async function waitForResult(transport, query, { until = Boolean, ...options }) {
-  const topic = makeQueryTopic(query);
+  const sent = decode(encode(query)); // The caller may modify its own object later.
   const elapsedMs = startStopwatch();
-  const { index, term, result } = await transport.read(query, options);
+  const getLeftMs = () => (options.timeoutMs ?? Infinity) - elapsedMs();
+  const { index, term, result } = await transport.read(sent, options);
+  const first = { index, term, result };
   const scope = new Scope(options.signal);
-  scope.abortAfter((options.timeoutMs ?? Infinity) - elapsedMs(), new Unavailable("timeout", "the query has had no accepted result in time"));
+  scope.abortAfter(getLeftMs(), new Unavailable("timeout", "the query has had no accepted result in time"));
   try {
-    if (await raceAbort(until(result), scope)) return { index, term, result };
-    for await (const response of new Stream(transport, topic, { timeoutMs: Infinity, signal: scope.signal })) {
+    if (await raceAbort(until(result), scope)) return first;
+    for await (const response of followResult(transport, sent, first, getLeftMs(), scope.signal)) {
       if (await raceAbort(until(response.result), scope)) return response;
     }
     throw transport.closed.reason;
   } finally {
     scope.abort();
+  }
+}
+
+/**
+ * Yields the results of a query. A dead stream looks like an unchanged result, so it reads again shortly before the deadline.
+ * @param {Transport} transport @param {unknown} query @param {Result} seen The last result that the caller has got.
+ * @param {number} leftMs @param {AbortSignal} signal The caller must abort it at the end. @returns {AsyncGenerator<Result, void, void>}
+ */
+async function* followResult(transport, query, seen, leftMs, signal) {
+  const streaming = new Scope(signal);
+  const leadMs = Math.min(leftMs / 2, LAST_READ_LEAD_MS);
+  /** @type {Result | undefined} A newer result that the stream has not delivered. */
+  let missed;
+
+  async function readLast() {
+    await sleep(leftMs - leadMs, signal);
+    const { index, term, result } = await transport.read(query, { timeoutMs: leadMs, signal });
+    if (index < seen.index || encode(result) === encode(seen.result)) return;
+    missed = { index, term, result };
+    streaming.abort();
+  }
+  if (leadMs >= LAST_READ_LEAD_MIN_MS) readLast().catch(() => {}); // The stream stays open meanwhile, and reports any lasting error.
+
+  try {
+    for await (seen of new Stream(transport, makeQueryTopic(query), { timeoutMs: Infinity, signal: streaming.signal })) yield seen;
+  } catch (error) {
+    if (!missed) throw error;
+    yield missed;
+    yield* new Stream(transport, makeQueryTopic(query), { timeoutMs: Infinity, signal });
   }
 }
 

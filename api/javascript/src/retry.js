@@ -112,14 +112,14 @@ export class Retry {
 
   /**
    * Moves to the next node, and pauses. Throws if the time is up.
-   * @param {Failure} failure @param {AbortSignal} signal
+   * @param {Failure} failure @param {AbortSignal} signal @param {boolean} movesOthers Later calls also leave the node.
    */
-  async advance(failure, signal) {
+  async advance(failure, signal, movesOthers = true) {
     signal.throwIfAborted();
     retireConnections(this.url);
     const count = this.#nodes.urls.length;
     const next = (this.#node + 1) % count;
-    if (this.#nodes.preferred === this.#node) this.#nodes.preferred = next;
+    if (movesOthers && this.#nodes.preferred === this.#node) this.#nodes.preferred = next;
     this.#node = next;
 
     const backoffMs = choosePauseMs(this.#round);

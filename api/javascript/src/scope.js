@@ -70,7 +70,7 @@ export class Scope {
  */
 export function sleep(ms, ...signals) {
   const scope = new Scope(...signals);
-  scope.abortAfter(ms);
+  scope.abortAfter(ms, "elapsed"); // The default reason is an exception, which is slow to create.
   return scope.waitForAbort();
 }
 

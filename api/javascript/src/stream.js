@@ -8,6 +8,8 @@ import { EventParser } from "./sse.js";
 
 const SILENCE_MAX_MS = 20_000; // A node sends at least a comment every 15 s.
 const RECONNECT = new Error("the owner of the stream needs a new connection");
+// A node has opened a stream, but sent no event in time. The query may just be slow, so other calls stay at that node.
+const LATE_EVENT = Object.assign(new Error("the first event is late"), { name: "AbortError" });
 
 /** @template {import("../raftd.js").WatchEvent | import("../raftd.js").Result} E */
 export class Stream {
@@ -75,7 +77,8 @@ export class Stream {
     if (status !== undefined && this.#topic.finalStatuses.includes(status)) throw failure.error;
     if (code === "wrong_cluster") this.#lastId = "";
     else if (!this.#isEstablished) this.#retry.throwIfFinal(failure);
-    await this.#retry.advance(failure, signal);
+    await this.#retry.advance(failure, signal, this.#connection.signal.reason !== LATE_EVENT);
+    await this.#transport.waitToReconnect(this.#retry.leftMs, signal);
   }
 
   /**
@@ -87,7 +90,6 @@ export class Stream {
     this.#connection = connection;
     this.generation++;
     this.#retry.beginAttempt();
-    connection.signal.addEventListener("abort", () => this.#transport.streams.delete(connection));
     try {
       connection.abortAfter(Math.min(this.#retry.hangUpMs, SILENCE_MAX_MS));
       const reader = await this.#open(connection.signal);
@@ -95,15 +97,17 @@ export class Stream {
       let hasEvent = false; // A node that cannot serve also opens the stream.
       for (;;) {
         connection.signal.throwIfAborted();
-        connection.abortAfter(Math.min(hasEvent ? Infinity : this.#retry.hangUpMs, SILENCE_MAX_MS));
+        if (hasEvent) connection.abortAfter(SILENCE_MAX_MS);
+        else connection.abortAfter(Math.min(this.#retry.hangUpMs, SILENCE_MAX_MS), LATE_EVENT);
         const { value: chunk } = await reader.read();
         if (!chunk) throw new Error("the stream has ended");
+        this.#transport.monitor.recordContact(this.#retry.url);
         for (const block of parser.parse(chunk)) {
           connection.signal.throwIfAborted();
           const event = this.#acceptBlock(block);
           if (!event) continue;
+          if (!hasEvent) this.#transport.monitor.add(connection, this.#retry.url);
           hasEvent = true;
-          this.#transport.streams.set(connection, this.#retry.url);
           connection.abortAfter(Infinity); // The caller's time is not the node's silence.
           if (this.#topic.acceptEvent(this.#lastId)) yield event;
         }

@@ -1,15 +1,16 @@
 // Sends commands and queries to a cluster, and remembers its ID and the highest index seen.
 import { checkDuration, makeHeaders, parseUrls } from "./arguments.js";
-import { getCallLimit, OVERFLOW_AFTER, OVERFLOW_MAX } from "./capacity.js";
+import { getCallLimit, OVERFLOW_AFTER, OVERFLOW_MAX, RECONNECT_TURN_MS, RECONNECTS_MAX } from "./capacity.js";
 import { retireConnections, trackConnections } from "./connections.js";
 import { Rejected, ResultOmitted, Unavailable, UnknownOutcome } from "./errors.js";
 import { classifyException, classifyProblem } from "./failure.js";
 import { Race } from "./hedge.js";
 import { decode, encode } from "./json.js";
+import { Monitor } from "./monitor.js";
 import { IS_BROWSER, makeRandomId, readEnvironment, startStopwatch } from "./platform.js";
 import { Queues } from "./queue.js";
 import { Retry } from "./retry.js";
-import { Scope } from "./scope.js";
+import { Scope, sleep } from "./scope.js";
 
 /**
  * @typedef {object} InternalOptions
@@ -45,10 +46,9 @@ export class Transport {
   #fetch;
   #headers;
   #cluster = new ClusterState();
-  /** @type {Map<Scope, string>} The URL of each connection that has delivered an event. */
-  streams = new Map();
   #calls = new Queues(getCallLimit);
   #overflow = new Queues(() => OVERFLOW_MAX);
+  #reconnects = new Queues(() => RECONNECTS_MAX);
   /** Locks and updates that have met a conflict, by their keys. */
   contenders = new Queues(() => 1);
 
@@ -59,6 +59,8 @@ export class Transport {
     this.nodes = { urls: parseUrls(options.urls ?? readEnvironment("RAFTD_URLS") ?? DEFAULT_URLS), preferred: 0 };
     this.timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
     this.closed = closed;
+    // This path needs no permission or leader.
+    this.monitor = new Monitor(this.nodes.urls, (url, signal) => this.#send(url, "/healthz", makeInit(new Headers(this.#headers), signal)));
     trackConnections(this.nodes.urls);
   }
 
@@ -131,6 +133,20 @@ export class Transport {
     return this.#overflow.wait(ticket, retry.leftMs, signal);
   }
 
+  /**
+   * Returns after a stream's turn, or after the timeout.
+   * @param {number} timeoutMs @param {AbortSignal} signal
+   */
+  async waitToReconnect(timeoutMs, signal) {
+    if (IS_BROWSER) return; // A page has few streams, and a hidden one runs its timers late.
+    const ticket = { name: "streams" };
+    try {
+      if (await this.#reconnects.wait(ticket, timeoutMs, signal)) await sleep(RECONNECT_TURN_MS, signal);
+    } finally {
+      this.#reconnects.leave(ticket);
+    }
+  }
+
   /** @param {Call} call @param {Retry} retry */
   async #repeat(call, retry) {
     const { signal } = call.race.retries;
@@ -142,7 +158,7 @@ export class Transport {
         const failure = classifyException(retry.url, thrown);
         if (failure.isRecorded || (call.isQuery && !(failure.error instanceof Unavailable))) return failure.error;
         call.isUnknown ||= failure.isUnknown;
-        if (failure.error.code === "unreachable" && !signal.aborted) this.#abortStreams(retry.url);
+        if (failure.error.code === "unreachable" && !signal.aborted) this.#abortStreams(call, retry.url);
         retry.throwIfFinal(failure);
         await retry.advance(failure, signal);
       }
@@ -171,7 +187,7 @@ export class Transport {
         this.nodes.preferred = this.nodes.urls.indexOf(retry.url);
         retireConnections(silentUrl);
       }
-      this.#abortStreams(silentUrl);
+      this.#abortStreams(call, silentUrl);
       return outcome;
     } finally {
       this.#calls.leave(ticket);
@@ -179,13 +195,11 @@ export class Transport {
   }
 
   /**
-   * Makes the streams of a node resume on the next. By themselves, they take much longer to detect its silence.
-   * @param {string} failedUrl
+   * Moves the streams of a node that has failed a call. A query may just be slow, so it leaves that to the probes, if there are any.
+   * @param {Call} call @param {string} failedUrl
    */
-  #abortStreams(failedUrl) {
-    for (const [connection, url] of this.streams) {
-      if (url === failedUrl) connection.abort();
-    }
+  #abortStreams(call, failedUrl) {
+    if (!(call.isQuery && this.monitor.hasChoice)) this.monitor.abortStreams(failedUrl);
   }
 
   /** @param {Call} call @param {Retry} retry */
@@ -237,15 +251,7 @@ export class Transport {
     const parameters = new URLSearchParams(request.parameters);
     if (!request.omitsTimeout) parameters.set("timeout", `${timeoutMs}ms`);
 
-    const response = await this.#send(retry.url, `${request.path}?${parameters}`, {
-      method: request.body === undefined ? "GET" : "POST",
-      headers: Object.fromEntries(headers),
-      body: request.body,
-      redirect: "manual",
-      // Next.js caches even a POST. Browsers do not, and with this option they may repeat the preflight for each request.
-      ...(IS_BROWSER ? {} : { cache: "no-store" }),
-      signal,
-    });
+    const response = await this.#send(retry.url, `${request.path}?${parameters}`, makeInit(headers, signal, request.body));
     if (response.ok) {
       cluster.id ??= response.headers.get("Raft-Cluster");
       return response;
@@ -273,6 +279,19 @@ export class Transport {
       return response;
     }
   }
+}
+
+/** @param {Headers} headers @param {AbortSignal} signal @param {string} [body] @returns {RequestInit} */
+function makeInit(headers, signal, body) {
+  return {
+    method: body === undefined ? "GET" : "POST",
+    headers: Object.fromEntries(headers),
+    body,
+    redirect: "manual",
+    // Next.js caches even a POST. Browsers do not, and with this option they may repeat the preflight for each request.
+    ...(IS_BROWSER ? {} : { cache: "no-store" }),
+    signal,
+  };
 }
 
 /**

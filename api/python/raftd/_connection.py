@@ -159,6 +159,7 @@ class Pool:
         self._runtime = runtime
         self._idle: dict[Node, list[Connection]] = {node: [] for node in nodes}
         self._open: set[Connection] = set()
+        self._unretired: dict[Node, set[Connection]] = {node: set() for node in nodes}  # Each stream of a failed node calls `retire`.
         self._closed = False
 
     @contextmanager
@@ -166,6 +167,7 @@ class Pool:
         """Provides an idle connection, or a new one for the caller to connect. Aborts it if the scope is cancelled."""
         connection = self._take_idle(node) or Connection(self._runtime, node)
         self._open.add(connection)
+        self._unretired[node].add(connection)
         try:
             with scope.on_cancel(connection.abort):
                 yield connection
@@ -179,9 +181,9 @@ class Pool:
 
     def retire(self, node: Node) -> None:
         """Makes later requests use new connections. Behind a load balancer, the present ones may all lead to a failed node."""
-        for connection in self._open.copy():
-            if connection.node == node:
-                connection.retired = True
+        for connection in self._unretired[node].copy():
+            connection.retired = True
+            self._unretired[node].discard(connection)
         while idle := self._take_idle(node):
             self._discard(idle)
 
@@ -210,3 +212,4 @@ class Pool:
     def _discard(self, connection: Connection) -> None:
         connection.close()
         self._open.discard(connection)
+        self._unretired[connection.node].discard(connection)

@@ -3,16 +3,13 @@
 import json
 import math
 import os
-import time
 import weakref
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
-from contextlib import closing
+from collections.abc import Iterable, Mapping, Sequence
 from ssl import SSLContext
 from typing import Any
 
 from ._arguments import check_integer, check_key, check_prefix, check_seconds, check_write_timeout, encode_json
 from ._connection import Trust
-from ._errors import Rejected, Unavailable
 from ._lock import LockLease
 from ._mirror import Replica
 from ._registration import RegistrationLease
@@ -23,6 +20,7 @@ from ._topics import E, KeyTopic, QueryTopic, Topic
 from ._transport import Transport
 from ._types import Consistency, Entry, Event, Response
 from ._update import Function, Update
+from ._wait import Accept, Wait
 
 PAGE_SIZE = 1000
 
@@ -96,19 +94,9 @@ class Core:
     def watch_query(self, query: object, consistency: Consistency, timeout: float | None) -> Stream[Response]:
         return self._create_stream(QueryTopic(query), consistency, timeout)
 
-    async def wait_for(self, query: object, accept: Callable[[Any], Awaitable[object]], timeout: float | None) -> Response:
-        """Reads first, which needs no new connection. The stream begins with the present result, so no change falls between the two."""
+    async def wait_for(self, query: object, accept: Accept, timeout: float | None) -> Response:
         timeout = math.inf if timeout is None else check_seconds("timeout", timeout)
-        with closing(Stream(self.transport, QueryTopic(query), deadline=time.monotonic() + timeout)) as stream:
-            response: Response | None = await self.transport.query(query, self._timeout if timeout == math.inf else timeout)
-            while response is not None:
-                if await accept(response.result):
-                    return response
-                try:
-                    response = await stream.read_event()
-                except Unavailable:
-                    raise Unavailable("timeout", "the query has had no accepted result in time") from None
-        raise Rejected("closed", "the client is closed")
+        return await Wait(self.transport, query, timeout).run(accept, self._timeout if timeout == math.inf else timeout)
 
     def _create_stream(self, topic: Topic[E], consistency: Consistency, timeout: float | None) -> Stream[E]:
         return Stream(self.transport, topic, consistency=consistency, timeout=self.resolve_timeout(timeout))

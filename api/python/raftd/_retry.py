@@ -58,6 +58,10 @@ class Failure(Exception):
         return self.status is None or self.status == 429 or (self.status >= 500 and self.status != 507)
 
 
+class LateEvent(Failure):
+    """A node has opened a stream, but sent no event in time. The query may just be slow, so other calls stay at that node."""
+
+
 @dataclass
 class Rotation:
     """The nodes of a client, and the position of the one at which calls start."""
@@ -138,7 +142,7 @@ class Retry:
             self._cause = failure
         count = len(self._rotation.nodes)
         failed, self._position = self._position, (self._position + 1) % count
-        if self._rotation.position == failed:  # Otherwise another call has moved on already.
+        if self._rotation.position == failed and not isinstance(failure, LateEvent):  # Another call may have moved on already.
             self._rotation.position = self._position
         self._failures += 1
         self._retry_after = max(self._retry_after, failure.retry_after)

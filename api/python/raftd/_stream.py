@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import Generic
 
 from ._http import Exchange
-from ._retry import Attempt, Failure, Retry
+from ._retry import Attempt, Failure, LateEvent, Retry
 from ._scope import Scope
 from ._sse import Parser
 from ._topics import E, Topic
@@ -126,6 +126,7 @@ class Stream(Generic[E]):
         elif not self._established or failure.status in self._topic.final_statuses:
             retry.raise_if_final(failure)
         await self.transport.back_off(retry, attempt.node, failure, self._scope)
+        await self.transport.wait_to_reconnect(retry.left, self._scope)
 
 
 class _Reader(Generic[E]):
@@ -146,11 +147,12 @@ class _Reader(Generic[E]):
         self._connection = self._cleanup.enter_context(transport.pool.borrow(attempt.node, scope))
 
     def close(self) -> None:
-        self._transport.streams.pop(self._connection, None)
+        self._transport.monitor.remove(self._connection)
         self._cleanup.close()
 
     async def read_event(self) -> E:
         """Returns the next event, or raises Failure."""
+        first = self._response is None
         try:
             if self._response is None:
                 self._response = await self._transport.send(self._request, self._cluster, self.attempt, self._connection)
@@ -159,10 +161,12 @@ class _Reader(Generic[E]):
             while (event := next(self._events, None)) is None:
                 if not (chunk := await self._response.read_chunk()):
                     raise ConnectionError("the stream has ended")
+                self._transport.monitor.record_contact(self.attempt.node)
                 self._events = self._decode(self._parser.feed(chunk))
         except OSError as error:
-            raise Failure("unreachable", f"{self.attempt.node.url}: {error}") from error
-        self._transport.streams[self._connection] = self.attempt.node
+            late = first and self._response is not None and isinstance(error, TimeoutError)
+            raise (LateEvent if late else Failure)("unreachable", f"{self.attempt.node.url}: {error}") from error
+        self._transport.monitor.add(self._connection)
         self._record_index(event)
         return event
 

@@ -1,6 +1,7 @@
 """Sends a request until it succeeds, and decides the outcome of a write."""
 
 import json
+import math
 import os
 import re
 import secrets
@@ -8,6 +9,7 @@ import ssl
 import threading
 import time
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Literal, TypeAlias, get_args
 from urllib.parse import urlencode
@@ -17,6 +19,7 @@ from ._connection import Connection, Pool, Trust
 from ._errors import Rejected, ResultOmitted, Unavailable, UnknownOutcome
 from ._hedge import Outcome, Race, FinalRejection
 from ._http import Exchange
+from ._monitor import PROBE_TIMEOUT, Health, Monitor
 from ._queue import Queues, Ticket
 from ._retry import Attempt, Failure, Retry, Rotation
 from ._runtime import Job, Runtime
@@ -32,6 +35,11 @@ MAX_CALLS = 32  # Calls of each queue that are in progress at once.
 # to a wider queue. With its hedge, a call has two sockets, and those of both queues must fit into the usual 1,024 descriptors.
 OVERFLOW_AFTER = 0.25
 MAX_OVERFLOW = 384
+
+# If hundreds of streams reconnect at once, the process is so busy that they and all calls time out, and begin again. So they take turns.
+# A turn is a pause, which grows with the load of the process. It does not include the attempt, so a slow query or node blocks no other.
+MAX_RECONNECTS = 4
+RECONNECT_TURN = 0.005  # Seconds.
 
 
 @dataclass
@@ -80,11 +88,12 @@ class Transport:
         self.cluster = Cluster()
         self.scope = Scope()
         self.cleanups: set[Job] = set()  # The parts of closing that wait, such as the release of a lock.
-        self.streams: dict[Connection, Node] = {}  # The connections that have delivered an event.
+        self.monitor = Monitor(runtime, nodes, self._probe)
         self.pool = Pool(runtime, nodes)
         self.contenders = Queues(runtime, 1)  # Locks and updates that have met a conflict, by their keys.
         self._calls = Queues(runtime, MAX_CALLS)
         self._overflow = Queues(runtime, MAX_OVERFLOW)
+        self._reconnects = Queues(runtime, MAX_RECONNECTS)
         self._headers = headers
         self._trust = trust
         self._mutex = threading.RLock()  # Guards changes of `cluster`.
@@ -98,6 +107,7 @@ class Transport:
     async def _run_cleanups(self) -> None:
         for cleanup in self.cleanups.copy():
             await cleanup()
+        await self.monitor.close()
 
     @property
     def inherited(self) -> bool:
@@ -118,10 +128,11 @@ class Transport:
             successor.scope.cancel()
         return successor
 
-    async def query(self, query: object, timeout: float, consistency: Consistency = "linearizable", cluster: Cluster | None = None) -> Response:
+    async def query(self, query: object, timeout: float, consistency: Consistency = "linearizable", cluster: Cluster | None = None,
+                    scope: Scope | None = None) -> Response:
         queue: Queue = "stale reads" if consistency == "stale" else "calls"
         request = Request("/v1/query", encode_json(query), encode_consistency(consistency), queue=queue, is_query=True)
-        return await self.call(request, Retry(self.rotation, timeout), self.scope, cluster)
+        return await self.call(request, Retry(self.rotation, timeout), scope or self.scope, cluster)
 
     async def propose(self, command: object, timeout: float, idempotency_key: str | None = None, cluster: Cluster | None = None) -> Response:
         return await self.call(build_write(command, idempotency_key), Retry(self.rotation, check_write_timeout(timeout)), self.scope, cluster)
@@ -143,6 +154,12 @@ class Transport:
         """Leaves a node that has failed, and pauses."""
         self.pool.retire(node)
         await self.runtime.back_off(retry.advance(failure), scope)
+
+    async def wait_to_reconnect(self, timeout: float, scope: Scope) -> None:
+        """Returns after a stream's turn, after the timeout, or when the scope is cancelled."""
+        with Ticket(self._reconnects, "streams") as ticket, suppress(Rejected):
+            if await ticket.wait(timeout, scope):
+                await self.runtime.wait(RECONNECT_TURN, scope)
 
     async def _run_call(self, call: Call, retry: Retry, scope: Scope) -> Response:
         try:
@@ -181,7 +198,7 @@ class Transport:
             if call.request.is_query and not failure.transient:
                 return FinalRejection(failure.build_error())
             if failure.code == "unreachable":
-                self._abort_streams(attempt.node)
+                self._abort_streams(call, attempt.node)
             retry.raise_if_final(failure)
             await self.back_off(retry, attempt.node, failure, scope)
 
@@ -198,14 +215,24 @@ class Transport:
         if retry.node != silent:
             self.rotation.position = self.rotation.nodes.index(retry.node)
             self.pool.retire(silent)
-        self._abort_streams(silent)
+        self._abort_streams(call, silent)
         return outcome
 
-    def _abort_streams(self, failed: Node) -> None:
-        """Makes the streams of a node resume on the next. By themselves, they take much longer to detect its silence."""
-        for connection, node in self.streams.copy().items():
-            if node == failed:
-                connection.abort()
+    def _abort_streams(self, call: Call, failed: Node) -> None:
+        """Moves the streams of a node that has failed a call. A query may just be slow, so it leaves that to the probes, if there are any."""
+        if not (call.request.is_query and self.monitor.has_choice):
+            self.monitor.abort_streams(failed)
+
+    async def _probe(self, node: Node, scope: Scope) -> Health:
+        """Needs no permission or leader. An error is no reason to move: a node that has no connection to spare still serves its streams."""
+        attempt = Attempt(node, timeout_ms=0, extended_ms=0, silence=PROBE_TIMEOUT, deadline=math.inf)
+        try:
+            with self.pool.borrow(node, scope) as connection:
+                response = await self.send(Request("/healthz", takes_timeout=False), Cluster(), attempt, connection)
+                await response.read_body()
+            return "alive"
+        except (Failure, OSError) as error:
+            return "silent" if isinstance(error.__cause__ or error, TimeoutError) else "error"
 
     async def _exchange(self, call: Call, attempt: Attempt, on_overdue: Callable[[], bool] | None) -> Response:
         cluster = call.cluster
@@ -249,7 +276,7 @@ class Transport:
             headers["Raft-Cluster"] = expected_id
 
         response = Exchange(connection, attempt.silence, attempt.deadline)
-        await response.send_request(f"{request.path}?{urlencode(parameters)}", headers, request.body, deadline)
+        await response.send_request(f"{request.path}?{urlencode(parameters)}".removesuffix("?"), headers, request.body, deadline)
         if on_overdue is not None:
             due = min(time.monotonic() + attempt.timeout_ms / 1000, deadline)
             if not await response.wait_response(due) and on_overdue():

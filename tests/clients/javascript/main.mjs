@@ -7,7 +7,7 @@ import { runTest } from "./support.mjs";
 const BOTH = ["node", "chromium"];
 // The longest come first.
 const SUITES = {
-  leaders: BOTH, silence: BOTH, locks: BOTH, streams: BOTH, retries: BOTH, crowds: BOTH, registrations: BOTH, values: BOTH,
+  leaders: BOTH, silence: BOTH, monitor: BOTH, locks: BOTH, streams: BOTH, retries: BOTH, crowds: BOTH, registrations: BOTH, values: BOTH,
   queries: BOTH, hedges: BOTH, node: ["node"], browser: ["chromium"],
 };
 const filter = new RegExp(process.argv[2] ?? "");

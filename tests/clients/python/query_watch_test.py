@@ -68,7 +68,7 @@ class QueryWatchTest(ClientTest):
     def test_resumes_without_repeating_the_result(self) -> None:
         watch = self.db.watch_query(GET)
         read_value(watch)
-        streams = self.db._core.transport.streams
+        streams = self.db._core.transport.monitor.streams
         old = set(streams)
         self.direct.put("other", 1)
         self.rig.disconnect()
@@ -133,7 +133,7 @@ class WaitForTest(ClientTest):
 
     def test_finds_a_change_whose_event_was_lost(self) -> None:
         response = start(self.db.wait_for, GET, is_found)
-        wait_for(lambda: self.db._core.transport.streams, "the watch has its first result")
+        wait_for(lambda: self.db._core.transport.monitor.streams, "the watch has its first result")
         self.rig.silence()
         self.direct.put("k", 1)
         self.rig.disconnect()

@@ -116,7 +116,7 @@ class MirrorTest(ClientTest):
             self.rig.fault(cut_after=0)
             self.db.put("k", 1)
             self.assertTrue(mirror.changed(DEADLINE))
-        wait_for(lambda: not self.db._core.transport.streams, "the connection is forgotten")
+        wait_for(lambda: not self.db._core.transport.monitor.streams, "the connection is forgotten")
 
     def test_changed_misses_no_change_and_invents_none(self):
         self.direct.put("k", 0)
