@@ -8,6 +8,7 @@
 #include "server/machine/registry.h"
 #include "server/machine/service_name.h"
 #include "server/node/node_state.h"
+#include "server/node/state_hold.h"
 #include "server/node/snapshots/replay_check.h"
 #include "server/node/snapshots/snapshots.h"
 
@@ -174,22 +175,6 @@ void restoring_discard(struct restored *restored) {
 
 /* -- In a running node -- */
 
-static void discard(void *context) {
-    restoring_discard(context);
-}
-
-static void discarded(void *context, bool ran) {
-    if (!ran) {
-        restoring_discard(context);
-    }
-    free(context);
-}
-
-void restoring_discard_elsewhere(struct node *node, const struct restored *restored) {
-    const struct disk_job job = {.context = memory_copy(restored, sizeof *restored), .work = discard, .done = discarded};
-    node->io.disk.run(node->io.disk.context, DISK_LANE_LONG, &job);
-}
-
 void restoring_swap(struct node *node, struct applier *applier, struct restored *restored) {
     struct restored old = {.machine = restored->machine, .state = applier->state, .sessions = applier->sessions};
     applier_replace(applier, restored->machine, restored->state, restored->sessions, &restored->head);
@@ -234,7 +219,7 @@ void restoring_adopt(struct node *node, struct restored *restored) {
         node->state_hold = NULL;
         restored->state = NULL;
     }
-    restoring_discard_elsewhere(node, restored);
+    node_free_state(node, restored->machine, restored->state, restored->sessions);
     restored->state = NULL;
     restored->sessions = NULL;
 }

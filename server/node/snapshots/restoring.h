@@ -45,8 +45,6 @@ enum restoring_result restoring_load(struct restored *restored, bool (*is_memory
                                      struct storage_message *out_message);
 /* On any thread. */
 void restoring_discard(struct restored *restored);
-/* The same from the reactor, whom a million keys would hold up for a second: on the long lane. `restored` is copied. */
-void restoring_discard_elsewhere(struct node *node, const struct restored *restored);
 
 /* Gives `applier` the state, the table and the hash. `restored` receives the earlier state and table. */
 void restoring_swap(struct node *node, struct applier *applier, struct restored *restored);
@@ -58,8 +56,5 @@ void restoring_swap(struct node *node, struct applier *applier, struct restored 
  * If the file is unread, the old state is freed first, and the call blocks while it loads the new one. Invalid contents
  * then end the process; the store still has the old state. */
 void restoring_adopt(struct node *node, struct restored *restored);
-
-/* Updates the charges of node_charge_hold. Called in every turn. */
-void node_recharge_holds(struct node *node);
 
 #endif

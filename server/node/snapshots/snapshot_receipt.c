@@ -4,6 +4,7 @@
 #include "server/machine/traits.h"
 #include "server/node/clients/proposals.h"
 #include "server/node/node_state.h"
+#include "server/node/state_hold.h"
 #include "server/node/snapshots/restoring.h"
 #include "server/node/snapshots/snapshots.h"
 #include "server/node/state_differs.h"
@@ -165,7 +166,7 @@ static void installed(void *context, bool ran) {
         used = true;
     }
     if (installation->restored && !used) {
-        restoring_discard_elsewhere(node, &installation->state);
+        node_free_state(node, installation->state.machine, installation->state.state, installation->state.sessions);
     }
     if (ran && !used) {
         cleanup_schedule_files(node); /* The file has its last name already. */

@@ -5,7 +5,7 @@
 #include "server/machine/operation.h"
 #include "server/machine/registry.h"
 #include "server/node/clients/resends.h"
-#include "server/node/snapshots/restoring.h"
+#include "server/node/state_hold.h"
 #include "server/node/turn/custom_machine.h"
 #include "server/node/turn/node_parts.h"
 #include "server/node/turn/startup.h"

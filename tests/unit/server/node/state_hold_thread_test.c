@@ -3,6 +3,7 @@
 #include "server/machine/etcd/etcd.h"
 #include "server/machine/etcd/listing.h"
 #include "server/node/snapshots/restoring.h"
+#include "server/node/state_hold.h"
 
 #include "tests/support/check_main.h"
 #include "tests/unit/server/cluster.h"

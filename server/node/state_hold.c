@@ -2,13 +2,15 @@
  * not atomic, so the state goes to another thread only after the last response has dropped its references.
  *
  * A holder also keeps alive what later commands replace. This file charges that memory to the holder's client. */
+#include "server/node/state_hold.h"
+
 #include "server/base/list.h"
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
 #include "server/common/account.h"
-#include "server/node/clients/key_streams.h"
+#include "server/machine/btree/cow_tree.h"
+#include "server/machine/traits.h"
 #include "server/node/node_state.h"
-#include "server/node/snapshots/restoring.h"
 
 #include <stdlib.h>
 
@@ -43,7 +45,7 @@ struct node_state_hold {
 struct node_state_hold *node_hold_state(struct node *node) {
     struct node_state_hold *hold = memory_alloc(sizeof *hold);
     *hold = (struct node_state_hold){.node = node, .state = node->applier.state, .replaced_bytes = node->replaced_bytes};
-    const struct key_source *source = node->key_streams->source;
+    const struct key_source *source = machine_traits_of(node->options.machine)->key_source;
     hold->other_bytes =
         source != NULL ? cow_tree_count(source->tree(hold->state)) * sizeof(struct cow_node) / COW_NODE_PAIRS_MIN : 0;
     LIST_PUSH(node->state_hold, hold);
@@ -127,12 +129,37 @@ void node_recharge_holds(struct node *node) {
     }
 }
 
+struct replaced_state {
+    const struct machine *machine;
+    void *state;
+    struct sessions *sessions;
+};
+
+static void destroy_state(void *context) {
+    const struct replaced_state *replaced = context;
+    replaced->machine->destroy(replaced->state);
+    sessions_destroy(replaced->sessions);
+}
+
+static void finish_destruction(void *context, bool has_run) {
+    if (!has_run) {
+        destroy_state(context);
+    }
+    free(context);
+}
+
+void node_free_state(struct node *node, const struct machine *machine, void *state, struct sessions *sessions) {
+    const struct replaced_state replaced = {.machine = machine, .state = state, .sessions = sessions};
+    const struct disk_job job = {
+        .context = memory_copy(&replaced, sizeof replaced), .work = destroy_state, .done = finish_destruction};
+    node->io.disk.run(node->io.disk.context, DISK_LANE_LONG, &job);
+}
+
 void node_release_state(struct node_state_hold *hold) {
     if (hold == NULL) {
         return;
     }
     struct node *node = hold->node;
-    struct restored replaced = {.machine = node->options.machine, .state = hold->state};
     if (hold->next != NULL) {
         hold->next->exempt_bytes += hold->exempt_bytes;
     }
@@ -142,9 +169,9 @@ void node_release_state(struct node_state_hold *hold) {
         struct node_state_hold *first = hold->previous != NULL ? hold->previous : hold;
         LIST_UNLINK(first, hold);
     } else if (node->disk_ended) {
-        restoring_discard(&replaced);
+        node->options.machine->destroy(hold->state);
     } else {
-        restoring_discard_elsewhere(node, &replaced);
+        node_free_state(node, node->options.machine, hold->state, NULL);
     }
     charge_close(&hold->charge);
     free(hold);
