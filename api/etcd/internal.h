@@ -54,7 +54,6 @@ struct gateway_method {
     enum gateway_needs needs;
     struct gateway_error rejection; /* The error of gateway_reject and gateway_respond_without_users. */
     bool streams;                   /* The response is a stream; JSON wraps its messages and errors. */
-    bool blocks;                    /* The single response may take arbitrarily long. */
 };
 
 /* The operations of a transport. A JSON call has either those for streams or the `respond` ones. All but `send`,

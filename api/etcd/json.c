@@ -1,6 +1,7 @@
 /* The JSON transport: calls over HTTP, in the format of etcd's gateway. */
 #include "api/etcd/internal.h"
 
+#include "api/http/http.h"
 #include "api/http/revocation.h"
 
 #include "api/grpc/grpc.h"
@@ -94,9 +95,11 @@ static void begin_call(struct gateway_call *call, const void *message) {
         if (gateway_json_stream_open(call)) {
             (void)gateway_call_begin(call, message);
         }
+    } else if (call->method->rpc.blocks && !http_admit_lock(request)) {
+        gateway_fail_error(call, &gateway_no_watch_memory);
     } else if (!gateway_call_begin(call, message)) {
         request_wait(request, gateway_json_cancel, call);
-        request->revoke = call->method->blocks ? revocation_abort : NULL;
+        request->revoke = call->method->rpc.blocks ? revocation_abort : NULL;
         call->request_json = (struct json_span){0};
     }
 }

@@ -212,7 +212,7 @@ bool gateway_json_stream_open(struct gateway_call *call) {
                                                        .send = send_message,
                                                        .has_space = has_space,
                                                        .end = end_stream};
-    if (!http_reserve_stream(call->api->http)) {
+    if (!http_reserve_stream(call->request)) {
         call->transport->fail(call, &gateway_no_watch_memory);
         return false;
     }

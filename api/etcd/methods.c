@@ -148,13 +148,13 @@ static const struct gateway_method methods[] = {
 
     {ELECTION("/lock/lock", "v3lockpb.Lock/Lock", TOKENS_WRITE, gateway_lock, etcd_lock_request_schema,
               etcd_lock_response_schema),
-     LIMITED, .blocks = true},
+     LIMITED, .rpc.blocks = true},
     {ELECTION("/lock/unlock", "v3lockpb.Lock/Unlock", TOKENS_WRITE, gateway_unlock, etcd_unlock_request_schema,
               etcd_header_response),
      LIMITED},
     {ELECTION("/election/campaign", "v3electionpb.Election/Campaign", TOKENS_WRITE, gateway_campaign,
               etcd_lock_request_schema, etcd_campaign_response_schema),
-     LIMITED, .blocks = true},
+     LIMITED, .rpc.blocks = true},
     {ELECTION("/election/proclaim", "v3electionpb.Election/Proclaim", TOKENS_WRITE, gateway_proclaim,
               etcd_proclaim_request_schema, etcd_header_response),
      LIMITED, AT_MOST_ONCE},
@@ -166,7 +166,7 @@ static const struct gateway_method methods[] = {
      LIMITED},
     {ELECTION("/election/observe", "v3electionpb.Election/Observe", TOKENS_READ, gateway_observe, etcd_lock_request_schema,
               etcd_leader_response_schema),
-     LIMITED, .streams = true},
+     LIMITED, .streams = true, .rpc.blocks = true},
 };
 
 static const struct route root_routes[] = {

@@ -172,7 +172,7 @@ static void begin_call(struct grpc_call *rpc, const void *message) {
         return;
     }
     struct gateway_call *call = gateway_rpc_create_call(rpc);
-    rpc->long_lived = call->method->streams || call->method->blocks;
+    rpc->long_lived = call->method->streams || call->method->rpc.blocks;
     (void)gateway_call_begin(call, message);
 }
 

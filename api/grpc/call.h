@@ -53,6 +53,7 @@ struct grpc_method {
     bool allows_limited; /* As in struct route. */
     bool streams;        /* The client may send many messages. Otherwise it must send exactly one. */
     bool endless;        /* The responses to its one message never end. */
+    bool blocks;         /* A response may take arbitrarily long. */
     bool at_most_once;   /* A repetition of the call would write keys again (outcome.h). */
     bool logs_in;        /* Clients call it before each new stream, and give up that stream if it fails for good. */
     void (*begin)(struct grpc_call *call);

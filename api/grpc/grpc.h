@@ -3,8 +3,9 @@
  * exhausting the node.
  *
  * Once its first frame has arrived, a connection has no idle timeout: clients keep dozens that are silent for hours. The
- * server sends a PING to detect a dead client. At --max-connections, a new connection replaces the longest silent one that
- * has no authenticated call, preferably one that has sent no frame. If there is none, the new connection is closed.
+ * server sends a PING to detect a dead client. At --max-connections, a new connection comes from the reserve for requests
+ * (api/http/capacity.h). After that, it replaces the longest silent one that has no authenticated call, preferably one that
+ * has sent no frame. If there is none, the new connection is closed.
  *
  * Threads: only the reactor's thread may call these functions. */
 #ifndef RAFTD_API_GRPC_H
@@ -56,8 +57,7 @@ struct grpc_counters {
 
 struct grpc;
 
-/* Returns the limit on the open calls of all clients, except anonymous ones. It leaves space for other calls when each
- * connection holds a watch. */
+/* Returns the number of open calls of all clients, except anonymous ones, up to which streams and locks are admitted. */
 static inline size_t grpc_calls_max(const struct api *api) {
     size_t calls = (size_t)GRPC_CALLS_PER_CONNECTION * api->options.limits.connections_max;
     return calls > GRPC_STREAMS_MAX ? calls : GRPC_STREAMS_MAX;

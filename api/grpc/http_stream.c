@@ -129,6 +129,13 @@ static void on_resume(void *context) {
     }
 }
 
+static bool admit_lasting(void *context) {
+    const struct grpc_stream *stream = context;
+    const struct grpc *grpc = stream->connection->grpc;
+    return grpc->authenticated_streams <= grpc_calls_limit(grpc->api, true) &&
+           grpc_connection_admit_lasting(stream->connection);
+}
+
 static void on_reset(void *context) {
     struct grpc_stream *stream = context;
     if (!stream->http->reset) {
@@ -216,7 +223,7 @@ static void reject_unread(struct grpc_stream *stream) {
 /* Marks a request with a role as authenticated. Rejects it if too many such streams are open. */
 static void count_authenticated(struct grpc_stream *stream, struct request *request) {
     struct grpc *grpc = stream->connection->grpc;
-    bool is_full = grpc->authenticated_streams >= grpc_calls_max(grpc->api);
+    bool is_full = grpc->authenticated_streams >= grpc_calls_limit(grpc->api, false);
     if (is_full || !account_admits(stream->connection->client, stream->charge.bytes)) {
         api_record_limit(grpc->api, is_full ? LIMIT_OPEN_CALLS : LIMIT_REQUEST_MEMORY);
         answer_reject(request, PROBLEM_OVERLOADED, "too many HTTP/2 streams are open; try again soon");
@@ -242,7 +249,8 @@ void grpc_http_stream_begin(struct grpc_stream *stream, bool has_body) {
                                                     .certified = &connection->certified,
                                                     .respond = on_respond,
                                                     .resume = on_resume,
-                                                    .reset = on_reset};
+                                                    .reset = on_reset,
+                                                    .admit_lasting = admit_lasting};
     connection->fields = (struct header_list){0};
     stream->http = http;
     struct request *request = begin_request(stream->call.api, connection->channel.descriptor, &http->transport, has_body);

@@ -3,6 +3,7 @@
 #define RAFTD_API_GRPC_INTERNAL_H
 
 #include "api/grpc/grpc.h"
+#include "api/http/capacity.h"
 #include "api/http/header_list.h"
 #include "server/access/tls.h"
 
@@ -211,6 +212,7 @@ struct grpc_connection {
     enum listener_kind listener;
     struct certificate_identity certified;
     bool authenticated;        /* The connection has had a call that was not anonymous. */
+    bool in_reserve;           /* It was admitted only for requests (api/http/capacity.h). */
     bool established;          /* The client's first frame has arrived. */
     bool too_many_pings;       /* The client has sent too many PINGs, and gets GOAWAY. */
     bool closing;              /* Everything is sent; the server waits for the client to close. */
@@ -252,15 +254,17 @@ struct grpc {
     struct grpc_refusal refusals[GRPC_REFUSALS_MAX]; /* A ring buffer. */
     size_t refusal_count;
     struct grpc_counters counters;
-    bool draining; /* grpc_drain was called. */
-    bool stopping; /* grpc_stop was called. */
+    bool may_have_idle_place; /* False: a search with grpc_connection_has_idle_place would find nothing. */
+    bool draining;            /* grpc_drain was called. */
+    bool stopping;            /* grpc_stop was called. */
     char input[GRPC_INPUT_BYTES];
     char output[GRPC_OUTPUT_BYTES + GRPC_FRAME_BYTES]; /* Shared: holds the output of one connection at a time. */
     size_t output_size;
 };
 
-#define GRPC_TOO_MANY_REQUESTS  "etcdserver: too many requests"
-#define GRPC_TOO_MANY_ANONYMOUS "etcdserver: too many requests without a token"
+#define GRPC_TOO_MANY_REQUESTS    "etcdserver: too many requests"
+#define GRPC_TOO_MANY_CONNECTIONS "grpc: too many connections"
+#define GRPC_TOO_MANY_ANONYMOUS   "etcdserver: too many requests without a token"
 
 #define GRPC_CERTIFICATE_LAPSED "etcdserver: the certificate of this connection is no longer valid; connect again"
 
@@ -269,18 +273,32 @@ static inline bool grpc_method_is_stream(const struct grpc_method *method) {
     return method->streams || method->endless;
 }
 
+/* Returns true if the connection could move to the reserve, and leave its place to one with a stream. */
+static inline bool grpc_connection_has_idle_place(const struct grpc_connection *connection) {
+    return !connection->in_reserve && connection->authenticated_streams == 0;
+}
+
+/* Returns the limit on open calls that applies to a new one. Only requests can use the reserve above grpc_calls_max. */
+static inline size_t grpc_calls_limit(const struct api *api, bool is_lasting) {
+    return grpc_calls_max(api) + (is_lasting ? 0 : grpc_calls_max(api) / CAPACITY_RESERVE_PART);
+}
+
 /* Returns `code` for a unary call other than a login. Clients reopen a stream only after UNAVAILABLE, and take most other
  * codes as final. */
 static inline enum grpc_code grpc_code_for_retry(const struct grpc_method *method, enum grpc_code code) {
     return method != NULL && (method->streams || method->logs_in) ? GRPC_UNAVAILABLE : code;
 }
 
-/* -- grpc.c: the run queue -- */
+/* -- grpc.c: the run queue, and admission -- */
 
 /* Adds the connection to the run queue. It gets its turn in this run of the loop, or in the next. */
 void grpc_connection_wake(struct grpc_connection *connection);
 /* Schedules a sweep, which checks all deadlines, for `at_ms` unless an earlier one is scheduled. */
 void grpc_schedule_sweep(struct grpc *grpc, uint64_t at_ms);
+
+/* Returns true if the connection may carry streams and locks. One of the reserve first needs a place outside it, which is
+ * free or that of an idle connection. */
+bool grpc_connection_admit_lasting(struct grpc_connection *connection);
 
 /* -- failover.c: GOAWAY, refused calls and outages -- */
 

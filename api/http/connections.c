@@ -36,6 +36,7 @@ bool connections_open(struct connections *connections, struct api *api, const st
         connections_close(connections);
         return false;
     }
+    capacity_init(connections);
     return true;
 }
 
@@ -134,10 +135,12 @@ void connections_suspend(struct connection *connection) {
 static void move_to_queue(struct connection *connection, struct connection_queue *queue) {
     if (connection->queue != NULL) {
         QUEUE_UNLINK(connection->queue->first, connection->queue->last, connection);
+        connection->queue->count--;
     }
     connection->queue = queue;
     if (queue != NULL) {
         QUEUE_APPEND(queue->first, queue->last, connection);
+        queue->count++;
     }
 }
 
@@ -146,13 +149,17 @@ void connections_mark_quiet(struct connection *connection) {
     move_to_queue(connection, &connection->all->idle);
 }
 
+void connections_mark_lock(struct connection *connection) {
+    move_to_queue(connection, &connection->all->locks);
+}
+
 /* Returns the first connection of the queue that may be evicted, or NULL. Those before it leave the queue until their
  * request ends, so no later search passes them again. */
 static struct connection *find_quietest(struct connections *connections, struct connection_queue *queue) {
     struct connection *connection;
     while ((connection = queue->first) != NULL) {
         bool is_exempt = connection->closing || connection->peer || connection->request.stage == REQUEST_STREAMING;
-        if (!is_exempt && (queue == &connections->served || !is_served(connection))) {
+        if (!is_exempt && (queue != &connections->idle || !is_served(connection))) {
             break;
         }
         move_to_queue(connection, is_exempt ? NULL : &connections->served);
@@ -201,26 +208,29 @@ void connections_free_memory(struct connections *connections) {
     const struct account *account = &connections->api->account;
     struct connection *victim;
     while (account->excess > 0 && account->used - account->responses > account->size / 2 &&
+           (capacity_exceeds_reserve(connections) || account->used > account->size) &&
            (victim = find_quietest(connections, &connections->idle)) != NULL && !is_fresh(victim)) {
         api_record_limit(connections->api, LIMIT_IDLE_CONNECTIONS);
         connections_shut(victim);
     }
 }
 
-static void make_room(struct connections *connections, int descriptor) {
-    size_t maximum = connections->api->options.limits.connections_max;
-    size_t open = connections->open - connections->closing + connections->api->grpc_connections;
+void connections_make_room(struct connections *connections, int descriptor) {
+    size_t maximum = capacity_limit(connections);
+    size_t open = capacity_used(connections);
     if (open <= maximum) {
         return;
     }
-    struct connection *victim = find_quietest(connections, &connections->idle);
+    struct connection *lock = find_quietest(connections, &connections->locks);
+    struct connection *victim =
+        capacity_has_excess_locks(connections) ? lock : find_quietest(connections, &connections->idle);
     /* One read from an HTTP/2 socket can add thousands of requests before a probe on another socket gets its turn. They
      * exceed the limit for that moment, and the account bounds them. */
     bool sockets_fit = open <= maximum + connections->multiplexed && open < (size_t)1 << (CONNECTIONS_SLOT_BITS - 1);
     if (victim != NULL && is_fresh(victim) && victim->descriptor != descriptor && sockets_fit) {
         return;
     }
-    if (victim == NULL && open > 2 * maximum) {
+    if (victim == NULL && open > 2 * connections->api->options.limits.connections_max) {
         victim = find_quietest(connections, &connections->served);
     }
     if (victim != NULL) {
@@ -240,7 +250,7 @@ static struct connection *add_slot(struct connections *connections, int descript
     connections->slots[connection->slot] = connection;
     connections->open++;
     connections_set_deadline(connection, CONNECTIONS_HEAD_MS);
-    make_room(connections, descriptor);
+    connections_make_room(connections, descriptor);
     connections_mark_quiet(connection);
     return connection;
 }
@@ -336,6 +346,7 @@ void connections_remove(struct connection *connection) {
     move_to_queue(connection, NULL);
     connections->slots[connection->slot] = NULL;
     connections->open--;
+    connections->peers -= connection->peer ? 1 : 0;
     end_draining(connection);
     connections->closing -= connection->closing ? 1 : 0;
     response_cache_clear(&connection->kept_answer);

@@ -7,6 +7,7 @@
 #ifndef RAFTD_API_CONNECTIONS_H
 #define RAFTD_API_CONNECTIONS_H
 
+#include "api/http/capacity.h"
 #include "api/http/response_cache.h"
 #include "api/http/header_list.h"
 #include "api/limits/lingering.h"
@@ -40,13 +41,15 @@ struct connection_transport {
     struct certificate_identity *certified; /* Borrowed from the HTTP/2 connection, so that it is verified once. */
     /* Sends the response, and takes ownership of its body or source. */
     void (*respond)(void *context, const struct request *request, const struct answer *answer, const struct fields *fields);
-    void (*resume)(void *context); /* Reads on from a body that had no bytes available, or had to wait. */
-    void (*reset)(void *context);  /* Ends the stream in whatever state it is. */
+    void (*resume)(void *context);        /* Reads on from a body that had no bytes available, or had to wait. */
+    void (*reset)(void *context);         /* Ends the stream in whatever state it is. */
+    bool (*admit_lasting)(void *context); /* Returns false if the request may not stay open as a stream or a lock. */
 };
 
 struct connection_queue {
     struct connection *first;
     struct connection *last;
+    size_t count;
 };
 
 /* An HTTP/1 connection, or one request of an HTTP/2 connection. */
@@ -104,10 +107,13 @@ struct connections {
     /* The candidates for eviction, quietest first. One that is being served stays in `idle` until a search passes it. */
     struct connection_queue idle;
     struct connection_queue served;
+    struct connection_queue locks; /* Requests that may wait for a lock or an election. */
+    struct capacity capacity;
     enum listener_kind *expected; /* Owned; the arguments of connections_expect, by descriptor. */
     size_t expected_capacity;
     size_t open;
     size_t multiplexed; /* The share of `open` that are requests by HTTP/2. */
+    size_t peers;       /* The share of `open` that belong to other nodes. */
     size_t closing;
     size_t busy;
     size_t draining;
@@ -134,8 +140,10 @@ void connections_close(struct connections *connections);
 
 /* Records the kind of listener for connections_add, which libmicrohttpd calls later and with only the descriptor. */
 void connections_expect(struct connections *connections, int descriptor, enum listener_kind listener);
-/* A connection was accepted. One too many closes the one that has been idle for the longest, or, when far too many are
- * busy, the one whose request is oldest; never a peer's, and never a stream. */
+/* Call it for each new connection, whose socket is `descriptor`. Beyond capacity_limit, closes the connection that has been
+ * idle longest, or the one with the oldest request if far too many are busy. Never closes a peer's, or a stream. */
+void connections_make_room(struct connections *connections, int descriptor);
+/* Adds a connection that was accepted. */
 struct connection *connections_add(struct connections *connections, struct MHD_Connection *mhd, int descriptor);
 /* Adds a request by HTTP/2, which counts toward the same limit. `descriptor` stays the transport's. */
 struct connection *connections_add_multiplexed(struct connections *connections,
@@ -143,12 +151,15 @@ struct connection *connections_add_multiplexed(struct connections *connections,
 /* Lets connections take the memory that is free beside the whole account, and at least half as much as the account has. */
 void connections_update_allowance(struct connections *connections);
 /* Closes idle connections while their buffers help to fill more than half of the account. The other half lets a body
- * double its buffer. Responses do not count, because they can wait. Call it before account_settle. */
+ * double its buffer. Responses do not count, because they can wait. Keeps the reserve unless the account is overdrawn. Call
+ * it before account_settle. */
 void connections_free_memory(struct connections *connections);
 /* Makes `client` pay for the request. */
 void connections_set_client(struct connection *connection, struct account_client *client);
 /* Records that the connection was accepted, or has ended a request, so that it is evicted last. */
 void connections_mark_quiet(struct connection *connection);
+/* Records that the request may wait for a lock or an election. */
+void connections_mark_lock(struct connection *connection);
 void connections_remove(struct connection *connection);
 /* Keeps a socket that the caller is about to close, so that its client can read the last response or TLS alert. */
 void connections_linger(struct connections *connections, int descriptor);

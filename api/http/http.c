@@ -37,7 +37,6 @@ struct http {
     struct MHD_Daemon *daemons[DAEMON_KINDS]; /* NULL: there are no such connections. */
     int descriptor;                           /* The epoll descriptor of the only daemon, or `both`. */
     int both;                                 /* An epoll descriptor for two daemons; -1: there is one daemon. */
-    unsigned limit;                           /* libmicrohttpd's limit on connections. */
     uint64_t ran_ms;                          /* When libmicrohttpd ran last. */
     struct connections connections;
 };
@@ -236,8 +235,9 @@ static void on_completed(void *context, struct MHD_Connection *mhd, void **reque
 
 /* -- The daemon -- */
 
-/* Starts a daemon for at most `limit` connections. Returns NULL on an error. */
-static struct MHD_Daemon *start_daemon(struct connections *connections, enum daemon_kind kind, unsigned limit) {
+/* Returns NULL on an error. */
+static struct MHD_Daemon *start_daemon(struct connections *connections, enum daemon_kind kind) {
+    const unsigned limit = (unsigned)connections->capacity.sockets; /* Beyond it, the library rejects even peers. */
     bool secured = kind == DAEMON_SECURED;
     const struct MHD_OptionItem more[] = {
         /* request.c rejects a malformed header (spaces in the target, no Host) with a problem. libmicrohttpd 1.0 lets such
@@ -258,12 +258,6 @@ static struct MHD_Daemon *start_daemon(struct connections *connections, enum dae
 }
 
 /* -- The server -- */
-
-/* Returns the limit that the descriptors allow. At its own limit, libmicrohttpd takes no connection, not even a peer's. */
-static unsigned connection_limit(void) {
-    uint64_t most = (UINT64_C(1) << CONNECTIONS_SLOT_BITS) / 2;
-    return (unsigned)MIN(lingering_descriptors() - lingering_most(), most);
-}
 
 static int descriptor_of(struct MHD_Daemon *daemon) {
     return MHD_get_daemon_info(daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
@@ -302,14 +296,6 @@ struct http *http_create(struct api *api) {
     struct http *http = memory_zalloc(sizeof *http);
     http->api = api;
     library_check_version(api->options.diagnostics);
-    /* Idle connections are closed at `most`, and any at twice that. Both must happen below libmicrohttpd's own limit. */
-    http->limit = connection_limit();
-    unsigned most = (http->limit - 1) / 2;
-    if (api->options.limits.connections_max > most) {
-        unsigned excess = (unsigned)api->options.limits.connections_max - most;
-        api->grpc_extra_connections = MIN(excess, most / 2);
-        api->options.limits.connections_max = most;
-    }
     static const struct connections_events events = {request_hung_up, request_due, request_refuse_framing};
     if (!connections_open(&http->connections, api, &events)) {
         free(http);
@@ -323,8 +309,8 @@ struct http *http_create(struct api *api) {
         plain = plain || !api->listeners[i].tls;
     }
     plain = plain || !secured;
-    http->daemons[DAEMON_PLAIN] = plain ? start_daemon(&http->connections, DAEMON_PLAIN, http->limit) : NULL;
-    http->daemons[DAEMON_SECURED] = secured ? start_daemon(&http->connections, DAEMON_SECURED, http->limit) : NULL;
+    http->daemons[DAEMON_PLAIN] = plain ? start_daemon(&http->connections, DAEMON_PLAIN) : NULL;
+    http->daemons[DAEMON_SECURED] = secured ? start_daemon(&http->connections, DAEMON_SECURED) : NULL;
     if ((plain && http->daemons[DAEMON_PLAIN] == NULL) || (secured && http->daemons[DAEMON_SECURED] == NULL) ||
         (plain && secured && !join_descriptors(http))) {
         free_server(http);
@@ -435,7 +421,7 @@ void http_take(struct http *http, const struct accepted_connection *accepted, bo
 }
 
 size_t http_connections_most(const struct http *http) {
-    return http->limit;
+    return http->connections.capacity.sockets;
 }
 
 void http_close_idle(struct http *http) {
@@ -465,12 +451,27 @@ struct connections *http_connections(struct http *http) {
 
 /* -- For requests -- */
 
-bool http_reserve_stream(struct http *http) {
-    if (http->api->http_streams >= http->api->options.limits.connections_max || !api_admits_lasting_connection(http->api)) {
-        api_record_limit(http->api, LIMIT_WATCHES);
+static bool admit_to_transport(const struct request *request) {
+    const struct connection_transport *transport = request->connection->transport;
+    return transport == NULL || transport->admit_lasting(transport->context);
+}
+
+bool http_reserve_stream(struct request *request) {
+    struct api *api = request->api;
+    if (!admit_to_transport(request) || api->http_streams >= api->options.limits.connections_max ||
+        !capacity_admits_lasting(request->connection->all)) {
+        api_record_limit(api, LIMIT_WATCHES);
         return false;
     }
-    http->api->http_streams++;
+    api->http_streams++;
+    return true;
+}
+
+bool http_admit_lock(struct request *request) {
+    if (!admit_to_transport(request)) {
+        return false;
+    }
+    connections_mark_lock(request->connection);
     return true;
 }
 

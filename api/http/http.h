@@ -66,8 +66,10 @@ enum { HTTP_STREAM_END = -1 };
  * called for HEAD, or when the client is gone. */
 void http_stream(struct request *request, ssize_t (*read)(struct request *request, char *buffer, size_t capacity));
 /* A place for one more stream: there are as many as --max-connections. */
-bool http_reserve_stream(struct http *http);
+bool http_reserve_stream(struct request *request);
 void http_release_stream(struct http *http);
+/* Lets the request wait for a lock or an election. Returns false if its HTTP/2 connection has no space for that. */
+bool http_admit_lock(struct request *request);
 /* request_due is called after so many milliseconds. */
 void http_set_due(struct request *request, uint64_t milliseconds);
 void http_set_no_due(struct request *request);

@@ -104,6 +104,7 @@ void http_mark_peer(struct request *request, uint64_t id) {
         acceptor_add_peer(request->api->acceptor, connection->descriptor);
     }
     connection->kept = connection->peer && connection->peer_id == id;
+    connection->all->peers += connection->peer ? 0 : 1;
     connection->peer = true;
     account_set_buffers(request->client, 0); /* So that the account does not drop it. */
     connection->peer_id = id;

@@ -68,7 +68,7 @@ struct api {
     struct acceptor *acceptor;                              /* Owned. */
     struct http *http;                                      /* Owned. */
     struct grpc *grpc;                                      /* Owned; the HTTP/2 server. */
-    size_t grpc_connections;                                /* Open now; they also count toward HTTP/1's limit. */
+    size_t grpc_connections;                                /* Open now. */
     struct listener listeners[LISTENERS_MAX];               /* With the ports that they are bound to. */
     size_t listener_count;
     struct peer_hosts *peer_hosts; /* Owned; NULL unless peers have a certificate of their own. */
@@ -86,10 +86,8 @@ struct api {
     uint64_t started_wall_ms; /* Start time by the wall clock, which may have been set since. */
     unsigned downloads;       /* Snapshot downloads in progress: each holds a file open. */
 
-    size_t http_streams; /* Responses by HTTP that have no end, such as watches. */
-    /* If few file descriptors have lowered options.limits.connections_max, gRPC may exceed it by this many connections:
-     * unlike HTTP/1, it needs no reserve of the same size. */
-    size_t grpc_extra_connections;
+    size_t http_streams;             /* Responses by HTTP that have no end, such as watches. */
+    size_t grpc_reserve_connections; /* The share of `grpc_connections` that may carry no streams (capacity.h). */
 
     uint64_t tokens_generation;          /* Version of the token file against which open requests were last checked. */
     uint64_t users_version;              /* The same for etcd's users; 0: Auth is disabled. */
@@ -100,13 +98,6 @@ struct api {
     struct log_limit certificate_log;
     struct limit_hits limit_hits[LIMIT_COUNT];
 };
-
-/* Returns true if one more busy gRPC connection or endless response leaves file descriptors for peers, and memory for
- * probes. The server never closes these two kinds to admit others. */
-static inline bool api_admits_lasting_connection(const struct api *api) {
-    return api->grpc_connections + api->http_streams < 2 * (size_t)api->options.limits.connections_max &&
-           api->account.excess <= api->account.size / 4 * 3;
-}
 
 /* Returns the certificate for a listener of this kind, or NULL. */
 static inline struct tls *api_tls(const struct api *api, enum listener_kind kind) {

@@ -192,7 +192,7 @@ const char *event_stream_last_id(const struct request *request, size_t *out_size
 }
 
 struct event_stream *event_stream_begin(struct request *request, void (*resume)(struct node *node, uint64_t ticket)) {
-    if (!http_reserve_stream(request->api->http)) {
+    if (!http_reserve_stream(request)) {
         answer_reject(request, PROBLEM_OVERLOADED, "too many watches are open at once");
         return NULL;
     }

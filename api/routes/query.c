@@ -350,7 +350,7 @@ static void begin_wait(struct request *request, struct buffer *body, struct json
         request_deny(request, &problem);
         return;
     }
-    if (!http_reserve_stream(request->api->http)) {
+    if (!http_reserve_stream(request)) {
         buffer_release(body);
         answer_reject(request, PROBLEM_OVERLOADED, "too many watches are open at once");
         return;

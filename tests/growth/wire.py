@@ -120,12 +120,23 @@ class Grpc(Connection):
         if client.reads:
             self.output += frame(WINDOW_UPDATE, 0, 0, struct.pack(">I", LARGEST_WINDOW - DEFAULT_WINDOW))
 
-    def start(self, path, message, keep_open):
+    def open_stream(self, fields, flags=0):
         call = Call(self)
         call.stream = 2 * len(self.calls) + 1
         self.calls[call.stream] = call
-        fields = {":method": "POST", ":scheme": "http", ":authority": "127.0.0.1", ":path": path, "content-type": "application/grpc"}
-        self.output += frame(HEADERS, END_HEADERS, call.stream, b"".join(b"\0" + hpack_string(n) + hpack_string(v) for n, v in fields.items()))
+        fields = {":scheme": "http", ":authority": "127.0.0.1", **fields}
+        block = b"".join(b"\0" + hpack_string(name) + hpack_string(value) for name, value in fields.items())
+        self.output += frame(HEADERS, END_HEADERS | flags, call.stream, block)
+        return call
+
+    def start_http(self, method, path, headers, body):
+        call = self.open_stream({":method": method, ":path": path, **headers}, 0 if body else END_STREAM)
+        self.unsent.append((call.stream, bytearray(body), END_STREAM))
+        self.send_data()
+        return call
+
+    def start(self, path, message, keep_open):
+        call = self.open_stream({":method": "POST", ":path": path, "content-type": "application/grpc"})
         self.send(call, [message], 0 if keep_open else END_STREAM)
         return call
 

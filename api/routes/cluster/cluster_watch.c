@@ -117,7 +117,7 @@ static void undo(struct request *request) {
 
 void cluster_watch_handle(struct request *request) {
     struct api *api = request->api;
-    if (!http_reserve_stream(api->http)) {
+    if (!http_reserve_stream(request)) {
         answer_reject(request, PROBLEM_OVERLOADED, "too many watches are open at once");
         return;
     }

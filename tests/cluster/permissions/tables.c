@@ -124,7 +124,7 @@ static void write_methods(struct json_writer *writer) {
         json_write_object_end(writer);
         write_rpc(&methods[i].rpc, writer);
         json_write_member_bool(writer, "streams", methods[i].streams);
-        json_write_member_bool(writer, "blocks", methods[i].blocks);
+        json_write_member_bool(writer, "blocks", methods[i].rpc.blocks && !methods[i].streams);
         write_schema_number(find_request_schema(&methods[i]), writer);
         json_write_object_end(writer);
     }

@@ -1,5 +1,6 @@
 /* Tests the timeouts and resource limits for gRPC clients. */
 #include "api/grpc/grpc.h"
+#include "api/http/connections.h"
 #include "api/http/http.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/api/grpc/calls.h"
@@ -350,19 +351,17 @@ START_TEST(with_few_descriptors_grpc_gets_three_quarters_and_leaves_space_for_ot
         callers[i] = caller_open(harness);
         caller_await_bytes(callers[i], caller_begin(callers[i], "/test.Echo/Stream", "a", 1, false, NULL, NULL), 6);
     }
-    int rejected = client_open(harness);
-    client_send(harness, rejected, preface, sizeof preface - 1);
-    ck_assert(client_sees_end(harness, rejected));
-    close(rejected);
-    check_limit_hits(harness, LIMIT_CONNECTIONS, 1);
-    size_t watches = 0;
-    while (http_reserve_stream(harness->api->http)) {
-        watches++;
+    struct caller *late = caller_open(harness);
+    caller_await(late, caller_begin(late, "/test.Echo/Stream", "a", 1, false, NULL, NULL));
+    check_call(late, "/test.Echo/One", "hello", "0", "hello");
+    ck_assert(!late->got_goaway);
+    caller_close(late);
+    check_limit_hits(harness, LIMIT_WATCHES, 1);
+    while (capacity_admits_lasting(http_connections(harness->api->http))) {
+        harness->api->http_streams++;
     }
-    ck_assert_uint_eq(watches, 2 * HALF - ADMITTED);
-    for (; watches > 0; watches--) {
-        http_release_stream(harness->api->http);
-    }
+    ck_assert_uint_eq(harness->api->http_streams, 2 * HALF - ADMITTED);
+    harness->api->http_streams = 0;
     struct reply reply = get(harness, "/healthz");
     check_reply(&reply, 200, "{\"status\":\"ok\"}");
     for (size_t i = 0; i < ADMITTED; i++) {
