@@ -12,7 +12,7 @@ $(BUILD)/libraft-map: $(peer_objects)
 .PHONY: bench bench-page bench-smoke figures profile
 bench: all $(BUILD)/load ## measure raftd beside etcd: BENCH=writes,reads,... BENCH_SECONDS=5 BENCH_ROUNDS=3 (tests/bench/README.md)
 	@.ci/setup bench || true
-	@$(if $(findstring programs,$(BENCH)),.ci/setup programs)
+	@$(if $(findstring programs,$(BENCH))$(findstring tabs,$(BENCH)),.ci/setup programs)
 ifneq ($(findstring peers,$(or $(BENCH),peers)),)
 	@for peer in $(filter libraft zookeeper,$(subst $(comma), ,$(or $(BENCH_PEERS),libraft $(if $(BENCH),zookeeper)))); do .ci/setup $$peer; done; true
 	@if [ -f /usr/include/raft/uv.h ]; then $(MAKE) --no-print-directory $(BUILD)/libraft-map; fi

@@ -31,6 +31,7 @@ import program_watches
 import programs
 import releases
 import replay
+import tabs
 import tls
 from cost import ratios
 from program_maps import RaftdMap, Setup
@@ -403,6 +404,12 @@ class Programs(unittest.TestCase):
                        for title, measure in rows.items() for language in LANGUAGES}
         for case, future in futures.items():
             self.assertGreaterEqual(min(future.result().values()), 0, case)
+
+    def test_tabs_behind_each_relay_are_measured(self):
+        for language in LANGUAGES:
+            figures = tabs.measure(language, queries=3, seconds=0.1)
+            self.assertGreater(figures["99th percentile"], 0, language)
+            self.assertEqual((figures["left on the nodes"], figures["added to the relay"]), (0, 0), language)
 
     def test_each_keyed_write_has_its_own_key(self):
         with large.running(lambda: Raftd(1)) as server:
