@@ -160,9 +160,17 @@ static bool read_parameters(enum kv_method method, const struct target *target, 
 
 /* -- The whole request -- */
 
+/* Returns true for a limit other than the default, which clients generated from openapi.json send with every read. */
+static bool has_own_limit(const struct target *target) {
+    struct parameters parsed = {0};
+    struct problem unused;
+    (void)parameters_parse(target, PARAMETER_LIMIT, &parsed, &unused);
+    return parsed.limit != NODE_LOG_LIMIT_DEFAULT;
+}
+
 /* Returns the reason why the parts of the request do not fit together, or NULL. */
 static const char *find_conflict(enum kv_method method, const struct target *target, const struct kv_call *call) {
-    bool pages = call->has_after || target_has(target, "limit");
+    bool pages = call->has_after || has_own_limit(target);
     if (target_has(target, "q")) { /* Only the route of a service knows this parameter. */
         bool is_alone = call->key.size == 0 && !call->prefix && !call->watch && !call->meta && !pages &&
                         call->condition.kind == KV_ALWAYS;

@@ -195,14 +195,14 @@ static void check_problems(cJSON *root, const struct route *route, const char *s
         const char *name = at(problem, "code")->valuestring;
         enum problem_code code = problem_by_name(name, strlen(name));
         char expected[8];
-        snprintf(expected, sizeof expected, "%u", strcmp(status, "307") == 0 ? 307 : problem_status(code));
-        ck_assert_msg(code != PROBLEM_NONE && strcmp(expected, status) == 0, "%s %s", name, status);
+        const char *usual = strcmp(status, "307") == 0 ? "503" : strcmp(status, "431") == 0 ? "413" : status;
+        snprintf(expected, sizeof expected, "%u", problem_status(code));
+        ck_assert_msg(code != PROBLEM_NONE && strcmp(expected, usual) == 0, "%s %s", name, status);
         snprintf(expected, sizeof expected, "%d", at(problem, "status")->valueint);
         ck_assert_str_eq(expected, status);
         ck_assert_str_eq(at(problem, "title")->valuestring, problem_title(code));
-        bool changing = route->changing && code != PROBLEM_METHOD_NOT_ALLOWED;
-        ck_assert_msg((cJSON_GetObjectItemCaseSensitive(problem, "outcome") != NULL) == changing, "%s %s", route->path,
-                      name);
+        ck_assert_msg((cJSON_GetObjectItemCaseSensitive(problem, "outcome") != NULL) == route->changing, "%s %s",
+                      route->path, name);
     }
 }
 
