@@ -16,6 +16,7 @@ import time
 
 import node_logs
 from credentials import bearer, context_with, make_certs, put_tokens
+from openapi_check import RECORDER
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 RAFTD = os.environ.get("RAFTD", os.path.join(ROOT, "build", "raftd"))
@@ -132,10 +133,12 @@ class Client:
     def ask(self, method, path, body=None, headers=None):
         try:
             self.connection.request(method, path, body=body, headers=headers or {})
-            return Answer(self.connection.getresponse())
+            response = Answer(self.connection.getresponse())
         except (OSError, http.client.HTTPException):
             self.connection.close()
             raise
+        RECORDER.record((self.connection.host, self.port), method, path, response)
+        return response
 
     def close(self):
         self.connection.close()
@@ -172,6 +175,7 @@ class Node:
     def start(self):
         assert self.process is None
         node_logs.register(f"node {self.number}", self.log_path)
+        RECORDER.add_node((self.host, self.port), self.program == RAFTD)
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen([*self.within, *self.command_line()], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
                                             env={**os.environ, **self.environment})
@@ -189,6 +193,7 @@ class Node:
     def wait_exit(self, timeout=DEADLINE):
         code = self.process.wait(timeout)
         self.process = None
+        RECORDER.remove_node((self.host, self.port))
         node_logs.save_tail(self.log_path)
         return code
 
@@ -476,7 +481,12 @@ class Writer(threading.Thread):
 
 
 class ClusterTest(node_logs.LoggedTest):
-    """A test whose clusters end with it."""
+    """A test whose clusters end with it. It fails if a response of theirs differs from api/openapi.json."""
+
+    def run(self, result=None):
+        RECORDER.begin()
+        self.addCleanup(RECORDER.check)
+        return super().run(result)
 
     def cluster(self, *arguments, **options):
         cluster = Cluster(*arguments, **options)
