@@ -2,8 +2,10 @@
  * password. Authenticate returns that same token for later requests. */
 #include "api/etcd/internal.h"
 
+#include "server/base/memory.h"
 #include "server/machine/etcd/service_request.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 /* Copies a name or token as a C string. Returns false if it is empty, too long or contains a NUL. */
@@ -24,12 +26,20 @@ static bool check_password(const struct tokens *tokens, const struct etcd_user_r
            tokens_role(tokens, token, strlen(token), token_owner) != TOKENS_NO_ROLE && strcmp(name, token_owner) == 0;
 }
 
+static void send_status(struct gateway_call *call) {
+    /* etcd's revision starts at 1, and counts the changes of users and roles through this API. */
+    struct etcd_auth_status_response response = {.enabled = call->api->options.tokens != NULL, .auth_revision = 1};
+    gateway_respond(call, gateway_revision(call->api), &response);
+}
+
+static void send_header(struct gateway_call *call) {
+    gateway_respond(call, gateway_revision(call->api), &(struct etcd_response){0});
+}
+
 void gateway_respond_without_users(struct gateway_call *call) {
     const struct api_options *options = &call->api->options;
     if (call->method->machine_call == ETCD_CALL_AUTH_STATUS) {
-        /* etcd's revision starts at 1, and counts the changes of users and roles through this API. */
-        struct etcd_auth_status_response response = {.enabled = options->tokens != NULL, .auth_revision = 1};
-        gateway_respond(call, gateway_revision(call->api), &response);
+        gateway_await_revision(call, send_status);
     } else if (options->tokens != NULL) {
         gateway_fail(call, GRPC_UNIMPLEMENTED,
                      options->has_etcd_options
@@ -38,7 +48,7 @@ void gateway_respond_without_users(struct gateway_call *call) {
     } else if (call->method->rejection.text != NULL) {
         gateway_fail_error(call, &call->method->rejection);
     } else {
-        gateway_respond(call, gateway_revision(call->api), &(struct etcd_response){0});
+        gateway_await_revision(call, send_header);
     }
 }
 
@@ -50,12 +60,18 @@ void gateway_reject_login(struct gateway_call *call) {
                                                   .name = problem_name(PROBLEM_UNAUTHORIZED)});
 }
 
+static void send_token(struct gateway_call *call) {
+    gateway_respond(call, gateway_revision(call->api),
+                    &(struct etcd_authenticate_response){.token = json_span_of(call->state)});
+}
+
 void gateway_authenticate_by_token_file(struct gateway_call *call, const void *message) {
     char token[TOKENS_TOKEN_MAX + 1];
     if (!check_password(call->api->options.tokens, message, token)) {
         gateway_reject_login(call);
     } else {
-        struct etcd_authenticate_response response = {.token = {token, strlen(token)}};
-        gateway_respond(call, gateway_revision(call->api), &response);
+        call->state = memory_text(token, strlen(token));
+        call->release = free;
+        gateway_await_revision(call, send_token);
     }
 }

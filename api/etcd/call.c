@@ -12,6 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum { NEW_MEMBER_WAIT_MS = 1000 };
+
 /* -- Life cycle -- */
 
 bool gateway_call_begin(struct gateway_call *call, const void *message) {
@@ -293,4 +295,31 @@ void gateway_read(struct gateway_call *call, struct api_read read, void (*on_rea
     call->on_readable = on_readable;
     read.done = on_read;
     gateway_query(call, read);
+}
+
+static void on_wait_ended(void *context, const struct node_query_answer *response) {
+    struct gateway_call *call = context;
+    (void)response;
+    if (call->method->needs == GATEWAY_NEEDS_USERS && may_have_users(call->api, call->method)) {
+        /* Users have arrived during the wait, so a response without them would be wrong. The client retries. */
+        gateway_fail(call, GRPC_UNAVAILABLE, "etcdserver: leader changed");
+    } else {
+        call->on_readable(call);
+    }
+}
+
+void gateway_await_state(struct gateway_call *call, void (*respond)(struct gateway_call *call)) {
+    if (node_is_new(call->api->node)) {
+        call->pending.wait.timeout_ms = NEW_MEMBER_WAIT_MS; /* A shorter deadline of the client fails the call. */
+    }
+    call->on_readable = respond;
+    gateway_query(call, (struct api_read){.query.consistency = NODE_STALE, .done = on_wait_ended});
+}
+
+void gateway_await_revision(struct gateway_call *call, void (*respond)(struct gateway_call *call)) {
+    if (node_is_new(call->api->node)) {
+        gateway_await_state(call, respond);
+    } else {
+        respond(call);
+    }
 }

@@ -85,7 +85,7 @@ struct gateway_call {
     struct json_span request_json;           /* The request's text while the handler runs; empty for gRPC. */
     uint64_t begun_ms;                       /* The start of the call, on the API's clock. */
     struct submission pending;
-    void (*on_readable)(struct gateway_call *call); /* The callback of gateway_read. */
+    void (*on_readable)(struct gateway_call *call); /* Continues the call after a read. */
     void (*fallback)(struct gateway_call *call);    /* Responds without a leader if no users are known; may be NULL. */
     /* Locks and elections: continues the call after a command. */
     void (*on_outcome)(struct gateway_call *call, const struct message_outcome *outcome);
@@ -206,6 +206,10 @@ void gateway_propose(struct gateway_call *call, struct api_write write);
 void gateway_query(struct gateway_call *call, struct api_read read);
 /* Calls `on_readable` once this node's state is as recent as `read` requires. Fails the call on any problem. */
 void gateway_read(struct gateway_call *call, struct api_read read, void (*on_readable)(struct gateway_call *call));
+/* Calls `respond` once this node can serve a stale read, or after a second. A node that is cut off still responds. */
+void gateway_await_state(struct gateway_call *call, void (*respond)(struct gateway_call *call));
+/* As gateway_await_state, but only a new member waits, because it has no revision for the header yet. */
+void gateway_await_revision(struct gateway_call *call, void (*respond)(struct gateway_call *call));
 
 /* -- error.c -- */
 

@@ -24,6 +24,16 @@ size_t gateway_list_alarms(const struct api *api, struct etcd_alarm out_alarms[R
     return count;
 }
 
+static void send_alarms(struct gateway_call *call) {
+    struct etcd_alarm alarms[RAFT_MEMBERS_MAX];
+    struct etcd_alarm_response response = {.alarms = {.items = alarms, .count = gateway_list_alarms(call->api, alarms)}};
+    gateway_respond(call, gateway_revision(call->api), &response);
+}
+
+static void send_no_alarms(struct gateway_call *call) {
+    gateway_respond(call, gateway_revision(call->api), &(struct etcd_alarm_response){0});
+}
+
 void gateway_alarm(struct gateway_call *call, const void *message) {
     const struct etcd_alarm_request *request = message;
     if (request->action != ETCD_ALARM_GET && call->pending.principal->is_user &&
@@ -35,13 +45,10 @@ void gateway_alarm(struct gateway_call *call, const void *message) {
         gateway_fail(call, GRPC_UNIMPLEMENTED, "etcdserver: raftd sets its alarms itself, and ends them");
         return;
     }
-    struct etcd_alarm alarms[RAFT_MEMBERS_MAX];
     /* DEACTIVATE lists the alarms that it has cleared: none. */
     bool listed =
         request->action == ETCD_ALARM_GET && (request->alarm == ETCD_ALARM_NONE || request->alarm == ETCD_ALARM_NOSPACE);
-    struct etcd_alarm_response response = {
-        .alarms = {.items = alarms, .count = listed ? gateway_list_alarms(call->api, alarms) : 0}};
-    gateway_respond(call, gateway_revision(call->api), &response);
+    gateway_await_revision(call, listed ? send_alarms : send_no_alarms);
 }
 
 /* -- Defragment: takes a snapshot, after which the log releases disk space -- */

@@ -18,7 +18,7 @@ void gateway_reject(struct gateway_call *call, const void *message) {
 
 /* -- Status -- */
 
-enum { EMPTY_DATABASE_BYTES = 4096, NEW_MEMBER_WAIT_MS = 1000 };
+enum { EMPTY_DATABASE_BYTES = 4096 };
 
 struct status_errors {
     struct json_span list[1 + RAFT_MEMBERS_MAX];
@@ -69,23 +69,11 @@ static void send_status(struct gateway_call *call) {
     gateway_respond(call, gateway_revision(api), &response);
 }
 
-/* Responds even if the wait failed: operators need the status of a node that is cut off. */
-static void on_caught_up(void *context, const struct node_query_answer *result) {
-    (void)result;
-    send_status(context);
-}
-
 void gateway_status(struct gateway_call *call, const void *message) {
     (void)message;
-    struct node_brief brief;
-    node_brief(call->api->node, &brief);
-    const bool is_new = node_is_new(call->api->node);
-    if (is_new && call->pending.wait.timeout_ms > NEW_MEMBER_WAIT_MS) {
-        call->pending.wait.timeout_ms = NEW_MEMBER_WAIT_MS;
-    }
-    if (node_is_behind(call->api->node) || (is_new && brief.leader != 0)) {
-        gateway_query(call, (struct api_read){.query.consistency = NODE_STALE, .done = on_caught_up});
+    if (node_is_behind(call->api->node)) {
+        gateway_await_state(call, send_status);
     } else {
-        send_status(call);
+        gateway_await_revision(call, send_status);
     }
 }

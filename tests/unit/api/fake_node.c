@@ -488,8 +488,7 @@ bool node_is_behind(const struct node *node) {
 }
 
 bool node_knows_users(const struct node *node) {
-    (void)node;
-    return false;
+    return node->knows_users;
 }
 
 void node_set_anonymous(struct node *node, uint64_t ticket, bool is_anonymous) {

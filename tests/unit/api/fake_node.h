@@ -78,6 +78,7 @@ struct node {
     raft_node_id full_member;         /* Another member whose disk is full; 0: none. */
     bool behind;                      /* The result of node_is_behind. */
     bool is_new;                      /* The result of node_is_new. */
+    bool knows_users;                 /* The result of node_knows_users. */
     bool forwarded;                   /* Pending commands have left the node, so node_withdraw cannot drop them. */
     bool full;                        /* No command finds room. */
     uint64_t queued_bytes_max;        /* 0: the default. */

@@ -132,7 +132,59 @@ START_TEST(new_member_reports_no_old_revision) {
 }
 END_TEST
 
+static void catch_up(void *context, enum fake_call_kind kind) {
+    struct node *node = context;
+    ck_assert_int_eq(kind, FAKE_QUERY);
+    node->is_new = false;
+}
+
+static const char *const local_calls[][2] = {
+    {"/v3/maintenance/status", "{}"},
+    {"/v3/maintenance/alarm", "{}"},
+    {"/v3/maintenance/alarm", "{\"action\":\"DEACTIVATE\"}"},
+    {"/v3/auth/status", "{}"},
+    {"/v3/auth/user/list", "{}"},
+};
+
+START_TEST(new_member_without_a_leader_waits_for_its_revision) {
+    struct harness *harness = gateway_begin();
+    harness->node->is_new = true;
+    harness->node->leader = 0;
+    harness->node->called = catch_up;
+    harness->node->called_context = harness->node;
+    struct reply reply = post(harness, local_calls[_i][0], local_calls[_i][1]);
+    ck_assert_msg(strstr(reply.body, HEADER("1")) != NULL, "%s", reply.body);
+    ck_assert_uint_eq(fake_node_last(harness->node)->timeout_ms, 1000);
+    reply_free(&reply);
+    gateway_end(harness);
+}
+END_TEST
+
+static void catch_up_with_users(void *context, enum fake_call_kind kind) {
+    struct node *node = context;
+    catch_up(node, kind);
+    node->knows_users = true;
+}
+
+START_TEST(new_member_does_not_deny_users_that_arrive_during_the_wait) {
+    struct harness *harness = gateway_begin();
+    harness->api->options.supports_users = true;
+    harness->node->is_new = true;
+    harness->node->leader = 0;
+    harness->node->called = catch_up_with_users;
+    harness->node->called_context = harness->node;
+    struct reply reply = post(harness, local_calls[_i][0], local_calls[_i][1]);
+    ck_assert_uint_eq(reply.status, strstr(local_calls[_i][0], "/auth/") != NULL ? 503 : 200);
+    reply_free(&reply);
+    gateway_end(harness);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
+    tcase_add_loop_test(tcase, new_member_does_not_deny_users_that_arrive_during_the_wait, 0,
+                        (int)(sizeof local_calls / sizeof local_calls[0]));
+    tcase_add_loop_test(tcase, new_member_without_a_leader_waits_for_its_revision, 0,
+                        (int)(sizeof local_calls / sizeof local_calls[0]));
     tcase_add_test(tcase, new_member_reports_no_old_revision);
     tcase_add_test(tcase, member_list_of_a_new_member_waits_for_a_read);
     tcase_add_loop_test(tcase, reads_of_the_local_state_require_acknowledged_writes, 0,

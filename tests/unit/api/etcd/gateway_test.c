@@ -263,8 +263,14 @@ START_TEST(token_names_and_tokens_serve_as_users_and_passwords) {
     check_post(harness, "/v3/auth/authenticate", "{\"name\":\"patroni\"}", 400, WRONG);
     ck_assert(audit_drain(harness->options.audit, 10000)); /* Audited as unauthorized despite status 400. */
     check_lines(path, 3, "\"status\":400,\"code\":\"unauthorized\"");
-    check_post(harness, "/v3/auth/authenticate", "{\"name\":\"patroni\",\"password\":\"w-token\"}", 200,
-               "{" HEADER("1") ",\"token\":\"w-token\"}");
+    for (size_t waits = 0; waits < 2; waits++) { /* A new member waits for its revision. */
+        const size_t calls = harness->node->call_count;
+        harness->node->is_new = waits > 0;
+        check_post(harness, "/v3/auth/authenticate", "{\"name\":\"patroni\",\"password\":\"w-token\"}", 200,
+                   "{" HEADER("1") ",\"token\":\"w-token\"}");
+        ck_assert_uint_eq(harness->node->call_count, calls + waits);
+    }
+    harness->node->is_new = false;
     reply = ask(harness, "POST", "/v3/kv/put", "Authorization: w-token\r\n", "{\"key\":\"YQ==\"}");
     check_reply(&reply, 200, "{" HEADER("2") "}");
     reply = ask(harness, "POST", "/v3/kv/put", "Authorization: r-token\r\n", "{\"key\":\"YQ==\"}");
