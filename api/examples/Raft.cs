@@ -6,6 +6,7 @@
 //   Raft watch [INDEX]    prints every committed command, from this log index on (1)
 //
 // RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 rejected, 2 usage error, 3 gave up.
+// With Mono, compile it with -r:System.Net.Http.
 using System;
 using System.Collections.Generic;
 using System.IO;

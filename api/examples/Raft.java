@@ -6,6 +6,7 @@
 //   java Raft.java watch [INDEX]    prints every committed command, from this log index on (1)
 //
 // RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 rejected, 2 usage error, 3 gave up.
+// -Djavax.net.ssl.trustStore names your own certificate authority.
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.BufferedReader;

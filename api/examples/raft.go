@@ -7,6 +7,7 @@
 //	go run raft.go watch [INDEX]    prints every committed command, from this log index on (1)
 //
 // RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 rejected, 2 usage error, 3 gave up.
+// It needs Go 1.19. SSL_CERT_FILE names your own certificate authority.
 package main
 
 import (

@@ -7,6 +7,7 @@
 //   node raft.mjs watch [INDEX]    prints every committed command, from this log index on (1)
 //
 // RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 rejected, 2 usage error, 3 gave up.
+// NODE_EXTRA_CA_CERTS names your own certificate authority.
 // For keys, locks and live copies, use the package in api/javascript (docs/clients.md).
 import { randomUUID } from "node:crypto";
 import { createInterface } from "node:readline";

@@ -7,6 +7,7 @@
 //   raft watch [INDEX]    prints every committed command, from this log index on (1)
 //
 // RAFTD_URLS lists the nodes, separated by spaces; RAFTD_TOKEN is the access token. Exit codes: 1 rejected, 2 usage error, 3 gave up.
+// It needs Rust 1.63.
 use std::io::{BufRead, BufReader, Read};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 

@@ -85,7 +85,9 @@ class InstallTest(ClusterTest):
     def test_python_from_the_wheel(self):
         self.make("dist-python")
         python = self.install_python(f"dist/raftd_client-{VERSION}-py3-none-any.whl")
-        self.call(python, self.write("others.py", "import raftd\ndb = raftd.Client()\n" + "".join(examples("python")[1])))
+        others = "".join(examples("python")[1])
+        output = self.call(python, self.write("others.py", "import raftd\ndb = raftd.Client()\n" + others))
+        self.assertEqual(output.splitlines(), re.findall(r"print\(.*\)  # (.*)", others))
         self.write("wrong.py", "import raftd\nraftd.Client().put('k', 1, ttl='1s')\n")
         errors = self.call("mypy", "--strict", "--no-error-summary", "--python-executable", python, "first.py", "others.py", "wrong.py", status=1)
         self.assertRegex(errors, r"\Awrong.py:2: .*ttl.*\n\Z")
