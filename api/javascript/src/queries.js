@@ -80,7 +80,7 @@ export async function waitForResult(transport, query, { until = Boolean, ...opti
 }
 
 /**
- * Yields the results of a query. A dead stream looks like an unchanged result, so it reads again shortly before the deadline.
+ * Yields the results of a query. A dead stream resembles an unchanged result, so it reads again shortly before the deadline.
  * @param {Transport} transport @param {unknown} query @param {Result} seen The last result that the caller has got.
  * @param {number} leftMs @param {AbortSignal} signal The caller must abort it at the end. @returns {AsyncGenerator<Result, void, void>}
  */
@@ -97,7 +97,7 @@ async function* followResult(transport, query, seen, leftMs, signal) {
     missed = { index, term, result };
     streaming.abort();
   }
-  if (leadMs >= LAST_READ_LEAD_MIN_MS) readLast().catch(() => {}); // The stream stays open meanwhile, and reports any lasting error.
+  if (leadMs >= LAST_READ_LEAD_MIN_MS) readLast().catch(() => {}); // The stream stays open meanwhile, and reports any persistent error.
 
   try {
     for await (seen of new Stream(transport, makeQueryTopic(query), { timeoutMs: Infinity, signal: streaming.signal })) yield seen;

@@ -23,7 +23,7 @@ MIN_LAST_READ_LEAD = 0.5  # In a shorter wait, the first read is recent enough.
 
 
 class Wait:
-    """One call of `wait_for`. A dead stream looks like an unchanged result, so it reads again shortly before its deadline."""
+    """One call of `wait_for`. A dead stream resembles an unchanged result, so it reads again shortly before its deadline."""
 
     def __init__(self, transport: Transport, query: object, timeout: float) -> None:
         self._transport = transport
@@ -71,7 +71,7 @@ class Wait:
         return None
 
     async def _read_last(self, lead: float) -> None:
-        # The stream stays open meanwhile, and reports any lasting error.
+        # The stream stays open meanwhile, and reports any persistent error.
         with self._transport.scope.on_cancel(self._scope.cancel), suppress(Rejected):
             await self._transport.runtime.wait(self._deadline - lead - time.monotonic(), self._scope)
             response = await self._transport.query(self._query, lead, scope=self._scope)

@@ -177,6 +177,15 @@ export const tests = {
     }
   },
 
+  async "neither the probes nor the last read of waitFor keep the process alive"({ urls, proxied }) {
+    const source = `
+      let results = 0;
+      await db.waitFor({ op: "count" }, { until: () => ++results === 2, timeoutMs: 600_000 });
+      const withoutSockets = new Client({ fetch: async () => new Response("event: reset\\ndata: {}\\n\\n") });
+      console.log((await withoutSockets.watch("k").next()).value.type);`;
+    equal(await runProgram([...urls, ...proxied], source), "reset");
+  },
+
   async "a registration does not keep the process alive"({ urls }) {
     equal(await runProgram(urls, 'await db.register("k", 7, { ttlMs: 600_000 }); console.log(await db.get("k"))'), "7");
   },
