@@ -6,6 +6,7 @@ import selectors
 import socket
 import subprocess
 import tempfile
+import threading
 import time
 from collections.abc import Callable
 from contextlib import ExitStack, closing, suppress
@@ -58,6 +59,7 @@ class Relay:
 
     def __init__(self, stack: ExitStack, language: str, bank: str = BANK) -> None:
         self.stack = stack
+        self.local = threading.local()
         self.selector = stack.enter_context(selectors.DefaultSelector())
         self.folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="raftd-relay-")))
         (self.folder / "bank.py").write_text(bank)
@@ -89,7 +91,11 @@ class Relay:
             return client.ask(method, path)
 
     def deposit(self, account: str) -> int:
-        response = self.ask("POST", f"/deposit/{account}")
+        """Reuses the thread's connection, as a browser would, unless the relay may be about to close it."""
+        if time.monotonic() > getattr(self.local, "expiry", 0):
+            self.local.client = self.stack.enter_context(closing(Client(self.port, DEADLINE)))
+        self.local.expiry = time.monotonic() + 1
+        response = self.local.client.ask("POST", f"/deposit/{account}")
         assert response.status == 200, response
         return response.json()
 
