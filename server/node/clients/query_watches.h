@@ -77,6 +77,7 @@ struct query_watches {
     struct query_watches_watch *gone; /* A stack of the other watches. */
     struct watch_pacing pacing;
     size_t from;             /* The position in `list` at which the next round starts. */
+    size_t overtaking_from;  /* The same for a round during a rest or a pending query. */
     raft_index polled_index; /* The applied index at the last round. */
     uint64_t replaced;       /* The value of `applier.replaced` at the last check. */
     uint64_t reads;          /* The number of queries run since the process started. */

@@ -424,6 +424,61 @@ START_TEST(a_large_result_waits_until_the_client_has_read_its_responses) {
 }
 END_TEST
 
+/* -- Many queries of one operation -- */
+
+enum { RANKS = 8 };
+
+static struct watcher ranks[RANKS];
+
+/* Watches different queries, each of which reports the key "a" and one of its own. */
+static void watch_ranks(size_t count) {
+    for (size_t i = 0; i < count; i++) {
+        char query[128];
+        snprintf(query, sizeof query,
+                 "{\"op\":\"rank\",\"get\":[\"a\"],\"held\":true,\"reads\":{\"keys\":[\"a\",\"%zu\"]}}", i);
+        add_watch(&ranks[i], query, NULL);
+    }
+    echo.holds_queries = true;
+}
+
+static void await_run(void) {
+    for (unsigned waited_ms = 0; !queries_is_pending(cluster_node(cluster, follower)); waited_ms++) {
+        ck_assert_uint_lt(waited_ms, 10000);
+        cluster_run(cluster, 1);
+    }
+}
+
+/* Lets the next held query end after `duration_ms` more. */
+static void finish_run(uint32_t duration_ms) {
+    await_run();
+    cluster_run(cluster, duration_ms);
+    echo.in_handler = hold_next_query;
+    release_queries();
+}
+
+/* In run 0 a new watch overtakes each rest. In run 1 a watch of the keys overtakes each query. */
+START_TEST(a_watch_that_overtakes_others_does_not_cost_them_their_turn) {
+    watch_ranks(RANKS);
+    if (_i == 1) {
+        open_watch(&second, GET("a"), NULL, true);
+    }
+    change(STORE("a", "1"));
+    for (size_t i = 0; i < RANKS; i++) {
+        await_run();
+        change(i % 2 == 0 ? STORE("a", "2") : STORE("a", "3"));
+        finish_run(1);
+        if (_i == 0) {
+            add_watch(&second, "{\"result\":2}", NULL);
+            ck_assert_str_eq(second.result, "2");
+            node_cancel(cluster_node(cluster, follower), second.ticket);
+        }
+    }
+    for (size_t i = 0; i < RANKS; i++) {
+        ck_assert_msg(strcmp(ranks[i].result, MISSING) != 0, "query %zu has not run again", i);
+    }
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_loop_test(tcase, a_change_reruns_only_a_query_that_may_have_read_it, 0, sizeof changes / sizeof *changes);
@@ -450,6 +505,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_watch_that_joins_during_a_failing_run_gets_neither_its_error_nor_its_reads);
     tcase_add_test(tcase, any_change_reruns_a_query_whose_client_has_no_memory_for_the_reads);
     tcase_add_test(tcase, a_large_result_waits_until_the_client_has_read_its_responses);
+    tcase_add_loop_test(tcase, a_watch_that_overtakes_others_does_not_cost_them_their_turn, 0, 2);
 }
 
 CHECK_MAIN(add_tests)
