@@ -68,6 +68,23 @@ START_TEST(a_transfer_does_not_wait_for_a_long_query) {
 }
 END_TEST
 
+static void outlast_grace_period(struct cluster *cluster, size_t at) {
+    struct node *node = cluster_node(cluster, at);
+    node_shut_down(node);
+    cluster_run(cluster, 2 * (uint64_t)NODE_SHUT_DOWN_GRACE_MS);
+}
+
+START_TEST(a_long_query_gets_its_result_from_a_node_that_stops) {
+    struct cluster *cluster = create_cluster();
+    const size_t follower = cluster_other(cluster, cluster_form(cluster));
+    cluster_run(cluster, ELECTION_MS);
+    next_call = (struct long_call){follower, outlast_grace_period};
+    assert_result(client_await(cluster_get(cluster, follower)), "{\"found\":false}");
+    ck_assert(next_call.run == NULL);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 static void send_other_requests(struct cluster *cluster, size_t at) {
     for (size_t i = 0; i < 100; i++) { /* The list of reads moves. */
         cluster_get(cluster, at);
@@ -239,6 +256,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_deferred_request_resumes_in_the_turn_of_a_watched_query);
     tcase_add_loop_test(tcase, a_long_command_or_query_costs_no_election_and_gets_its_result, 0, 2);
     tcase_add_test(tcase, a_transfer_does_not_wait_for_a_long_query);
+    tcase_add_test(tcase, a_long_query_gets_its_result_from_a_node_that_stops);
     tcase_add_test(tcase, during_a_long_query_other_requests_time_out_and_its_client_may_leave);
     tcase_add_test(tcase, a_busy_follower_acknowledges_entries_and_evicts_the_one_that_it_applies);
 }
