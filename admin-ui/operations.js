@@ -17,7 +17,7 @@ import { getJson } from "./token.js";
 
 const kindWords = { command: "command", private: "timers only", query: "query" };
 const figures = ["Calls", "Refusals", "Errors", "Mean time"];
-const incidentKinds = /** @type {const} */ (["errors", "warnings", "delays", "timer_refusals"]);
+const incidentKinds = /** @type {const} */ (["errors", "warnings", "delays", "timer_refusals", "watch_delays"]);
 // The doctor reports an incident for as long.
 const recentMs = 5 * 60 * 1000;
 // The doctor reports timers that are this late.

@@ -117,6 +117,9 @@ static const struct finding_kind finding_shared_process = {"shared_process", CHE
 static const struct finding_kind finding_operation_fails = {"operation_fails", CHECKUP_HINT};
 /* A handler has taken 250 ms or more within the last 5 minutes, while other requests had to wait. */
 static const struct finding_kind finding_operation_slow = {"operation_slow", CHECKUP_HINT};
+/* Within the last 5 minutes, changes have run so many [watched queries](machine-libraries.md#watched-queries) of one
+ * operation that results came 2 s late, or more. */
+static const struct finding_kind finding_watches_slow = {"watches_slow", CHECKUP_HINT};
 /* A handler has [called an async function](machine-libraries.md#async-functions) within the last 5 minutes. The
  * changes of that function are lost. */
 static const struct finding_kind finding_operation_unfinished = {"operation_unfinished", CHECKUP_HINT};

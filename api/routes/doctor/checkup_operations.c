@@ -37,15 +37,21 @@ static void report_incidents(const struct checkup *checkup, struct checkup_culpr
         const struct finding_kind *finding;
         const char *problem;
         const char *remark; /* It follows the command that shows the log; NULL if the log has nothing. */
+        const char *advice; /* The advice if the log has nothing. */
     } forms[] = {
         [OPERATION_ERRORS] = {&finding_operation_fails, "fails",
-                              "shows the traceback of an exception; to reject a request on purpose, use Refused"},
-        [OPERATION_DELAYS] = {&finding_operation_slow, "keeps other requests waiting", NULL},
+                              .remark = "shows the traceback of an exception; to reject a request on purpose, use Refused"},
+        [OPERATION_DELAYS] = {&finding_operation_slow, "keeps other requests waiting",
+                              .advice =
+                                  "let the handler do less in one call: read in pages, or split the work into commands"},
         [OPERATION_WARNINGS] = {&finding_operation_unfinished, "leaves async work behind, whose changes are lost",
-                                "shows the place; a handler cannot await, so make its helpers synchronous"},
+                                .remark = "shows the place; a handler cannot await, so make its helpers synchronous"},
         [OPERATION_TIMER_REFUSALS] =
             {&finding_timer_refused, "has ended a timer with a refusal",
-             "names a timer; a refusal also undoes `schedule`, so catch it if the timer must recur"},
+             .remark = "names a timer; a refusal also undoes `schedule`, so catch it if the timer must recur"},
+        [OPERATION_WATCH_DELAYS] = {&finding_watches_slow, "keeps other watches waiting",
+                                    .advice =
+                                        "let clients watch one shared query, or let each query read only its own keys"},
     };
     const struct checkup_operation *operation = culprit.operation;
     struct checkup_finding *found = checkup_add(findings, forms[kind].finding, culprit.node->id);
@@ -56,7 +62,7 @@ static void report_incidents(const struct checkup *checkup, struct checkup_culpr
         checkup_advise(found, checkup_command(checkup, found, SERVICE_LOG));
         checkup_remark(found, "%s", forms[kind].remark);
     } else {
-        checkup_advise_text(found, "let the handler do less in one call: read in pages, or split the work into commands");
+        checkup_advise_text(found, "%s", forms[kind].advice);
     }
 }
 

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 enum {
+    SLOW_LAP_MS = 500,   /* With the rests between the runs, other watches then wait for 2 s. */
     ESCAPE_SIZE_MAX = 6, /* The size of "\u0041". */
     NAME_LITERAL_SIZE = ESCAPE_SIZE_MAX * OPERATION_NAME_SIZE
 };
@@ -22,7 +23,8 @@ const char *operation_incident_name(enum operation_incident_kind kind) {
     static const char *const names[] = {[OPERATION_ERRORS] = "errors",
                                         [OPERATION_DELAYS] = "delays",
                                         [OPERATION_WARNINGS] = "warnings",
-                                        [OPERATION_TIMER_REFUSALS] = "timer_refusals"};
+                                        [OPERATION_TIMER_REFUSALS] = "timer_refusals",
+                                        [OPERATION_WATCH_DELAYS] = "watch_delays"};
     return names[kind];
 }
 
@@ -235,6 +237,31 @@ void operation_stats_add_time(struct operation_stats *stats, const struct operat
     struct operation_row *row = find_call_row(stats, call);
     if (row != NULL) {
         add_time(row, time_us, call->now_ms);
+    }
+    pthread_mutex_unlock(&stats->lock);
+}
+
+static void add_to_lap(struct operation_row *row, uint64_t number, uint64_t time_ms, uint64_t now_ms) {
+    struct operation_lap *lap = &row->lap;
+    if (lap->number != number || lap->time_ms >= SLOW_LAP_MS) {
+        *lap = (struct operation_lap){.number = number};
+    }
+    lap->runs++;
+    lap->time_ms += time_ms;
+    if (lap->time_ms >= SLOW_LAP_MS) {
+        char literal[OPERATION_MESSAGE_SIZE];
+        snprintf(literal, sizeof literal, "\"%" PRIu64 " of its watched queries took %" PRIu64 " ms together\"", lap->runs,
+                 lap->time_ms);
+        record_incident(&row->incidents[OPERATION_WATCH_DELAYS], json_span_of(literal), now_ms);
+    }
+}
+
+void operation_stats_add_watched_run(struct operation_stats *stats, const struct operation_call *call, uint64_t time_ms,
+                                     uint64_t lap) {
+    pthread_mutex_lock(&stats->lock);
+    struct operation_row *row = find_call_row(stats, call);
+    if (row != NULL && time_ms < OPERATION_SLOW_MS) {
+        add_to_lap(row, lap, time_ms, call->now_ms);
     }
     pthread_mutex_unlock(&stats->lock);
 }

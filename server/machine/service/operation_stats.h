@@ -28,6 +28,7 @@ enum operation_incident_kind {
     OPERATION_DELAYS,
     OPERATION_WARNINGS,
     OPERATION_TIMER_REFUSALS, /* No client receives these. */
+    OPERATION_WATCH_DELAYS,
     OPERATION_INCIDENT_KINDS
 };
 
@@ -37,6 +38,13 @@ struct operation_incidents {
     char message[OPERATION_MESSAGE_SIZE]; /* The last incident, as one line. It may quote users' data. */
 };
 
+/* An operation's runs for watches, in one lap through all watched queries, since its last incident. */
+struct operation_lap {
+    uint64_t number;
+    uint64_t runs;
+    uint64_t time_ms;
+};
+
 struct operation_row {
     enum operation_kind kind;
     char name[OPERATION_NAME_SIZE];
@@ -44,6 +52,7 @@ struct operation_row {
     uint64_t refusals;
     uint64_t time_us; /* The sum of the times that the program has reported. */
     struct operation_incidents incidents[OPERATION_INCIDENT_KINDS];
+    struct operation_lap lap;
     char *traceback;       /* Owned; the last one, or NULL. */
     uint64_t traceback_ms; /* The node's time at which it arrived. */
 };
@@ -70,6 +79,9 @@ void operation_stats_declare(struct operation_stats *stats, struct json_span hel
 void operation_stats_count(struct operation_stats *stats, const struct operation_call *call, const struct effects *outcome);
 /* Adds the time of a call that the program cannot report, because it was ended. */
 void operation_stats_add_time(struct operation_stats *stats, const struct operation_call *call, uint64_t time_us);
+/* Adds a run of a watched query after a change. Runs that are quick, but take long together in one lap, are an incident. */
+void operation_stats_add_watched_run(struct operation_stats *stats, const struct operation_call *call, uint64_t time_ms,
+                                     uint64_t lap);
 /* Adds the member "report" of a response (docs/service-protocol.md). Ignores its invalid parts, and all times unless
  * `trusts_times`. */
 void operation_stats_add_report(struct operation_stats *stats, struct json_span report, bool trusts_times, uint64_t now_ms);

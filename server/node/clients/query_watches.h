@@ -65,6 +65,7 @@ struct query_watches_topic {
 struct query_watches_run {
     struct query_watches_topic *topic; /* NULL if no query runs, or if its topic has lost all watches. */
     bool was_wanted;
+    uint64_t lap;
 };
 
 struct query_watches {
@@ -78,6 +79,7 @@ struct query_watches {
     struct watch_pacing pacing;
     size_t from;             /* The position in `list` at which the next round starts. */
     size_t overtaking_from;  /* The same for a round during a rest or a pending query. */
+    uint64_t laps;           /* The number of times that `from` has gone around the list. */
     raft_index polled_index; /* The applied index at the last round. */
     uint64_t replaced;       /* The value of `applier.replaced` at the last check. */
     uint64_t reads;          /* The number of queries run since the process started. */

@@ -70,6 +70,7 @@ static void end_query(struct node *node) {
                                                .term = queries->applied.term,
                                                .result = {queries->result.data, queries->result.size}},
                                   .reads = {queries->reads.data, queries->reads.size},
+                                  .elapsed_ms = elapsed_ms,
                                   .duration_ms = MIN(node->now_ms - queries->begun_ms, elapsed_ms),
                                   .is_timeout = queries->problem.code != PROBLEM_NONE && elapsed_ms >= RUNNER_HANDLER_MS};
     service_program_report_failure(node, queries->runner);

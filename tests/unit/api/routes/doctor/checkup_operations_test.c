@@ -43,6 +43,14 @@ START_TEST(recent_errors_give_one_hint_for_the_node_that_has_the_most) {
 }
 END_TEST
 
+START_TEST(recent_delays_of_watches_give_a_hint_with_the_operation) {
+    ck_assert_uint_eq(
+        take_status(1, "\"operations\":[{\"op\":\"rank\",\"kind\":\"query\",\"watch_delays\":{\"count\":3}}]"), 1);
+    ck_assert_ptr_nonnull(strstr(findings.list[0].problem, "the query \"rank\" keeps other watches waiting"));
+    ck_assert_uint_eq(take_status(1, "\"operations\":[{\"watch_delays\":{\"count\":3,\"ago_ms\":300000}}]"), 0);
+}
+END_TEST
+
 START_TEST(the_operations_with_the_most_errors_are_kept) {
     ck_assert_uint_eq(take_errors(1, 8, 1, 0), CHECKUP_OPERATIONS_MAX);
     ck_assert_str_eq(checkup_find_culprit(&checkup, OPERATION_ERRORS, NULL).operation->title, "the query \"q7\"");
@@ -70,6 +78,7 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, recent_errors_give_one_hint_for_the_node_that_has_the_most);
+    tcase_add_test(tcase, recent_delays_of_watches_give_a_hint_with_the_operation);
     tcase_add_test(tcase, the_operations_with_the_most_errors_are_kept);
     tcase_add_test(tcase, an_exception_outranks_more_frequent_errors);
     tcase_add_test(tcase, a_node_without_a_hash_is_no_evidence_of_other_code);

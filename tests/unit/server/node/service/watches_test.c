@@ -456,6 +456,12 @@ static void finish_run(uint32_t duration_ms) {
     release_queries();
 }
 
+static void open_and_close_watch(void) {
+    add_watch(&second, "{\"result\":2}", NULL);
+    ck_assert_str_eq(second.result, "2");
+    node_cancel(cluster_node(cluster, follower), second.ticket);
+}
+
 /* In run 0 a new watch overtakes each rest. In run 1 a watch of the keys overtakes each query. */
 START_TEST(a_watch_that_overtakes_others_does_not_cost_them_their_turn) {
     watch_ranks(RANKS);
@@ -468,14 +474,81 @@ START_TEST(a_watch_that_overtakes_others_does_not_cost_them_their_turn) {
         change(i % 2 == 0 ? STORE("a", "2") : STORE("a", "3"));
         finish_run(1);
         if (_i == 0) {
-            add_watch(&second, "{\"result\":2}", NULL);
-            ck_assert_str_eq(second.result, "2");
-            node_cancel(cluster_node(cluster, follower), second.ticket);
+            open_and_close_watch();
         }
     }
     for (size_t i = 0; i < RANKS; i++) {
         ck_assert_msg(strcmp(ranks[i].result, MISSING) != 0, "query %zu has not run again", i);
     }
+}
+END_TEST
+
+START_TEST(a_query_of_a_client_goes_before_the_next_watch) {
+    echo.holds_queries = true;
+    watch_ranks(2);
+    struct client *query = QUERY(cluster, follower, .text = "{\"result\":3}");
+    finish_run(HEARTBEAT_MS);
+    assert_result(query, "3");
+    ck_assert_str_eq(ranks[1].result, "");
+}
+END_TEST
+
+/* Declares the operation, and returns its delays of watches. */
+static const struct operation_incidents *declare_rank(void) {
+    struct operation_stats *stats = node_get_operation_stats(cluster_node(cluster, follower));
+    operation_stats_declare(stats, json_span_of("{\"operations\":{\"queries\":[{\"op\":\"rank\"}]}}"), false);
+    return &stats->rows[0].incidents[OPERATION_WATCH_DELAYS];
+}
+
+/* Each change is made twice. */
+static const struct {
+    size_t queries;
+    const char *command;
+    size_t runs;
+    uint32_t run_ms;
+    uint64_t incidents;
+} laps[] = {
+    {5, STORE("a", "1"), 5, 100, 2},
+    {5, STORE("a", "1"), 5, 99, 0},
+    {RANKS, STORE("a", "1"), RANKS, 100, 2},
+    {2, STORE("a", "1"), 2, 300, 0},
+    {RANKS, "{\"result\":1,\"put\":{\"2\":1,\"5\":1}}", 2, 200, 0},
+};
+
+START_TEST(quick_queries_that_take_long_in_one_lap_are_an_incident) {
+    const struct operation_incidents *delays = declare_rank();
+    watch_ranks(laps[_i].queries);
+    for (size_t i = 0; i < 2 * laps[_i].runs; i++) {
+        if (i % laps[_i].runs == 0) {
+            client_await(cluster_propose(cluster, follower, laps[_i].command));
+        }
+        finish_run(laps[_i].run_ms);
+    }
+    ck_assert_uint_eq(delays->count, laps[_i].incidents);
+    ck_assert_str_eq(delays->message, delays->count > 0 ? "5 of its watched queries took 500 ms together" : "");
+}
+END_TEST
+
+START_TEST(new_watches_hide_no_incident) {
+    const struct operation_incidents *delays = declare_rank();
+    watch_ranks(RANKS);
+    change(STORE("a", "1"));
+    for (size_t i = 0; i < RANKS; i++) {
+        finish_run(100);
+        open_and_close_watch();
+    }
+    ck_assert_uint_eq(delays->count, 1);
+}
+END_TEST
+
+START_TEST(first_results_are_no_incident) {
+    const struct operation_incidents *delays = declare_rank();
+    echo.holds_queries = true;
+    watch_ranks(RANKS);
+    for (size_t i = 0; i < RANKS; i++) {
+        finish_run(200);
+    }
+    ck_assert_uint_eq(delays->count, 0);
 }
 END_TEST
 
@@ -506,6 +579,10 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, any_change_reruns_a_query_whose_client_has_no_memory_for_the_reads);
     tcase_add_test(tcase, a_large_result_waits_until_the_client_has_read_its_responses);
     tcase_add_loop_test(tcase, a_watch_that_overtakes_others_does_not_cost_them_their_turn, 0, 2);
+    tcase_add_test(tcase, a_query_of_a_client_goes_before_the_next_watch);
+    tcase_add_loop_test(tcase, quick_queries_that_take_long_in_one_lap_are_an_incident, 0, sizeof laps / sizeof *laps);
+    tcase_add_test(tcase, new_watches_hide_no_incident);
+    tcase_add_test(tcase, first_results_are_no_incident);
 }
 
 CHECK_MAIN(add_tests)
