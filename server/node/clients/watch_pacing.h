@@ -43,7 +43,7 @@ struct next_polls {
 
 /* Plans a round for the topic at position `at`, which is now wanted. */
 void watch_pacing_request(struct watch_pacing *pacing, const struct topic_pacing *topic, size_t at);
-/* Plans a round of all topics for now. */
+/* Plans an immediate round of all topics. */
 void watch_pacing_request_round(struct watch_pacing *pacing, uint64_t now_ms);
 /* Records that the last topic has taken the place of the one at position `at`, which leaves `count` topics. */
 void watch_pacing_remove(struct watch_pacing *pacing, size_t at, size_t count);
