@@ -7,6 +7,7 @@
 #include "server/machine/registry.h"
 #include "server/subcommands/dry_run.h"
 #include "server/subcommands/local_node.h"
+#include "server/base/error_text.h"
 #include "server/base/memory.h"
 #include "server/base/plain_locale.h"
 #include "server/base/standard_streams.h"
@@ -26,11 +27,13 @@
 #include "server/supervisor.h"
 #include "storage/directory.h"
 #include "storage/failure.h"
+#include "storage/file.h"
 #include "storage/snapshot/snapshot_directory.h"
 #include "storage/start_progress.h"
 
 #include <assert.h>
 #include <curl/curl.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <pthread.h>
@@ -56,7 +59,8 @@ struct raftd {
     struct diagnostics diagnostics;
     struct reactor_watched watched; /* Owned. */
     struct restore_check restore_check;
-    struct storage *storage;
+    struct storage *storage; /* NULL in a dry run. */
+    struct dry_run dry_run;
     struct reactor *reactor;
     struct supervisor *supervisor; /* Owned; NULL if there is none, and for a node on its own thread. */
     pthread_t thread;
@@ -177,9 +181,11 @@ static enum raftd_end open_audit(struct raftd *node) {
     bool is_separate = audit_path_check(&node->options, &message);
     if (is_separate && node->options.dry_run) {
         const char *path = node->options.audit_log;
-        struct storage_message why;
-        const bool is_writable = strcmp(path, "-") == 0 || dry_run_check_file(path, &why);
-        return is_writable ? RAFTD_ENDED : fail(node, RAFTD_WRONG_OPTION, "--audit-log: %s", why.text);
+        char why[ERROR_TEXT_SIZE];
+        return strcmp(path, "-") == 0 || file_can_write(path)
+                   ? RAFTD_ENDED
+                   : fail(node, RAFTD_WRONG_OPTION, "--audit-log: %.200s cannot be opened: %s", path,
+                          error_text(errno, why));
     }
     node->watched.audit = is_separate ? audit_open(node->options.audit_log, node->options.id, &message) : NULL;
     return node->watched.audit != NULL ? RAFTD_ENDED : fail(node, RAFTD_WRONG_OPTION, "--audit-log: %s", message.text);
@@ -191,7 +197,10 @@ static void log_repair(void *context, const char *line) {
     diagnostics_write(context, DIAGNOSTICS_WARNING, "storage", "%s", line);
 }
 
-static enum raftd_end unusable(struct raftd *node, const char *part, const char *why) {
+static enum raftd_end unusable(struct raftd *node, const char *part, const char *cause) {
+    char why[RAFTD_MESSAGE_SIZE];
+    snprintf(why, sizeof why, "%s", cause);
+    dry_run_name_original(&node->dry_run, why, sizeof why);
     diagnostics_write(&node->diagnostics, DIAGNOSTICS_ERROR, part, "%s", why);
     struct service service;
     if (strstr(why, FAILURE_DAMAGED) != NULL && service_detect_compose(&service)) {
@@ -199,6 +208,18 @@ static enum raftd_end unusable(struct raftd *node, const char *part, const char 
                           service_format_command(&service, SERVICE_REBUILD, node->options.id, true).text);
     }
     return fail(node, RAFTD_UNUSABLE, "%s", why);
+}
+
+static enum storage_error try_storage(struct raftd *node, const struct raftd_options *given,
+                                      struct storage_message *out_message) {
+    const char *directory = node->options.data_dir;
+    const raft_node_id id = node->options.id;
+    if (node->options.dry_run) {
+        return dry_run_open(directory, id, &node->diagnostics, &node->dry_run, out_message);
+    }
+    return given->log == NULL
+               ? storage_open(directory, id, log_repair, &node->diagnostics, &node->storage, out_message)
+               : storage_open_custom(given->log, given->log_context, directory, id, &node->storage, out_message);
 }
 
 /* A process that was killed a moment ago keeps its locks until the system has taken back its memory. One line for people
@@ -209,10 +230,7 @@ static enum raftd_end open_storage(struct raftd *node, const struct raftd_option
     struct storage_message message = {.text = ""};
     enum storage_error error;
     for (int waited_ms = 0;; waited_ms += LOCK_LOOK_MS) {
-        error = given->log == NULL
-                    ? storage_open(directory, node->options.id, log_repair, &node->diagnostics, &node->storage, &message)
-                    : storage_open_custom(given->log, given->log_context, directory, node->options.id, &node->storage,
-                                          &message);
+        error = try_storage(node, given, &message);
         if (error != STORAGE_LOCKED || waited_ms >= LOCK_WAIT_MS) {
             break;
         }
@@ -229,14 +247,20 @@ static enum raftd_end open_storage(struct raftd *node, const struct raftd_option
 }
 
 static enum raftd_end check_marks(struct raftd *node) {
+    const char *directory = node->options.data_dir;
+    const char *machine = node->options.machine->name;
+    struct storage *storage = node->options.dry_run ? node->dry_run.copy.storage : node->storage;
     struct storage_message message;
-    struct storage_state state;
-    storage_state(node->storage, &state);
-    const char *directory = storage_directory(node->storage);
-    bool fits =
-        marks_verify(directory, log_repair, &node->diagnostics, &message) &&
-        unmarked_data_check(node->storage, node->options.machine->name, &message) &&
-        marks_check_machine(directory, state.last.index > 0, node->options.machine->name, &node->diagnostics, &message);
+    bool has_log = node->dry_run.has_log;
+    bool fits = marks_verify(directory, log_repair, &node->diagnostics, &message);
+    if (fits && storage != NULL) {
+        struct storage_state state;
+        storage_state(storage, &state);
+        has_log = state.last.index > 0;
+        fits = unmarked_data_check(storage, machine, &message);
+    }
+    fits = fits && (node->options.dry_run ? marks_check_owner(directory, has_log, machine, &message)
+                                          : marks_check_machine(directory, has_log, machine, &node->diagnostics, &message));
     return fits ? RAFTD_ENDED : unusable(node, "raftd", message.text);
 }
 
@@ -244,9 +268,9 @@ static enum raftd_end check_marks(struct raftd *node) {
 static enum raftd_end make_backup_directory(struct raftd *node) {
     const char *directory = node->options.backup_dir;
     struct storage_message message;
-    bool made = directory == NULL || (node->options.dry_run ? dry_run_check_directory(directory, &message)
-                                                            : backups_prepare(directory, &node->diagnostics, &message));
-    if (made) {
+    const bool is_dry_run = node->options.dry_run;
+    if (directory == NULL || (is_dry_run && dry_run_would_create_parent(&node->dry_run, directory)) ||
+        backups_prepare(directory, is_dry_run, &node->diagnostics, &message)) {
         return RAFTD_ENDED;
     }
     /* No wrong option: after a reboot it may be there a little later than this node, which a supervisor starts again. */
@@ -256,7 +280,7 @@ static enum raftd_end make_backup_directory(struct raftd *node) {
 }
 
 /* Runs twice: before the store is opened, and after. */
-static enum raftd_end restore(struct raftd *node) {
+static enum raftd_end restore(struct raftd *node, bool is_store_open) {
     const struct options *options = &node->options;
     const struct restore_request request = {
         .file = options->restore_file,
@@ -272,11 +296,13 @@ static enum raftd_end restore(struct raftd *node) {
         .check = &node->restore_check,
     };
     struct storage_message message = {.text = ""};
-    enum restore_end end = node->storage == NULL
-                               ? restore_prepare(&request, options->data_dir, &node->diagnostics, &message)
-                               : named_member_start(&node->options, request, &node->storage, &node->diagnostics, &message);
-    if (end == RESTORE_WELL && options->dry_run && request.file != NULL) { /* Even if a start would ignore the file. */
-        end = restore_check_file(&request, &node->diagnostics, &message);
+    enum restore_end end;
+    if (!is_store_open) {
+        end = restore_prepare(&request, options->data_dir, &node->diagnostics, &message);
+    } else if (options->dry_run) {
+        end = restore_begin_dry(&request, options->data_dir, &node->diagnostics, &message);
+    } else {
+        end = named_member_start(&node->options, request, &node->storage, &node->diagnostics, &message);
     }
     switch (end) {
     case RESTORE_WELL:
@@ -284,7 +310,8 @@ static enum raftd_end restore(struct raftd *node) {
         return options->id == request.id ? RAFTD_ENDED : open_audit(node);
     case RESTORE_CUT_SHORT:
         node->cut_short = true;
-        return fail(node, RAFTD_ENDED, "stopped before the backup was restored");
+        return options->dry_run ? unusable(node, "restore", "stopped before the backup was checked")
+                                : fail(node, RAFTD_ENDED, "stopped before the backup was restored");
     case RESTORE_NO_FILE:
         return fail(node, RAFTD_WRONG_OPTION, "%s", message.text);
     case RESTORE_FAILED:
@@ -293,22 +320,15 @@ static enum raftd_end restore(struct raftd *node) {
     return unusable(node, options->restore_file != NULL ? "restore" : "raftd", message.text);
 }
 
-/* Stands in for the steps from open_storage on, and prints the name of the state machine. */
+/* Stands in for `build`, and prints the name of the state machine. */
 static enum raftd_end complete_dry_run(struct raftd *node) {
     const char *name = node->options.machine->name;
     struct storage_message message;
-    if (node->cut_short) {
-        return unusable(node, "restore", "stopped before the backup was checked");
-    }
-    if (!dry_run_check_directory(node->options.data_dir, &message) ||
-        !dry_run_check_data(node->options.data_dir, node->options.id, name, &message)) {
+    if (!dry_run_verify(&node->dry_run, node->options.machine, &message)) {
         return unusable(node, "raftd", message.text);
     }
-    const enum raftd_end end = make_backup_directory(node);
-    if (end == RAFTD_ENDED) {
-        printf("%s %s\n", machine_has_service_prefix(name) ? "service" : "machine", machine_skip_service_prefix(name));
-    }
-    return end;
+    printf("%s %s\n", machine_has_service_prefix(name) ? "service" : "machine", machine_skip_service_prefix(name));
+    return RAFTD_ENDED;
 }
 
 /* -- Life -- */
@@ -442,21 +462,20 @@ static enum raftd_end begin(struct raftd *node, const struct raftd_options *opti
     for (size_t i = 0; i < sizeof steps / sizeof steps[0] && end == RAFTD_ENDED; i++) {
         end = steps[i](node);
     }
-    end = end == RAFTD_ENDED ? restore(node) : end;
-    if (node->options.dry_run) {
-        restore_check_clear(&node->restore_check);
-        return end == RAFTD_ENDED ? complete_dry_run(node) : end;
-    }
+    end = end == RAFTD_ENDED ? restore(node, false) : end;
     if (node->cut_short) {
         return end;
     }
     end = end == RAFTD_ENDED ? open_storage(node, &given) : end;
     end = end == RAFTD_ENDED ? check_marks(node) : end;
     end = end == RAFTD_ENDED ? make_backup_directory(node) : end;
-    end = end == RAFTD_ENDED ? restore(node) : end;
+    end = end == RAFTD_ENDED ? restore(node, true) : end;
     node->options.backup_version = node->restore_check.revision;
     restore_check_clear(&node->restore_check); /* Before the node loads its own copy of the state. */
-    return end == RAFTD_ENDED && !node->cut_short ? build(node, signals) : end;
+    if (end != RAFTD_ENDED || node->cut_short) {
+        return end;
+    }
+    return node->options.dry_run ? complete_dry_run(node) : build(node, signals);
 }
 
 /* What there is of it. */
@@ -464,6 +483,7 @@ static void finish(struct raftd *node) {
     reactor_destroy(node->reactor);
     supervisor_close(node->supervisor);
     storage_close(node->storage);
+    dry_run_close(&node->dry_run);
     audit_close(node->watched.audit);
     if (node->watched.certificates.list[TLS_MAIN] != NULL) {
         pthread_mutex_lock(&beginning);

@@ -99,20 +99,72 @@ static enum storage_error take(struct directory *directory, struct storage_messa
     return STORAGE_OK;
 }
 
-enum storage_error directory_open(const char *path, struct directory **out_directory, struct storage_message *out_message) {
+static bool is_missing(const char *path) {
+    struct stat status;
+    return lstat(path, &status) != 0 && errno == ENOENT;
+}
+
+/* Stands in for `take`. */
+static enum storage_error probe(struct directory *directory, struct storage_message *out_message) {
+    if (is_missing(directory->path)) {
+        char copy[PATH_MAX];
+        snprintf(copy, sizeof copy, "%s", directory->path);
+        char *parent = dirname(copy);
+        while (is_missing(parent) && strcmp(parent, ".") != 0) {
+            parent = dirname(parent);
+        }
+        return file_can_write_in(parent) ? STORAGE_OK : unusable(out_message, directory->path, "it cannot be made");
+    }
+    directory->descriptor = open(directory->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (directory->descriptor < 0) {
+        return unusable(out_message, directory->path, "it cannot be opened");
+    }
+    if (!file_can_write_in(directory->path)) {
+        return unusable(out_message, directory->path, "it cannot be written to");
+    }
+    /* A start opens these in place, and creates those that are missing. A copy of the store would hide their permissions.
+     */
+    static const struct {
+        const char *name;
+        int mode;
+    } parts[] = {{DIRECTORY_LOCK, R_OK | W_OK},
+                 {FLOOR_NAME, W_OK},
+                 {DIRECTORY_DATABASE "/", R_OK | W_OK | X_OK},
+                 {DIRECTORY_DATABASE "/LOCK", R_OK | W_OK},
+                 {DIRECTORY_SNAPSHOTS "/", R_OK}};
+    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
+        if (faccessat(directory->descriptor, parts[i].name, parts[i].mode, AT_EACCESS) != 0 && errno != ENOENT) {
+            return unusable(out_message, directory->path, parts[i].name);
+        }
+    }
+    return STORAGE_OK;
+}
+
+static enum storage_error open_with(enum storage_error (*step)(struct directory *, struct storage_message *),
+                                    const char *path, struct directory **out_directory,
+                                    struct storage_message *out_message) {
     struct directory *directory = memory_alloc(sizeof *directory);
     size_t size = strlen(path);
     *directory = (struct directory){.descriptor = -1, .lock = -1, .path = memory_text(path, size)};
     directory->database_path = memory_alloc(size + sizeof "/" DIRECTORY_DATABASE);
     memcpy(directory->database_path, path, size);
     memcpy(directory->database_path + size, "/" DIRECTORY_DATABASE, sizeof "/" DIRECTORY_DATABASE);
-    enum storage_error error = take(directory, out_message);
+    enum storage_error error = step(directory, out_message);
     if (error != STORAGE_OK) {
         directory_close(directory);
         return error;
     }
     *out_directory = directory;
     return STORAGE_OK;
+}
+
+enum storage_error directory_open(const char *path, struct directory **out_directory, struct storage_message *out_message) {
+    return open_with(take, path, out_directory, out_message);
+}
+
+enum storage_error directory_open_dry(const char *path, struct directory **out_directory,
+                                      struct storage_message *out_message) {
+    return open_with(probe, path, out_directory, out_message);
 }
 
 void directory_close(struct directory *directory) {
@@ -129,6 +181,18 @@ void directory_close(struct directory *directory) {
     free(directory);
 }
 
+/* A shared lock is that of a reader, such as `raftd inspect`. */
+static bool is_locked_by_node(int lock) {
+    return lock >= 0 && flock(lock, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+}
+
+bool directory_is_in_use(const struct directory *directory) {
+    const int lock = openat(directory->descriptor, DIRECTORY_LOCK, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    const bool is_in_use = is_locked_by_node(lock);
+    file_close(lock);
+    return is_in_use;
+}
+
 bool directory_keep_lock(struct directory *directory) {
     if (directory->is_shared || !file_is_detached(directory->descriptor, DIRECTORY_LOCK, directory->lock)) {
         return !directory->is_shared;
@@ -139,8 +203,7 @@ bool directory_keep_lock(struct directory *directory) {
         directory->lock = lock;
         return true;
     }
-    /* A shared lock is that of a reader, such as `raftd inspect`. */
-    directory->is_shared = lock >= 0 && flock(lock, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+    directory->is_shared = is_locked_by_node(lock);
     file_close(lock);
     return !directory->is_shared;
 }

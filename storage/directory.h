@@ -35,7 +35,14 @@ enum directory_contents {
 
 /* Makes the directory when it is not there, opens and locks it. STORAGE_UNUSABLE, STORAGE_LOCKED or STORAGE_FAILED. */
 enum storage_error directory_open(const char *path, struct directory **out_directory, struct storage_message *out_message);
+/* Like directory_open, but creates and locks nothing, and only checks that this process could. The descriptor is -1 if the
+ * directory does not exist yet. */
+enum storage_error directory_open_dry(const char *path, struct directory **out_directory,
+                                      struct storage_message *out_message);
 void directory_close(struct directory *directory); /* NULL is a no-op. Gives the lock back. */
+
+/* Returns true if another process has locked a directory from directory_open_dry. */
+bool directory_is_in_use(const struct directory *directory);
 
 /* Locks the directory again if its lock file was deleted or replaced. Returns false if another process was quicker, and
  * from then on: that process may have changed any file. */

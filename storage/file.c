@@ -63,6 +63,24 @@ bool file_exists(const char *directory, const char *name) {
     return snprintf(path, sizeof path, "%s/%s", directory, name) < (int)sizeof path && stat(path, &status) == 0;
 }
 
+bool file_can_write_in(const char *path) {
+    char directory[PATH_MAX + 1];
+    snprintf(directory, sizeof directory, "%s/", path); /* The slash makes anything but a directory fail. */
+    return faccessat(AT_FDCWD, directory, W_OK | X_OK, AT_EACCESS) == 0;
+}
+
+bool file_can_write(const char *path) {
+    char copy[PATH_MAX];
+    struct stat status;
+    if (stat(path, &status) == 0) {
+        errno = EISDIR;
+        return !S_ISDIR(status.st_mode) && faccessat(AT_FDCWD, path, W_OK, AT_EACCESS) == 0;
+    }
+    snprintf(copy, sizeof copy, "%s", path);
+    /* The target of a dangling link is created in another directory, which is not checked. */
+    return errno == ENOENT && (lstat(path, &status) == 0 || file_can_write_in(dirname(copy)));
+}
+
 bool file_is_lost(int directory, const char *name, uint64_t size) {
     struct stat status;
     return fstatat(directory, name, &status, 0) == 0 ? (uint64_t)status.st_size < size

@@ -27,6 +27,10 @@ bool file_sync(int directory, const char *name, int flags);
 bool file_sync_parent(const char *path);
 /* Returns true if `directory` has the entry `name`. A failed lookup sets errno. */
 bool file_exists(const char *directory, const char *name);
+/* Returns true if this process could create files in the directory `path`. */
+bool file_can_write_in(const char *path);
+/* Returns true if this process could open `path` for writing, or create it. */
+bool file_can_write(const char *path);
 /* Returns true if `name` is certainly missing, or has fewer than `size` bytes. */
 bool file_is_lost(int directory, const char *name, uint64_t size);
 /* Returns true if `name` is certainly missing, or is another file than the open one. */

@@ -55,6 +55,21 @@ bool backup_files_prepare(const char *directory, struct storage_message *out_mes
     return file >= 0 || fail(out_message, "cannot write in %.300s: %s", directory, error_text(error, why));
 }
 
+bool backup_files_probe(const char *directory, struct storage_message *out_message) {
+    char why[ERROR_TEXT_SIZE];
+    struct stat status;
+    if (lstat(directory, &status) != 0) {
+        return file_can_write(directory) || fail(out_message, "cannot make %.300s: %s", directory, error_text(errno, why));
+    }
+    const int descriptor = open_directory(directory, out_message);
+    if (descriptor < 0) {
+        return false;
+    }
+    close(descriptor);
+    return file_can_write_in(directory) ||
+           fail(out_message, "cannot write in %.300s: %s", directory, error_text(errno, why));
+}
+
 /* -- Names -- */
 
 static void make_name(const struct backup_files *files, raft_index index, char out_name[NAME_SIZE]) {

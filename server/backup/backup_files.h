@@ -21,6 +21,8 @@ struct backup_files {
 
 /* Makes the directory (0700) where only it is missing, and tries whether files can be made there. False with a sentence. */
 bool backup_files_prepare(const char *directory, struct storage_message *out_message);
+/* Like backup_files_prepare, but creates nothing, and only checks that this process could. */
+bool backup_files_probe(const char *directory, struct storage_message *out_message);
 
 /* The newest of the cluster; index 0: there is none. *out_age_ms by the file's time, 0 if that is not in the past. */
 bool backup_files_newest(const struct backup_files *files, raft_index *out_index, uint64_t *out_age_ms,

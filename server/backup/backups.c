@@ -58,6 +58,11 @@ static void prepare(void *context) {
     job->ok = backup_files_prepare(job->directory, &job->message);
 }
 
+static void probe(void *context) {
+    struct backups_job *job = context;
+    job->ok = backup_files_probe(job->directory, &job->message);
+}
+
 static void look(void *context) {
     struct backups_job *job = context;
     job->ok = backup_files_newest(&job->files, &job->index, &job->age_ms, &job->message);
@@ -86,9 +91,11 @@ static struct backups_job *make_job(const char *directory) {
 
 /* -- Life -- */
 
-bool backups_prepare(const char *directory, const struct diagnostics *diagnostics, struct storage_message *out_message) {
+bool backups_prepare(const char *directory, bool is_dry_run, const struct diagnostics *diagnostics,
+                     struct storage_message *out_message) {
     struct backups_job *job = make_job(directory);
-    struct detached *work = detached_begin(&(struct detached_work){.context = job, .run = prepare, .release = release});
+    struct detached *work =
+        detached_begin(&(struct detached_work){.context = job, .run = is_dry_run ? probe : prepare, .release = release});
     bool ok = true;
     if (work == NULL) {
         return fail(out_message, "cannot start a thread");

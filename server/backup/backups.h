@@ -41,8 +41,9 @@ struct backups_status {
 };
 
 /* Before a node begins: the directory is made and tried (backup_files_prepare). False with a sentence: it cannot be used.
- * One that does not answer is reported, and no reason not to start. */
-bool backups_prepare(const char *directory, const struct diagnostics *diagnostics, struct storage_message *out_message);
+ * One that does not respond is logged, and the node starts anyway. A dry run uses backup_files_probe. */
+bool backups_prepare(const char *directory, bool is_dry_run, const struct diagnostics *diagnostics,
+                     struct storage_message *out_message);
 
 struct backups *backups_create(const struct backups_options *options);
 /* Before the node ends. A copy that hangs goes on without anything of the caller's, or ends with the process; what it

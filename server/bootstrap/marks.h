@@ -75,6 +75,8 @@ void marks_read_machine(const char *directory, char *out_name, size_t capacity);
 /* Returns false with a message if the node's state machine `machine` is not the `owner` of the data. */
 bool marks_compare_machines(const char *directory, const char *owner, const char *machine,
                             struct storage_message *out_message);
+/* Like marks_check_machine, but writes nothing. */
+bool marks_check_owner(const char *directory, bool has_log, const char *machine, struct storage_message *out_message);
 /* Checks that the log belongs to the state machine `machine`, by the name in the file `machine`. Another state machine
  * would apply commands that are not its own, and the nodes could diverge. Snapshots also name their state machine, but a
  * new log has no snapshot.

@@ -337,20 +337,23 @@ static bool can_be_read(const char *file, struct storage_message *out_message) {
 }
 
 /* What a start does not need is removed from there: the backup would be gone before it is copied. */
-static bool lies_in_snapshots(const char *file, const struct storage *storage) {
+static bool check_location(const char *file, const char *directory, struct storage_message *out_message) {
     char snapshots[4096];
     struct stat kept;
     struct stat given;
-    snprintf(snapshots, sizeof snapshots, "%s/" DIRECTORY_SNAPSHOTS, storage_directory(storage));
+    snprintf(snapshots, sizeof snapshots, "%s/" DIRECTORY_SNAPSHOTS, directory);
     char *path = realpath(file, NULL);
     if (path == NULL) {
-        return false;
+        return true;
     }
     *strrchr(path, '/') = '\0';
     bool there = stat(path, &given) == 0 && stat(snapshots, &kept) == 0 && given.st_dev == kept.st_dev &&
                  given.st_ino == kept.st_ino;
     free(path);
-    return there;
+    return !there || fail(out_message,
+                          "--restore %.300s: this node removes files from its own " DIRECTORY_SNAPSHOTS
+                          "/: copy the file elsewhere, and restore from the copy",
+                          file);
 }
 
 /* Handles a cluster that another node has restored from a file at `revision`. Joining it would lose the writes that only
@@ -529,6 +532,15 @@ enum restore_end restore_prepare(const struct restore_request *request, const ch
     return is_unused && request->file != NULL ? restore_check_file(request, diagnostics, out_message) : RESTORE_WELL;
 }
 
+enum restore_end restore_begin_dry(const struct restore_request *request, const char *directory,
+                                   const struct diagnostics *diagnostics, struct storage_message *out_message) {
+    if (request->file == NULL) {
+        return RESTORE_WELL;
+    }
+    return check_location(request->file, directory, out_message) ? restore_check_file(request, diagnostics, out_message)
+                                                                 : RESTORE_NO_FILE;
+}
+
 void restore_check_clear(struct restore_check *check) {
     etcd_import_destroy(check->import);
     if (check->database != NULL) {
@@ -542,11 +554,7 @@ enum restore_end restore_begin(const struct restore_request *request, struct sto
     if (request->file == NULL) {
         return RESTORE_WELL;
     }
-    if (lies_in_snapshots(request->file, storage)) {
-        snprintf(out_message->text, sizeof out_message->text,
-                 "--restore %.300s: this node removes files from its own " DIRECTORY_SNAPSHOTS
-                 "/: copy the file elsewhere, and restore from the copy",
-                 request->file);
+    if (!check_location(request->file, storage_directory(storage), out_message)) {
         return RESTORE_NO_FILE;
     }
     struct storage_state state;

@@ -75,6 +75,9 @@ enum restore_end restore_prepare(const struct restore_request *request, const ch
 /* Checks the whole file, unless that has been done. Keeps its contents in `request->check` if it has etcd's format. */
 enum restore_end restore_check_file(const struct restore_request *request, const struct diagnostics *diagnostics,
                                     struct storage_message *out_message);
+/* Stands in for restore_begin in a dry run. It checks the file even if a start would ignore it. */
+enum restore_end restore_begin_dry(const struct restore_request *request, const char *directory,
+                                   const struct diagnostics *diagnostics, struct storage_message *out_message);
 void restore_check_clear(struct restore_check *check);
 /* Sets `out_members` if raftd has recorded its members in the file. Returns the number of members that etcd has recorded.
  */

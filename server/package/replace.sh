@@ -72,7 +72,7 @@ check_cluster_data() {
     for id in 1 2 3 4 5; do
         [ $id != "$target" ] || continue
         if shares_log "${reports[id]}" "$cluster" || { [ -z "$cluster" ] && is_ready "${containers[id]}"; }; then
-            check_start "node$id" RAFTD_RESTORE=
+            keeps_running=true check_start "node$id" RAFTD_RESTORE=
             return
         fi
     done

@@ -1,108 +1,140 @@
 #include "server/subcommands/dry_run.h"
 
 #include "server/base/fail.h"
+#include "server/base/text.h"
 #include "server/bootstrap/marks.h"
-#include "server/bootstrap/unmarked_data.h"
-#include "server/machine/registry.h"
-#include "server/subcommands/scratch.h"
+#include "server/node/turn/startup.h"
+#include "storage/failure.h"
 #include "storage/file.h"
-#include "storage/identity.h"
-#include "storage/leveldb/store_copy.h"
+#include "storage/floor.h"
+#include "storage/leveldb/creation.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <inttypes.h>
 #include <libgen.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
-/* Returns false with errno. The slash makes anything but a directory fail. */
-static bool can_write_in(const char *directory) {
-    char path[PATH_MAX + 1];
-    snprintf(path, sizeof path, "%s/", directory);
-    return access(path, W_OK | X_OK) == 0;
-}
-
-static bool report_unwritable(const char *path, struct storage_message *out_message) {
-    return fail(out_message, "cannot write to %.300s: %s", path, strerror(errno));
-}
-
-bool dry_run_check_file(const char *path, struct storage_message *out_message) {
-    char copy[PATH_MAX];
-    struct stat status;
-    snprintf(copy, sizeof copy, "%s", path);
-    const bool exists = stat(path, &status) == 0;
-    if (exists && S_ISDIR(status.st_mode)) {
-        errno = EISDIR;
-    } else if (exists ? access(path, W_OK) == 0 : can_write_in(dirname(copy))) {
-        return true;
+/* Returns true, and logs a warning, if the message is about damage to the data of a running node. That node repairs lost
+ * files before it stops, and its next snapshot replaces a damaged one. compose.sh matches the warning's first words. */
+static bool tolerate_damage(const struct dry_run *run, struct storage_message *message) {
+    if (!run->is_in_use || strstr(message->text, FAILURE_DAMAGED) == NULL) {
+        return false;
     }
-    return report_unwritable(path, out_message);
-}
-
-bool dry_run_check_directory(const char *path, struct storage_message *out_message) {
-    char copy[PATH_MAX];
-    snprintf(copy, sizeof copy, "%s", path);
-    for (char *directory = copy; !can_write_in(directory); directory = dirname(directory)) {
-        if (errno != ENOENT || strcmp(directory, ".") == 0) {
-            return report_unwritable(path, out_message);
-        }
-    }
+    dry_run_name_original(run, message->text, sizeof message->text);
+    diagnostics_write(run->diagnostics, DIAGNOSTICS_WARNING, "storage",
+                      "a restart will fail unless the running node repairs this: %s", message->text);
     return true;
 }
 
-/* Decides as a start does, on a copy of the store. `marked` is the name in the markers, or empty. */
-static bool check_store(const char *data_dir, const char *marked, const char *machine,
-                        struct storage_message *out_message) {
-    const char *const marks[] = {marks_get_name(MARK_CHECKPOINT), NULL};
-    struct scratch scratch;
-    struct store_copy copy;
-    if (!scratch_make(&scratch)) {
-        return fail(out_message, "cannot create a temporary directory in $TMPDIR or /dev/shm: %s", strerror(errno));
+/* Returns false with a message if a start could not open the store. */
+static bool open_copy(struct dry_run *run, struct storage_message *out_message) {
+    const char *const marks[] = {marks_get_name(MARK_MACHINE), marks_get_name(MARK_SERVICE),
+                                 marks_get_name(MARK_CHECKPOINT), NULL};
+    run->has_scratch = scratch_make(&run->scratch);
+    if (run->has_scratch) {
+        const bool is_open = store_copy_open(run->data_dir, run->scratch.path, marks, &run->copy, out_message);
+        dry_run_name_original(run, out_message->text, sizeof out_message->text);
+        if (!run->copy.is_unreliable) {
+            return is_open;
+        }
+        store_copy_close(&run->copy);
+    } else {
+        fail(out_message, "cannot create a temporary directory in $TMPDIR or /dev/shm: %s", strerror(errno));
     }
-    bool fits = store_copy_open(data_dir, scratch.path, marks, &copy, out_message);
-    if (fits && marked[0] == '\0') {
-        fits = unmarked_data_check(copy.storage, machine, out_message);
-    } else if (fits) {
-        struct storage_state state;
-        storage_state(copy.storage, &state);
-        fits = state.last.index == 0 || marks_compare_machines(data_dir, marked, machine, out_message);
-    }
-    if (!fits) {
-        scratch_name_original(&scratch, data_dir, out_message->text, sizeof out_message->text);
-    }
-    store_copy_close(&copy);
-    scratch_remove(&scratch);
-    return fits;
+    /* The advice for a damaged store does not apply. */
+    const char *cause = strstr(out_message->text, FAILURE_DAMAGED) != NULL ? "their files are changing" : out_message->text;
+    diagnostics_write(run->diagnostics, DIAGNOSTICS_WARNING, "storage", "the log and the snapshot are not checked: %s",
+                      cause);
+    return true;
 }
 
-static void on_warning(void *context, const char *line) {
-    (void)context;
-    fprintf(stderr, "raftd: %s\n", line);
-}
-
-static bool check_id(const char *data_dir, raft_node_id id, struct storage_message *out_message) {
-    const int directory = open(data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (directory < 0) {
-        return fail(out_message, "cannot read %.300s: %s", data_dir, strerror(errno));
-    }
+static bool open_store(struct dry_run *run, const struct directory *directory, raft_node_id id,
+                       struct storage_message *out_message) {
     struct storage_identity identity;
-    const bool is_read = identity_read(directory, &identity, out_message) == STORAGE_OK;
-    close(directory);
-    return is_read && (id == 0 || identity.node_id == id ||
-                       fail(out_message, "the data directory %.200s belongs to node %" PRIu64 ", not to node %" PRIu64,
-                            data_dir, identity.node_id, id));
-}
-
-bool dry_run_check_data(const char *data_dir, raft_node_id id, const char *machine, struct storage_message *out_message) {
-    char marked[sizeof MACHINE_SERVICE_PREFIX + MACHINE_NAME_SIZE_MAX];
-    if (!file_exists(data_dir, IDENTITY_NAME)) {
+    bool has_store = false;
+    if (creation_find_store(directory, &has_store, out_message) != STORAGE_OK) {
+        return false;
+    }
+    if (!has_store) {
         return true;
     }
-    marks_read_machine(data_dir, marked, sizeof marked);
-    return check_id(data_dir, id, out_message) && marks_verify(data_dir, on_warning, NULL, out_message) &&
-           (strcmp(marked, machine) == 0 || check_store(data_dir, marked, machine, out_message));
+    struct floor floor;
+    run->has_log = !floor_read(directory->descriptor, &floor) || floor.newest.last.index > 0;
+    return creation_check_identity(directory, id, &identity, out_message) == STORAGE_OK && open_copy(run, out_message);
+}
+
+enum storage_error dry_run_open(const char *data_dir, raft_node_id id, const struct diagnostics *diagnostics,
+                                struct dry_run *run, struct storage_message *out_message) {
+    struct directory *directory = NULL;
+    *run = (struct dry_run){.data_dir = data_dir, .diagnostics = diagnostics};
+    enum storage_error error = directory_open_dry(data_dir, &directory, out_message);
+    if (error == STORAGE_OK && directory->descriptor >= 0) {
+        run->is_in_use = directory_is_in_use(directory);
+        error = open_store(run, directory, id, out_message) || tolerate_damage(run, out_message) ? STORAGE_OK
+                                                                                                 : STORAGE_UNUSABLE;
+    }
+    directory_close(directory);
+    return error;
+}
+
+void dry_run_close(struct dry_run *run) {
+    if (run->has_scratch) {
+        store_copy_close(&run->copy);
+        scratch_remove(&run->scratch);
+    }
+}
+
+/* Like realpath, for a path whose end may be missing. The result ends with a slash. */
+static void resolve_path(const char *path, char out_path[PATH_MAX]) {
+    char names[PATH_MAX];
+    char real[PATH_MAX];
+    snprintf(names, sizeof names, "%s", path);
+    if (realpath(path[0] == '/' ? "/" : ".", out_path) == NULL) {
+        out_path[0] = '\0';
+    }
+    char *rest = NULL;
+    for (const char *name = strtok_r(names, "/", &rest); name != NULL; name = strtok_r(NULL, "/", &rest)) {
+        if (strcmp(name, "..") == 0) {
+            (void)dirname(out_path);
+        } else if (strcmp(name, ".") != 0) {
+            text_append(out_path, PATH_MAX, "/%s", name);
+        }
+        if (realpath(out_path, real) != NULL) {
+            snprintf(out_path, PATH_MAX, "%s", real);
+        }
+    }
+    text_append(out_path, PATH_MAX, "/");
+}
+
+bool dry_run_would_create_parent(const struct dry_run *run, const char *path) {
+    char copy[PATH_MAX];
+    char resolved_parent[PATH_MAX];
+    char data_dir[PATH_MAX];
+    snprintf(copy, sizeof copy, "%s", path);
+    const char *parent = dirname(copy);
+    if (file_exists(run->data_dir, ".") || file_exists(parent, ".")) { /* In this order: `parent` may not respond. */
+        return false;
+    }
+    resolve_path(parent, resolved_parent);
+    resolve_path(run->data_dir, data_dir);
+    return strncmp(resolved_parent, data_dir, strlen(resolved_parent)) == 0;
+}
+
+bool dry_run_verify(const struct dry_run *run, const struct machine *machine, struct storage_message *out_message) {
+    struct storage *storage = run->copy.storage;
+    struct node_checkpoint checkpoint;
+    const bool is_valid = storage == NULL || (marks_read_checkpoint(storage, &checkpoint, out_message) &&
+                                              startup_verify(storage, run->data_dir, machine, out_message));
+    if (!is_valid) {
+        failure_name(out_message, run->scratch.path);
+    }
+    return is_valid || tolerate_damage(run, out_message);
+}
+
+void dry_run_name_original(const struct dry_run *run, char *message, size_t capacity) {
+    if (run->has_scratch) {
+        scratch_name_original(&run->scratch, run->data_dir, message, capacity);
+    }
 }

@@ -64,6 +64,7 @@ bool scratch_make_beside(const char *neighbour, struct scratch *out_scratch) {
     bool made = neighbour != NULL ? make_directory_beside(out_scratch, neighbour) : make_directory(out_scratch);
     out_scratch->cleaner = made ? fork() : -1;
     if (out_scratch->cleaner == 0) {
+        close(ends[1]); /* Linux before 5.9 has no close_range. */
         run_cleaner(out_scratch->path, ends[0]);
     }
     int error = errno;

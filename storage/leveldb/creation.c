@@ -98,8 +98,8 @@ enum storage_error storage_renew(const char *path, raft_node_id node_id, struct 
     return error;
 }
 
-enum storage_error creation_ensure(const struct directory *directory, raft_node_id node_id,
-                                   struct storage_message *out_message) {
+enum storage_error creation_find_store(const struct directory *directory, bool *out_has_store,
+                                       struct storage_message *out_message) {
     enum directory_contents contents = DIRECTORY_BEHEADED;
     char name[256] = "";
     if (!directory_look(directory, &contents, name)) {
@@ -109,9 +109,9 @@ enum storage_error creation_ensure(const struct directory *directory, raft_node_
     switch (contents) {
     case DIRECTORY_EMPTY:
     case DIRECTORY_HALF_MADE:
-        return creation_make(directory, node_id, out_message);
     case DIRECTORY_STORE:
-        return creation_finish(directory, out_message);
+        *out_has_store = contents == DIRECTORY_STORE;
+        return STORAGE_OK;
     case DIRECTORY_PARENT:
         return failure_tell(out_message, STORAGE_UNUSABLE,
                             "%.200s has no data, but its subdirectory %.100s is a data directory: use that one, or move it "
@@ -124,6 +124,16 @@ enum storage_error creation_ensure(const struct directory *directory, raft_node_
                         "the data directory %.150s has %.20s, but lacks the file identity" FAILURE_CURE
                         ". If %.20s is another program's, move only that away",
                         directory->path, name, name);
+}
+
+enum storage_error creation_ensure(const struct directory *directory, raft_node_id node_id,
+                                   struct storage_message *out_message) {
+    bool has_store = false;
+    const enum storage_error error = creation_find_store(directory, &has_store, out_message);
+    if (error != STORAGE_OK) {
+        return error;
+    }
+    return has_store ? creation_finish(directory, out_message) : creation_make(directory, node_id, out_message);
 }
 
 enum storage_error creation_check_identity(const struct directory *directory, raft_node_id node_id,

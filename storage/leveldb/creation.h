@@ -11,6 +11,10 @@
 
 #include "storage/directory.h"
 
+/* Finds out if the directory has a store. Returns an error if it has none, and none may be created in it. */
+enum storage_error creation_find_store(const struct directory *directory, bool *out_has_store,
+                                       struct storage_message *out_message);
+
 /* Creates a store if the directory has none. Returns an error if the directory holds anything else. */
 enum storage_error creation_ensure(const struct directory *directory, raft_node_id node_id,
                                    struct storage_message *out_message);

@@ -8,8 +8,7 @@
 
 enum storage_error entries_bad_record(const char *name, enum record_error error, struct storage_message *out_message) {
     return error == RECORD_VERSION
-               ? failure_tell(out_message, STORAGE_UNUSABLE, "the store cannot be read: %s %s", name,
-                              record_error_text(error))
+               ? failure_tell(out_message, STORAGE_UNUSABLE, ENTRIES_TOO_NEW ": %s %s", name, record_error_text(error))
                : failure_tell(out_message, STORAGE_DAMAGED, "%s %s" FAILURE_CURE, name, record_error_text(error));
 }
 

@@ -6,6 +6,9 @@
 #include "storage/record.h"
 #include "storage/storage.h"
 
+/* Begins the message about a record that a newer version wrote. */
+#define ENTRIES_TOO_NEW "the store cannot be read"
+
 /* Calls `each` with every entry from `first` on, or from the first behind the base when that is later, until it answers
  * false or the log ends. STORAGE_DAMAGED when one is missing or not as it was written. */
 enum storage_error entries_visit(const struct database *database, raft_index first,

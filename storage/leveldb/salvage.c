@@ -159,8 +159,12 @@ static bool run_remaining_steps(int target) {
            renameat(target, COPY_NAME "/CURRENT", target, "CURRENT") == 0 && fsync(target) == 0;
 }
 
+bool salvage_is_pending(int directory) {
+    return !file_is_lost(directory, COPY_PATH "/CURRENT", 0);
+}
+
 enum storage_error salvage_install(const struct directory *directory, struct storage_message *out_message) {
-    if (file_is_lost(directory->descriptor, COPY_PATH "/CURRENT", 0)) {
+    if (!salvage_is_pending(directory->descriptor)) {
         return STORAGE_OK;
     }
     const int target = directory_open_database(directory);

@@ -12,6 +12,9 @@
 enum storage_error salvage_copy(const struct database *database, const struct database_files *files,
                                 const struct storage_state *state);
 
+/* Returns true if the data directory with this descriptor may have a copy that salvage_install would use. */
+bool salvage_is_pending(int directory);
+
 /* Replaces the files of the closed LevelDB with that copy. Resumes after a crash or an error. Does nothing
  * unless salvage_copy has succeeded. */
 enum storage_error salvage_install(const struct directory *directory, struct storage_message *out_message);

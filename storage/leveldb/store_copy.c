@@ -8,7 +8,9 @@
 #include "storage/file.h"
 #include "storage/floor.h"
 #include "storage/identity.h"
+#include "storage/leveldb/entries.h"
 #include "storage/leveldb/internals/database.h"
+#include "storage/leveldb/salvage.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -35,6 +37,7 @@ struct pinned_file {
     char *name; /* Owned; relative to the data directory. */
     int descriptor;
     size_t size; /* Bytes when it was opened. */
+    bool is_linked;
 };
 
 struct copying {
@@ -74,15 +77,20 @@ static void record_failure(struct copying *copying, const char *action, const ch
 
 /* -- Opening the original's files -- */
 
-/* Ignores a missing file. storage_open reports it if the store needs it. */
+/* Ignores a missing file, and links one that this user can neither read nor write. storage_open reports either if the store
+ * needs it. */
 static void pin_file(struct copying *copying, const char *name) {
     struct store_copy *copy = copying->copy;
     struct stat status;
-    const int descriptor = openat(copying->source, name, O_RDONLY | O_CLOEXEC);
+    int descriptor = openat(copying->source, name, O_RDONLY | O_CLOEXEC);
+    const bool is_denied = descriptor < 0 && errno == EACCES && faccessat(copying->source, name, W_OK, AT_EACCESS) != 0;
+    if (is_denied) {
+        descriptor = openat(copying->source, name, O_PATH | O_CLOEXEC);
+    }
     if (descriptor >= 0 && fstat(descriptor, &status) == 0) {
         copy->files = memory_grow(copy->files, &copy->file_capacity, copy->file_count + 1, sizeof *copy->files);
-        copy->files[copy->file_count++] =
-            (struct pinned_file){memory_text(name, strlen(name)), descriptor, (size_t)status.st_size};
+        copy->files[copy->file_count++] = (struct pinned_file){memory_text(name, strlen(name)), descriptor,
+                                                               (size_t)status.st_size, is_denied || is_immutable(name)};
         return;
     }
     if (errno != ENOENT) {
@@ -165,13 +173,14 @@ static bool copy_file(const struct pinned_file *file, int directory) {
 static bool link_file(const struct pinned_file *file, int directory) {
     char path[sizeof "/proc/self/fd/-2147483648"];
     snprintf(path, sizeof path, "/proc/self/fd/%d", file->descriptor);
-    return symlinkat(path, directory, file->name) == 0;
+    /* Without /proc, the file would seem lost. */
+    return access(path, F_OK) == 0 && symlinkat(path, directory, file->name) == 0;
 }
 
 static void write_pinned(struct copying *copying) {
     for (size_t i = 0; i < copying->copy->file_count && !copying->has_failed; i++) {
         const struct pinned_file *file = &copying->copy->files[i];
-        if (!(is_immutable(file->name) ? link_file : copy_file)(file, copying->target)) {
+        if (!(file->is_linked ? link_file : copy_file)(file, copying->target)) {
             record_failure(copying, "make a temporary copy of", file->name);
         }
     }
@@ -193,18 +202,19 @@ static void reset_target(struct copying *copying) {
     }
 }
 
-/* Returns true if the copy lacks its snapshot, which the node may have finished while its .log was copied. */
-static bool lacks_snapshot(const struct store_copy *copy) {
+/* Fails if the copy lacks its snapshot, which the node may have finished while its .log was copied. */
+static enum storage_error find_snapshot(const struct store_copy *copy, struct storage_message *out_message) {
     struct storage_state state;
     char pattern[NAME_MAX];
     storage_state(copy->storage, &state);
     snprintf(pattern, sizeof pattern, DIRECTORY_SNAPSHOTS "/%" PRIu64 "-*", state.snapshot.id.index);
     for (size_t i = 0; i < copy->file_count; i++) {
         if (has_pattern(copy->files[i].name, pattern)) {
-            return false;
+            return STORAGE_OK;
         }
     }
-    return state.snapshot.length != 0;
+    return state.snapshot.length == 0 ? STORAGE_OK
+                                      : failure_tell(out_message, STORAGE_DAMAGED, "%s " FAILURE_MISSING, pattern);
 }
 
 static enum storage_error try_copy(struct copying *copying, const char *const *extra_names) {
@@ -234,7 +244,21 @@ static enum storage_error try_copy(struct copying *copying, const char *const *e
         errno = ENOSPC;
         record_failure(copying, "make a temporary copy of", DIRECTORY_DATABASE);
     }
-    return error;
+    return error == STORAGE_OK ? find_snapshot(copying->copy, copying->message) : error;
+}
+
+/* Returns true if the original has the fault that the last attempt has reported. `previous` is from the attempt before. */
+static bool is_original_at_fault(const struct copying *copying, enum storage_error error,
+                                 const struct storage_message *previous) {
+    if (copying->has_failed || salvage_is_pending(copying->source)) {
+        return false;
+    }
+    if (error == STORAGE_DAMAGED) { /* A race with the node does not occur twice at the same place. */
+        return strcmp(copying->message->text, previous->text) == 0;
+    }
+    /* Any other error may come from the temporary directory, or from the descriptors that the copy takes. */
+    return strstr(copying->message->text, ENTRIES_TOO_NEW) != NULL ||
+           strstr(copying->message->text, strerror(EACCES)) != NULL;
 }
 
 bool store_copy_open(const char *original, const char *path, const char *const *extra_names, struct store_copy *out_copy,
@@ -246,11 +270,13 @@ bool store_copy_open(const char *original, const char *path, const char *const *
     if (copying.target < 0) {
         record_failure(&copying, "open", "");
     }
-    bool should_try = !copying.has_failed;
-    for (int attempt = 0; attempt < COPY_ATTEMPTS && should_try; attempt++) {
-        const enum storage_error error = try_copy(&copying, extra_names);
-        should_try = error == STORAGE_DAMAGED || (error == STORAGE_OK && lacks_snapshot(out_copy));
+    struct storage_message previous = {.text = ""};
+    enum storage_error error = copying.has_failed ? STORAGE_FAILED : try_copy(&copying, extra_names);
+    for (int attempt = 1; attempt < COPY_ATTEMPTS && error == STORAGE_DAMAGED; attempt++) {
+        previous = *out_message;
+        error = try_copy(&copying, extra_names);
     }
+    out_copy->is_unreliable = error != STORAGE_OK && !is_original_at_fault(&copying, error, &previous);
     file_close(copying.source);
     file_close(copying.target);
 

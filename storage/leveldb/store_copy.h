@@ -9,6 +9,8 @@
 
 struct store_copy {
     struct storage *storage;
+    /* The copy has a fault that the original may not have: for example, space was short, or the node kept writing. */
+    bool is_unreliable;
     char *tables_path; /* Owned; the real path of the original's LevelDB, or NULL. */
     struct pinned_file *files;
     size_t file_count;

@@ -69,4 +69,8 @@ bool snapshot_directory_has_lost(struct snapshot_directory *directory, const str
 /* Returns true if the directory's path now leads to another device. The files stay in the directory that is open. */
 bool snapshot_directory_is_covered(struct snapshot_directory *directory);
 
+/* Like snapshot_file_open, in the data directory `copy`, which has links to the files of `original`. */
+enum storage_error snapshot_file_open_copy(const char *original, const char *copy, const struct storage_snapshot *snapshot,
+                                           struct snapshot_file **out_file, struct storage_message *out_message);
+
 #endif

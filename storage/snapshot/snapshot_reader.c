@@ -2,6 +2,7 @@
 #include "storage/snapshot/snapshot_directory.h"
 
 #include "storage/bytes.h"
+#include "storage/directory.h"
 #include "storage/failure.h"
 #include "storage/start_progress.h"
 #include "storage/snapshot/shell_damage.h"
@@ -12,8 +13,11 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 /* How far a section was read. */
 struct cursor {
@@ -63,6 +67,23 @@ enum storage_error snapshot_file_open(struct snapshot_directory *directory, cons
     char name[SNAPSHOT_NAME_SIZE];
     snapshot_name_whole(snapshot, name);
     struct snapshot_blob *blob = directory->medium->operations->open(directory->medium, name, false);
+    return open_blob(blob, name, snapshot, SNAPSHOT_KNOWN_VERSION, out_file, out_message);
+}
+
+enum storage_error snapshot_file_open_copy(const char *original, const char *copy, const struct storage_snapshot *snapshot,
+                                           struct snapshot_file **out_file, struct storage_message *out_message) {
+    char name[SNAPSHOT_NAME_SIZE];
+    char path[PATH_MAX];
+    struct stat status;
+    snapshot_name_whole(snapshot, name);
+    snprintf(path, sizeof path, "%s/" DIRECTORY_SNAPSHOTS "/%s", original, name);
+    struct snapshot_blob *blob = NULL;
+    if (lstat(path, &status) == 0 && S_ISLNK(status.st_mode)) {
+        errno = ELOOP; /* snapshot_file_open follows no link. */
+    } else {
+        snprintf(path, sizeof path, "%s/" DIRECTORY_SNAPSHOTS "/%s", copy, name);
+        blob = snapshot_files_open_path(path);
+    }
     return open_blob(blob, name, snapshot, SNAPSHOT_KNOWN_VERSION, out_file, out_message);
 }
 

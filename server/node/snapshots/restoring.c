@@ -113,7 +113,7 @@ static void raise_built_in(const struct restored *restored) {
     }
 }
 
-bool restoring_begin(struct snapshot_file *file, const struct machine *machine, const char *cluster_id,
+bool restoring_check(struct snapshot_file *file, const struct machine *machine, const char *cluster_id,
                      struct restored *out_restored, struct storage_message *out_message) {
     struct restored restored = {.head = *snapshot_file_head(file), .machine = machine, .unread = file};
     if (!judge_head(&restored, cluster_id, out_message)) {
@@ -123,9 +123,17 @@ bool restoring_begin(struct snapshot_file *file, const struct machine *machine, 
         return fail(out_message, SNAPSHOT " has an invalid configuration", restored.head.id.index);
     }
     restored.state_bytes = snapshot_file_section_size(file, SNAPSHOT_STATE);
-    restored.state = machine->create();
-    restored.sessions = sessions_create();
     *out_restored = restored;
+    return true;
+}
+
+bool restoring_begin(struct snapshot_file *file, const struct machine *machine, const char *cluster_id,
+                     struct restored *out_restored, struct storage_message *out_message) {
+    if (!restoring_check(file, machine, cluster_id, out_restored, out_message)) {
+        return false;
+    }
+    out_restored->state = machine->create();
+    out_restored->sessions = sessions_create();
     return true;
 }
 

@@ -33,6 +33,9 @@ bool restoring_read(struct snapshot_file *file, const struct machine *machine, c
 /* Like restoring_read, for the node's own snapshot or checkpoint. */
 bool restoring_read_own(const struct node *node, const struct storage_snapshot *snapshot, struct restored *out_restored,
                         struct storage_message *out_message);
+/* Makes the checks of restoring_begin, without calling the state machine. There is nothing to discard. */
+bool restoring_check(struct snapshot_file *file, const struct machine *machine, const char *cluster_id,
+                     struct restored *out_restored, struct storage_message *out_message);
 /* The first half of restoring_read: reads only the head and the members, and sets `unread`. */
 bool restoring_begin(struct snapshot_file *file, const struct machine *machine, const char *cluster_id,
                      struct restored *out_restored, struct storage_message *out_message);

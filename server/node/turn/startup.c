@@ -13,10 +13,86 @@
 #include "server/node/versions/lineage.h"
 #include "server/node/versions/rebuild.h"
 #include "storage/failure.h"
+#include "storage/snapshot/snapshot_directory.h"
 #include "storage/start_progress.h"
 
 #include <assert.h>
 #include <inttypes.h>
+
+/* -- The checks -- */
+
+/* Returns false if the snapshot was not opened, and adds the advice for damage. */
+static bool check_opened(enum storage_error error, struct storage_message *out_message) {
+    if (error == STORAGE_DAMAGED) {
+        text_append(out_message->text, sizeof out_message->text, "%s", FAILURE_CURE);
+    }
+    return error == STORAGE_OK;
+}
+
+struct log_check {
+    uint32_t level; /* The highest feature level in the log. */
+    bool has_invalid_members;
+    raft_index newer; /* An entry that a newer raftd wrote; 0: none. */
+};
+
+/* Returns false if this version cannot read the entry. */
+static bool check_entry(void *context, const struct raft_entry *entry) {
+    struct log_check *check = context;
+    struct members members;
+    struct cluster_entry known;
+    if (entry->type == RAFT_CONFIGURATION) {
+        check->has_invalid_members = !members_history_read(entry, &members);
+        return !check->has_invalid_members;
+    }
+    if (!cluster_entry_is(entry)) {
+        return true;
+    }
+    if (!cluster_entry_read((struct json_span){entry->data, entry->size}, &known)) {
+        check->newer = entry->id.index;
+        return false;
+    }
+    if (known.kind == CLUSTER_ENTRY_LEVEL) {
+        check->level = MAX(check->level, known.level);
+    }
+    return true;
+}
+
+static bool check_log(const struct log_check *check, const struct machine *machine, struct storage_message *out_message) {
+    if (!library_level_can_open(machine, check->level)) {
+        return fail(out_message, "the log has feature level %" PRIu32 ": " LIBRARY_LEVEL_CURE, check->level);
+    }
+    if (check->has_invalid_members) {
+        return fail(out_message, "a configuration entry of the log cannot be read" FAILURE_CURE);
+    }
+    return check->newer == 0 ||
+           fail(out_message, "entry %" PRIu64 " was written by a newer version of raftd: start this node with that version",
+                check->newer);
+}
+
+static bool verify_snapshot(const char *original, const char *copy, const struct storage_state *state,
+                            const struct machine *machine, struct storage_message *out_message) {
+    struct snapshot_file *file;
+    struct restored unused;
+    if (!check_opened(snapshot_file_open_copy(original, copy, &state->snapshot, &file, out_message), out_message)) {
+        return false;
+    }
+    const bool is_valid = restoring_check(file, machine, state->identity.cluster_id, &unused, out_message);
+    snapshot_file_close(file);
+    return is_valid;
+}
+
+bool startup_verify(struct storage *storage, const char *original, const struct machine *machine,
+                    struct storage_message *out_message) {
+    struct storage_state state;
+    struct log_check check = {0};
+    storage_state(storage, &state);
+    return (state.snapshot.length == 0 ||
+            verify_snapshot(original, storage_directory(storage), &state, machine, out_message)) &&
+           storage_visit(storage, state.base.index + 1, check_entry, &check, out_message) == STORAGE_OK &&
+           check_log(&check, machine, out_message);
+}
+
+/* -- Loading -- */
 
 /* Returns true if the applier has the checkpoint's state. */
 static bool start_from_checkpoint(struct node *node) {
@@ -40,9 +116,7 @@ static bool read_snapshot(struct node *node, const struct storage_state *state, 
                           struct restored *out_restored, struct storage_message *out_message) {
     struct snapshot_file *file;
     assert(node->io.snapshots != NULL);
-    enum storage_error error = snapshot_file_open(node->io.snapshots, &state->snapshot, &file, out_message);
-    if (error != STORAGE_OK) {
-        text_append(out_message->text, sizeof out_message->text, "%s", error == STORAGE_DAMAGED ? FAILURE_CURE : "");
+    if (!check_opened(snapshot_file_open(node->io.snapshots, &state->snapshot, &file, out_message), out_message)) {
         return false;
     }
     /* Every byte is as it was written: what makes no sense now is not the disk's doing. */
@@ -107,8 +181,7 @@ enum {
 struct log_reading {
     struct node *node;
     struct raft *core;
-    bool ok;
-    raft_index newer;          /* An entry that a newer raftd wrote; 0: none. */
+    struct log_check check;
     raft_index replay_through; /* 0: nothing (more) is applied. */
     uint64_t deadline_us;      /* When applying stops. Each entry postpones it. */
 };
@@ -137,20 +210,15 @@ static bool restore_entry(void *context, const struct raft_entry *entry) {
     struct raft_entry restored = *entry;
     struct raft_configuration configuration;
     struct members members;
+    if (!check_entry(&reading->check, entry)) {
+        return false;
+    }
     if (entry->type == RAFT_CONFIGURATION) {
         struct members_history *history = &reading->node->members_history;
         bool known = entry->id.index <= members_history_current(history)->index; /* The snapshot has it, or a later one. */
-        if (known ? !members_history_read(entry, &members) : !members_history_append(history, entry)) {
-            reading->ok = false;
-            return false;
-        }
+        (void)(known ? members_history_read(entry, &members) : members_history_append(history, entry));
         members_configuration(known ? &members : &members_history_current(history)->members, &configuration);
         restored.configuration = &configuration;
-    }
-    struct cluster_entry known;
-    if (cluster_entry_is(entry) && !cluster_entry_read((struct json_span){entry->data, entry->size}, &known)) {
-        reading->newer = entry->id.index;
-        return false;
     }
     cluster_level_appended(reading->node, entry);
     lineage_record_entries(reading->node, entry, 1);
@@ -163,7 +231,7 @@ static bool restore_entry(void *context, const struct raft_entry *entry) {
 
 struct raft *startup_load(struct node *node, struct storage *storage, const struct storage_state *state,
                           struct storage_message *out_message) {
-    struct log_reading reading = {.node = node, .core = node_make_core(node, state->hard_state), .ok = true};
+    struct log_reading reading = {.node = node, .core = node_make_core(node, state->hard_state)};
     bool well = load_state(node, state, reading.core, out_message);
     const raft_index committed =
         node->options.sole_voter ? state->last.index : MAX(state->commit_index, checkpoint_index(node));
@@ -175,18 +243,7 @@ struct raft *startup_load(struct node *node, struct storage *storage, const stru
         reading.deadline_us = node_metrics_now_us(node) + REPLAY_MS_MAX * UINT64_C(1000);
         well = storage_visit(storage, state->base.index + 1, restore_entry, &reading, out_message) == STORAGE_OK;
     }
-    if (well && !library_level_can_open(node->options.machine, cluster_level_newest(node))) {
-        well = fail(out_message, "the log has feature level %" PRIu32 ": " LIBRARY_LEVEL_CURE, cluster_level_newest(node));
-    }
-    if (well && !reading.ok) {
-        well = fail(out_message, "a configuration entry of the log cannot be read" FAILURE_CURE);
-    }
-    if (well && reading.newer != 0) {
-        well = fail(out_message,
-                    "entry %" PRIu64 " was written by a newer version of raftd: start this node with that version",
-                    reading.newer);
-    }
-    if (!well || !lineage_start(node, out_message)) {
+    if (!well || !check_log(&reading.check, node->options.machine, out_message) || !lineage_start(node, out_message)) {
         raft_destroy(reading.core);
         return NULL;
     }

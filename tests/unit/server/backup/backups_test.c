@@ -72,6 +72,10 @@ bool backup_files_prepare(const char *directory, struct storage_message *out_mes
     return ok;
 }
 
+bool backup_files_probe(const char *directory, struct storage_message *out_message) {
+    return backup_files_prepare(directory, out_message);
+}
+
 bool backup_files_newest(const struct backup_files *files, raft_index *out_index, uint64_t *out_age_ms,
                          struct storage_message *out_message) {
     (void)out_message;
@@ -216,16 +220,16 @@ START_TEST(a_node_starts_without_a_directory_that_does_not_answer_but_not_with_a
     char directory[] = "/backups";
     struct storage_message message = {.text = ""};
     struct backups *backups = begin(directory);
-    ck_assert(backups_prepare(directory, &diagnostics, &message));
+    ck_assert(backups_prepare(directory, false, &diagnostics, &message));
     sem_post(&answers); /* Of the one left behind, */
     sem_post(&answers); /* and for this. */
-    ck_assert(!backups_prepare(directory, &diagnostics, &message));
+    ck_assert(!backups_prepare(directory, false, &diagnostics, &message));
     ck_assert_str_eq(message.text, "cannot make it");
     sem_wait(&prepared);
     sem_wait(&prepared);
     newest = 1;
     sem_post(&answers);
-    ck_assert(backups_prepare(directory, &diagnostics, &message));
+    ck_assert(backups_prepare(directory, false, &diagnostics, &message));
     backups_destroy(backups);
     close(diagnostics.descriptor);
 }
