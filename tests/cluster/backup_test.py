@@ -4,10 +4,9 @@ import glob
 import os
 import re
 import shutil
-import subprocess
 import unittest
 
-from harness import LIBRARIES, RAFTD, ClusterTest, wait_for
+from harness import LIBRARIES, ClusterTest, run_raftd, wait_for
 
 NAME = re.compile(r"raftd-([0-9a-f]{8})-([0-9]{16})-[0-9]{8}T[0-9]{6}Z\.snapshot")
 
@@ -113,9 +112,7 @@ class BackupTest(ClusterTest):
         with open(file, "w", encoding="ascii"):
             pass
         for directory in (os.path.join(file, "backups"), os.path.join(file + "-missing", "backups"), file):
-            answer = subprocess.run([RAFTD, "--data-dir", os.path.join(self.cluster(count=1).directory, "d"), "--listen",
-                                     "127.0.0.1:1", "--backup-dir", directory], capture_output=True, text=True, timeout=20,
-                                    check=False, stdin=subprocess.DEVNULL)
+            answer = run_raftd("--data-dir", os.path.join(self.cluster(count=1).directory, "d"), "--listen", "127.0.0.1:1", "--backup-dir", directory)
             self.assertEqual(answer.returncode, 1)
             self.assertEqual(len(answer.stderr.strip().splitlines()), 1, answer.stderr)
             self.assertIn("--backup-dir: cannot", answer.stderr)

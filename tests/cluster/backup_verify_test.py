@@ -5,11 +5,10 @@ import hashlib
 import json
 import os
 import struct
-import subprocess
 import unittest
 
 from backups import crc32c
-from harness import RAFTD, ClusterTest
+from harness import ClusterTest, run_raftd
 from raftctl import FAILED, ctl, url
 from sample_machines import COUNTER
 
@@ -77,8 +76,7 @@ class BackupVerifyTest(ClusterTest):
             for number, (content, cause) in enumerate(cases):
                 with self.subTest(number, is_ours=backup is ours):
                     error = self.verify(content, code=FAILED)[1]
-                    node = subprocess.run([RAFTD, "--machine", "etcd", "--restore", self.path, "--data-dir", self.path + ".data"],
-                                          capture_output=True, text=True, timeout=60, check=False)
+                    node = run_raftd("--machine", "etcd", "--restore", self.path, "--data-dir", self.path + ".data")
                     self.assertEqual(node.returncode, 1)
                     for text in error, node.stderr:
                         self.assertEqual("damaged by a shell" in text, bool(cause), text)

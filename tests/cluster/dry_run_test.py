@@ -1,18 +1,21 @@
-"""`raftd --dry-run` rejects what a start would reject, beside a running node, and changes no file."""
+"""`raftd --dry-run` rejects what a start would reject, beside a running node, and changes no file. failed_starts.py has the other cases."""
 
 import json
 import os
 import pathlib
+import shutil
 import subprocess
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 import key_service
 from harness import LIBRARIES, RAFTD, ClusterTest, free_ports, wait_for
+from processes import AS_USER
 from sample_machines import COUNTER
 
 
-def run(*arguments, **environment):
-    return subprocess.run([RAFTD, *arguments], capture_output=True, text=True, timeout=60, check=False, env={**os.environ, **environment})
+def run(*arguments, within=(), **environment):
+    return subprocess.run([*within, RAFTD, *arguments], capture_output=True, text=True, timeout=60, check=False, env={**os.environ, **environment})
 
 
 def read_tree(folder):
@@ -27,11 +30,26 @@ class DryRunTest(ClusterTest):
     def check(self, code, pattern, *arguments, **environment):
         """Runs with the node's options, followed by `arguments`. The node must be stopped or frozen."""
         before = read_tree(self.folder)
-        done = run(*self.node.arguments, *arguments, RAFTD_DRY_RUN="true", **environment)
+        done = run(*self.node.arguments, *arguments, within=self.node.within, RAFTD_DRY_RUN="true", **environment)
         self.assertEqual(done.returncode, code, done.stderr)
         self.assertRegex(done.stderr if code else done.stdout, pattern)
         self.assertEqual(done.stdout.count("\n"), 0 if code else 1)
         self.assertEqual({path for path, _ in read_tree(self.folder).items() ^ before.items()}, set())
+        return done.stderr
+
+    def start_with_snapshot(self) -> pathlib.Path:
+        """Starts a node that has a table, a log and a snapshot. Returns its data directory."""
+        self.start_node("hashmap")
+        self.assertEqual(self.node.ask("POST", "/v1/snapshot").status, 200)
+        self.assertEqual(self.node.propose({"op": "put", "key": "a", "value": os.urandom(4000).hex()}).status, 200)
+        return pathlib.Path(self.node.directory)
+
+    def can_start(self) -> bool:
+        self.node.start()
+        wait_for(lambda: self.node.process.poll() is not None or self.node.status(), "the node serves or exits")
+        is_running = self.node.process.poll() is None
+        self.node.kill()
+        return is_running
 
     def test_compares_the_name_beside_a_running_node(self):
         self.start_node(key_service.ARGUMENT)
@@ -74,6 +92,113 @@ class DryRunTest(ClusterTest):
         self.check(2, "--audit-log: .*Is a directory", "--audit-log", self.folder)
         self.check(2, "--token-file", "--token-file", new)
         self.check(2, "often", RAFTD_IDLE_TIMEOUT="often")
+
+    def test_backup_directory_needs_a_parent_unless_the_start_creates_that(self) -> None:
+        self.start_node("hashmap")
+        self.node.stop()
+        self.node.within = ["env", "-C", self.folder]
+        (self.folder / "link").symlink_to(".")
+        for backups in "new/backups", "new/data/backups/", "./new/./data//backups", "new/data/../backups", self.folder / "link/new/backups":
+            self.check(0, "hashmap", "--data-dir", "new/data", "--backup-dir", backups)
+        for backups in "other/backups", "new/dat/backups", "new/data/backups/raftd":
+            self.check(1, "--backup-dir: cannot make .*No such file", "--data-dir", "new/data", "--backup-dir", backups)
+
+    def test_directory_without_an_identity(self) -> None:
+        data = self.start_with_snapshot()
+        self.node.stop()
+        self.check(1, "its subdirectory data1 is a data directory", "--data-dir", self.folder)
+        (data / "identity").unlink()
+        self.check(1, "lacks the file identity")
+        (data / "creating").touch()
+        self.check(0, "register", "--machine", "register")
+
+    def test_agrees_with_the_start_on_the_permissions_of_each_file(self) -> None:
+        data = self.start_with_snapshot()
+        self.node.stop()
+        self.node.within = AS_USER
+        for unused in "snapshots/1-1-1-00000000.snapshot", "log.db/000001.ldb", "log.db/000001.log", "notes":
+            (data / unused).touch()
+        (data / "ballast").unlink(missing_ok=True)
+        outcomes = set()
+        for number, path in enumerate(sorted(data.rglob("*"))):
+            for mode in 0, 0o500:
+                copy = shutil.copytree(data, self.folder / f"{number}-{mode}")
+                changed = copy / path.relative_to(data)
+                changed.chmod(mode)
+                self.node.arguments[self.node.arguments.index("--data-dir") + 1] = copy
+                done = run(*self.node.arguments, "--dry-run", within=AS_USER)
+                self.assertEqual(done.returncode == 0, self.can_start(), f"{changed}: {done.stderr}")
+                self.assertNotIn("not checked", done.stderr)
+                outcomes.add(done.returncode)
+                if path.is_dir():
+                    changed.chmod(0o700)
+                shutil.rmtree(copy)
+        self.assertEqual(outcomes, {0, 1})
+
+    def test_damage_is_a_warning_while_the_node_can_repair_it(self) -> None:
+        data = self.start_with_snapshot()
+        self.node.freeze()
+        for pattern in "snapshots/*.snapshot", "log.db/CURRENT", "identity":
+            lost, = data.glob(pattern)
+            lost.unlink()
+            self.assertRegex(self.check(0, "hashmap"), f"a restart will fail.*{data}.*{lost.name}")
+        self.node.thaw()
+        self.node.stop()
+        self.assertTrue(self.can_start())
+
+    def test_damaged_snapshot_of_a_stopped_node(self) -> None:
+        data = self.start_with_snapshot()
+        self.node.stop()
+        snapshot, = data.glob("snapshots/*.snapshot")
+        snapshot.write_bytes(snapshot.read_bytes().replace(b"voters", b"Voters"))
+        self.check(1, f"{data}.*snapshot.*data is damaged")
+        moved = snapshot.rename(self.folder / "moved")
+        self.check(1, f"{data}.*snapshot is missing")
+        snapshot.symlink_to(moved)
+        self.check(1, "symbolic links")
+
+    def test_reads_the_whole_log(self) -> None:
+        data = self.start_with_snapshot()
+        for _ in range(20):
+            self.assertEqual(self.node.propose({"op": "put", "key": "a", "value": os.urandom(50_000).hex()}).status, 200)
+        self.node.kill()
+        self.assertTrue(self.can_start())  # Moves the entries to a table.
+        table = max(data.glob("log.db/*.ldb"), key=os.path.getsize)
+        with table.open("r+b") as file:
+            file.seek(table.stat().st_size // 2)
+            file.write(bytes(16))
+        self.check(1, "error raftd .*data is damaged")
+        self.assertEqual(self.node.start().wait_exit(), 1)
+
+    def test_passes_beside_a_node_that_writes_and_takes_snapshots(self) -> None:
+        node = self.cluster(1, extra=["--snapshot-entries", "20"]).start().nodes[0]
+        value, writes = os.urandom(50_000).hex(), 0
+        with ThreadPoolExecutor(1) as pool:
+            while writes < 400:  # Enough for several tables.
+                dry_run = pool.submit(run, *node.arguments, "--dry-run")
+                while not dry_run.done():
+                    writes += 1
+                    self.assertEqual(node.propose({"op": "put", "key": str(writes % 5), "value": value}).status, 200)
+                self.assertEqual(dry_run.result().stdout, "machine hashmap\n", dry_run.result().stderr)
+                self.assertNotIn("damaged", dry_run.result().stderr)
+
+    def test_passes_if_the_store_cannot_be_copied(self) -> None:
+        self.start_with_snapshot()
+        self.node.stop()
+        self.node.within = ["prlimit", "--fsize=1000"]
+        self.assertIn("not checked: cannot make a temporary copy", self.check(0, "hashmap"))
+        self.check(1, "belongs to the state machine hashmap", "--machine", "register")
+        for descriptors in range(10, 24):  # Each step of the copy fails in turn.
+            self.node.within = ["prlimit", f"--nofile={descriptors}"]
+            self.check(0, "hashmap")
+
+    def test_passes_if_the_start_would_finish_a_repair(self) -> None:
+        database = self.start_with_snapshot() / "log.db"
+        self.node.stop()
+        shutil.copytree(database, self.folder / "salvage").rename(database / "salvage")
+        (database / "CURRENT").write_text("salvage: deleting the old files\n")
+        self.assertIn("not checked: their files are changing", self.check(0, "hashmap"))
+        self.assertTrue(self.can_start())
 
     def test_loads_a_backup(self):
         for machine, name in ("hashmap", "hashmap"), ("sqlite", "sqlite-2"), (key_service.ARGUMENT, "seats"):

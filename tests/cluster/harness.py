@@ -13,7 +13,9 @@ import subprocess
 import tempfile
 import threading
 import time
+from typing import Any
 
+import failed_starts
 import node_logs
 from credentials import bearer, context_with, make_certs, put_tokens
 from openapi_check import RECORDER
@@ -86,6 +88,20 @@ def wait_for(condition, what, seconds=DEADLINE):
         time.sleep(pause)
         pause = min(1.5 * pause, 0.06)  # Each attempt is usually a request, and long waits would spend much CPU time on them.
     raise AssertionError(f"not within {seconds} s: {what} (last: {last!r})")
+
+
+def has_dry_run(command: list[Any]) -> bool:
+    """Returns whether the command starts a node of this version with raftd's own options."""
+    return command[0] == RAFTD and (len(command) == 1 or str(command[1]).startswith("-"))
+
+
+def run_raftd(*arguments: Any, timeout: float = 2 * DEADLINE, **options: Any) -> subprocess.CompletedProcess[str]:
+    """Runs raftd until it exits. If it fails to start a node, its dry run must fail too."""
+    command = [RAFTD, *arguments]
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout, check=False, **options)
+    if has_dry_run(command):
+        failed_starts.check_dry_run(command, done.returncode, done.stderr, timeout=timeout, **options)
+    return done
 
 
 def read_thread_state(stat):
@@ -168,6 +184,7 @@ class Node:
         self.log_path = os.path.join(os.path.dirname(directory), f"node{number}.log")
         self.process = None
         self.program = RAFTD
+        self.last_start = None  # The environment of `process` and the offset of its log, if its command has a dry run.
 
     def command_line(self):
         return [self.program, *self.arguments]
@@ -177,11 +194,13 @@ class Node:
         node_logs.register(f"node {self.number}", self.log_path)
         RECORDER.add_node((self.host, self.port), self.program == RAFTD)
         with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen([*self.within, *self.command_line()], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                            env={**os.environ, **self.environment})
+            command, environment = self.command_line(), {**os.environ, **self.environment}
+            self.last_start = (environment, os.fstat(log.fileno()).st_size) if has_dry_run(command) else None
+            self.process = subprocess.Popen([*self.within, *command], stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment)
         return self
 
     def kill(self):
+        self.last_start = None  # A cleanup must not fail.
         self.process.kill()
         self.wait_exit(None)
 
@@ -191,10 +210,17 @@ class Node:
         return self.wait_exit()
 
     def wait_exit(self, timeout=DEADLINE):
+        """Returns the exit code. If the node has failed to start, its dry run must fail too."""
         code = self.process.wait(timeout)
-        self.process = None
+        command, last_start = self.process.args, self.last_start
+        self.process = self.last_start = None
         RECORDER.remove_node((self.host, self.port))
         node_logs.save_tail(self.log_path)
+        if code > 0 and last_start and os.path.isfile(self.log_path):
+            environment, offset = last_start
+            with open(self.log_path, "rb") as log:
+                log.seek(offset)
+                failed_starts.check_dry_run(command, code, log.read().decode(errors="replace"), env=environment, timeout=2 * DEADLINE)
         return code
 
     def use_tls(self, certificate, key, authority):

@@ -1,11 +1,10 @@
 """State machines of one's own: a shared library behind --machine, on three nodes, through kills, snapshots and refusals."""
 
 import os
-import subprocess
 import tempfile
 import unittest
 
-from harness import RAFTD, ClusterTest, wait_for
+from harness import ClusterTest, run_raftd, wait_for
 from sample_machines import COUNTER, FAULTY_LIBRARY
 
 
@@ -68,8 +67,7 @@ class MachineTest(ClusterTest):
             for path, environment, part in (("./nowhere.so", {}, "No such file"), ("/proc/self/status", {}, "--machine"),
                                             (os.path.join(os.path.dirname(FAULTY_LIBRARY), "no_machine.so"), {}, "raftd_machine"),
                                             (FAULTY_LIBRARY, {"TEST_FAULT": "version"}, "version 2")):
-                answer = subprocess.run([RAFTD, "--machine", path, "--data-dir", os.path.join(directory, "data")], capture_output=True,
-                                        text=True, timeout=20, check=False, env={**os.environ, **environment})
+                answer = run_raftd("--machine", path, "--data-dir", os.path.join(directory, "data"), env={**os.environ, **environment})
                 self.assertEqual(answer.returncode, 2, path)
                 self.assertEqual(len(answer.stderr.strip().splitlines()), 1, answer.stderr)
                 self.assertIn(part, answer.stderr)

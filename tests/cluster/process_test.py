@@ -5,18 +5,16 @@ import json
 import os
 import signal
 import socket
-import subprocess
 import tempfile
 import threading
 import time
 import unittest
 
-from harness import LIBRARIES, RAFTD, ClusterTest, free_ports, wait_for
+from harness import LIBRARIES, ClusterTest, free_ports, run_raftd, wait_for
 
 
 def run(*arguments, environment=None, seconds=20):
-    return subprocess.run([RAFTD, *arguments], capture_output=True, text=True, timeout=seconds, check=False,
-                          env={**os.environ, **(environment or {})}, stdin=subprocess.DEVNULL)
+    return run_raftd(*arguments, timeout=seconds, env={**os.environ, **(environment or {})})
 
 
 class ProcessTest(ClusterTest):

@@ -1,7 +1,11 @@
 """Inspects running processes."""
 
+import os
 import pathlib
 import subprocess
+
+# Without these capabilities, permissions bind root as they bind any user.
+AS_USER = ["setpriv", "--bounding-set=-dac_override,-dac_read_search"] if os.geteuid() == 0 else []
 
 
 def child_of(process, name):

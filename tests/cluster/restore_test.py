@@ -5,11 +5,10 @@ import os
 import pathlib
 import random
 import shutil
-import subprocess
 import unittest
 
 from backups import all_vote, download, restoring
-from harness import LIBRARIES, RAFTD, ClusterTest, Writer, free_ports, wait_for
+from harness import LIBRARIES, ClusterTest, Writer, free_ports, run_raftd, wait_for
 
 
 def wipe(node):
@@ -32,8 +31,7 @@ class RestoreTest(ClusterTest):
         return download(node, os.path.join(os.path.dirname(node.directory), "backup")), node
 
     def refuse(self, *arguments):
-        answer = subprocess.run([RAFTD, "--listen", f"127.0.0.1:{free_ports(1)[0]}", *arguments], capture_output=True, text=True,
-                                timeout=20, check=False, stdin=subprocess.DEVNULL)
+        answer = run_raftd("--listen", f"127.0.0.1:{free_ports(1)[0]}", *arguments)
         self.assertEqual(len(answer.stderr.strip().splitlines()), 1, answer.stderr)
         return answer.returncode, answer.stderr
 

@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 
 from backups import restoring
-from harness import RAFTD, ClusterTest, free_ports
+from harness import ClusterTest, free_ports, run_raftd
 from raftctl import DONE, RAFTCTL, url
 
 
@@ -48,8 +48,7 @@ class SqliteTest(ClusterTest):
 
     def reject(self, path, pattern, machine="sqlite"):
         data = self.folder / "data"
-        ran = subprocess.run([RAFTD, "--listen", f"127.0.0.1:{free_ports(1)[0]}", "--machine", machine, "--data-dir", data, "--restore", path],
-                             capture_output=True, text=True, timeout=20, check=False)
+        ran = run_raftd("--listen", f"127.0.0.1:{free_ports(1)[0]}", "--machine", machine, "--data-dir", data, "--restore", path)
         self.assertEqual(ran.returncode, 1, ran.stderr)
         self.assertRegex(ran.stderr, pattern)
         self.assertFalse(data.exists())

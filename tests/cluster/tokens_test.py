@@ -9,7 +9,7 @@ import time
 import unittest
 
 from credentials import bearer, put_tokens
-from harness import DEADLINE, RAFTD, Client, ClusterTest, wait_for
+from harness import DEADLINE, Client, ClusterTest, run_raftd, wait_for
 
 TOKENS = "read r-1\nwrite w-1 app\nadmin a-1\npeer p-1\n"
 
@@ -241,8 +241,8 @@ class TokensTest(ClusterTest):
         put_tokens(os.path.join(directory, "tokens"), TOKENS)
         os.symlink("tokens", os.path.join(directory, "link"))
         for log, name in (("tokens", "token file tokens"), ("link", "token file tokens"), ("./key", "key key"), ("certificate", "certificate")):
-            result = subprocess.run([RAFTD, "--listen", address, "--token-file", "tokens", "--tls-cert", "certificate", "--tls-key", "key",
-                                     "--audit-log", log], cwd=directory, capture_output=True, text=True, check=False, timeout=DEADLINE)
+            result = run_raftd("--listen", address, "--token-file", "tokens", "--tls-cert", "certificate", "--tls-key", "key",
+                               "--audit-log", log, cwd=directory)
             self.assertEqual(result.returncode, 2, result.stderr)
             self.assertIn(f"--audit-log: it is the same file as the {name}", result.stderr)
 

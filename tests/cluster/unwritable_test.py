@@ -5,11 +5,10 @@ import shutil
 import unittest
 
 from harness import Cluster, ClusterTest, Node, wait_for
+from processes import AS_USER
 from shop import read_findings
 
 CAUSE = "cannot write to its data directory (Permission denied)"
-# Without these capabilities, permissions bind root as they bind any user.
-AS_USER = ["setpriv", "--bounding-set=-dac_override,-dac_read_search"] if os.geteuid() == 0 else []
 
 
 class UnwritableTest(ClusterTest):

@@ -15,7 +15,7 @@ import time
 import unittest
 
 from switching import ALL, JUMP, LEASES, REFERENCE, VERSIONS, Installation, call, delete, encode, fill, put, read_contents, run
-from harness import RAFTD, Node, free_ports, wait_for
+from harness import RAFTD, Node, free_ports, run_raftd, wait_for
 from node_logs import LoggedTest
 from raftctl import RAFTCTL
 
@@ -154,7 +154,7 @@ class SwitchTest(LoggedTest):
         manager.bind(os.path.join(self.directory, "notify"))
         manager.setblocking(False)
         node = self.create_raftd("--restore", self.write(bytes(3 << 20)))
-        subprocess.run([RAFTD, *node.arguments], env={"NOTIFY_SOCKET": manager.getsockname()}, capture_output=True, timeout=60, check=False)
+        run_raftd(*node.arguments, env={"NOTIFY_SOCKET": manager.getsockname()})
         self.assertEqual(manager.recv(100), b"EXTEND_TIMEOUT_USEC=603000000")
 
     def test_sessions_come_back_unless_etcd_has_run(self):

@@ -11,7 +11,7 @@ import tempfile
 import unittest
 
 from switching import JUMP, REFERENCE, VERSIONS, Installation, call, fill, put, read_contents
-from harness import RAFTD, wait_for
+from harness import RAFTD, run_raftd, wait_for
 from node_logs import LoggedTest
 
 
@@ -169,8 +169,7 @@ class TakeoverTest(LoggedTest):
         cases.append((["--machine", "etcd", "--id", "2", "--join", f"http://127.0.0.1:{installation.nodes[0].port}"], 2, "remove --join"))
         for source in installation.nodes[0].directory, self.snapshot:
             for options, code, words in cases:
-                done = subprocess.run([RAFTD, "--data-dir", data, "--restore", source, *options],
-                                      capture_output=True, text=True, timeout=60, check=False)
+                done = run_raftd("--data-dir", data, "--restore", source, *options)
                 self.assertIn(words, done.stderr)
                 self.assertEqual((done.returncode, os.path.exists(data)), (code, False))
 
