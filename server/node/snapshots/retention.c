@@ -1,7 +1,6 @@
 #include "server/node/snapshots/retention.h"
 
 #include "server/base/memory.h"
-#include "server/base/min_max.h"
 #include "server/node/node_state.h"
 #include "server/node/snapshots/snapshots.h"
 #include "storage/snapshot/snapshot_directory.h"
@@ -116,12 +115,6 @@ static void begin_verification(struct node *node, struct retained_backup *backup
 bool retention_takes_space(const struct node *node) {
     const struct retention *retention = &node->snapshots->retention;
     return retention->undo.is_active || retention->backup.file.length != 0 || node->snapshots->cleanup.expects_space;
-}
-
-uint64_t retention_get_margin(const struct node *node) {
-    const struct retention *retention = &node->snapshots->retention;
-    return MIN(retention->undo.start.length + retention->undo.log_bytes + retention->backup.file.length,
-               RETENTION_MARGIN_BYTES);
 }
 
 void retention_give_way(struct node *node) {

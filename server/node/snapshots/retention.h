@@ -14,10 +14,7 @@
 
 struct node;
 
-enum {
-    RETENTION_UNDO_MS = 3600000,
-    RETENTION_MARGIN_BYTES = 16 << 20 /* Free space for the writes that arrive while retained files are being freed. */
-};
+enum { RETENTION_UNDO_MS = 3600000 };
 
 struct undo {
     bool is_active;
@@ -60,8 +57,6 @@ void retention_count_reader(struct node *node, raft_index index, bool is_open);
 
 /* Returns true if files are retained, or their space is not known to be free yet. */
 bool retention_takes_space(const struct node *node);
-/* Returns the space that must be free beside the retained files. */
-uint64_t retention_get_margin(const struct node *node);
 /* Frees the file that is needed least, unless another is still being freed. */
 void retention_give_way(struct node *node);
 /* Drops what has expired. */

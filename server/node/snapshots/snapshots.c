@@ -5,10 +5,8 @@
 #include "server/node/disk_space.h"
 #include "server/node/handover.h"
 #include "server/node/node_state.h"
-#include "server/node/snapshots/snapshot_delay.h"
 #include "server/node/snapshots/snapshot_sends.h"
 #include "storage/failure.h"
-#include "storage/space.h"
 #include "storage/start_progress.h"
 
 #include <assert.h>
@@ -26,32 +24,15 @@ const struct storage_snapshot *snapshots_current(const struct node *node) {
 
 /* -- Requests -- */
 
-enum {
-    COMPACTS = 1 << 0,      /* The snapshot ends the undo. docs/options.md lists these reasons. */
-    IGNORES_DELAY = 1 << 1, /* The request does not wait for the delay after a failure. */
-    HOLDS_UP_STOP = 1 << 2, /* A node that shuts down still takes the snapshot. */
-    IS_RENEWED = 1 << 3     /* The caller repeats the request in each turn, so the request schedules none. */
-};
-
-static const unsigned rules[SNAPSHOT_REASON_COUNT] = {
-    [SNAPSHOT_FOR_CLIENT] = COMPACTS | IGNORES_DELAY | IS_RENEWED,
-    [SNAPSHOT_FOR_NEW_VERSION] = COMPACTS | IGNORES_DELAY | HOLDS_UP_STOP | IS_RENEWED,
-    [SNAPSHOT_FOR_LOST_FILES] = COMPACTS | HOLDS_UP_STOP,
-    [SNAPSHOT_FOR_UNREADABLE_FILE] = COMPACTS,
-    [SNAPSHOT_FOR_REPAIR] = COMPACTS,
-    [SNAPSHOT_FOR_SMALL_MEMBER] = COMPACTS,
-    [SNAPSHOT_FOR_IDLE_LOG] = COMPACTS,
-    [SNAPSHOT_FOR_BACKUP] = IGNORES_DELAY | IS_RENEWED,
-    [SNAPSHOT_FOR_SHRUNK_STATE] = 0,
-};
-
 void snapshots_request(struct node *node, enum snapshot_reason reason, raft_index index) {
     node->snapshots->requested[reason] = index;
-    node->work |= index != 0 && (rules[reason] & IS_RENEWED) == 0;
+    node->work |= index != 0 && !snapshot_policy_is_renewed(reason);
     if (reason == SNAPSHOT_FOR_LOST_FILES && node->shutting_down) {
         node->snapshots->retry_ms = 0; /* This is the last chance. */
     }
 }
+
+/* -- Facts -- */
 
 /* The newest there is or is about to be. */
 static raft_index covered(const struct snapshots *snapshots) {
@@ -64,18 +45,89 @@ static raft_index covered(const struct snapshots *snapshots) {
     return snapshots->lost ? 0 : snapshots->current.id.index;
 }
 
-static bool is_requested(const struct snapshots *snapshots, enum snapshot_reason reason) {
-    return snapshots->requested[reason] > covered(snapshots);
+/* Returns the index after which the log is kept. */
+static raft_index get_oldest_index(const struct snapshots *snapshots) {
+    return snapshots->retention.undo.is_active ? snapshots->retention.undo.start.id.index : covered(snapshots);
 }
 
-/* Returns true if a request with that rule is not fulfilled yet. */
-static bool has_request(const struct snapshots *snapshots, unsigned rule) {
+static struct snapshot_options get_options(const struct node *node) {
+    return (struct snapshot_options){
+        .id = node->options.id, .entries = node->options.snapshot_entries, .log_bytes = node->options.snapshot_log_bytes};
+}
+
+/* How many entries there may be between two snapshots, if they are as large as they were. */
+static uint64_t entries_max(const struct node *node) {
+    return MIN(node->snapshots->fitting, node->options.snapshot_entries);
+}
+
+/* Returns the expected size of a snapshot. */
+static uint64_t measure_state(const struct node *node) {
+    const struct machine *machine = node->options.machine;
+    uint64_t bytes = machine->size == NULL ? node->snapshots->current.length : applier_state_bytes(node);
+    return bytes + machine_history_bytes(machine, node->applier.state);
+}
+
+static unsigned collect_requests(const struct snapshots *snapshots) {
+    const raft_index index = covered(snapshots);
+    unsigned requests = 0;
     for (enum snapshot_reason reason = 0; reason < SNAPSHOT_REASON_COUNT; reason++) {
-        if ((rules[reason] & rule) != 0 && is_requested(snapshots, reason)) {
-            return true;
+        if (snapshots->requested[reason] > index) {
+            requests |= 1U << reason;
         }
     }
-    return false;
+    return requests;
+}
+
+/* A log without members can only come from a peer that lies, and no node could start from its snapshot. */
+static bool has_new_state(const struct node *node) {
+    const raft_index applied = node->applier.applied.index;
+    return applied > covered(node->snapshots) && node->io.snapshots != NULL && !fitness_has_diverged(&node->fitness) &&
+           members_history_as_of(&node->members_history, applied)->index != 0;
+}
+
+static bool is_saving(const struct snapshots *snapshots) {
+    return snapshots->taking != NULL || snapshots->fresh.length != 0 || snapshots->naming_write != 0;
+}
+
+/* Collects all facts but `state_bytes`. */
+static struct snapshot_facts collect_facts(const struct node *node) {
+    const struct snapshots *snapshots = node->snapshots;
+    const struct retention *retention = &snapshots->retention;
+    const raft_index saved = snapshots->lost ? 0 : snapshots->current.id.index;
+    return (struct snapshot_facts){
+        .options = get_options(node),
+        .requests = collect_requests(snapshots),
+        .has_new_state = has_new_state(node),
+        .can_take = snapshots_can_take(node),
+        .is_saving = is_saving(snapshots),
+        .is_backing_off = node->now_ms < snapshots->retry_ms,
+        .has_just_taken =
+            node->now_ms<snapshots->again_ms, .is_loaded = snapshots->is_loaded, .is_stopping = node->shutting_down,
+                         .is_handing_over = node->handover->is_active, .state_bytes = 0,
+                         .saved_state_bytes = snapshots->state_bytes, .peak_bytes = snapshots->peak_bytes,
+                         .file_bytes = snapshots->current.length, .log_bytes = snapshots->bytes,
+                         .entries = node->applier.applied.index - get_oldest_index(snapshots),
+                         .is_file_lost = snapshots->lost, .cannot_restart = snapshots->requested[SNAPSHOT_FOR_LOST_FILES]>
+                saved,
+        .has_checkpoint = snapshots->checkpoint.length != 0,
+        .has_undo = retention->undo.is_active,
+        .undo_file_bytes = retention->undo.start.length,
+        .undo_log_bytes = retention->undo.log_bytes,
+        .backup_bytes = retention->backup.file.length,
+        .is_backup_intact = retention->backup.stage == BACKUP_INTACT,
+        .is_retaining = retention_takes_space(node),
+        .free_bytes = node->disk_space->room.for_commands,
+        .is_space_awaited = disk_space_is_awaited(node),
+    };
+}
+
+/* Collects the facts that decide whether a snapshot is due. */
+static struct snapshot_facts collect_measured_facts(const struct node *node) {
+    struct snapshot_facts facts = collect_facts(node);
+    if (snapshot_policy_needs_state_size(&facts)) {
+        facts.state_bytes = measure_state(node);
+    }
+    return facts;
 }
 
 /* -- Taking -- */
@@ -90,59 +142,6 @@ void snapshots_release(struct node *node) {
     node->work = true;
 }
 
-/* Returns the index after which the log is kept. The rules for a long log count from there, so they bound an undo, too. */
-static raft_index get_oldest_index(const struct snapshots *snapshots) {
-    return snapshots->retention.undo.is_active ? snapshots->retention.undo.start.id.index : covered(snapshots);
-}
-
-/* Returns the size of the applied entries after that index. */
-static uint64_t measure_log(const struct snapshots *snapshots) {
-    return snapshots->retention.undo.log_bytes + snapshots->bytes;
-}
-
-/* How much of the log there may be between two snapshots, if the state takes that much. */
-static uint64_t log_bytes_max(const struct node *node, uint64_t state_bytes) {
-    uint64_t least = node->options.snapshot_log_bytes;
-    if (least == 0) {
-        least = MAX(SNAPSHOTS_LOG_BYTES, SNAPSHOTS_LOG_ENTRY_BYTES * node->options.snapshot_entries);
-    }
-    return MAX(state_bytes, least);
-}
-
-/* How many entries there may be between two snapshots, if they are as large as they were. */
-static uint64_t entries_max(const struct node *node) {
-    return MIN(node->snapshots->fitting, node->options.snapshot_entries);
-}
-
-/* All members apply the same entries. If all took their snapshots at the same index, there would be no majority of quick
- * nodes then. */
-static uint64_t in_turn(const struct node *node, uint64_t limit) {
-    return limit + limit / SNAPSHOTS_SHIFT_DIVISOR * ((node->options.id - 1) % SNAPSHOTS_SHIFTS);
-}
-
-/* Returns `amount`, scaled down as in_turn scales a limit up. */
-static uint64_t discount_turn(const struct node *node, uint64_t amount) {
-    return amount * SNAPSHOTS_SHIFT_DIVISOR / in_turn(node, SNAPSHOTS_SHIFT_DIVISOR);
-}
-
-/* Returns the step of `recent`, which is the usual tail of a small state's log. */
-static uint64_t get_step_bytes(const struct node *node) {
-    return log_bytes_max(node, 0) / SNAPSHOTS_TAIL_DIVISOR;
-}
-
-/* Returns the expected size of a snapshot. */
-static uint64_t measure_state(const struct node *node) {
-    const struct machine *machine = node->options.machine;
-    uint64_t bytes = machine->size == NULL ? node->snapshots->current.length : applier_state_bytes(node);
-    return bytes + machine_history_bytes(machine, node->applier.state);
-}
-
-/* Returns the size that the log is compared with. A delete does not lower it, and so does not make the log count as long.
- */
-static uint64_t measure_peak(const struct node *node) {
-    return MAX(node->snapshots->peak_bytes, measure_state(node));
-}
-
 /* A start from a checkpoint, or during an undo, has not seen the earlier states. It estimates their sizes from the files
  * and the log. */
 static void estimate_earlier_sizes(struct node *node, const struct storage_snapshot *loaded) {
@@ -151,12 +150,12 @@ static void estimate_earlier_sizes(struct node *node, const struct storage_snaps
     if (shrinkage > 0) {
         snapshots->state_bytes = MAX(snapshots->state_bytes, measure_state(node) + shrinkage);
     }
-    snapshots->peak_bytes =
-        MIN(retention_get_oldest(node)->length + measure_log(snapshots), discount_turn(node, SNAPSHOT_DELAY_STATE_BYTES));
+    const struct snapshot_facts facts = collect_facts(node);
+    snapshots->peak_bytes = snapshot_policy_estimate_peak(&facts);
 }
 
 static void postpone_idle(struct node *node) {
-    node->snapshots->idle_ms = node->now_ms + in_turn(node, SNAPSHOTS_IDLE_MS);
+    node->snapshots->idle_ms = node->now_ms + snapshot_policy_stagger(get_options(node), SNAPSHOTS_IDLE_MS);
     node_wake(node, node->snapshots->idle_ms);
 }
 
@@ -169,7 +168,8 @@ void snapshots_applied(struct node *node, const struct raft_entry *entry) {
         if (entry->id.index == snapshots->checkpoint.id.index && node->applier.pause_at == 0) {
             estimate_earlier_sizes(node, &snapshots->checkpoint);
         } else if (snapshots->bytes % SNAPSHOTS_SAMPLE_BYTES < bytes) {
-            snapshots->peak_bytes = measure_peak(node);
+            const uint64_t state_bytes = measure_state(node);
+            snapshots->peak_bytes = MAX(snapshots->peak_bytes, state_bytes);
         }
     } else if (entry->id.index > retention_get_oldest(node)->id.index) {
         retention_keep_undo(node, bytes);
@@ -178,7 +178,8 @@ void snapshots_applied(struct node *node, const struct raft_entry *entry) {
             snapshots->idle_first = snapshots->recent.first;
         }
     }
-    const bool has_advanced = log_window_add(&snapshots->recent, entry->id.index, bytes, get_step_bytes(node));
+    const bool has_advanced =
+        log_window_add(&snapshots->recent, entry->id.index, bytes, snapshot_policy_get_step(get_options(node)));
     snapshots->is_loaded |= has_advanced;
     if (has_advanced || snapshots->idle_ms == 0) {
         postpone_idle(node);
@@ -189,112 +190,20 @@ void snapshots_record_state_size(struct node *node) {
     node->snapshots->state_bytes = node->snapshots->peak_bytes = measure_state(node);
 }
 
-/* Returns true if a snapshot would replace much more than it costs. After one, `log_bytes` and `shrinkage` are at their
- * minimum, so the next one needs a new load. */
-static bool is_worth_taking(const struct node *node) {
-    const struct snapshots *snapshots = node->snapshots;
-    uint64_t state_bytes = measure_state(node);
-    uint64_t log_bytes = MAX(snapshots->bytes, 2 * get_step_bytes(node));
-    uint64_t shrinkage = MAX(snapshots->state_bytes, state_bytes) - state_bytes;
-    /* A snapshot may be much larger than the size that the state machine reports. */
-    uint64_t cost = MAX(state_bytes + shrinkage, snapshots->current.length) - shrinkage;
-    return log_bytes + shrinkage > cost + log_bytes_max(node, 0);
-}
-
 /* Frees the disk space that a load has left behind. */
 static void on_idle(struct node *node) {
     struct snapshots *snapshots = node->snapshots;
-    if (measure_log(snapshots) > MAX(measure_peak(node), retention_get_oldest(node)->length) + log_bytes_max(node, 0)) {
+    struct snapshot_facts facts = collect_facts(node);
+    facts.state_bytes = measure_state(node);
+    if (snapshot_policy_cuts_idle_log(&facts)) {
         snapshots_request(node, SNAPSHOT_FOR_IDLE_LOG, node->applier.applied.index);
         retention_end_undo(node); /* A backup may already cover that index. */
     }
-    snapshots_request(node, SNAPSHOT_FOR_SHRUNK_STATE, is_worth_taking(node) ? SNAPSHOTS_STANDING : 0);
+    snapshots_request(node, SNAPSHOT_FOR_SHRUNK_STATE, snapshot_policy_is_worth_taking(&facts) ? SNAPSHOTS_STANDING : 0);
     snapshots->idle_first = snapshots->recent.first;
     snapshots->idle_ms = 0;
     snapshots->is_loaded = false;
     node->work = true; /* The next turn cuts the log. */
-}
-
-static bool log_is_long(const struct node *node) {
-    const struct snapshots *snapshots = node->snapshots;
-    uint64_t state_bytes = retention_get_oldest(node)->length;
-    uint64_t entries = node->applier.applied.index - get_oldest_index(snapshots);
-    return (entries >= in_turn(node, node->options.snapshot_entries) &&
-            measure_log(snapshots) >= state_bytes / SNAPSHOTS_SIZE_DIVISOR) ||
-           measure_log(snapshots) >= in_turn(node, log_bytes_max(node, state_bytes));
-}
-
-/* Returns true if the options request a short log, as the manual advises under a disk quota. */
-static bool wants_short_log(const struct node *node) {
-    return node->options.snapshot_entries < SNAPSHOT_DELAY_ENTRIES_MIN || node->options.snapshot_log_bytes != 0;
-}
-
-/* Returns true if a long log should grow further. */
-static bool is_delayed(const struct node *node) {
-    const struct snapshots *snapshots = node->snapshots;
-    if (wants_short_log(node)) {
-        return false;
-    }
-    const struct snapshot_cost cost = {.state_bytes = measure_peak(node),
-                                       .state_bytes_max = discount_turn(node, SNAPSHOT_DELAY_STATE_BYTES),
-                                       .entries =
-                                           discount_turn(node, node->applier.applied.index - get_oldest_index(snapshots)),
-                                       .log_bytes = discount_turn(node, measure_log(snapshots)),
-                                       .free_bytes = node->disk_space->room.for_commands};
-    return snapshot_delay_applies(&cost);
-}
-
-/* Returns the space that the next snapshot may need. */
-static uint64_t estimate_next_file(const struct snapshots *snapshots) {
-    return snapshots->current.length + snapshots->bytes;
-}
-
-static bool lacks_space(const struct node *node, uint64_t bytes) {
-    return node->disk_space->room.for_commands < SNAPSHOTS_EARLY_BYTES + bytes;
-}
-
-static bool is_disk_short(const struct node *node) {
-    return lacks_space(node, estimate_next_file(node->snapshots));
-}
-
-/* Before the next file, of at most the last one's size and all that was written since, would not fit any more; and on a
- * full disk. Not for a log whose end would give nothing back: others may have filled the disk. */
-static bool disk_wants_one(const struct node *node) {
-    const struct snapshots *snapshots = node->snapshots;
-    bool full = disk_space_is_full(node);
-    bool in_proportion = snapshots->bytes >= snapshots->current.length / SNAPSHOTS_SIZE_DIVISOR;
-    return snapshots->bytes >= SNAPSHOTS_EARLY_LOG_BYTES && is_disk_short(node) &&
-           (in_proportion || (full && node->now_ms >= snapshots->again_ms));
-}
-
-static enum snapshot_purpose find_purpose(const struct node *node) {
-    const struct snapshots *snapshots = node->snapshots;
-    if (node->applier.applied.index <= covered(snapshots) || node->io.snapshots == NULL ||
-        fitness_has_diverged(&node->fitness)) {
-        return SNAPSHOT_NOT_DUE;
-    }
-    /* A log in which nobody is named can only come from a peer that lies: nobody could start from its snapshot. */
-    if (members_history_as_of(&node->members_history, node->applier.applied.index)->index == 0) {
-        return SNAPSHOT_NOT_DUE;
-    }
-    if (node->now_ms < snapshots->retry_ms && !has_request(snapshots, IGNORES_DELAY)) {
-        return SNAPSHOT_NOT_DUE;
-    }
-    if (has_request(snapshots, COMPACTS) || (log_is_long(node) && !is_delayed(node)) ||
-        (disk_wants_one(node) && !retention_takes_space(node))) {
-        return SNAPSHOT_TO_COMPACT;
-    }
-    if (!is_requested(snapshots, SNAPSHOT_FOR_BACKUP) && !is_requested(snapshots, SNAPSHOT_FOR_SHRUNK_STATE)) {
-        return SNAPSHOT_NOT_DUE;
-    }
-    if (is_disk_short(node) || snapshots->lost) {
-        return SNAPSHOT_TO_COMPACT;
-    }
-    return is_requested(snapshots, SNAPSHOT_FOR_SHRUNK_STATE) ? SNAPSHOT_TO_SHRINK : SNAPSHOT_TO_BACK_UP;
-}
-
-static bool is_due(const struct node *node) {
-    return find_purpose(node) != SNAPSHOT_NOT_DUE;
 }
 
 void snapshots_record_error(struct node *node, const struct storage_message *error) {
@@ -367,7 +276,7 @@ static void name_and_compact(struct node *node, const struct storage_snapshot *f
     struct snapshots *snapshots = node->snapshots;
     const uint64_t entry_bytes =
         (snapshots->retention.undo.log_bytes + log_bytes) / (file->id.index - get_oldest_index(snapshots)) + 1;
-    snapshots->fitting = log_bytes_max(node, file->length) / entry_bytes;
+    snapshots->fitting = snapshot_policy_get_log_limit(get_options(node), file->length) / entry_bytes;
     retention_end_undo(node);
     name_own(node, file, log_bytes, state_bytes);
 }
@@ -375,8 +284,9 @@ static void name_and_compact(struct node *node, const struct storage_snapshot *f
 /* Returns true if a replay could still begin at the first entry after a snapshot of `index` was named. */
 static bool keeps_whole_log(const struct node *node, raft_index index) {
     const struct snapshots *snapshots = node->snapshots;
+    const struct snapshot_facts facts = collect_facts(node);
     return raft_base(node->core).index == 0 && index <= entries_max(node) / SNAPSHOTS_TAIL_DIVISOR && !snapshots->pressed &&
-           snapshots->recent.step == 0 && snapshots->checkpoint.length == 0 && !snapshots->retention.undo.is_active;
+           snapshots->recent.step == 0 && snapshot_policy_may_name_early_backup(&facts);
 }
 
 static void taken(struct node *node, const struct snapshot_taken *taken) {
@@ -407,17 +317,12 @@ static void taken(struct node *node, const struct snapshot_taken *taken) {
     }
 }
 
-static void begin(struct node *node) {
+static void begin(struct node *node, enum snapshot_purpose purpose, bool is_pressed) {
     struct snapshots *snapshots = node->snapshots;
-    snapshots->purpose = find_purpose(node);
+    snapshots->purpose = purpose;
     snapshots->taking_state_bytes = measure_state(node);
-    if (snapshots->purpose == SNAPSHOT_TO_BACK_UP && snapshots->taking_state_bytes < snapshots->peak_bytes / 2 &&
-        is_worth_taking(node)) {
-        snapshots->purpose =
-            SNAPSHOT_TO_SHRINK; /* The backup follows a large delete, and the node has not been idle yet. */
-    }
     if (snapshots->purpose == SNAPSHOT_TO_COMPACT) {
-        snapshots->pressed = disk_wants_one(node);
+        snapshots->pressed = is_pressed;
         snapshots->peak_bytes = snapshots->taking_state_bytes;
     }
     snapshots->taking_bytes = snapshots->bytes;
@@ -620,67 +525,43 @@ static void wait_for_all(const struct node *node) {
 }
 
 bool snapshots_are_settled(const struct node *node) {
-    const struct snapshots *snapshots = node->snapshots;
-    return snapshots->taking == NULL && snapshots->fresh.length == 0 && snapshots->naming_write == 0 &&
-           snapshots->holds == 0;
+    return !is_saving(node->snapshots) && node->snapshots->holds == 0;
 }
 
 bool snapshots_can_take(const struct node *node) {
     return !node_is_busy(node) && !node->applier.is_lost && node->applier.pause_at == 0 && snapshots_are_settled(node);
 }
 
-/* Returns true if the node is shutting down, and needs no further snapshot. */
-static bool has_ended(const struct node *node) {
-    return node->shutting_down && !node->handover->is_active && !has_request(node->snapshots, HOLDS_UP_STOP);
-}
-
 bool snapshots_is_taking_needed(const struct node *node) {
-    const struct snapshots *snapshots = node->snapshots;
-    const raft_index saved = snapshots->lost ? 0 : snapshots->current.id.index;
-    if (node->core == NULL || snapshots->requested[SNAPSHOT_FOR_LOST_FILES] <= saved) {
+    if (node->core == NULL) {
         return false;
     }
-    return snapshots->taking != NULL || snapshots->fresh.length != 0 || snapshots->naming_write != 0 ||
-           (snapshots_can_take(node) && is_due(node));
-}
-
-/* Returns true if a snapshot must wait until retained files have given way. */
-static bool waits_for_space(const struct node *node) {
-    return retention_takes_space(node) && is_disk_short(node) && !node->shutting_down;
+    const struct snapshot_facts facts = collect_measured_facts(node);
+    return snapshot_policy_holds_up_exit(&facts);
 }
 
 void snapshots_take_if_due(struct node *node) {
-    if (snapshots_can_take(node) && !has_ended(node) && is_due(node) && !waits_for_space(node) && applier_poll(node)) {
-        begin(node);
+    if (!snapshots_can_take(node)) {
+        return; /* Spares the state machine a measurement in each turn of a snapshot. */
     }
-}
-
-/* Returns true if writes or a snapshot need the space of retained files. A backup can become the next snapshot, so it
- * counts as space for that. */
-static bool needs_retained_space(const struct node *node) {
-    const struct snapshots *snapshots = node->snapshots;
-    const uint64_t file_bytes = estimate_next_file(snapshots);
-    const uint64_t missing_bytes = file_bytes - MIN(file_bytes, snapshots->retention.backup.file.length);
-    return lacks_space(node, MAX(missing_bytes, retention_get_margin(node))) || disk_space_is_awaited(node) ||
-           (waits_for_space(node) && is_due(node));
+    const struct snapshot_facts facts = collect_measured_facts(node);
+    const enum snapshot_purpose purpose = snapshot_policy_choose_snapshot(&facts);
+    if (purpose != SNAPSHOT_NOT_DUE && applier_poll(node)) {
+        begin(node, purpose, snapshot_policy_is_pressed(&facts));
+    }
 }
 
 static void advance_retention(struct node *node) {
-    struct snapshots *snapshots = node->snapshots;
     retention_turn(node);
-    const struct retained_backup backup = snapshots->retention.backup;
-    if (backup.stage == BACKUP_INTACT && snapshots_can_take(node) && !node->shutting_down) {
-        snapshots->peak_bytes = backup.state_bytes;
+    const struct snapshot_facts facts = collect_measured_facts(node);
+    const enum retention_action action = snapshot_policy_choose_retention(&facts);
+    if (action == RETENTION_NAME_BACKUP) {
+        const struct retained_backup backup = node->snapshots->retention.backup;
+        node->snapshots->peak_bytes = backup.state_bytes;
         name_and_compact(node, &backup.file, backup.log_bytes, backup.state_bytes);
-    } else if (needs_retained_space(node)) {
+    } else if (action == RETENTION_GIVE_WAY) {
         retention_give_way(node);
     }
-}
-
-/* Returns true if the store may leave compacted entries on the disk until more of them follow. */
-static bool may_gather(const struct node *node) {
-    return node->snapshots->is_loaded && !wants_short_log(node) && node->disk_space->room.for_commands != UINT64_MAX &&
-           !lacks_space(node, estimate_next_file(node->snapshots) + SPACE_AMPLE_BYTES) && !disk_space_is_awaited(node);
 }
 
 void snapshots_turn(struct node *node, raft_index kept) {
@@ -696,8 +577,9 @@ void snapshots_turn(struct node *node, raft_index kept) {
         cut(node, kept);
     }
     prefer_snapshot(node);
-    bool idle = snapshots_are_settled(node) && !has_ended(node);
-    cleanup_turn(node, idle, may_gather(node));
+    const struct snapshot_facts facts = collect_facts(node);
+    bool idle = snapshots_are_settled(node) && !snapshot_policy_has_ended(&facts);
+    cleanup_turn(node, idle, snapshot_policy_may_gather(&facts));
     const bool is_retaining = snapshots->taking != NULL &&
                               (snapshots->purpose == SNAPSHOT_TO_BACK_UP || snapshots->purpose == SNAPSHOT_TO_SHRINK);
     disk_space_set_freeable(node, retention_takes_space(node) || is_retaining || snapshots->cleanup.has_gathered);

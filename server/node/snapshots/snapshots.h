@@ -3,7 +3,7 @@
  *     due or asked for -> frozen, written to a file -> named by a write, with the log cut -> what nobody needs is removed
  *
  * One at a time. A file counts when the write that names it is on disk, and only then is an older one removed. One that
- * could not be written (a full disk) is tried again later.
+ * could not be written (a full disk) is tried again later. snapshot_policy.h decides when one is due.
  *
  * The log itself may be what fills the disk. So when room runs short one is due early, whatever the number of entries;
  * and on a full disk (disk_space.h) nothing of the log is kept for others but what a transfer needs: each
@@ -21,53 +21,12 @@
 
 #include "server/node/snapshots/cleanup.h"
 #include "server/node/snapshots/retention.h"
+#include "server/node/snapshots/snapshot_policy.h"
 #include "server/node/snapshots/snapshot_taking.h"
 #include "storage/log_window.h"
 
-enum {
-    SNAPSHOTS_ENTRY_BYTES = 32, /* What an entry takes in the log besides its payload, about. */
-    /* Due after N entries, but not before the log takes this part of the last snapshot's size (§5.1.2): a large state is
-     * not written anew for few changes, and what is written for snapshots stays in proportion to what is written anyway. */
-    SNAPSHOTS_SIZE_DIVISOR = 4,
-    /* And due, however few the entries are, when the log since the last snapshot takes as much as that, but at least this:
-     * a start reads both. Where entries are so large that fewer than N fit into that, these few count as N below. */
-    SNAPSHOTS_LOG_BYTES = 64 << 20,
-    SNAPSHOTS_LOG_ENTRY_BYTES = 640, /* Or so much for each of N entries: whoever sets a large N wants a long log. */
-    SNAPSHOTS_TAIL_DIVISOR = 4,  /* This part of N entries before a snapshot stays in the log: who is briefly slow needs no
-                                    snapshot. */
-    SNAPSHOTS_SHIFT_DIVISOR = 8, /* A node waits for this part of N entries more than the node before, */
-    SNAPSHOTS_SHIFTS = 4,        /* until it begins anew. */
-    SNAPSHOTS_HOLD_FACTOR = 10,  /* A follower in contact keeps the log behind it, up to so many times N entries. */
-    SNAPSHOTS_STEP_DIVISOR = 10, /* A cut of less than this part of N entries waits for more. */
-    /* Due early when what commands may still take on the disk is less than the next file may need and this, */
-    SNAPSHOTS_EARLY_BYTES = 8 << 20,
-    SNAPSHOTS_EARLY_LOG_BYTES = 1 << 20, /* on a full disk too, once there is so much of the log to be cut. */
-    SNAPSHOTS_EARLY_TAIL = 100,          /* Then no more than so many entries before it stay. Of a full disk: none. */
-    SNAPSHOTS_RETRY_MS = 5000,           /* After a failure, twice as long after each further one, up to */
-    SNAPSHOTS_RETRY_MAX_MS = 300000,
-    SNAPSHOTS_REPLACED_DIVISOR = 8,   /* Commands may always replace this fraction of the state during a snapshot. */
-    SNAPSHOTS_SAMPLE_BYTES = 1 << 20, /* Bytes of log between two samples for `peak_bytes`. */
-    SNAPSHOTS_IDLE_MS = 8000          /* The node is idle if `recent` has not advanced for this long. */
-};
-
-/* The reasons to request a snapshot. A table in snapshots.c has the rules for each. */
-enum snapshot_reason {
-    SNAPSHOT_FOR_CLIENT,          /* POST /v1/snapshot. */
-    SNAPSHOT_FOR_NEW_VERSION,     /* The node stops or halts, and may start with another version of its state machine. */
-    SNAPSHOT_FOR_LOST_FILES,      /* The node could not start from its data directory. */
-    SNAPSHOT_FOR_UNREADABLE_FILE, /* The leader cannot open its snapshot for a follower. */
-    SNAPSHOT_FOR_REPAIR,          /* A follower needs the leader's state. */
-    SNAPSHOT_FOR_SMALL_MEMBER,    /* The budget for retries has shrunk, so the old snapshot may not fit into a member. */
-    SNAPSHOT_FOR_IDLE_LOG,        /* The load that delayed a regular snapshot has ended. */
-    SNAPSHOT_FOR_BACKUP,
-    SNAPSHOT_FOR_SHRUNK_STATE,
-    SNAPSHOT_REASON_COUNT
-};
-
 /* The index of a request that no snapshot fulfils, so that it stands until it is withdrawn. */
 #define SNAPSHOTS_STANDING UINT64_MAX
-
-enum snapshot_purpose { SNAPSHOT_NOT_DUE, SNAPSHOT_TO_COMPACT, SNAPSHOT_TO_BACK_UP, SNAPSHOT_TO_SHRINK };
 
 /* Other files may read this, but only snapshots.c writes it. `retention` and `cleanup` belong to their own files. */
 struct snapshots {

@@ -365,6 +365,41 @@ START_TEST(undo_gives_way_to_a_snapshot_that_has_failed_for_lack_of_space) {
 }
 END_TEST
 
+/* The snapshot that is being written has recorded the undo's start, and would begin a wrong undo without it. */
+START_TEST(undo_does_not_give_way_to_an_error_during_a_snapshot) {
+    struct cluster *cluster = form_and_shrink();
+    const raft_index before = get_snapshot_index(cluster);
+    cluster_run(cluster, SETTLE_MS);
+    cluster->members[0].hold_long = true;
+    snapshots_request(cluster_node(cluster, 0), SNAPSHOT_FOR_SHRUNK_STATE, SNAPSHOTS_STANDING);
+    put_values(cluster, 1, 1, 4);
+    struct storage_message error;
+    snprintf(error.text, sizeof error.text, "%s", strerror(ENOSPC));
+    snapshots_record_error(cluster_node(cluster, 0), &error);
+    cluster->members[0].hold_long = false;
+    cluster_run(cluster, SETTLE_MS);
+    ck_assert_uint_eq(find_replay_start(cluster), before);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+/* In run 1 the node stops. */
+START_TEST(snapshot_for_lost_files_skips_the_delay_after_a_failure_only_at_a_stop) {
+    struct cluster *cluster = form_and_overwrite(1);
+    struct node *node = cluster_node(cluster, 0);
+    node->snapshots->retry_ms = node->now_ms + SNAPSHOTS_RETRY_MS;
+    if (_i == 1) {
+        node_shut_down(node);
+    }
+    snapshots_request(node, SNAPSHOT_FOR_LOST_FILES, node->applier.applied.index);
+    ck_assert_int_eq(snapshots_is_taking_needed(node), _i);
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert_int_eq(get_snapshot_index(cluster) == node->applier.applied.index, _i);
+    ck_assert(!snapshots_is_taking_needed(node));
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(new_member_that_was_short_of_space_still_gets_the_snapshot_instead_of_the_log) {
     struct cluster *cluster = members_cluster(2, 1, 1);
     put_values(cluster, 8, 1, VALUE_BYTES);
@@ -704,6 +739,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, request_for_the_current_snapshot_waits_for_a_hold_only_to_end_an_undo, 0, 2);
     tcase_add_test(tcase, space_of_an_undo_is_expected_until_the_cut_of_the_log_is_on_disk);
     tcase_add_test(tcase, undo_gives_way_to_a_snapshot_that_has_failed_for_lack_of_space);
+    tcase_add_test(tcase, undo_does_not_give_way_to_an_error_during_a_snapshot);
+    tcase_add_loop_test(tcase, snapshot_for_lost_files_skips_the_delay_after_a_failure_only_at_a_stop, 0, 2);
     tcase_add_test(tcase, new_member_that_was_short_of_space_still_gets_the_snapshot_instead_of_the_log);
     tcase_add_loop_test(tcase, command_waits_for_the_space_of_the_undo, 0, 2);
     tcase_add_test(tcase, command_waits_for_the_space_of_an_undo_that_is_about_to_begin);

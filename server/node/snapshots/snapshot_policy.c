@@ -1,0 +1,216 @@
+#include "server/node/snapshots/snapshot_policy.h"
+
+#include "server/node/snapshots/snapshot_delay.h"
+#include "storage/space.h"
+
+/* -- Requests -- */
+
+enum {
+    COMPACTS = 1 << 0,      /* The snapshot ends the undo. docs/options.md lists these reasons. */
+    IGNORES_DELAY = 1 << 1, /* The request does not wait for the delay after a failure. */
+    HOLDS_UP_STOP = 1 << 2, /* A node that shuts down still takes the snapshot. */
+    IS_RENEWED = 1 << 3
+};
+
+static const unsigned rules[SNAPSHOT_REASON_COUNT] = {
+    [SNAPSHOT_FOR_CLIENT] = COMPACTS | IGNORES_DELAY | IS_RENEWED,
+    [SNAPSHOT_FOR_NEW_VERSION] = COMPACTS | IGNORES_DELAY | HOLDS_UP_STOP | IS_RENEWED,
+    [SNAPSHOT_FOR_LOST_FILES] = COMPACTS | HOLDS_UP_STOP,
+    [SNAPSHOT_FOR_UNREADABLE_FILE] = COMPACTS,
+    [SNAPSHOT_FOR_REPAIR] = COMPACTS,
+    [SNAPSHOT_FOR_SMALL_MEMBER] = COMPACTS,
+    [SNAPSHOT_FOR_IDLE_LOG] = COMPACTS,
+    [SNAPSHOT_FOR_BACKUP] = IGNORES_DELAY | IS_RENEWED,
+    [SNAPSHOT_FOR_SHRUNK_STATE] = 0,
+};
+
+bool snapshot_policy_is_renewed(enum snapshot_reason reason) {
+    return (rules[reason] & IS_RENEWED) != 0;
+}
+
+static bool is_requested(const struct snapshot_facts *facts, enum snapshot_reason reason) {
+    return (facts->requests & (1U << reason)) != 0;
+}
+
+static bool has_request(const struct snapshot_facts *facts, unsigned rule) {
+    if (facts->requests == 0) {
+        return false;
+    }
+    for (enum snapshot_reason reason = 0; reason < SNAPSHOT_REASON_COUNT; reason++) {
+        if ((rules[reason] & rule) != 0 && is_requested(facts, reason)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* -- The length of the log. It counts from the start of an undo, so these rules bound an undo, too. -- */
+
+static uint64_t measure_log(const struct snapshot_facts *facts) {
+    return facts->undo_log_bytes + facts->log_bytes;
+}
+
+static uint64_t measure_oldest_file(const struct snapshot_facts *facts) {
+    return facts->has_undo ? facts->undo_file_bytes : facts->file_bytes;
+}
+
+/* Returns the size that the log is compared with. A delete does not lower it, and so does not make the log long. */
+static uint64_t measure_peak(const struct snapshot_facts *facts) {
+    return MAX(facts->peak_bytes, facts->state_bytes);
+}
+
+/* Scales `amount` down as snapshot_policy_stagger scales a limit up. */
+static uint64_t unstagger(const struct snapshot_facts *facts, uint64_t amount) {
+    return amount * SNAPSHOTS_SHIFT_DIVISOR / snapshot_policy_stagger(facts->options, SNAPSHOTS_SHIFT_DIVISOR);
+}
+
+static bool is_log_long(const struct snapshot_facts *facts) {
+    const uint64_t file_bytes = measure_oldest_file(facts);
+    const uint64_t limit = snapshot_policy_get_log_limit(facts->options, file_bytes);
+    const bool has_many_entries = facts->entries >= snapshot_policy_stagger(facts->options, facts->options.entries);
+    return (has_many_entries && measure_log(facts) >= file_bytes / SNAPSHOTS_SIZE_DIVISOR) ||
+           measure_log(facts) >= snapshot_policy_stagger(facts->options, limit);
+}
+
+/* Returns true if the options request a short log, as the manual advises under a disk quota. */
+static bool wants_short_log(const struct snapshot_facts *facts) {
+    return facts->options.entries < SNAPSHOT_DELAY_ENTRIES_MIN || facts->options.log_bytes != 0;
+}
+
+/* Returns true if a long log should grow further. */
+static bool is_delayed(const struct snapshot_facts *facts) {
+    const struct snapshot_cost cost = {.state_bytes = measure_peak(facts),
+                                       .state_bytes_max = unstagger(facts, SNAPSHOT_DELAY_STATE_BYTES),
+                                       .entries = unstagger(facts, facts->entries),
+                                       .log_bytes = unstagger(facts, measure_log(facts)),
+                                       .free_bytes = facts->free_bytes};
+    return !wants_short_log(facts) && snapshot_delay_applies(&cost);
+}
+
+uint64_t snapshot_policy_estimate_peak(const struct snapshot_facts *facts) {
+    return MIN(measure_oldest_file(facts) + measure_log(facts), unstagger(facts, SNAPSHOT_DELAY_STATE_BYTES));
+}
+
+/* -- Idleness -- */
+
+static uint64_t measure_shrinkage(const struct snapshot_facts *facts) {
+    return MAX(facts->saved_state_bytes, facts->state_bytes) - facts->state_bytes;
+}
+
+/* Returns the likely size of the next snapshot, which may be much larger than the state machine reports. */
+static uint64_t estimate_next_file(const struct snapshot_facts *facts) {
+    const uint64_t shrinkage = measure_shrinkage(facts);
+    return MAX(facts->state_bytes + shrinkage, facts->file_bytes) - shrinkage;
+}
+
+/* After a snapshot the log and the shrinkage are at their minimum, so the next one needs a new load. */
+bool snapshot_policy_is_worth_taking(const struct snapshot_facts *facts) {
+    const uint64_t log_bytes = MAX(facts->log_bytes, 2 * snapshot_policy_get_step(facts->options));
+    return log_bytes + measure_shrinkage(facts) >
+           estimate_next_file(facts) + snapshot_policy_get_log_limit(facts->options, 0);
+}
+
+bool snapshot_policy_cuts_idle_log(const struct snapshot_facts *facts) {
+    const uint64_t state_bytes = MAX(measure_peak(facts), measure_oldest_file(facts));
+    return measure_log(facts) > state_bytes + snapshot_policy_get_log_limit(facts->options, 0);
+}
+
+/* -- Disk space -- */
+
+/* Returns the size of the next snapshot if every entry has added to the state. */
+static uint64_t bound_next_file(const struct snapshot_facts *facts) {
+    return facts->file_bytes + facts->log_bytes;
+}
+
+static bool lacks_space(const struct snapshot_facts *facts, uint64_t bytes) {
+    return facts->free_bytes < SNAPSHOTS_EARLY_BYTES + bytes;
+}
+
+static bool is_disk_short(const struct snapshot_facts *facts) {
+    return lacks_space(facts, bound_next_file(facts));
+}
+
+/* The snapshot must begin while it still fits. Other programs may have filled the disk, so the log must be worth cutting.
+ */
+bool snapshot_policy_is_pressed(const struct snapshot_facts *facts) {
+    const bool is_in_proportion = facts->log_bytes >= facts->file_bytes / SNAPSHOTS_SIZE_DIVISOR;
+    return facts->log_bytes >= SNAPSHOTS_EARLY_LOG_BYTES && is_disk_short(facts) &&
+           (is_in_proportion || (facts->free_bytes == 0 && !facts->has_just_taken));
+}
+
+bool snapshot_policy_may_gather(const struct snapshot_facts *facts) {
+    return facts->is_loaded && !wants_short_log(facts) && facts->free_bytes != UINT64_MAX &&
+           !lacks_space(facts, bound_next_file(facts) + SPACE_AMPLE_BYTES) && !facts->is_space_awaited;
+}
+
+/* -- The next action -- */
+
+static bool may_be_due(const struct snapshot_facts *facts) {
+    return facts->has_new_state && (!facts->is_backing_off || has_request(facts, IGNORES_DELAY));
+}
+
+bool snapshot_policy_needs_state_size(const struct snapshot_facts *facts) {
+    return (facts->requests != 0 || is_log_long(facts)) && may_be_due(facts);
+}
+
+/* Returns the snapshot that is due, whether or not it can begin. */
+static enum snapshot_purpose find_purpose(const struct snapshot_facts *facts) {
+    if (!may_be_due(facts)) {
+        return SNAPSHOT_NOT_DUE;
+    }
+    if (has_request(facts, COMPACTS) || (is_log_long(facts) && !is_delayed(facts)) ||
+        (snapshot_policy_is_pressed(facts) && !facts->is_retaining)) {
+        return SNAPSHOT_TO_COMPACT;
+    }
+    if (facts->requests == 0) {
+        return SNAPSHOT_NOT_DUE;
+    }
+    if (is_disk_short(facts) || facts->is_file_lost) {
+        return SNAPSHOT_TO_COMPACT;
+    }
+    /* A backup may follow a large delete before the node has been idle. */
+    const bool has_shrunk = facts->state_bytes < facts->peak_bytes / 2 && snapshot_policy_is_worth_taking(facts);
+    return is_requested(facts, SNAPSHOT_FOR_SHRUNK_STATE) || has_shrunk ? SNAPSHOT_TO_SHRINK : SNAPSHOT_TO_BACK_UP;
+}
+
+/* Returns true if a snapshot must wait until retained files have given way, which they do not during a stop. */
+static bool waits_for_space(const struct snapshot_facts *facts) {
+    return facts->is_retaining && is_disk_short(facts) && !facts->is_stopping;
+}
+
+bool snapshot_policy_has_ended(const struct snapshot_facts *facts) {
+    return facts->is_stopping && !facts->is_handing_over && !has_request(facts, HOLDS_UP_STOP);
+}
+
+bool snapshot_policy_holds_up_exit(const struct snapshot_facts *facts) {
+    return facts->cannot_restart && (facts->is_saving || (facts->can_take && find_purpose(facts) != SNAPSHOT_NOT_DUE));
+}
+
+enum snapshot_purpose snapshot_policy_choose_snapshot(const struct snapshot_facts *facts) {
+    if (!facts->can_take || snapshot_policy_has_ended(facts) || waits_for_space(facts)) {
+        return SNAPSHOT_NOT_DUE;
+    }
+    return find_purpose(facts);
+}
+
+/* Returns true if writes or a snapshot need the space of retained files. A backup can become the next snapshot, so it
+ * counts as space for that. */
+static bool needs_retained_space(const struct snapshot_facts *facts) {
+    const uint64_t margin =
+        MIN(facts->undo_file_bytes + facts->undo_log_bytes + facts->backup_bytes, SNAPSHOTS_MARGIN_BYTES);
+    const uint64_t missing_bytes = bound_next_file(facts) - MIN(bound_next_file(facts), facts->backup_bytes);
+    return lacks_space(facts, MAX(missing_bytes, margin)) || facts->is_space_awaited ||
+           (waits_for_space(facts) && find_purpose(facts) != SNAPSHOT_NOT_DUE);
+}
+
+enum retention_action snapshot_policy_choose_retention(const struct snapshot_facts *facts) {
+    if (facts->is_backup_intact && facts->can_take && !facts->is_stopping) {
+        return RETENTION_NAME_BACKUP;
+    }
+    return needs_retained_space(facts) ? RETENTION_GIVE_WAY : RETENTION_KEEP;
+}
+
+/* A newer snapshot would remove the checkpoint, and outdate the record of the undo. */
+bool snapshot_policy_may_name_early_backup(const struct snapshot_facts *facts) {
+    return !facts->has_checkpoint && !facts->has_undo;
+}

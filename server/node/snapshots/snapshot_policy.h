@@ -1,0 +1,153 @@
+/* Decides when a node takes a snapshot, whether that cuts the log, and when retained files (retention.h) give way.
+ *
+ * The functions are pure. snapshots.c collects the facts anew for each decision, and acts on the result.
+ * tests/unit/server/node/snapshots/snapshot_policy_test.c has the invariants. */
+#ifndef RAFTD_SNAPSHOT_POLICY_H
+#define RAFTD_SNAPSHOT_POLICY_H
+
+#include "server/base/min_max.h"
+#include "server/raft/raft.h"
+
+enum {
+    SNAPSHOTS_ENTRY_BYTES = 32, /* What an entry takes in the log besides its payload, about. */
+    /* Due after N entries, but not before the log takes this part of the last snapshot's size (§5.1.2): a large state is
+     * not written anew for few changes, and what is written for snapshots stays in proportion to what is written anyway. */
+    SNAPSHOTS_SIZE_DIVISOR = 4,
+    /* And due, however few the entries are, when the log since the last snapshot takes as much as that, but at least this:
+     * a start reads both. Where entries are so large that fewer than N fit into that, these few count as N below. */
+    SNAPSHOTS_LOG_BYTES = 64 << 20,
+    SNAPSHOTS_LOG_ENTRY_BYTES = 640, /* Or so much for each of N entries: whoever sets a large N wants a long log. */
+    SNAPSHOTS_TAIL_DIVISOR = 4,  /* This part of N entries before a snapshot stays in the log: who is briefly slow needs no
+                                    snapshot. */
+    SNAPSHOTS_SHIFT_DIVISOR = 8, /* A node waits for this part of N entries more than the node before, */
+    SNAPSHOTS_SHIFTS = 4,        /* until it begins anew. */
+    SNAPSHOTS_HOLD_FACTOR = 10,  /* A follower in contact keeps the log behind it, up to so many times N entries. */
+    SNAPSHOTS_STEP_DIVISOR = 10, /* A cut of less than this part of N entries waits for more. */
+    /* Due early when what commands may still take on the disk is less than the next file may need and this, */
+    SNAPSHOTS_EARLY_BYTES = 8 << 20,
+    SNAPSHOTS_EARLY_LOG_BYTES = 1 << 20, /* on a full disk too, once there is so much of the log to be cut. */
+    SNAPSHOTS_EARLY_TAIL = 100,          /* Then no more than so many entries before it stay. Of a full disk: none. */
+    SNAPSHOTS_RETRY_MS = 5000,           /* After a failure, twice as long after each further one, up to */
+    SNAPSHOTS_RETRY_MAX_MS = 300000,
+    SNAPSHOTS_MARGIN_BYTES = 16 << 20, /* Free space for the writes that arrive while retained files are being freed. */
+    SNAPSHOTS_REPLACED_DIVISOR = 8,    /* Commands may always replace this fraction of the state during a snapshot. */
+    SNAPSHOTS_SAMPLE_BYTES = 1 << 20,  /* Bytes of log between two samples for `peak_bytes`. */
+    SNAPSHOTS_IDLE_MS = 8000           /* The node is idle if `recent` has not advanced for this long. */
+};
+
+/* The reasons to request a snapshot. A table in snapshot_policy.c has the rules for each. */
+enum snapshot_reason {
+    SNAPSHOT_FOR_CLIENT,          /* POST /v1/snapshot. */
+    SNAPSHOT_FOR_NEW_VERSION,     /* The node stops or halts, and may start with another version of its state machine. */
+    SNAPSHOT_FOR_LOST_FILES,      /* The node could not start from its data directory. */
+    SNAPSHOT_FOR_UNREADABLE_FILE, /* The leader cannot open its snapshot for a follower. */
+    SNAPSHOT_FOR_REPAIR,          /* A follower needs the leader's state. */
+    SNAPSHOT_FOR_SMALL_MEMBER,    /* The budget for retries has shrunk, so the old snapshot may not fit into a member. */
+    SNAPSHOT_FOR_IDLE_LOG,        /* The load that delayed a regular snapshot has ended. */
+    SNAPSHOT_FOR_BACKUP,
+    SNAPSHOT_FOR_SHRUNK_STATE,
+    SNAPSHOT_REASON_COUNT
+};
+
+enum snapshot_purpose { SNAPSHOT_NOT_DUE, SNAPSHOT_TO_COMPACT, SNAPSHOT_TO_BACK_UP, SNAPSHOT_TO_SHRINK };
+
+enum retention_action { RETENTION_KEEP, RETENTION_GIVE_WAY, RETENTION_NAME_BACKUP };
+
+struct snapshot_options {
+    raft_node_id id;
+    uint64_t entries;   /* --snapshot-entries */
+    uint64_t log_bytes; /* Replaces SNAPSHOTS_LOG_BYTES, unless it is 0. */
+};
+
+struct snapshot_facts {
+    struct snapshot_options options;
+    unsigned requests; /* A bit for each reason whose request is not fulfilled yet. */
+
+    /* The node. */
+    bool has_new_state;   /* The state is newer than any snapshot, and a node could start from it. */
+    bool can_take;        /* As snapshots_can_take returns. */
+    bool is_saving;       /* A snapshot is being written or named. */
+    bool is_backing_off;  /* The delay after a failure has not passed. */
+    bool has_just_taken;  /* The last snapshot is younger than SNAPSHOTS_RETRY_MS. */
+    bool is_loaded;       /* The log has grown by a step since the node was last idle. */
+    bool is_stopping;     /* The node is shutting down. */
+    bool is_handing_over; /* It is transferring its leadership. */
+
+    /* The sizes of the state, as the state machine reports them. */
+    uint64_t state_bytes;       /* See snapshot_policy_needs_state_size. */
+    uint64_t saved_state_bytes; /* At the newest snapshot. */
+    uint64_t peak_bytes;        /* The largest since the last snapshot that compacted the log. */
+
+    /* The newest snapshot, and the log. */
+    uint64_t file_bytes;
+    uint64_t log_bytes; /* The size of the applied entries after it. */
+    uint64_t entries;   /* The number of applied entries after it, or after the start of the undo. */
+    bool is_file_lost;
+    bool cannot_restart; /* Files are lost, and no snapshot on the disk replaces them yet. */
+    bool has_checkpoint;
+
+    /* The retained files. */
+    bool has_undo;
+    uint64_t undo_file_bytes;
+    uint64_t undo_log_bytes;
+    uint64_t backup_bytes;
+    bool is_backup_intact;
+    bool is_retaining; /* As retention_takes_space returns. */
+
+    /* The disk. */
+    uint64_t free_bytes;   /* The space that is left for commands; UINT64_MAX if unknown. */
+    bool is_space_awaited; /* Commands wait for space that the node can free. */
+};
+
+/* Returns the size that the log may reach between two snapshots of `file_bytes`. */
+static inline uint64_t snapshot_policy_get_log_limit(struct snapshot_options options, uint64_t file_bytes) {
+    const uint64_t usual = MAX(SNAPSHOTS_LOG_BYTES, SNAPSHOTS_LOG_ENTRY_BYTES * options.entries);
+    return MAX(file_bytes, options.log_bytes != 0 ? options.log_bytes : usual);
+}
+
+/* Returns the size of a step of the log, which is the usual tail of a small state's log. */
+static inline uint64_t snapshot_policy_get_step(struct snapshot_options options) {
+    return snapshot_policy_get_log_limit(options, 0) / SNAPSHOTS_TAIL_DIVISOR;
+}
+
+/* Raises a limit by the node's offset. All members apply the same entries, and no majority would be quick if all took their
+ * snapshots at the same index. */
+static inline uint64_t snapshot_policy_stagger(struct snapshot_options options, uint64_t limit) {
+    return limit + limit / SNAPSHOTS_SHIFT_DIVISOR * ((options.id - 1) % SNAPSHOTS_SHIFTS);
+}
+
+/* Returns true if the caller repeats such a request in each turn, so that the request need not schedule one. */
+bool snapshot_policy_is_renewed(enum snapshot_reason reason);
+
+/* -- In each turn -- */
+
+/* Returns false if no decision of this section depends on `state_bytes`, which may be costly to measure. */
+bool snapshot_policy_needs_state_size(const struct snapshot_facts *facts);
+/* Returns the snapshot to begin now. */
+enum snapshot_purpose snapshot_policy_choose_snapshot(const struct snapshot_facts *facts);
+/* Returns what to do with the retained files, while no snapshot is being written, installed or named. */
+enum retention_action snapshot_policy_choose_retention(const struct snapshot_facts *facts);
+/* Returns true if the log must be cut early, for lack of disk space. */
+bool snapshot_policy_is_pressed(const struct snapshot_facts *facts);
+/* Returns true if the store may leave compacted entries on the disk until more of them follow. */
+bool snapshot_policy_may_gather(const struct snapshot_facts *facts);
+/* Returns true if the node is shutting down, and needs no further snapshot. */
+bool snapshot_policy_has_ended(const struct snapshot_facts *facts);
+/* Returns true while the snapshot for lost files is in progress, or can begin at once. */
+bool snapshot_policy_holds_up_exit(const struct snapshot_facts *facts);
+/* Returns true if the store may name a backup that would leave the whole log in place. */
+bool snapshot_policy_may_name_early_backup(const struct snapshot_facts *facts);
+
+/* -- When the node becomes idle -- */
+
+/* Returns true if the node should cut the log that a load has left behind. */
+bool snapshot_policy_cuts_idle_log(const struct snapshot_facts *facts);
+/* Returns true if a snapshot would replace much more than it costs. */
+bool snapshot_policy_is_worth_taking(const struct snapshot_facts *facts);
+
+/* -- At a start -- */
+
+/* Returns `peak_bytes` for a node that has not seen the earlier states. */
+uint64_t snapshot_policy_estimate_peak(const struct snapshot_facts *facts);
+
+#endif
