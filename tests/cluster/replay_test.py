@@ -163,6 +163,17 @@ class RecipeTest(ReplayTest):
         wait_for(node.start().ready, "the node has started without the older snapshot")
         self.assertLess(len(replay_state(node, index)), 10_000)
 
+    def test_delete_at_the_end_of_a_job_can_be_undone_later(self) -> None:
+        node = self.start_node()
+        for number in range(130):
+            put(node, f"app/{number % 20}", "x" * 800_000)
+        index = commit(node, {"op": "delete", "prefix": "app/"})
+        wait_for(lambda: (node.status()["snapshot"] or {}).get("index", 0) >= index, "the idle node takes a snapshot")
+        node.kill()
+        wait_for(node.start().ready, "the node has started")
+        save_backup(node)
+        self.assertGreater(len(replay_state(node, index - 1)), 16_000_000)
+
     def test_wait_ends_if_the_side_node_fails(self) -> None:
         start_side, wait = RECIPE_BLOCKS[4].splitlines()[:2]
         self.assertIn("undo.snapshot", self.run_script(self.start_node(), f"exec 2>&1\n{start_side}\n{wait}"))

@@ -75,6 +75,10 @@ static bool is_backup_unused(const struct retention *retention) {
     return retention->backup.file.length != 0 && retention->backup.readers == 0 && !retention->is_backup_awaited;
 }
 
+bool retention_can_name_backup(const struct retention *retention) {
+    return retention->backup.stage == BACKUP_INTACT && !is_backup_unused(retention);
+}
+
 struct verification {
     struct node *node;
     struct snapshot_directory *directory;

@@ -27,7 +27,7 @@ enum backup_stage { BACKUP_UNVERIFIED, BACKUP_VERIFYING, BACKUP_INTACT, BACKUP_D
 
 struct retained_backup {
     struct storage_snapshot file; /* Length 0: none. */
-    enum backup_stage stage;      /* Once it is intact, the store names it. */
+    enum backup_stage stage;      /* Once it is intact, the store may name it. */
     unsigned readers;             /* The number of requests that have the file open. */
     uint64_t log_bytes;           /* The size of the entries between the newest snapshot and this one. */
     uint64_t state_bytes;         /* The size that the state machine reported. */
@@ -54,6 +54,8 @@ void retention_drop_backup(struct node *node);
 void retention_await_backup(struct node *node, bool is_awaited);
 /* Counts a reader that has opened or closed the snapshot of `index`, if that is the backup. */
 void retention_count_reader(struct node *node, raft_index index, bool is_open);
+/* Returns true if the backup is verified, and removing it would free nothing. */
+bool retention_can_name_backup(const struct retention *retention);
 
 /* Returns true if files are retained, or their space is not known to be free yet. */
 bool retention_takes_space(const struct node *node);

@@ -77,21 +77,35 @@ static bool wants_short_log(const struct snapshot_facts *facts) {
     return facts->options.entries < SNAPSHOT_DELAY_ENTRIES_MIN || facts->options.log_bytes != 0;
 }
 
-/* Returns true if a long log should grow further. */
+/* The undo's log does not count, because the store may have compressed it. */
+uint64_t snapshot_policy_count_space(const struct snapshot_facts *facts) {
+    return facts->free_bytes == UINT64_MAX ? UINT64_MAX : facts->free_bytes + facts->undo_file_bytes + facts->backup_bytes;
+}
+
+/* Returns true if a long log should grow further. Less space ends the delay only once the log grows, because a backup or a
+ * restart may have taken that space. */
 static bool is_delayed(const struct snapshot_facts *facts) {
+    const uint64_t space = MAX(snapshot_policy_count_space(facts), MIN(facts->sampled_space, UINT64_MAX - 1));
     const struct snapshot_cost cost = {.state_bytes = measure_peak(facts),
                                        .state_bytes_max = unstagger(facts, SNAPSHOT_DELAY_STATE_BYTES),
                                        .entries = unstagger(facts, facts->entries),
                                        .log_bytes = unstagger(facts, measure_log(facts)),
-                                       .free_bytes = facts->free_bytes};
+                                       .free_bytes = space};
     return !wants_short_log(facts) && snapshot_delay_applies(&cost);
 }
 
+/* A state may have been much larger than its file and its log. The last process may have delayed a snapshot for that
+ * reason, and the start must not end the delay. */
 uint64_t snapshot_policy_estimate_peak(const struct snapshot_facts *facts) {
-    return MIN(measure_oldest_file(facts) + measure_log(facts), unstagger(facts, SNAPSHOT_DELAY_STATE_BYTES));
+    const uint64_t most = unstagger(facts, SNAPSHOT_DELAY_STATE_BYTES);
+    return facts->has_undo || is_log_long(facts) ? most : MIN(facts->file_bytes + facts->log_bytes, most);
 }
 
 /* -- Idleness -- */
+
+bool snapshot_policy_is_large_delete(struct snapshot_options options, uint64_t before_bytes, uint64_t after_bytes) {
+    return before_bytes > after_bytes + MIN(after_bytes, snapshot_policy_get_step(options));
+}
 
 static uint64_t measure_shrinkage(const struct snapshot_facts *facts) {
     return MAX(facts->saved_state_bytes, facts->state_bytes) - facts->state_bytes;
@@ -111,8 +125,9 @@ bool snapshot_policy_is_worth_taking(const struct snapshot_facts *facts) {
 }
 
 bool snapshot_policy_cuts_idle_log(const struct snapshot_facts *facts) {
-    const uint64_t state_bytes = MAX(measure_peak(facts), measure_oldest_file(facts));
-    return measure_log(facts) > state_bytes + snapshot_policy_get_log_limit(facts->options, 0);
+    const uint64_t state_bytes = MAX(measure_peak(facts), facts->file_bytes);
+    return !facts->may_have_deleted && !facts->has_undo &&
+           facts->log_bytes > state_bytes + snapshot_policy_get_log_limit(facts->options, 0);
 }
 
 /* -- Disk space -- */
@@ -126,15 +141,19 @@ static bool lacks_space(const struct snapshot_facts *facts, uint64_t bytes) {
     return facts->free_bytes < SNAPSHOTS_EARLY_BYTES + bytes;
 }
 
-static bool is_disk_short(const struct snapshot_facts *facts) {
-    return lacks_space(facts, bound_next_file(facts));
+/* Returns true if writes would lack space beside that snapshot. One that keeps the log can still give way if it turns out
+ * larger than expected. */
+static bool is_disk_short(const struct snapshot_facts *facts, enum snapshot_purpose purpose) {
+    const uint64_t bound = bound_next_file(facts);
+    return lacks_space(facts, purpose == SNAPSHOT_TO_COMPACT ? bound : MIN(bound, estimate_next_file(facts)));
 }
 
 /* The snapshot must begin while it still fits. Other programs may have filled the disk, so the log must be worth cutting.
  */
 bool snapshot_policy_is_pressed(const struct snapshot_facts *facts) {
     const bool is_in_proportion = facts->log_bytes >= facts->file_bytes / SNAPSHOTS_SIZE_DIVISOR;
-    return facts->log_bytes >= SNAPSHOTS_EARLY_LOG_BYTES && is_disk_short(facts) &&
+    const bool is_short = snapshot_policy_count_space(facts) < SNAPSHOTS_EARLY_BYTES + bound_next_file(facts);
+    return facts->log_bytes >= SNAPSHOTS_EARLY_LOG_BYTES && is_short &&
            (is_in_proportion || (facts->free_bytes == 0 && !facts->has_just_taken));
 }
 
@@ -165,7 +184,7 @@ static enum snapshot_purpose find_purpose(const struct snapshot_facts *facts) {
     if (facts->requests == 0) {
         return SNAPSHOT_NOT_DUE;
     }
-    if (is_disk_short(facts) || facts->is_file_lost) {
+    if (is_disk_short(facts, SNAPSHOT_TO_BACK_UP) || facts->is_file_lost) {
         return SNAPSHOT_TO_COMPACT;
     }
     /* A backup may follow a large delete before the node has been idle. */
@@ -174,8 +193,8 @@ static enum snapshot_purpose find_purpose(const struct snapshot_facts *facts) {
 }
 
 /* Returns true if a snapshot must wait until retained files have given way, which they do not during a stop. */
-static bool waits_for_space(const struct snapshot_facts *facts) {
-    return facts->is_retaining && is_disk_short(facts) && !facts->is_stopping;
+static bool waits_for_space(const struct snapshot_facts *facts, enum snapshot_purpose purpose) {
+    return purpose != SNAPSHOT_NOT_DUE && facts->is_retaining && is_disk_short(facts, purpose) && !facts->is_stopping;
 }
 
 bool snapshot_policy_has_ended(const struct snapshot_facts *facts) {
@@ -187,27 +206,26 @@ bool snapshot_policy_holds_up_exit(const struct snapshot_facts *facts) {
 }
 
 enum snapshot_purpose snapshot_policy_choose_snapshot(const struct snapshot_facts *facts) {
-    if (!facts->can_take || snapshot_policy_has_ended(facts) || waits_for_space(facts)) {
+    if (!facts->can_take || snapshot_policy_has_ended(facts)) {
         return SNAPSHOT_NOT_DUE;
     }
-    return find_purpose(facts);
+    const enum snapshot_purpose purpose = find_purpose(facts);
+    return waits_for_space(facts, purpose) ? SNAPSHOT_NOT_DUE : purpose;
 }
 
-/* Returns true if writes or a snapshot need the space of retained files. A backup can become the next snapshot, so it
- * counts as space for that. */
+/* Returns true if writes or a snapshot need the space of retained files. */
 static bool needs_retained_space(const struct snapshot_facts *facts) {
     const uint64_t margin =
         MIN(facts->undo_file_bytes + facts->undo_log_bytes + facts->backup_bytes, SNAPSHOTS_MARGIN_BYTES);
-    const uint64_t missing_bytes = bound_next_file(facts) - MIN(bound_next_file(facts), facts->backup_bytes);
-    return lacks_space(facts, MAX(missing_bytes, margin)) || facts->is_space_awaited ||
-           (waits_for_space(facts) && find_purpose(facts) != SNAPSHOT_NOT_DUE);
+    return lacks_space(facts, margin) || facts->is_space_awaited || snapshot_policy_is_pressed(facts) ||
+           waits_for_space(facts, find_purpose(facts));
 }
 
 enum retention_action snapshot_policy_choose_retention(const struct snapshot_facts *facts) {
-    if (facts->is_backup_intact && facts->can_take && !facts->is_stopping) {
-        return RETENTION_NAME_BACKUP;
+    if (!needs_retained_space(facts)) {
+        return RETENTION_KEEP;
     }
-    return needs_retained_space(facts) ? RETENTION_GIVE_WAY : RETENTION_KEEP;
+    return facts->is_backup_intact && facts->can_take && !facts->is_stopping ? RETENTION_NAME_BACKUP : RETENTION_GIVE_WAY;
 }
 
 /* A newer snapshot would remove the checkpoint, and outdate the record of the undo. */

@@ -1,5 +1,10 @@
 /* Decides when a node takes a snapshot, whether that cuts the log, and when retained files (retention.h) give way.
  *
+ * `raftd replay` needs the log to undo a mistake. So two rules hold for every size of state, and on every node:
+ *
+ * - Idleness and restarts never cut the log in the hour after a large delete, unless the disk is short.
+ * - A backup cuts it only if writes would otherwise lack space. Retained files count as free for that decision.
+ *
  * The functions are pure. snapshots.c collects the facts anew for each decision, and acts on the result.
  * tests/unit/server/node/snapshots/snapshot_policy_test.c has the invariants. */
 #ifndef RAFTD_SNAPSHOT_POLICY_H
@@ -31,7 +36,7 @@ enum {
     SNAPSHOTS_RETRY_MAX_MS = 300000,
     SNAPSHOTS_MARGIN_BYTES = 16 << 20, /* Free space for the writes that arrive while retained files are being freed. */
     SNAPSHOTS_REPLACED_DIVISOR = 8,    /* Commands may always replace this fraction of the state during a snapshot. */
-    SNAPSHOTS_SAMPLE_BYTES = 1 << 20,  /* Bytes of log between two samples for `peak_bytes`. */
+    SNAPSHOTS_SAMPLE_BYTES = 1 << 20,  /* Bytes of log between two samples of the sizes. */
     SNAPSHOTS_IDLE_MS = 8000           /* The node is idle if `recent` has not advanced for this long. */
 };
 
@@ -77,6 +82,7 @@ struct snapshot_facts {
     uint64_t state_bytes;       /* See snapshot_policy_needs_state_size. */
     uint64_t saved_state_bytes; /* At the newest snapshot. */
     uint64_t peak_bytes;        /* The largest since the last snapshot that compacted the log. */
+    bool may_have_deleted;      /* The log has a large delete that a replay can undo, or the node cannot tell. */
 
     /* The newest snapshot, and the log. */
     uint64_t file_bytes;
@@ -91,12 +97,13 @@ struct snapshot_facts {
     uint64_t undo_file_bytes;
     uint64_t undo_log_bytes;
     uint64_t backup_bytes;
-    bool is_backup_intact;
-    bool is_retaining; /* As retention_takes_space returns. */
+    bool is_backup_intact; /* It is verified, and requests still use it. */
+    bool is_retaining;     /* As retention_takes_space returns. */
 
     /* The disk. */
-    uint64_t free_bytes;   /* The space that is left for commands; UINT64_MAX if unknown. */
-    bool is_space_awaited; /* Commands wait for space that the node can free. */
+    uint64_t free_bytes;    /* The space that is left for commands; UINT64_MAX if unknown. */
+    uint64_t sampled_space; /* snapshot_policy_count_space when the log last grew by a sample. */
+    bool is_space_awaited;  /* Commands wait for space that the node can free. */
 };
 
 /* Returns the size that the log may reach between two snapshots of `file_bytes`. */
@@ -118,6 +125,11 @@ static inline uint64_t snapshot_policy_stagger(struct snapshot_options options, 
 
 /* Returns true if the caller repeats such a request in each turn, so that the request need not schedule one. */
 bool snapshot_policy_is_renewed(enum snapshot_reason reason);
+
+/* Returns true if data that shrinks from one size to the other has had a large delete. */
+bool snapshot_policy_is_large_delete(struct snapshot_options options, uint64_t before_bytes, uint64_t after_bytes);
+/* Returns the space that commands would have without the retained files. Never admit a write with it. */
+uint64_t snapshot_policy_count_space(const struct snapshot_facts *facts);
 
 /* -- In each turn -- */
 

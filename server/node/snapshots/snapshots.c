@@ -60,11 +60,22 @@ static uint64_t entries_max(const struct node *node) {
     return MIN(node->snapshots->fitting, node->options.snapshot_entries);
 }
 
-/* Returns the expected size of a snapshot. */
+/* Returns the size of the state without the history of its keys, which a delete does not shrink. */
+static uint64_t measure_data(const struct node *node) {
+    return node->options.machine->size == NULL ? node->snapshots->current.length : applier_state_bytes(node);
+}
+
+/* Returns the expected size of a snapshot, and records any large delete since the last call. */
 static uint64_t measure_state(const struct node *node) {
-    const struct machine *machine = node->options.machine;
-    uint64_t bytes = machine->size == NULL ? node->snapshots->current.length : applier_state_bytes(node);
-    return bytes + machine_history_bytes(machine, node->applier.state);
+    struct snapshots *snapshots = node->snapshots;
+    const uint64_t bytes = measure_data(node);
+    if (snapshot_policy_is_large_delete(get_options(node), snapshots->peak_data_bytes, bytes)) {
+        snapshots->deleted_at = node->applier.applied.index;
+        snapshots->peak_data_bytes = 0;
+        snapshots->requested[SNAPSHOT_FOR_IDLE_LOG] = 0;
+    }
+    snapshots->peak_data_bytes = MAX(snapshots->peak_data_bytes, bytes);
+    return bytes + machine_history_bytes(node->options.machine, node->applier.state);
 }
 
 static unsigned collect_requests(const struct snapshots *snapshots) {
@@ -101,33 +112,41 @@ static struct snapshot_facts collect_facts(const struct node *node) {
         .can_take = snapshots_can_take(node),
         .is_saving = is_saving(snapshots),
         .is_backing_off = node->now_ms < snapshots->retry_ms,
-        .has_just_taken =
-            node->now_ms<snapshots->again_ms, .is_loaded = snapshots->is_loaded, .is_stopping = node->shutting_down,
-                         .is_handing_over = node->handover->is_active, .state_bytes = 0,
-                         .saved_state_bytes = snapshots->state_bytes, .peak_bytes = snapshots->peak_bytes,
-                         .file_bytes = snapshots->current.length, .log_bytes = snapshots->bytes,
-                         .entries = node->applier.applied.index - get_oldest_index(snapshots),
-                         .is_file_lost = snapshots->lost, .cannot_restart = snapshots->requested[SNAPSHOT_FOR_LOST_FILES]>
-                saved,
+        .has_just_taken = node->now_ms<snapshots->again_ms, .is_loaded = snapshots->is_loaded,
+                                       .is_stopping = node->shutting_down, .is_handing_over = node->handover->is_active,
+                                       .state_bytes = 0, .saved_state_bytes = snapshots->state_bytes,
+                                       .peak_bytes = snapshots->peak_bytes, .may_have_deleted = snapshots->deleted_at>
+                              covered(snapshots) ||
+                          node->options.machine->size == NULL,
+        .file_bytes = snapshots->current.length,
+        .log_bytes = snapshots->bytes,
+        .entries = node->applier.applied.index - get_oldest_index(snapshots),
+        .is_file_lost = snapshots->lost,
+        .cannot_restart = snapshots->requested[SNAPSHOT_FOR_LOST_FILES] > saved,
         .has_checkpoint = snapshots->checkpoint.length != 0,
         .has_undo = retention->undo.is_active,
         .undo_file_bytes = retention->undo.start.length,
         .undo_log_bytes = retention->undo.log_bytes,
         .backup_bytes = retention->backup.file.length,
-        .is_backup_intact = retention->backup.stage == BACKUP_INTACT,
+        .is_backup_intact = retention_can_name_backup(retention),
         .is_retaining = retention_takes_space(node),
         .free_bytes = node->disk_space->room.for_commands,
+        .sampled_space = snapshots->sampled_space,
         .is_space_awaited = disk_space_is_awaited(node),
     };
 }
 
-/* Collects the facts that decide whether a snapshot is due. */
-static struct snapshot_facts collect_measured_facts(const struct node *node) {
+static struct snapshot_facts collect_all_facts(const struct node *node) {
+    const uint64_t state_bytes = measure_state(node);
     struct snapshot_facts facts = collect_facts(node);
-    if (snapshot_policy_needs_state_size(&facts)) {
-        facts.state_bytes = measure_state(node);
-    }
+    facts.state_bytes = state_bytes;
     return facts;
+}
+
+/* Collects the facts that decide whether a snapshot is due. */
+static struct snapshot_facts collect_needed_facts(const struct node *node) {
+    const struct snapshot_facts facts = collect_facts(node);
+    return snapshot_policy_needs_state_size(&facts) ? collect_all_facts(node) : facts;
 }
 
 /* -- Taking -- */
@@ -152,6 +171,18 @@ static void estimate_earlier_sizes(struct node *node, const struct storage_snaps
     }
     const struct snapshot_facts facts = collect_facts(node);
     snapshots->peak_bytes = snapshot_policy_estimate_peak(&facts);
+    snapshots->sampled_space = snapshot_policy_count_space(&facts);
+    snapshots->deleted_at = loaded->id.index;
+}
+
+/* The free space is too low while a file is being written or freed, so the last sample of it stays. */
+static void sample_sizes(struct node *node) {
+    struct snapshots *snapshots = node->snapshots;
+    const struct snapshot_facts facts = collect_all_facts(node);
+    snapshots->peak_bytes = MAX(snapshots->peak_bytes, facts.state_bytes);
+    if (snapshots->taking == NULL && !snapshots->cleanup.expects_space) {
+        snapshots->sampled_space = snapshot_policy_count_space(&facts);
+    }
 }
 
 static void postpone_idle(struct node *node) {
@@ -168,8 +199,7 @@ void snapshots_applied(struct node *node, const struct raft_entry *entry) {
         if (entry->id.index == snapshots->checkpoint.id.index && node->applier.pause_at == 0) {
             estimate_earlier_sizes(node, &snapshots->checkpoint);
         } else if (snapshots->bytes % SNAPSHOTS_SAMPLE_BYTES < bytes) {
-            const uint64_t state_bytes = measure_state(node);
-            snapshots->peak_bytes = MAX(snapshots->peak_bytes, state_bytes);
+            sample_sizes(node);
         }
     } else if (entry->id.index > retention_get_oldest(node)->id.index) {
         retention_keep_undo(node, bytes);
@@ -181,23 +211,25 @@ void snapshots_applied(struct node *node, const struct raft_entry *entry) {
     const bool has_advanced =
         log_window_add(&snapshots->recent, entry->id.index, bytes, snapshot_policy_get_step(get_options(node)));
     snapshots->is_loaded |= has_advanced;
+    if (snapshots->second_step == 0) {
+        snapshots->second_step = snapshots->recent.step;
+    }
     if (has_advanced || snapshots->idle_ms == 0) {
         postpone_idle(node);
     }
 }
 
 void snapshots_record_state_size(struct node *node) {
+    node->snapshots->peak_data_bytes = 0;
     node->snapshots->state_bytes = node->snapshots->peak_bytes = measure_state(node);
 }
 
 /* Frees the disk space that a load has left behind. */
 static void on_idle(struct node *node) {
     struct snapshots *snapshots = node->snapshots;
-    struct snapshot_facts facts = collect_facts(node);
-    facts.state_bytes = measure_state(node);
+    const struct snapshot_facts facts = collect_all_facts(node);
     if (snapshot_policy_cuts_idle_log(&facts)) {
         snapshots_request(node, SNAPSHOT_FOR_IDLE_LOG, node->applier.applied.index);
-        retention_end_undo(node); /* A backup may already cover that index. */
     }
     snapshots_request(node, SNAPSHOT_FOR_SHRUNK_STATE, snapshot_policy_is_worth_taking(&facts) ? SNAPSHOTS_STANDING : 0);
     snapshots->idle_first = snapshots->recent.first;
@@ -323,6 +355,7 @@ static void begin(struct node *node, enum snapshot_purpose purpose, bool is_pres
     snapshots->taking_state_bytes = measure_state(node);
     if (snapshots->purpose == SNAPSHOT_TO_COMPACT) {
         snapshots->pressed = is_pressed;
+        snapshots->peak_data_bytes = measure_data(node);
         snapshots->peak_bytes = snapshots->taking_state_bytes;
     }
     snapshots->taking_bytes = snapshots->bytes;
@@ -357,7 +390,9 @@ static raft_index cut_goal(const struct node *node, raft_index index) {
     if (disk_space_is_full(node)) {
         tail = 0;
     }
-    raft_index first = MAX(index > tail ? index - tail + 1 : 1, node->snapshots->idle_first);
+    /* Such an early snapshot may be a backup (keeps_whole_log), and a cut would free less than a step. */
+    const bool is_early = index < node->snapshots->second_step && raft_base(node->core).index == 0;
+    raft_index first = MAX(index > tail ? index - tail + 1 : 1, is_early ? 0 : node->snapshots->idle_first);
     return first > index ? index : first - 1;
 }
 
@@ -536,7 +571,7 @@ bool snapshots_is_taking_needed(const struct node *node) {
     if (node->core == NULL) {
         return false;
     }
-    const struct snapshot_facts facts = collect_measured_facts(node);
+    const struct snapshot_facts facts = collect_needed_facts(node);
     return snapshot_policy_holds_up_exit(&facts);
 }
 
@@ -544,7 +579,7 @@ void snapshots_take_if_due(struct node *node) {
     if (!snapshots_can_take(node)) {
         return; /* Spares the state machine a measurement in each turn of a snapshot. */
     }
-    const struct snapshot_facts facts = collect_measured_facts(node);
+    const struct snapshot_facts facts = collect_needed_facts(node);
     const enum snapshot_purpose purpose = snapshot_policy_choose_snapshot(&facts);
     if (purpose != SNAPSHOT_NOT_DUE && applier_poll(node)) {
         begin(node, purpose, snapshot_policy_is_pressed(&facts));
@@ -553,7 +588,7 @@ void snapshots_take_if_due(struct node *node) {
 
 static void advance_retention(struct node *node) {
     retention_turn(node);
-    const struct snapshot_facts facts = collect_measured_facts(node);
+    const struct snapshot_facts facts = collect_needed_facts(node);
     const enum retention_action action = snapshot_policy_choose_retention(&facts);
     if (action == RETENTION_NAME_BACKUP) {
         const struct retained_backup backup = node->snapshots->retention.backup;

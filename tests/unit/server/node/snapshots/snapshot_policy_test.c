@@ -77,6 +77,11 @@ static void check_snapshot(const struct snapshot_facts *facts) {
     IMPLIES(begins && ((facts->requests & ~gentle_requests) != 0 || facts->is_file_lost), purpose == SNAPSHOT_TO_COMPACT);
     IMPLIES(purpose == SNAPSHOT_TO_BACK_UP, facts->requests == REQUEST(BACKUP));
     IMPLIES(purpose == SNAPSHOT_TO_SHRINK, facts->requests != 0);
+    /* Neither a backup nor idleness cuts the log on a large disk, and a stop ends no undo on a short one. */
+    IMPLIES((facts->requests & ~gentle_requests) == 0 && facts->free_bytes == AMPLE && !facts->is_file_lost,
+            purpose != SNAPSHOT_TO_COMPACT);
+    IMPLIES(facts->has_undo, !snapshot_policy_cuts_idle_log(facts));
+    IMPLIES(facts->is_retaining && facts->requests == 0 && facts->log_bytes < SNAPSHOTS_LOG_BYTES, !begins);
 }
 
 static void check_retention(const struct snapshot_facts *facts) {
@@ -85,7 +90,7 @@ static void check_retention(const struct snapshot_facts *facts) {
     IMPLIES(facts->is_space_awaited || facts->free_bytes == 0,
             action != RETENTION_KEEP && !snapshot_policy_may_gather(facts));
     IMPLIES(action == RETENTION_NAME_BACKUP, facts->is_backup_intact && facts->can_take && !facts->is_stopping);
-    IMPLIES(action == RETENTION_GIVE_WAY, facts->free_bytes < AMPLE || facts->is_space_awaited);
+    IMPLIES(action != RETENTION_KEEP, facts->free_bytes < AMPLE || facts->is_space_awaited);
     IMPLIES(snapshot_policy_may_gather(facts), facts->is_loaded && facts->free_bytes == AMPLE);
 }
 
@@ -136,6 +141,106 @@ START_TEST(all_flags_keep_the_invariants) {
 }
 END_TEST
 
+/* -- The undo, for all sizes and nodes -- */
+
+static bool keeps_log(const struct snapshot_facts *facts) {
+    return snapshot_policy_choose_snapshot(facts) != SNAPSHOT_TO_COMPACT &&
+           (!facts->is_retaining || snapshot_policy_choose_retention(facts) == RETENTION_KEEP);
+}
+
+static bool has_space_for_file(const struct snapshot_facts *facts) {
+    return facts->free_bytes >= facts->state_bytes + SNAPSHOTS_EARLY_BYTES + SNAPSHOTS_MARGIN_BYTES;
+}
+
+static void check_backup(struct snapshot_facts during) {
+    const struct snapshot_facts *facts = &during;
+    if (has_space_for_file(facts)) {
+        during.requests = REQUEST(BACKUP);
+        IMPLIES(true, keeps_log(facts) && snapshot_policy_choose_snapshot(facts) != SNAPSHOT_NOT_DUE);
+        during.requests = 0;
+        during.backup_bytes = during.state_bytes;
+        during.free_bytes -= during.backup_bytes;
+        during.is_retaining = true;
+        IMPLIES(true, keeps_log(facts));
+    }
+}
+
+/* Checks idleness and a backup, before and after a restart. */
+static void check_quiet_node(struct snapshot_facts quiet) {
+    const struct snapshot_facts *facts = &quiet;
+    for (int starts = 0; starts < 2; starts++) {
+        IMPLIES(true, keeps_log(facts) && !snapshot_policy_cuts_idle_log(facts));
+        check_backup(quiet);
+        quiet.peak_bytes = snapshot_policy_estimate_peak(facts);
+        quiet.sampled_space = UINT64_MAX;
+    }
+}
+
+static void check_delete(struct snapshot_facts after, uint64_t state_bytes) {
+    const struct snapshot_facts *facts = &after;
+    after.may_have_deleted = snapshot_policy_is_large_delete(after.options, after.state_bytes, state_bytes);
+    after.state_bytes = state_bytes;
+    check_quiet_node(after);
+    if (!has_space_for_file(facts)) {
+        return;
+    }
+    after.requests = REQUEST(SHRUNK_STATE);
+    IMPLIES(true, snapshot_policy_choose_snapshot(facts) == SNAPSHOT_TO_SHRINK);
+    after.requests = 0;
+    after.may_have_deleted = false;
+    after.has_undo = after.is_retaining = true;
+    after.undo_file_bytes = after.file_bytes;
+    after.undo_log_bytes = after.log_bytes;
+    after.file_bytes = after.saved_state_bytes = state_bytes;
+    after.log_bytes = 0;
+    after.free_bytes -= state_bytes;
+    check_quiet_node(after);
+}
+
+/* Each run is another node. */
+START_TEST(idleness_restarts_and_backups_keep_the_log_at_every_size) {
+    const uint64_t mib[] = {0,   1,   8,   30,  63,   70,   80,   160,  300,  380,
+                            450, 500, 600, 700, 1300, 2000, 2500, 4000, 5000, 50000};
+    const size_t count = COUNT(mib);
+    unsigned checked = 0;
+    for (size_t i = 0; i < 2 * count * count * count * count; i++) {
+        const size_t size = i / 2;
+        struct snapshot_facts facts =
+            make_facts(mib[size % count], mib[size / count % count], mib[size / count / count % count] * MIB);
+        facts.options.id = (raft_node_id)_i;
+        facts.entries = i % 2 == 0 ? 200 : 3 * DEFAULT_ENTRIES;
+        facts.state_bytes = MAX(mib[size / count / count / count], 1U) * MIB;
+        facts.peak_bytes = MAX(facts.peak_bytes, facts.state_bytes);
+        facts.sampled_space = facts.free_bytes;
+        if (keeps_log(&facts)) { /* Otherwise the writes before the delete have caused a snapshot. */
+            check_backup(facts);
+            check_delete(facts, 0);
+            check_delete(facts, facts.state_bytes - MIN(facts.state_bytes / 2, 16 * MIB) - 1);
+            checked++;
+        }
+    }
+    ck_assert_uint_gt(checked, 50000);
+}
+END_TEST
+
+START_TEST(idleness_cuts_a_long_log_after_a_small_delete) {
+    struct snapshot_facts facts = make_facts(100, 165, AMPLE);
+    facts.may_have_deleted = snapshot_policy_is_large_delete(facts.options, 100 * MIB, 84 * MIB);
+    ck_assert(snapshot_policy_cuts_idle_log(&facts));
+    facts.log_bytes -= MIB;
+    ck_assert(!snapshot_policy_cuts_idle_log(&facts));
+}
+END_TEST
+
+/* A start estimates the peak at the newest snapshot, before it has read the entries that made the log long. */
+START_TEST(start_assumes_a_large_state_during_an_undo) {
+    struct snapshot_facts facts = make_facts(1, 0, AMPLE);
+    ck_assert_uint_eq(snapshot_policy_estimate_peak(&facts), MIB);
+    facts.has_undo = true;
+    ck_assert_uint_eq(snapshot_policy_estimate_peak(&facts), 512 * MIB);
+}
+END_TEST
+
 /* -- Thresholds -- */
 
 START_TEST(regular_snapshot_follows_the_log_and_the_disk) {
@@ -176,9 +281,10 @@ START_TEST(option_for_a_short_log_ends_the_delay_and_the_gathering) {
 }
 END_TEST
 
-START_TEST(backup_counts_as_space_for_the_next_snapshot) {
+START_TEST(retained_file_counts_as_space_for_the_next_snapshot) {
     struct snapshot_facts facts = make_facts(100, 30, 38 * MIB);
-    facts.backup_bytes = 100 * MIB;
+    facts.has_undo = _i == 1;
+    *(facts.has_undo ? &facts.undo_file_bytes : &facts.backup_bytes) = 100 * MIB;
     facts.is_retaining = true;
     ck_assert_int_eq(snapshot_policy_choose_retention(&facts), RETENTION_KEEP);
     facts.free_bytes--;
@@ -206,9 +312,12 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, all_flags_keep_the_invariants, 0, 3);
+    tcase_add_loop_test(tcase, idleness_restarts_and_backups_keep_the_log_at_every_size, 1, SNAPSHOTS_SHIFTS + 1);
+    tcase_add_test(tcase, idleness_cuts_a_long_log_after_a_small_delete);
+    tcase_add_test(tcase, start_assumes_a_large_state_during_an_undo);
     tcase_add_test(tcase, regular_snapshot_follows_the_log_and_the_disk);
     tcase_add_loop_test(tcase, option_for_a_short_log_ends_the_delay_and_the_gathering, 0, 2);
-    tcase_add_test(tcase, backup_counts_as_space_for_the_next_snapshot);
+    tcase_add_loop_test(tcase, retained_file_counts_as_space_for_the_next_snapshot, 0, 2);
     tcase_add_loop_test(tcase, backup_becomes_the_snapshot_only_after_a_large_delete, 0, 3);
     tcase_add_loop_test(tcase, early_backup_replaces_no_checkpoint_and_no_undo, 0, 4);
 }
