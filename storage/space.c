@@ -6,6 +6,7 @@
 #include "storage/file.h"
 
 #include "server/base/now.h"
+#include "storage/inodes.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -86,6 +87,14 @@ bool space_measure_directory(int directory, uint64_t *out_free_bytes, uint64_t *
     return told;
 }
 
+/* Returns the lower count if the log has a volume of its own. */
+static uint64_t count_free_inodes(int directory) {
+    const int volume = open_volume(directory);
+    const uint64_t count = MIN(inodes_count_free(directory), volume >= 0 ? inodes_count_free(volume) : UINT64_MAX);
+    file_close(volume);
+    return count;
+}
+
 bool space_is_ample(const struct space *space) {
     return space->ample_until_us != 0 && now_us(CLOCK_MONOTONIC_COARSE) < space->ample_until_us;
 }
@@ -142,6 +151,15 @@ static bool is_transient(int error) {
     return error == EMFILE || error == ENFILE || error == ENOMEM || error == EINTR;
 }
 
+/* Returns true if too few inodes are free for commands. Holds the reserve if they are scarce. */
+static bool check_inode_shortage(const struct space *space) {
+    const uint64_t count = count_free_inodes(space->directory);
+    if (count < INODES_SCARCE) {
+        inodes_hold(space->directory);
+    }
+    return count < INODES_KEPT + (space->room.lacks_inodes ? INODES_SLACK : 0U);
+}
+
 void space_look(struct space *space, struct storage_room *out_room) {
     uint64_t free_bytes = 0;
     uint64_t total_bytes = 0;
@@ -160,6 +178,7 @@ void space_look(struct space *space, struct storage_room *out_room) {
         error = hold_ballast(space, &limits, free_bytes);
         space->measure(space->directory, &free_bytes, &total_bytes);
     }
+    const bool lacks_inodes = check_inode_shortage(space);
     bool is_loose = space->loose || error != 0;
     uint64_t wanted = limits.kept + limits.slack + (is_loose ? limits.ballast : 0);
     /* Once full, a little more, so that the answer does not change with every file that LevelDB makes and removes. */
@@ -171,6 +190,10 @@ void space_look(struct space *space, struct storage_room *out_room) {
         .for_entries = free_bytes > limits.kept ? free_bytes - limits.kept : 0,
         .error = is_transient(error) ? 0 : error,
     };
+    if (lacks_inodes) {
+        out_room->lacks_inodes = true;
+        out_room->for_commands = out_room->for_entries = 0;
+    }
     space->room = *out_room;
     space->ample_until_us =
         out_room->for_commands >= SPACE_AMPLE_BYTES ? now_us(CLOCK_MONOTONIC_COARSE) + UINT64_C(1000) * SPACE_AMPLE_MS : 0;
@@ -220,5 +243,6 @@ bool space_take_for_file(int directory, space_measure measure, uint64_t bytes) {
 bool space_has_slack(int directory, space_measure measure) {
     uint64_t free_bytes = 0;
     uint64_t total_bytes = 0;
-    return !measure(directory, &free_bytes, &total_bytes) || free_bytes >= limits_of(total_bytes).slack;
+    return !measure(directory, &free_bytes, &total_bytes) ||
+           (free_bytes >= limits_of(total_bytes).slack && count_free_inodes(directory) >= INODES_SLACK);
 }

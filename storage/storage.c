@@ -2,6 +2,7 @@
 
 #include "storage/directory.h"
 #include "storage/failure.h"
+#include "storage/inodes.h"
 #include "storage/log_order.h"
 #include "storage/store.h"
 
@@ -12,6 +13,7 @@ static enum storage_error tell_where(const struct storage *storage, enum storage
                                      struct storage_message *out_message) {
     if (error != STORAGE_OK) {
         failure_name(out_message, storage_directory(storage));
+        inodes_explain(out_message, storage_directory(storage));
     }
     return error;
 }

@@ -157,6 +157,9 @@ static void write_disk(const struct node_disk_status *disk, struct json_writer *
     json_write_member_bool(writer, "stalled", disk->stalled);
     write_number_or_null(writer, "free_bytes", disk->free_bytes);
     json_write_member_bool(writer, "full", disk->full);
+    if (disk->lacks_inodes) {
+        json_write_member_bool(writer, "lacks_inodes", true);
+    }
     json_write_optional_text(writer, "error", disk->error != 0 ? strerror(disk->error) : "");
     json_write_member_bool(writer, "files_deleted", disk->files.lost[0] != '\0');
     json_write_optional_text(writer, "lost_file", disk->files.lost);

@@ -4,6 +4,7 @@
 #include "server/base/fail.h"
 #include "server/base/memory.h"
 #include "storage/file.h"
+#include "storage/inodes.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -204,9 +205,10 @@ static bool put(const struct backup_files *files, int directory, struct snapshot
     }
     if (!done) {
         unlinkat(directory, writing, 0); /* The likeliest reason is a full disk. */
-        return fail(out_message, "cannot write %.200s/%s: %s", files->directory, name, strerror(error));
+        fail(out_message, "cannot write %.200s/%s: %s", files->directory, name, strerror(error));
+        inodes_explain(out_message, files->directory);
     }
-    return true;
+    return done;
 }
 
 static bool is_old(int directory, const char *name) {

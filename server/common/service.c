@@ -125,6 +125,8 @@ static struct service_command format_compose_command(const struct service *servi
         return service_format_exec(service, id, "raftctl snapshot save - >raftd-$(date +%s).snapshot");
     case SERVICE_SHOW_SPACE:
         return service_format_exec(service, id, "df -h " DATA_DIR);
+    case SERVICE_SHOW_INODES:
+        return service_format_exec(service, id, "df -i " DATA_DIR);
     default:
         append_compose(service, "", verbs[action], id, &command);
         return command;
@@ -182,7 +184,8 @@ struct service_command service_format_command(const struct service *service, enu
     };
     static const char *const data_commands[] = {[SERVICE_RECOVER] = "raftd recover --data-dir DIR",
                                                 [SERVICE_BACK_UP] = "raftctl snapshot save FILE",
-                                                [SERVICE_SHOW_SPACE] = "df -h DIR"};
+                                                [SERVICE_SHOW_SPACE] = "df -h DIR",
+                                                [SERVICE_SHOW_INODES] = "df -i DIR"};
     if (service->manager == SERVICE_COMPOSE) {
         return format_compose_command(service, action, id);
     }

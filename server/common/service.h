@@ -20,7 +20,8 @@ enum service_action {
     SERVICE_REBUILD, /* Moves the node's data aside, and then replaces it. */
     SERVICE_RECOVER, /* Makes a new cluster from the node's data. */
     SERVICE_BACK_UP,
-    SERVICE_SHOW_SPACE
+    SERVICE_SHOW_SPACE,
+    SERVICE_SHOW_INODES
 };
 
 enum { SERVICE_NAME_SIZE = 64, SERVICE_COMMAND_SIZE = 512 };

@@ -2,9 +2,12 @@
 
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
+#include "server/base/text.h"
 #include "server/node/disk_watch.h"
 #include "server/node/handover.h"
 #include "server/node/node_state.h"
+#include "storage/failure.h"
+#include "storage/inodes.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -38,6 +41,16 @@ uint64_t disk_space_bytes(const struct raft_entry *entries, size_t count) {
 
 bool disk_space_is_full(const struct node *node) {
     return node->disk_space->room.for_commands == 0;
+}
+
+const char *disk_space_get_cause(const struct node *node) {
+    return node->disk_space->room.lacks_inodes ? "; " INODES_CAUSE : "";
+}
+
+void disk_space_explain(const struct node *node, struct storage_message *error) {
+    if (failure_lacks_room(error)) {
+        text_append(error->text, sizeof error->text, "%s", disk_space_get_cause(node));
+    }
 }
 
 static uint64_t get_own_error(const struct node *node) {
@@ -84,6 +97,12 @@ void node_room(struct node *node, const struct storage_room *room) {
     struct disk_space *space = node->disk_space;
     if (room->error != space->room.error) {
         log_error(node, room->error);
+    }
+    if (room->lacks_inodes && !space->room.lacks_inodes) {
+        space->full = true;
+        diagnostics_write(node->io.diagnostics, DIAGNOSTICS_WARNING, "disk",
+                          "the disk is full, because " INODES_CAUSE
+                          " (see `df -i`): commands are rejected, reads continue");
     }
     space->room = *room;
     space->measured_ms = node->now_ms;
@@ -138,8 +157,8 @@ bool disk_space_take(struct node *node, const struct raft_append_entries *append
     }
     space->refuses = !has_space;
     if (space->refuses) {
-        return problem_reject(out_problem, PROBLEM_STORAGE_FULL, "node %s has no room on its disk for more entries",
-                              node_label(node, node->options.id).text);
+        return problem_reject(out_problem, PROBLEM_STORAGE_FULL, "node %s has no room on its disk for more entries%s",
+                              node_label(node, node->options.id).text, disk_space_get_cause(node));
     }
     space->admitted += bytes;
     return true;
@@ -372,8 +391,8 @@ bool disk_space_admit(struct node *node, size_t count, uint64_t bytes, struct pr
         return false;
     }
     if (disk_space_is_full(node)) {
-        return problem_reject(out_problem, PROBLEM_STORAGE_FULL, "no room is left on the disk of the leader, node %s",
-                              node_label(node, node->options.id).text);
+        return problem_reject(out_problem, PROBLEM_STORAGE_FULL, "no room is left on the disk of the leader, node %s%s",
+                              node_label(node, node->options.id).text, disk_space_get_cause(node));
     }
     if (space->room.for_commands != UINT64_MAX && !fits(node, space->room.for_commands, on_disk)) {
         return problem_reject(out_problem, PROBLEM_STORAGE_FULL,

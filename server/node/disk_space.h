@@ -69,6 +69,10 @@ bool disk_space_take(struct node *node, const struct raft_append_entries *append
 bool disk_space_lacks(const struct node *node);
 /* There is no room for commands here. */
 bool disk_space_is_full(const struct node *node);
+/* Returns the end for a message about the full disk: the cause if it lacks inodes, and otherwise "". */
+const char *disk_space_get_cause(const struct node *node);
+/* Appends that to an error about space. */
+void disk_space_explain(const struct node *node, struct storage_message *error);
 /* Returns true if the disk is full, or has an error. */
 bool disk_space_is_unwritable(const struct node *node);
 /* Like disk_space_is_unwritable, but returns false for a full disk on which the node can free space. */

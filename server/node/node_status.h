@@ -47,6 +47,7 @@ struct node_disk_status {
     bool stalled;             /* It took an election time-out: this node leads only while the others are no majority. */
     uint64_t free_bytes;      /* On the file system; UINT64_MAX: unknown. */
     bool full;                /* There is no space for commands. */
+    bool lacks_inodes;        /* That is why it is full. */
     int error;                /* As in struct storage_room. */
     struct node_files_status files;
 };

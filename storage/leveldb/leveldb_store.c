@@ -1,5 +1,6 @@
 /* The store on disk, in LevelDB. */
 #include "server/base/buffer.h"
+#include "storage/inodes.h"
 #include "storage/leveldb/batch.h"
 #include "storage/leveldb/creation.h"
 #include "storage/leveldb/internals/database.h"
@@ -226,6 +227,7 @@ static void close_database(struct leveldb_store *store) {
 static void close_without_room(struct leveldb_store *store) {
     close_database(store);
     space_let_go(&store->space);
+    inodes_release_all(store->directory->descriptor);
     table_drop_delete_files(store->directory);
 }
 
@@ -607,6 +609,7 @@ enum storage_error storage_open(const char *path, raft_node_id node_id, void (*l
     struct directory *directory = NULL;
     enum storage_error error = directory_open(path, &directory, out_message);
     if (error != STORAGE_OK) {
+        inodes_explain(out_message, path);
         return error;
     }
     struct leveldb_store *store = memory_zalloc(sizeof *store);
@@ -644,6 +647,7 @@ enum storage_error storage_open(const char *path, raft_node_id node_id, void (*l
         error = drop_covered_log(store, out_message);
     }
     if (error != STORAGE_OK) {
+        inodes_explain(out_message, path);
         leveldb_store_close(&store->storage);
         return error;
     }

@@ -1,6 +1,7 @@
 /* Snapshot files on a disk that the log is on as well. What is written goes to the disk in small steps as it comes: with
  * all of it left to one sync at the end, every sync of the log beside it would wait for seconds. */
 #include "storage/file.h"
+#include "storage/inodes.h"
 #include "storage/snapshot/snapshot_medium.h"
 #include "storage/space.h"
 
@@ -94,6 +95,9 @@ static struct snapshot_blob *files_create(struct snapshot_medium *medium, const 
     const int flags = O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC;
     int descriptor = openat(files->descriptor, name, flags, 0600);
     if (descriptor < 0 && errno == ENOENT && make_anew(files)) {
+        descriptor = openat(files->descriptor, name, flags, 0600);
+    }
+    while (descriptor < 0 && inodes_release_one(files->data_directory)) {
         descriptor = openat(files->descriptor, name, flags, 0600);
     }
     return make_blob(descriptor, files->data_directory);

@@ -4,12 +4,14 @@ import contextlib
 import http.client
 import json
 import os
+import shutil
 import subprocess
+import tempfile
 import threading
 import time
 import unittest
 
-from harness import DEADLINE, ClusterTest, wait_for
+from harness import DEADLINE, RAFTD, ClusterTest, Node, wait_for
 
 MIB = 1 << 20
 DISK_BYTES = 64 * MIB
@@ -23,13 +25,13 @@ def can_mount():
 
 @unittest.skipUnless(can_mount(), "file systems of its own take root, and the right to mount")
 class FullDiskTest(ClusterTest):
-    def small_disks(self, count=3, arguments=()):
+    def small_disks(self, count=3, arguments=(), mount_options=""):
         """Nodes that each have a file system of 64 MiB to themselves."""
         cluster = self.cluster(count, extra=arguments)
         for node in cluster.nodes:
             node.disk = os.path.dirname(node.directory) + f"/disk{node.number}"
             os.mkdir(node.disk)
-            subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_BYTES}", "raftd-test", node.disk], check=True)
+            subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_BYTES}{mount_options}", "raftd-test", node.disk], check=True)
             self.addCleanup(self.unmount, node)
             at = node.arguments.index("--data-dir") + 1
             node.arguments[at] = os.path.join(node.disk, "data")
@@ -179,6 +181,77 @@ class FullDiskTest(ClusterTest):
             lack_space = all(b"newly committed entries" in node.ask("GET", "/readyz").body for node in behind)
             return len(behind) < 2 and lack_space and [node for node in cluster.nodes if node not in behind]
         self.check_reads(wait_for(find_current_nodes, "a majority has applied all, and any other node lacks space"), "k7", value)
+
+    @staticmethod
+    def use_up_inodes(disk: str) -> None:
+        os.makedirs(disk + "/spool", exist_ok=True)
+        with contextlib.suppress(OSError):
+            while True:
+                os.close(tempfile.mkstemp(dir=disk + "/spool")[0])
+
+    def start_with_inodes(self, count: int, *options: str) -> tuple[Node, str]:
+        """Returns a single node and its disk. With a count of 0, the file system reports no inodes, like btrfs."""
+        node = self.small_disks(1, options, f",size=1g,nr_inodes={count}").nodes[0]
+        return node, node.disk
+
+    def test_disk_without_inodes_is_full_and_says_why(self) -> None:
+        node, disk = self.start_with_inodes(300)
+        self.wait_writable(node, "x")
+        self.use_up_inodes(disk)
+        wait_for(lambda: self.is_full(node), "the disk counts as full")
+        self.check_refused(self.put(node, "y"))
+        for response in self.put(node, "y"), node.ask("GET", "/readyz"), node.ask("GET", "/v1/doctor"):
+            self.assertIn(b"run out of inodes", response.body)
+        self.assertIn("run out of inodes", node.log())
+        self.assertEqual(node.ask("GET", "/v1/snapshot").status, 200)
+        node.kill()
+        self.use_up_inodes(disk)
+        node.start()
+        wait_for(lambda: node.status()["leader"], "the node has started with its reserve")
+        self.check_reads([node], "x", 1)
+
+        shutil.rmtree(disk + "/spool")
+        self.wait_writable(node, "y")
+        self.assertNotIn("lacks_inodes", node.status()["disk"])
+
+    def test_write_that_finds_no_inode_ends_no_node(self) -> None:
+        node, disk = self.start_with_inodes(300)
+        for _ in range(20):  # The node measures once a second, and may be first.
+            self.wait_writable(node, "x")
+            for _ in range(5):  # These fill LevelDB's buffer, so the next write needs a new file.
+                self.assertEqual(self.put(node, "large", "x" * 900_000).status, 200)
+            self.use_up_inodes(disk)
+            self.assertIn(self.put(node, "x").status, (200, 507))
+            shutil.rmtree(disk + "/spool")
+            if "the log is opened again" in node.log():
+                break
+        self.assertIn("the log is opened again", node.log())
+        self.wait_writable(node, "y")
+
+    def test_checkpoint_is_saved_without_free_inodes(self) -> None:
+        node, disk = self.start_with_inodes(300, "--machine", "sqlite")
+        self.assertEqual(node.propose({"sql": "CREATE TABLE kept (text)"}).status, 200)
+        self.use_up_inodes(disk)
+        node.stop()
+        self.assertTrue(os.path.exists(disk + "/data/raftd-checkpoint"))
+
+    def test_failures_without_the_reserve_name_inodes(self) -> None:
+        node, disk = self.start_with_inodes(300)
+        self.wait_writable(node, "x")
+        self.use_up_inodes(disk)
+        os.rename(disk + "/data/raftd-inodes", disk + "/lost")
+        wait_for(lambda: self.is_full(node), "the disk counts as full")
+        self.assertIn(b"run out of inodes", node.ask("POST", "/v1/snapshot").body)
+        node.kill()
+        for folder in "/new/data", "/data":
+            arguments = [RAFTD, "--data-dir", disk + folder, "--listen", f"127.0.0.1:{node.port}"]
+            self.assertIn(b"run out of inodes", subprocess.run(arguments, capture_output=True, timeout=DEADLINE, check=False).stderr)
+
+    def test_file_system_that_counts_no_inodes_is_not_full(self) -> None:
+        node, disk = self.start_with_inodes(0)
+        self.assertEqual(os.statvfs(disk).f_files, 0)
+        self.assertEqual(self.put(node, "x").status, 200)
+        self.assertFalse(os.path.exists(disk + "/data/raftd-inodes"))
 
     def test_a_full_leader_hands_over_to_one_that_has_room(self):
         cluster = self.small_disks()

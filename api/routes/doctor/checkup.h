@@ -180,6 +180,7 @@ struct checkup_node {
     bool stalled;
     bool full;
     char disk_error[64]; /* Empty if there is none, and before version 0.8.0. */
+    bool lacks_inodes;
     bool files_deleted;
     char lost_file[STORAGE_FILE_NAME_SIZE]; /* Empty before version 0.6.0. */
     uint64_t free_bytes;                    /* UINT64_MAX: not known. */

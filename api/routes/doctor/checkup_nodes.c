@@ -1,6 +1,7 @@
 #include "api/routes/doctor/checkup.h"
 
 #include "storage/directory.h"
+#include "storage/inodes.h"
 #include "storage/space.h"
 
 #include "server/options/option_value.h"
@@ -226,7 +227,14 @@ static void look_at_room(const struct checkup *checkup, const struct checkup_nod
     const uint64_t mib = 1024 * 1024;
     /* Before version 0.8.0, a node reports a deleted directory as full. */
     const bool may_be_gone = node->files_deleted && strchr(node->lost_file, '/') == NULL;
-    if (node->full && !may_be_gone) {
+    if (node->lacks_inodes) {
+        struct checkup_finding *found = checkup_add(findings, &finding_disk_full, node->id);
+        checkup_say(found->problem, "the disk of node %s has run out of inodes", node->label.text);
+        checkup_say(found->evidence, "%" PRIu64 " MiB are free, but it has too many files; %d free inodes are enough",
+                    node->free_bytes / mib, INODES_KEPT + INODES_RESERVE + (2 * INODES_SLACK));
+        checkup_advise_there(checkup, found, SERVICE_SHOW_INODES);
+        checkup_remark(found, "delete files of other programs, but nothing in the data directory");
+    } else if (node->full && !may_be_gone) {
         struct checkup_finding *found = checkup_add(findings, &finding_disk_full, node->id);
         checkup_say(found->problem, "the disk of node %s has no space for commands", node->label.text);
         /* With so much it has room whatever the size of the disk, and whether the ballast is there or not. */

@@ -40,6 +40,7 @@ static void read_disk(const cJSON *status, struct checkup_node *node) {
     node->stalled = response_json_is_true(part, "stalled");
     node->full = response_json_is_true(part, "full");
     read_text(part, "error", node->disk_error, sizeof node->disk_error);
+    node->lacks_inodes = response_json_is_true(part, "lacks_inodes");
     node->files_deleted = response_json_is_true(part, "files_deleted");
     read_text(part, "lost_file", node->lost_file, sizeof node->lost_file);
     part = response_json_object(status, "state");

@@ -3,6 +3,7 @@
 #include "server/base/memory.h"
 #include "server/machine/traits.h"
 #include "server/node/clients/proposals.h"
+#include "server/node/disk_space.h"
 #include "server/node/node_state.h"
 #include "server/node/state_hold.h"
 #include "server/node/snapshots/restoring.h"
@@ -281,6 +282,7 @@ static void stored(void *context, bool ran) {
         refuse_piece(node, piece, PROBLEM_SHUTTING_DOWN, "the node is shutting down");
     } else if (storing->error != STORAGE_OK) {
         snapshots_record_error(node, &storing->message);
+        disk_space_explain(node, &storing->message);
         refuse_piece(node, piece, PROBLEM_STORAGE_FULL, storing->message.text);
     } else {
         if (piece->install.done && storing->stored == piece->install.snapshot.length) {

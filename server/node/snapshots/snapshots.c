@@ -251,10 +251,11 @@ static void fail(struct node *node, const struct snapshot_taken *taken) {
     snapshots->failures++;
     snapshots->failed++;
     snapshots->retry_ms = node->now_ms + wait_ms;
+    snapshots->failure = *taken;
+    disk_space_explain(node, &snapshots->failure.why);
     diagnostics_write(node->io.diagnostics, node_log_level(node, DIAGNOSTICS_WARNING, "snapshot", taken->why.text),
                       "snapshot", "of index %" PRIu64 " could not be written, the log stays as it is: %s", taken->id.index,
-                      taken->why.text);
-    snapshots->failure = *taken;
+                      snapshots->failure.why.text);
     snapshots->is_failure_new = true;
     snapshots_record_error(node, &taken->why);
     cleanup_schedule_files(node); /* The file is whole if only the record of its undo has failed. */

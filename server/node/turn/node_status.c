@@ -147,6 +147,7 @@ void node_status(const struct node *node, struct node_status *out_status) {
         .stalled = node->disk_watch->stalled,
         .free_bytes = node->disk_space->room.free_bytes,
         .full = disk_space_is_full(node),
+        .lacks_inodes = node->disk_space->room.lacks_inodes,
         .error = node->disk_space->room.error,
         .files = node->disk_space->files,
     };
@@ -286,7 +287,8 @@ bool node_ready(const struct node *node, char *out_why, size_t why_size) {
     } else if (!node->ready_known) {
         snprintf(out_why, why_size, "the commit index is not known yet");
     } else if (disk_space_lacks(node)) {
-        snprintf(out_why, why_size, "no room is left on its disk for newly committed entries");
+        snprintf(out_why, why_size, "no room is left on its disk for newly committed entries%s",
+                 disk_space_get_cause(node));
     } else if (lag_is_behind(node) && !fitness_serves_through_leader(&node->fitness)) {
         lag_format(node, out_why, why_size);
     } else if (node_is_new(node)) {
@@ -294,7 +296,7 @@ bool node_ready(const struct node *node, char *out_why, size_t why_size) {
     } else if (links_is_cut_off(node)) {
         links_format_cut_off(node, out_why, why_size);
     } else if (disk_space_is_full(node)) {
-        snprintf(out_why, why_size, "its disk has no space for commands; reads continue");
+        snprintf(out_why, why_size, "its disk has no space for commands%s; reads continue", disk_space_get_cause(node));
     } else if (disk_space_majority_is_full(node) || (node_is_leader(node) && disk_space_bars_commands(node))) {
         snprintf(out_why, why_size, "%s",
                  disk_space_check_voters(node, &problem) ? "no majority of the voters has room for commands; reads continue"
