@@ -5,29 +5,30 @@
  * - Idleness and restarts never cut the log in the hour after a large delete, unless the disk is short.
  * - A backup cuts it only if writes would otherwise lack space. Retained files count as free for that decision.
  *
- * The functions are pure. snapshots.c collects the facts anew for each decision, and acts on the result.
+ * The functions are pure. snapshots.c collects the facts again for each decision, and acts on the result.
  * tests/unit/server/node/snapshots/snapshot_policy_test.c has the invariants. */
 #ifndef RAFTD_SNAPSHOT_POLICY_H
 #define RAFTD_SNAPSHOT_POLICY_H
 
 #include "server/base/min_max.h"
-#include "server/raft/raft.h"
+
+#include <stdbool.h>
+#include <stdint.h>
 
 enum {
     SNAPSHOTS_ENTRY_BYTES = 32, /* What an entry takes in the log besides its payload, about. */
     /* Due after N entries, but not before the log takes this part of the last snapshot's size (§5.1.2): a large state is
-     * not written anew for few changes, and what is written for snapshots stays in proportion to what is written anyway. */
+     * not rewritten for few changes, and what is written for snapshots stays in proportion to what is written anyway. */
     SNAPSHOTS_SIZE_DIVISOR = 4,
     /* And due, however few the entries are, when the log since the last snapshot takes as much as that, but at least this:
      * a start reads both. Where entries are so large that fewer than N fit into that, these few count as N below. */
     SNAPSHOTS_LOG_BYTES = 64 << 20,
-    SNAPSHOTS_LOG_ENTRY_BYTES = 640, /* Or so much for each of N entries: whoever sets a large N wants a long log. */
-    SNAPSHOTS_TAIL_DIVISOR = 4,  /* This part of N entries before a snapshot stays in the log: who is briefly slow needs no
-                                    snapshot. */
-    SNAPSHOTS_SHIFT_DIVISOR = 8, /* A node waits for this part of N entries more than the node before, */
-    SNAPSHOTS_SHIFTS = 4,        /* until it begins anew. */
-    SNAPSHOTS_HOLD_FACTOR = 10,  /* A follower in contact keeps the log behind it, up to so many times N entries. */
-    SNAPSHOTS_STEP_DIVISOR = 10, /* A cut of less than this part of N entries waits for more. */
+    SNAPSHOTS_LOG_ENTRY_BYTES = 640, /* Or so much for each of N entries: a large N asks for a long log. */
+    SNAPSHOTS_TAIL_DIVISOR = 4,      /* This fraction of N entries stays before a snapshot, for slow followers. */
+    SNAPSHOTS_SHIFT_DIVISOR = 8,     /* A node waits for this part of N entries more than the node before, */
+    SNAPSHOTS_SHIFTS = 4,            /* in a cycle of this many nodes. */
+    SNAPSHOTS_HOLD_FACTOR = 10,      /* A follower in contact keeps the log behind it, up to so many times N entries. */
+    SNAPSHOTS_STEP_DIVISOR = 10,     /* A cut of less than this part of N entries waits for more. */
     /* Due early when what commands may still take on the disk is less than the next file may need and this, */
     SNAPSHOTS_EARLY_BYTES = 8 << 20,
     SNAPSHOTS_EARLY_LOG_BYTES = 1 << 20, /* on a full disk too, once there is so much of the log to be cut. */
@@ -59,7 +60,7 @@ enum snapshot_purpose { SNAPSHOT_NOT_DUE, SNAPSHOT_TO_COMPACT, SNAPSHOT_TO_BACK_
 enum retention_action { RETENTION_KEEP, RETENTION_GIVE_WAY, RETENTION_NAME_BACKUP };
 
 struct snapshot_options {
-    raft_node_id id;
+    uint64_t id;        /* The node's. */
     uint64_t entries;   /* --snapshot-entries */
     uint64_t log_bytes; /* Replaces SNAPSHOTS_LOG_BYTES, unless it is 0. */
 };
@@ -82,7 +83,7 @@ struct snapshot_facts {
     uint64_t state_bytes;       /* See snapshot_policy_needs_state_size. */
     uint64_t saved_state_bytes; /* At the newest snapshot. */
     uint64_t peak_bytes;        /* The largest since the last snapshot that compacted the log. */
-    bool may_have_deleted;      /* The log has a large delete that a replay can undo, or the node cannot tell. */
+    bool may_have_deleted;      /* The log has a large delete that a replay can undo, or the node cannot know. */
 
     /* The newest snapshot, and the log. */
     uint64_t file_bytes;

@@ -207,7 +207,7 @@ START_TEST(idleness_restarts_and_backups_keep_the_log_at_every_size) {
         const size_t size = i / 2;
         struct snapshot_facts facts =
             make_facts(mib[size % count], mib[size / count % count], mib[size / count / count % count] * MIB);
-        facts.options.id = (raft_node_id)_i;
+        facts.options.id = (uint64_t)_i;
         facts.entries = i % 2 == 0 ? 200 : 3 * DEFAULT_ENTRIES;
         facts.state_bytes = MAX(mib[size / count / count / count], 1U) * MIB;
         facts.peak_bytes = MAX(facts.peak_bytes, facts.state_bytes);

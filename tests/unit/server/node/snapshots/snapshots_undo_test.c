@@ -105,6 +105,7 @@ static void cause_event(struct cluster *cluster, enum quiet_event event) {
         } else if (event == STOP) {
             stop(cluster, i);
             cluster_start(cluster, i);
+            cluster_node(cluster, i)->snapshots->peak_bytes = 0; /* A start underestimates a state of gigabytes. */
         } else if (event == BACKUP) {
             node_snapshot_closed(cluster_node(cluster, i), begin_download(cluster, i));
         }
