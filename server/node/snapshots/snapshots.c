@@ -392,7 +392,7 @@ static raft_index cut_goal(const struct node *node, raft_index index) {
         tail = 0;
     }
     /* Such an early snapshot may be a backup (keeps_whole_log), and a cut would free less than a step. */
-    const bool is_early = index < node->snapshots->second_step && raft_base(node->core).index == 0;
+    const bool is_early = index < node->snapshots->second_step;
     raft_index first = MAX(index > tail ? index - tail + 1 : 1, is_early ? 0 : node->snapshots->idle_first);
     return first > index ? index : first - 1;
 }
