@@ -270,7 +270,7 @@ static struct program *probe_program(const char *path, struct json_writer *opera
                                      struct program_message *out_message) {
     const struct json_span request = json_span_of(EXEC_HELLO_REQUEST);
     struct json_span response;
-    struct program *program = program_start_dependent(path, out_message);
+    struct program *program = program_start_service(path, out_message);
     bool is_usable = program != NULL && program_ask(program, &request, 1, MACHINE_EXEC_LONG_MS, &response, out_message) &&
                      exec_hello_parse(response, &first_hello, out_message);
     if (is_usable && machine_by_name(first_hello.name) != NULL) {

@@ -4,9 +4,9 @@
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
 #include "server/base/now.h"
-#include "server/machine/plugin/lifeline.h"
 #include "server/machine/plugin/process_memory.h"
 #include "server/machine/plugin/response_pipe.h"
+#include "server/machine/plugin/spawn.h"
 
 #include <assert.h>
 #include <ctype.h>
@@ -15,7 +15,6 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -39,7 +38,7 @@ struct program {
     int to;       /* Its standard input, */
     int from;     /* its standard output. Both do not block. */
     int offered;  /* The response pipe while the program may claim it, or -1. A claim makes it `from`. */
-    int lifeline; /* The write end of lifeline.h's pipe, or -1. */
+    int lifeline; /* The write end of its lifeline (spawn.h). */
     struct json_writer question;
     bool has_closed_input;
     size_t written;  /* Bytes of `question` that were sent. */
@@ -78,35 +77,6 @@ static bool split_words(char *text, char **out_words) {
     return quote == '\0';
 }
 
-static int spawn(char *const *words, int input, int output, int responses, int lifeline, pid_t *out_process) {
-    posix_spawn_file_actions_t actions;
-    posix_spawnattr_t attributes;
-    sigset_t none, all;
-    sigemptyset(&none);
-    sigfillset(&all);
-    posix_spawn_file_actions_init(&actions);
-    posix_spawnattr_init(&attributes);
-    posix_spawn_file_actions_adddup2(&actions, input, STDIN_FILENO);
-    posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
-    posix_spawn_file_actions_adddup2(&actions, responses, RESPONSE_PIPE_FD);
-    if (lifeline >= 0) {
-        posix_spawn_file_actions_adddup2(&actions, lifeline, LIFELINE_FD);
-    }
-#if defined(__GLIBC__) /* Others have no such thing. What raftd itself opens closes anyway. */
-    posix_spawn_file_actions_addclosefrom_np(&actions, (lifeline >= 0 ? LIFELINE_FD : RESPONSE_PIPE_FD) + 1);
-#endif
-    posix_spawnattr_setsigmask(&attributes, &none);
-    posix_spawnattr_setsigdefault(&attributes, &all);
-    posix_spawnattr_setpgroup(&attributes, 0);
-    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF | POSIX_SPAWN_SETPGROUP);
-    char **environment = response_pipe_make_environment(output, responses);
-    int error = posix_spawnp(out_process, words[0], &actions, &attributes, words, environment);
-    free(environment);
-    posix_spawnattr_destroy(&attributes);
-    posix_spawn_file_actions_destroy(&actions);
-    return error;
-}
-
 static void close_if_open(int *fd) {
     if (*fd >= 0) {
         close(*fd);
@@ -114,10 +84,10 @@ static void close_if_open(int *fd) {
     }
 }
 
-static struct program *start_words(char *const *words, bool is_dependent, struct program_message *out_message) {
+static struct program *start_words(char *const *words, struct program_message *out_message) {
     int to[2] = {-1, -1}, from[2] = {-1, -1}, offered[2] = {-1, -1}, lifeline[2] = {-1, -1};
     if (pipe2(to, O_CLOEXEC) != 0 || pipe2(from, O_CLOEXEC) != 0 || pipe2(offered, O_CLOEXEC) != 0 ||
-        (is_dependent && pipe2(lifeline, O_CLOEXEC) != 0)) {
+        pipe2(lifeline, O_CLOEXEC) != 0) {
         fail(out_message, "cannot create a pipe: %s", strerror(errno));
         for (size_t end = 0; end < 2; end++) {
             close_if_open(&to[end]);
@@ -127,14 +97,8 @@ static struct program *start_words(char *const *words, bool is_dependent, struct
         return NULL;
     }
     pid_t process;
-    int error = spawn(words, to[0], from[1], offered[1], lifeline[0], &process);
-    if (error == 0 && is_dependent) {
-        lifeline_arm(lifeline[0], process);
-        fcntl(to[1], F_SETPIPE_SZ, PIPE_BYTES); /* A failure only costs time. */
-        fcntl(from[0], F_SETPIPE_SZ, PIPE_BYTES);
-        fcntl(offered[0], F_SETPIPE_SZ, PIPE_BYTES);
-    }
-    close_if_open(&lifeline[0]);
+    int error = spawn_process(words, &(struct spawn_pipes){to[0], from[1], offered[1], lifeline[0]}, &process);
+    close(lifeline[0]);
     close(to[0]);
     close(from[1]);
     close(offered[1]);
@@ -145,7 +109,7 @@ static struct program *start_words(char *const *words, bool is_dependent, struct
         close(to[1]);
         close(from[0]);
         close(offered[0]);
-        close_if_open(&lifeline[1]);
+        close(lifeline[1]);
         return NULL;
     }
     fcntl(to[1], F_SETFL, O_NONBLOCK);
@@ -160,7 +124,7 @@ static struct program *start_words(char *const *words, bool is_dependent, struct
     return program;
 }
 
-static struct program *start_command(const char *command, bool is_dependent, struct program_message *out_message) {
+struct program *program_start(const char *command, struct program_message *out_message) {
     char *text = memory_text(command, strlen(command));
     char **words = memory_zalloc((strlen(command) + 2) * sizeof *words);
     struct program *program = NULL;
@@ -171,19 +135,21 @@ static struct program *start_command(const char *command, bool is_dependent, str
     } else if (words[0] == NULL) {
         fail(out_message, "names no program");
     } else {
-        program = start_words(words, is_dependent, out_message);
+        program = start_words(words, out_message);
     }
     free(words);
     free(text);
     return program;
 }
 
-struct program *program_start(const char *command, struct program_message *out_message) {
-    return start_command(command, false, out_message);
-}
-
-struct program *program_start_dependent(const char *command, struct program_message *out_message) {
-    return start_command(command, true, out_message);
+struct program *program_start_service(const char *command, struct program_message *out_message) {
+    struct program *program = program_start(command, out_message);
+    if (program != NULL) {
+        fcntl(program->to, F_SETPIPE_SZ, PIPE_BYTES); /* A failure only costs time. */
+        fcntl(program->from, F_SETPIPE_SZ, PIPE_BYTES);
+        fcntl(program->offered, F_SETPIPE_SZ, PIPE_BYTES);
+    }
+    return program;
 }
 
 void program_kill(const struct program *program) {
@@ -199,7 +165,7 @@ void program_end(struct program *program) {
     close(program->to);
     close(program->from);
     close_if_open(&program->offered);
-    close_if_open(&program->lifeline);
+    close(program->lifeline);
     program_kill(program);
     /* Ended already when its end was told: then there is nothing left to wait for. */
     while (waitpid(program->process, NULL, 0) < 0 && errno == EINTR) {

@@ -4,7 +4,8 @@
  * writes nothing else. It ends when its input does.
  *
  * The program runs with raftd's rights, environment and standard error, in a process group of its own (so that a Ctrl-C
- * meant for raftd leaves it alone), and with no other descriptor of raftd's but those of response_pipe.h and lifeline.h.
+ * meant for raftd leaves it alone), and with no other descriptor of raftd's but those of response_pipe.h and spawn.h.
+ * The kernel kills that group if raftd ends first.
  *
  * Bounds. Each question has its deadline for the whole answer, however it comes; the time in which this process stood still
  * does not count (a machine that was suspended is not a program that hangs). What an answer holds is taken as it comes, up
@@ -27,8 +28,8 @@ struct program;
 /* Starts a program. `command` is the path of an existing file, with a slash, or else a program and its arguments, quoted as
  * in a shell. Nothing is expanded. A program without a slash is searched in PATH. Returns NULL if it cannot be started. */
 struct program *program_start(const char *command, struct program_message *out_message);
-/* Like program_start, but the kernel kills the program's process group if this process ends first. */
-struct program *program_start_dependent(const char *command, struct program_message *out_message);
+/* Like program_start, but with the larger pipes that a service needs. */
+struct program *program_start_service(const char *command, struct program_message *out_message);
 /* Ends it, and whatever it has started in its process group, at once. NULL is a no-op. */
 void program_end(struct program *program);
 /* The same without a wait or a free: any thread may call it. */

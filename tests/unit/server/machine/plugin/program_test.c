@@ -113,7 +113,7 @@ START_TEST(questions_and_answers_may_be_larger_than_a_pipe) {
 END_TEST
 
 START_TEST(a_program_that_is_not_there_cannot_be_started) {
-    if (skipped_emulated("QEMU makes a fork of vfork, so posix_spawn does not learn why a program cannot be started")) {
+    if (skipped_emulated("QEMU makes a fork of vfork, so the node does not learn why a program cannot be started")) {
         return;
     }
     ck_assert_ptr_null(program_start("/nowhere/at/all", &message));
