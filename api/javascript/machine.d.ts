@@ -5,8 +5,11 @@
  * with new code keeps the data. A handler has a time limit (docs/limits.md). It may run twice, so it must change nothing but `state`.
  */
 export class Service {
-  /** The name has 1 to 55 letters, digits, '.', '_' or '-'. */
-  constructor(name: string);
+  /**
+   * The name has 1 to 55 letters, digits, '.', '_' or '-'. With `queryProcess: false`, the leader does not start the program a second
+   * time for its queries, so a slow query delays commands.
+   */
+  constructor(name: string, options?: { queryProcess?: boolean | undefined });
 
   /** Adds the handler of the commands with this `op`. If it throws, the state is unchanged and the client gets 422. */
   command<Arguments = any>(op: string, handler: ServiceHandler<Arguments>): void;

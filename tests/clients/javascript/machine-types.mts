@@ -93,3 +93,9 @@ export class WithOptions extends declared.Refused {
 export const details: [string, unknown] = [new WithOptions(1).code, new declared.Refused().data];
 // @ts-expect-error: The code for a client is a string.
 new declared.Refused("the seat is taken", { code: 409 });
+
+// Programs call `privateCommand` through the type, so it cannot be optional for classes that implement it.
+export const single: declared.Service = new declared.Service("shop", { queryProcess: false });
+single.privateCommand("count", (state) => state.size);
+// @ts-expect-error: The option is a boolean.
+new declared.Service("shop", { queryProcess: "no" });

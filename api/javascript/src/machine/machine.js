@@ -3,6 +3,7 @@ import { relative } from "node:path";
 import { isatty } from "node:tty";
 import { addCryptoGlobal, freezeBuiltIns } from "./built-ins.js";
 import { discardCallbacks, warnOfPendingWork } from "./callbacks.js";
+import { tryDiagnostic } from "./diagnostics.js";
 import { makeHandlers } from "./handlers.js";
 import { Protocol } from "./protocol.js";
 import { logException } from "./refusal.js";
@@ -10,7 +11,7 @@ import { MachineSandbox } from "./sandbox.js";
 import { watchPromises } from "./service-async.js";
 import { ServiceProtocol } from "./service-protocol.js";
 import { ServiceSandbox } from "./service-sandbox.js";
-import { hashSources, isCalledFromMainFile } from "./sources.js";
+import { hashSources, isCalledFromMainFile, tryHashSources } from "./sources.js";
 import { exchangeMessages, listenForMessages, redirectOutput, serveMessages, writeLog } from "./stdio.js";
 
 export class Machine {
@@ -45,7 +46,7 @@ export class Machine {
     setUpProcess();
     const protocol = new Protocol(this.#name, this.#version ?? hashSources(), this.#handlers.commands, this.#handlers.queries);
     freezeBuiltIns();
-    warnOfPendingWork();
+    tryDiagnostic(warnOfPendingWork);
     discardCallbacks();
     serveMessages((request) => protocol.respond(request));
   }
@@ -53,11 +54,13 @@ export class Machine {
 
 export class Service {
   #name;
+  #queryProcess;
   #handlers = makeHandlers();
 
-  /** @param {string} name */
-  constructor(name) {
+  /** @param {string} name @param {{ queryProcess?: boolean }} [options] */
+  constructor(name, options) {
     this.#name = checkLabel("name of a service", name, 55);
+    this.#queryProcess = parseServiceOptions(options).queryProcess;
     addCryptoGlobal();
   }
 
@@ -83,22 +86,26 @@ export class Service {
   run() {
     if (!isCalledFromMainFile()) return;
     setUpProcess();
-    const protocol = new ServiceProtocol(this.#name, this.#handlers, exchangeMessages, { sources: tryHashSources() });
+    const options = { sources: tryHashSources(), queryProcess: this.#queryProcess };
+    const protocol = new ServiceProtocol(this.#name, this.#handlers, exchangeMessages, options);
     freezeBuiltIns();
-    watchPromises();
+    tryDiagnostic(watchPromises);
     listenForMessages((request) => protocol.respond(request));
     // An exit would fail the next request, which is not to blame.
     process.on("uncaughtException", (error) => logException(error, "a timer or promise"));
   }
 }
 
-/** A service also runs without the inspector, or without readable sources. */
-function tryHashSources() {
-  try {
-    return hashSources();
-  } catch {
-    return undefined;
-  }
+/**
+ * Unknown options get only a warning, because releases before 0.9.0 accepted any second argument.
+ * @param {{ queryProcess?: boolean } | undefined} options
+ */
+function parseServiceOptions(options) {
+  const { queryProcess = true, ...unknown } = options ?? {};
+  if (typeof queryProcess !== "boolean") throw new TypeError(`queryProcess must be a boolean, not ${typeof queryProcess}`);
+  const [name] = Object.keys(unknown);
+  if (name !== undefined) writeLog(`warning: a service ignores the option "${name}"; its only option is queryProcess\n`);
+  return { queryProcess };
 }
 
 function setUpProcess() {

@@ -1,5 +1,6 @@
 // Turns exceptions into refusals. An exception's message may quote other clients' data, so it goes only to the log.
 import { inspect } from "node:util";
+import { tryDiagnostic } from "./diagnostics.js";
 import { isOwnFile, parseStack } from "./sources.js";
 import { writeLog } from "./stdio.js";
 
@@ -66,7 +67,7 @@ export function explain(error) {
  * @param {unknown} error
  */
 export function hasTrace(error) {
-  return !(error instanceof Refused) || Boolean(error.cause);
+  return !(error instanceof Refused) || Boolean(tryDiagnostic(() => error.cause));
 }
 
 /**
@@ -75,7 +76,8 @@ export function hasTrace(error) {
  */
 export function formatRefusal(error, op, detail = "") {
   if (hasTrace(error)) logException(error, op);
-  const text = error instanceof Refused ? String(error.message) : describeException(error, op) + detail;
+  const describe = () => (error instanceof Refused ? String(error.message) : describeException(error, op) + detail);
+  const text = tryDiagnostic(describe) ?? `exception in ${op}`;
   return truncateText(text.replace(/[\p{Cc}\p{Cs}\p{Zl}\p{Zp}]/gu, " "), REFUSAL_BYTES_MAX) || "refused";
 }
 
@@ -88,7 +90,7 @@ export function isStackOverflow(error) {
 export function dependsOnHost(error) {
   if (!(error instanceof Error) || error instanceof Refused) return false;
   if (error instanceof RangeError && error.message === "Array buffer allocation failed") return true;
-  const code = Reflect.get(error, "code");
+  const code = tryDiagnostic(() => Reflect.get(error, "code"));
   if (code === "EOVERFLOW" || code === "EINVAL") return false; // These blame an argument.
   return Object.hasOwn(error, "syscall") || code === "ERR_MEMORY_ALLOCATION_FAILED";
 }
@@ -120,7 +122,8 @@ export function logException(error, op) {
  * @param {unknown} error
  */
 export function formatTrace(error) {
-  const lines = inspect(error).split("\n").map((line) => truncateText(line, TRACE_BYTES_MAX / 4)); // A long message must leave the frames.
+  const text = tryDiagnostic(() => inspect(error)) ?? "an exception that cannot be printed";
+  const lines = text.split("\n").map((line) => truncateText(line, TRACE_BYTES_MAX / 4)); // A long message must leave the frames.
   return truncateText(lines.join("\n").replace(/(?!\n)\p{Cc}/gu, " "), TRACE_BYTES_MAX);
 }
 

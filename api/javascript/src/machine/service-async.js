@@ -2,7 +2,7 @@
 //
 // The work's late use of the state throws, but only after the response, and the node learns of that with the next one. So the
 // usual case is detected at once: an async function begins, uses the state, and awaits.
-import { promiseHooks } from "node:v8";
+import * as v8 from "node:v8"; // A named import would fail in a runtime without promise hooks.
 import { explain, logException } from "./refusal.js";
 import { isOwnFile, parseStack } from "./sources.js";
 
@@ -12,7 +12,7 @@ import { isOwnFile, parseStack } from "./sources.js";
 let current;
 
 export function watchPromises() {
-  promiseHooks.onInit((_promise, parent) => {
+  v8.promiseHooks.onInit((_promise, parent) => {
     if (!current || current.isOver) return;
     current.hasUsedState &&= current.isInAsyncFunction === true;
     current.isInAsyncFunction = !parent; // Only `await` and `then` give a promise a parent.

@@ -29,6 +29,7 @@ const GRACE_MS = 150;
 export class ServiceProtocol {
   #name;
   #sources;
+  #queryProcess;
   #handlers;
   #exchange;
   #handlerMs;
@@ -51,11 +52,12 @@ export class ServiceProtocol {
   /**
    * @param {string} name @param {ReturnType<typeof import("./handlers.js").makeHandlers>} handlers
    * @param {(response: string) => string} exchange Sends a response, and returns the next request.
-   * @param {{ handlerMs?: number, cacheBytes?: number, sources?: string }} options
+   * @param {{ handlerMs?: number, cacheBytes?: number, sources?: string, queryProcess?: boolean }} options
    */
-  constructor(name, handlers, exchange, { handlerMs = HANDLER_MS, cacheBytes, sources } = {}) {
+  constructor(name, handlers, exchange, { handlerMs = HANDLER_MS, cacheBytes, sources, queryProcess = true } = {}) {
     this.#name = name;
     this.#sources = sources;
+    this.#queryProcess = queryProcess;
     this.#handlers = handlers;
     this.#exchange = exchange;
     this.#handlerMs = handlerMs;
@@ -73,7 +75,7 @@ export class ServiceProtocol {
     const { commands, queries } = this.#handlers;
     if (message.do === "hello") {
       const operations = { commands: commands.listExamples("example"), queries: queries.listExamples("example"), private: commands.listPrivate() };
-      return JSON.stringify({ name: this.#name, version: 2, operations, parallel: true, timers: true, sources: this.#sources });
+      return JSON.stringify({ name: this.#name, version: 2, operations, parallel: this.#queryProcess, timers: true, sources: this.#sources });
     }
     this.#outcomes = [];
     this.#sentOutcomes = 0;

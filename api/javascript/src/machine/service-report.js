@@ -1,4 +1,5 @@
 // Collects the member "report" of a service's responses: times, tracebacks and warnings by operation.
+import { tryDiagnostic } from "./diagnostics.js";
 import { formatTrace, hasTrace } from "./refusal.js";
 
 /** @typedef {"command" | "query"} Kind */
@@ -25,13 +26,11 @@ export class Report {
   addTraceback(kind, op, error, summary) {
     const last = this.#lastErrors.get(op);
     const now = performance.now();
-    try {
+    tryDiagnostic(() => {
       if (!hasTrace(error) || (summary === last?.summary && now < last.atMs + TRACEBACK_INTERVAL_MS)) return;
       this.#lastErrors.set(op, { summary, atMs: now });
       this.#addText(kind, op, "traceback", formatTrace(error));
-    } catch {
-      // A getter of the exception has thrown.
-    }
+    });
   }
 
   /** @param {Kind} kind @param {string} op @param {string} text */

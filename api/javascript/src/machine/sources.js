@@ -4,6 +4,7 @@ import { appendFileSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, relative } from "node:path";
 import { fileURLToPath } from "node:url";
+import { tryDiagnostic } from "./diagnostics.js";
 
 /** The URL of this file. A bundle in CommonJS has none. */
 const HERE = import.meta.url ?? "file:///bundle";
@@ -41,7 +42,7 @@ export function isCalledFromMainFile() {
  * @param {Error} error
  */
 export function parseStack(error) {
-  const lines = String(error.stack).split("\n").slice(String(error.message).split("\n").length);
+  const lines = tryDiagnostic(() => String(error.stack).split("\n").slice(String(error.message).split("\n").length)) ?? [];
   return lines.flatMap((text) => {
     const [, callee = "", location, line] = /^ {4}at (?:([^/]*) \()?((?:file:)?\/.*):(\d+):\d+\)?$/.exec(text) ?? [];
     return location ? [{ name: /[\p{ID_Continue}$#]+$/u.exec(callee)?.[0], file: convertToPath(location), line }] : [];
@@ -49,8 +50,7 @@ export function parseStack(error) {
 }
 
 /** Returns a hash of the program's loaded files. It does not depend on the program's directory, or on line endings. */
-export function hashSources() {
-  const sources = readCompiledSources();
+export function hashSources(sources = readCompiledSources()) {
   // V8 does not know JSON files, and may already have freed the script of a CommonJS file.
   for (const file of Object.keys(requireHere.cache).filter(isOwnFile)) sources.set(file, readFileSync(file, "utf8"));
   reportImports([...sources.keys()]);
@@ -59,6 +59,11 @@ export function hashSources() {
     return hashText(file === MAIN_FILE ? text : `${relative(dirname(MAIN_FILE), file)}\0${text}`);
   });
   return hashText(hashes.sort().join()).slice(0, 16);
+}
+
+/** Returns the hash for a service, which also runs without one. Bun has no debugger, but its `require.cache` lists ES modules, too. */
+export function tryHashSources() {
+  return tryDiagnostic(() => ("Bun" in globalThis ? hashSources(new Map()) : hashSources()));
 }
 
 /**

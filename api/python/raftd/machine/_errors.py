@@ -6,6 +6,7 @@ import re
 import sys
 import time
 import traceback
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 LOG_INTERVAL = 10  # Seconds.
@@ -14,6 +15,8 @@ MAX_TRACEBACK_CHARACTERS = 4096
 MAX_REFUSAL_BYTES = 1000
 UNPRINTABLE = re.compile("[\0-\x1f\x7f-\x9f\ud800-\udfff]")
 MIGRATION_HINT = 'see docs/own-state-machine.md: "Migrate in batches"'
+# Encloses a diagnostic, which must neither stop the program nor change an outcome. It may meet a closed log, or an exception's own code.
+DIAGNOSTIC = suppress(Exception, SystemExit)
 
 
 class Refused(Exception):
@@ -65,7 +68,9 @@ def depends_on_host(error: BaseException) -> bool:
 
 def format_traceback(error: BaseException) -> str:
     """Returns printable lines of a bounded size."""
-    text = "".join(traceback.format_exception(error, limit=-12))[:MAX_TRACEBACK_CHARACTERS]
+    text = f"{type(error).__name__}, which cannot be printed"
+    with DIAGNOSTIC:
+        text = "".join(traceback.format_exception(error, limit=-12))[:MAX_TRACEBACK_CHARACTERS]
     return "\n".join(line if line.isprintable() else ascii(line) for line in text.splitlines())
 
 
@@ -83,5 +88,6 @@ class TracebackLog:
             self._count = 0
         self._count += 1
         if self._count <= TRACEBACKS_PER_INTERVAL:
-            # The message may quote a client, whose text must not pass for a line of the node.
-            print(format_traceback(error).replace("\n", "\n  "), file=sys.stderr)
+            with DIAGNOSTIC:
+                # The message may quote a client, whose text must not pass for a line of the node.
+                print(format_traceback(error).replace("\n", "\n  "), file=sys.stderr)

@@ -2,6 +2,7 @@
 
 import warnings
 
+from ._errors import DIAGNOSTIC
 from ._handlers import Handlers
 from ._json import InvalidValue, decode
 from ._sandbox import Sandbox
@@ -39,7 +40,8 @@ class MachineSandbox(Sandbox):
 
 def _warn(text: str) -> None:
     """Shows a warning at the line of the test. It never raises one, so that `-W error` fails no test."""
-    try:
-        warnings.warn(text, RuntimeWarning, stacklevel=4)
-    except RuntimeWarning as warning:
-        warnings.showwarning(warning, RuntimeWarning, "raftd.machine", 0)
+    with DIAGNOSTIC:
+        try:
+            warnings.warn(text, RuntimeWarning, stacklevel=4)
+        except RuntimeWarning as warning:
+            warnings.showwarning(warning, RuntimeWarning, "raftd.machine", 0)

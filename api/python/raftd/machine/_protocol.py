@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import redirect_stderr, redirect_stdout
 from hashlib import blake2s
 
-from ._errors import Refused, TracebackLog, depends_on_host, format_reason
+from ._errors import DIAGNOSTIC, Refused, TracebackLog, depends_on_host, format_reason
 from ._handlers import Handlers
 from ._json import MAX_DIGITS, decode, encode, limit_digits
 from ._sources import Sources
@@ -45,7 +45,10 @@ class Protocol:
         try:
             return self._dispatch(message)
         except Refused as error:
-            return _format_refusal(str(error))
+            reason = type(error).__name__
+            with DIAGNOSTIC:
+                reason = str(error)
+            return _format_refusal(reason)
         except BaseException as error:  # Includes SystemExit, which would end the program on every node.
             if message["do"] not in ("apply", "query") or depends_on_host(error):
                 raise

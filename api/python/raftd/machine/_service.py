@@ -16,8 +16,12 @@ MAX_NAME_LENGTH = 55
 class Service(Program):
     """Commands and queries on a `State`. Only the leader runs a command, and the log holds its changes, so any code will do."""
 
-    def __init__(self, name: str) -> None:
+    def __init__(self, name: str, *, query_process: bool = True) -> None:
+        """With `query_process=False`, the leader does not start the program a second time for its queries, so a slow one delays commands."""
         super().__init__(check_identifier("name", name, MAX_NAME_LENGTH))
+        if not isinstance(query_process, bool):
+            raise TypeError(f"query_process must be a bool, not {type(query_process).__name__}")
+        self._query_process = query_process
 
     def private_command(self, function: Function) -> Function:
         """Registers a command that only a timer can run; see `State.schedule`. Clients do not know it."""
@@ -37,7 +41,8 @@ class Service(Program):
         # and a handler's child processes would inherit an ignored signal.
         signal.signal(signal.SIGINT, signal.SIG_DFL)
         sources = Sources(handler.function for handler in self._list_handlers())
-        ServiceProtocol(self._name, self._commands, self._queries, sources, Channel(*take_streams()).exchange).serve()
+        channel = Channel(*take_streams())
+        ServiceProtocol(self._name, self._commands, self._queries, sources, channel.exchange, self._query_process).serve()
 
     def _enforce_annotations(self) -> None:
         """Runs after all definitions, since an annotation may name a later one."""

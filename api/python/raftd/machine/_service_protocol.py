@@ -4,12 +4,11 @@ import os
 import re
 import time
 from collections.abc import Callable, Iterator
-from contextlib import suppress
 from typing import Any
 
 from ._cache import Cache
 from ._channel import UNDECODABLE, decode_request
-from ._errors import Refused, Rejected, TracebackLog
+from ._errors import DIAGNOSTIC, Refused, Rejected, TracebackLog
 from ._handlers import Handlers
 from ._json import MAX_DIGITS, decode, encode, limit_digits
 from ._lookahead import Lookahead
@@ -27,13 +26,15 @@ WRONG_CALL = re.compile(r"(?:Service)?State(\.[a-z]+\(\) .*)")  # Python's messa
 
 
 class ServiceProtocol:
-    def __init__(self, name: str, commands: Handlers, queries: Handlers, sources: Sources, exchange: Callable[[bytes], bytes]) -> None:
+    def __init__(self, name: str, commands: Handlers, queries: Handlers, sources: Sources, exchange: Callable[[bytes], bytes],
+                 query_process: bool = True) -> None:
         limit_digits()
         self._name = name
         self._commands = commands
         self._queries = queries
         self._sources = sources
         self._exchange = exchange
+        self._query_process = query_process
         self._prepared = Cache(self._read_keys)
         self._applied = Cache(self._read_keys)
         self._prepared.other = self._applied
@@ -69,8 +70,8 @@ class ServiceProtocol:
         samples: dict[type, object] = {str: "example", int: 1, float: 1}  # Many handlers reject "" and 0.
         operations = {"commands": self._commands.make_examples(samples), "queries": self._queries.make_examples(samples),
                       "private": [{"op": op} for op in self._commands.private_by_op]}
-        hello = {"name": self._name, "version": 2, "operations": operations, "parallel": True, "timers": True}
-        with suppress(Exception, SystemExit):  # A service also runs without readable sources.
+        hello = {"name": self._name, "version": 2, "operations": operations, "parallel": self._query_process, "timers": True}
+        with DIAGNOSTIC:  # A service also runs without readable sources.
             hello["sources"] = self._sources.compute_version()
             self._sources.report_imports()
         return hello
@@ -177,10 +178,11 @@ class ServiceProtocol:
 
     def _report_exception(self, error: BaseException) -> str:
         """Logs and reports a handler's exception. Returns the text for the client."""
-        summary = self._sources.describe_exception(error) + _describe_wrong_call(error) + _describe_validation(error)
-        with suppress(Exception):  # The handler may have closed the stream.
-            self._report.add_traceback(error, summary)
-            self._log.write(error)
+        summary = self._sources.describe_exception(error)
+        with DIAGNOSTIC:
+            summary += _describe_wrong_call(error) + _describe_validation(error)
+        self._report.add_traceback(error, summary)
+        self._log.write(error)
         return summary
 
     def _read_keys(self, member: str) -> Message:

@@ -22,7 +22,7 @@ class Sources:
     def __init__(self, handlers: Iterable[Callable[..., object]]) -> None:
         self._handlers = [inspect.unwrap(handler) for handler in handlers]
         # These count as the program's own even if they are installed.
-        self._packages = {"__main__", *(handler.__module__.partition(".")[0] for handler in self._handlers)}
+        self._packages = {"__main__", *(str(handler.__module__).partition(".")[0] for handler in self._handlers)}
 
     def compute_version(self) -> str:
         """Returns a hash of the imported files as they are now. Their directory does not affect it."""
@@ -65,7 +65,7 @@ class Sources:
         for frame, line in traceback.walk_tb(error.__traceback__):
             code = frame.f_code
             is_generated = code.co_filename.startswith("<") or code.co_name.startswith("<")
-            if not is_generated and self._is_own(frame.f_globals.get("__name__", ""), code.co_filename):
+            if not is_generated and self._is_own(str(frame.f_globals.get("__name__")), code.co_filename):
                 place = f" in {code.co_name}, line {line}"
         return place
 
