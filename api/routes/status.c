@@ -348,7 +348,6 @@ static void write_members(const struct api *api, const struct node_status *statu
     json_write_optional_bool(writer, "service", machine_traits_of(api->options.machine)->is_service);
     json_write_optional_text(writer, "machine_version", status->machine.version);
     json_write_optional_text(writer, "sources", status->machine.sources);
-    json_write_optional_text(writer, "query_sources", status->machine.query_sources);
     json_write_member_text(writer, "role", node_role_name(status->role));
     json_write_member_uint64(writer, "term", status->raft.hard_state.term);
     json_write_member_uint64(writer, "voted_for", status->raft.hard_state.voted_for);

@@ -111,7 +111,7 @@ static const struct finding_kind finding_timers_late = {"timers_late", CHECKUP_H
 /* A `Refused` has [ended a timer](machine-libraries.md#timers-that-fail) within the last 5 minutes. */
 static const struct finding_kind finding_timer_refused = {"timer_refused", CHECKUP_HINT};
 /* A service's [slow queries delay writes](troubleshooting.md#when-your-service-fails), because the leader has no second
- * process for them. */
+ * process for them: memory is short, its start fails, or the files have changed without a restart. */
 static const struct finding_kind finding_shared_process = {"shared_process", CHECKUP_HINT};
 /* An [operation](metrics.md#operations) of the service has failed within the last 5 minutes. */
 static const struct finding_kind finding_operation_fails = {"operation_fails", CHECKUP_HINT};
@@ -123,7 +123,7 @@ static const struct finding_kind finding_watches_slow = {"watches_slow", CHECKUP
 /* A handler has [called an async function](machine-libraries.md#async-functions) within the last 5 minutes. The
  * changes of that function are lost. */
 static const struct finding_kind finding_operation_unfinished = {"operation_unfinished", CHECKUP_HINT};
-/* The service's processes run [different code](machine-libraries.md#sources): a deploy is not finished. */
+/* The service's nodes run [different code](machine-libraries.md#sources): a deploy is not finished. */
 static const struct finding_kind finding_mixed_sources = {"mixed_sources", CHECKUP_HINT};
 /* The state machine has failed since the node started. */
 static const struct finding_kind finding_machine_failed = {"machine_failed", CHECKUP_WARNING};

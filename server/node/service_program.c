@@ -12,8 +12,6 @@ enum {
     CHECK_MS = 1000,
     START_CHECK_MS = 5,
     SLOW_START_MS = 5000, /* After this long, a process that is still starting counts as down. */
-    QUICK_START_MS = 500,
-    FIRST_WAIT_MS_MAX = 2000, /* After this long, the clients send a query to the next node. */
     SECOND_RETRY_MS_MIN = 5000,
     /* The memory that must stay free beside both processes, for their caches and the growth of the state. */
     SPARE_BYTES = 96 * 1024 * 1024
@@ -46,13 +44,11 @@ struct operation_stats *node_get_operation_stats(const struct node *node) {
     return &node->service_program->stats;
 }
 
-void service_program_describe_sources(const struct node *node, struct node_machine_status *out_status) {
+void service_program_describe(const struct node *node, struct node_machine_status *out_status) {
     const struct service_program *program = node->service_program;
-    const struct runner *second = &program->query_runner;
     snprintf(out_status->sources, sizeof out_status->sources, "%s", program->sources);
-    if (second->process != NULL && strcmp(second->features.sources, program->sources) != 0) {
-        snprintf(out_status->query_sources, sizeof out_status->query_sources, "%s", second->features.sources);
-    }
+    snprintf(out_status->shared_process, sizeof out_status->shared_process, "%s",
+             node_is_leader(node) ? program->second.obstacle : "");
 }
 
 bool service_program_is_down(const struct node *node) {
@@ -64,7 +60,7 @@ bool service_program_is_absent(const struct node *node) {
 }
 
 bool service_program_restarts_second(const struct node *node) {
-    return node->service_program->second.has_run && node->service_program->query_runner.starting != NULL;
+    return node->service_program->is_second_awaited && node->service_program->query_runner.starting != NULL;
 }
 
 bool service_program_stops_time(const struct node *node) {
@@ -96,6 +92,7 @@ void service_program_report_failure(struct node *node, struct runner *runner) {
     const struct machine_failures *failures = node->machine_failures;
     if (runner->failures > 0) {
         node->service_program->failures += runner->failures;
+        node->service_program->is_second_awaited = runner->was_ended_by_query;
         runner->failures = 0;
         record_error(node, runner->failure.text);
         diagnostics_write(node->io.diagnostics, node_log_level(node, DIAGNOSTICS_ERROR, "machine", failures->error),
@@ -194,9 +191,29 @@ static void record_obstacle(struct node *node, const char *subject, const char *
     char *obstacle = node->service_program->second.obstacle;
     const bool is_new = obstacle[0] == '\0';
     snprintf(obstacle, NODE_FAILURE_SIZE, "%s%s", subject, text);
+    node->service_program->is_second_awaited = false;
     if (is_new) {
         diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "machine",
                           "queries share a process with commands, and may delay them: %s", obstacle);
+        node->work = true;
+    }
+}
+
+/* A missing hash is no evidence of a difference. */
+static bool do_sources_differ(const char *first, const char *second) {
+    return first[0] != '\0' && second[0] != '\0' && strcmp(first, second) != 0;
+}
+
+/* Lets a second process that has become ready serve, or ends it if it has loaded other code than the first. */
+static void admit_second(struct node *node) {
+    struct service_program *program = node->service_program;
+    program->second = (struct second_process){
+        .has_other_sources = do_sources_differ(program->sources, program->query_runner.features.sources)};
+    if (program->second.has_other_sources) {
+        runner_clear(&program->query_runner);
+        record_obstacle(node, "", "the program's sources have changed since its start; restart the node to deploy them");
+    } else {
+        program->starts++;
         node->work = true;
     }
 }
@@ -206,16 +223,10 @@ static void start_second(struct node *node) {
     struct runner *runner = &program->query_runner;
     struct second_process *second = &program->second;
     if (runner->starting == NULL) {
-        /* A query that may have ended a process must not get to end the first one. */
-        const bool has_failed = second->has_run || suspects_exist(&program->runner.suspects, node->now_ms);
-        const uint64_t expected_ms = 2 * get_usual_start_ms(&program->runner);
-        second->awaited_until_ms = node->now_ms + (has_failed ? SLOW_START_MS + expected_ms
-                                                              : MIN(QUICK_START_MS + expected_ms, FIRST_WAIT_MS_MAX));
+        second->awaited_until_ms = node->now_ms + SLOW_START_MS + (2 * get_usual_start_ms(&program->runner));
     }
     if (runner_start(runner)) {
-        *second = (struct second_process){.is_wanted = true, .has_run = true};
-        program->starts++;
-        node->work = true;
+        admit_second(node);
     } else if (runner->starting != NULL) {
         node_wake(node, node->now_ms + START_CHECK_MS);
     } else {
@@ -232,6 +243,11 @@ static void keep_second(struct node *node, bool is_check_due) {
     struct service_program *program = node->service_program;
     struct runner *runner = &program->query_runner;
     struct second_process *second = &program->second;
+    program->is_second_awaited &= node_is_leader(node);
+    if (program->runner.process != NULL && (second->has_other_sources || !program->runner.features.is_parallel)) {
+        program->is_second_awaited = false;
+        return;
+    }
     if (program->runner.process == NULL || (!node_is_leader(node) && !runner->is_querying)) {
         node->work |= runner->is_querying;
         runner_clear(runner);
@@ -266,7 +282,7 @@ void service_program_turn(struct node *node) {
         runner_poll(&program->runner);
         service_program_report_failure(node, &program->runner);
     }
-    if (program->second.is_wanted) {
+    if (program->has_served_queries) {
         keep_second(node, is_due);
     }
     const bool may_start = is_due || program->runner.starting != NULL || !service_program_is_down(node);
@@ -286,21 +302,23 @@ bool service_program_delays(const struct node *node, struct json_span command) {
     return command.size > 0 && is_quarantined(node, runner, command);
 }
 
-/* Returns true if queries wait for a second process, which then is wanted. */
+/* Returns true, and schedules a turn, if queries wait for a second process. */
 static bool awaits_second(struct node *node) {
-    struct service_program *program = node->service_program;
-    if (!program->runner.features.is_parallel || program->second.obstacle[0] != '\0' || node->shutting_down) {
+    const struct service_program *program = node->service_program;
+    if (!program->is_second_awaited || node->shutting_down) {
         return false;
     }
     if (program->query_runner.starting != NULL) {
         return !node_is_due(node, program->second.awaited_until_ms);
     }
-    program->second.is_wanted = node->work = true;
+    node->work = true;
     return true;
 }
 
 struct runner *service_program_find_runner(struct node *node, struct json_span query) {
     struct service_program *program = node->service_program;
+    node->work |= !program->has_served_queries;
+    program->has_served_queries = true;
     const bool has_second = node_is_leader(node) && program->query_runner.process != NULL;
     if (program->runner.process == NULL || (node_is_leader(node) && !has_second && awaits_second(node))) {
         return NULL;

@@ -5,24 +5,26 @@
  * (fitness.h), and keeps trying. While interrupted requests wait to run again (suspects.h), a start may take longer by
  * twice the program's usual start.
  *
- * With its first query, a leader starts a second process for all queries, if the program allows it. While that does not
- * start or memory is short, queries share the first process with the commands. A program may grow between two checks of
- * the memory, so the second is the OOM killer's first choice. It never outlives the first, whose successor may need a port
- * or a lock that it has taken. Queries wait only briefly for its start, and a failed start is retried with exponential
- * backoff. */
+ * A leader that has served a query, in any role, starts a second process for all queries, if the program allows it. Until
+ * that is ready, or while memory is short, queries share the first process with the commands. They wait for its start only
+ * after a query has ended a process, since that query would end the first one next. A failed start is retried with
+ * exponential backoff. If its sources differ from those of the first, it is ended, and none starts until the first does.
+ *
+ * A program may grow between two checks of the memory, so the second is the OOM killer's first choice. It never outlives
+ * the first, whose successor may need a port or a lock that it has taken. */
 #ifndef RAFTD_SERVICE_PROGRAM_H
 #define RAFTD_SERVICE_PROGRAM_H
 
 #include "server/machine/service/runner.h"
 #include "server/node/node.h"
 
-/* The plan for the second process. It ends with the leadership, and with the first process. */
+/* The plan for the second process. It ends with the first process. Unless the sources differ, it also ends with the
+ * leadership. */
 struct second_process {
-    bool is_wanted;
-    bool has_run;
+    bool has_other_sources;
     uint64_t failed_ms;               /* The time of the first in a series of failed starts; 0 if there is none. */
     uint64_t retry_ms;                /* The earliest time for the next start. */
-    uint64_t awaited_until_ms;        /* The time until which queries wait for its current start. */
+    uint64_t awaited_until_ms;        /* The time until which queries may wait for its current start. */
     char obstacle[NODE_FAILURE_SIZE]; /* The reason why there is none; empty if there is no obstacle. */
 };
 
@@ -30,6 +32,8 @@ struct service_program {
     struct runner runner;       /* The first process. While the node is busy, only the call may use it. */
     struct runner query_runner; /* The second process. */
     struct second_process second;
+    bool has_served_queries;
+    bool is_second_awaited;            /* A query has caused this leader's last failure, and no obstacle has followed. */
     struct operation_stats stats;      /* Both runners count here. */
     char sources[DRIVER_SOURCES_SIZE]; /* A copy from the first process, which may be read while the node is busy. */
     uint64_t starts;                   /* The number of processes that have become ready. Each may have other code. */
@@ -60,15 +64,15 @@ struct runner *service_program_find_runner(struct node *node, struct json_span q
 
 /* Returns true if the node runs a service, and has no process that is ready. */
 bool service_program_is_absent(const struct node *node);
-/* Returns true while a new second process starts in place of one that has failed. */
+/* Returns true while a new second process starts because a query has ended the last one. */
 bool service_program_restarts_second(const struct node *node);
 /* Returns true if the node runs a service whose program it cannot start. */
 bool service_program_is_down(const struct node *node);
 /* Returns true if cluster time must pause, because the service is down, or starts so slowly that renewals time out in
  * the queue. */
 bool service_program_stops_time(const struct node *node);
-/* Sets the hashes of the processes' sources. */
-void service_program_describe_sources(const struct node *node, struct node_machine_status *out_status);
+/* Sets the hash of the sources, and the reason why a leader has no second process. */
+void service_program_describe(const struct node *node, struct node_machine_status *out_status);
 /* Sets the error of a request that has found the service down, or has waited in vain for a new process. */
 void service_program_set_problem(const struct node *node, struct problem *out_problem);
 

@@ -115,7 +115,9 @@ class Operations(PageCase):
         self.wait_for_column("buttons", withdraw=[], balance=["Console"])
         self.wait_for_words("#sources", "Code ")
         self.program.write_text(PROGRAM + "# Edited.\n")
-        self.call("query", "balance", account="a")  # It starts the leader's second process.
+        other = self.follower % 3 + 1
+        self.cluster.kill(other)
+        self.cluster.start(other)
         self.wait_for_words("#sources", "The code differs")
         self.change_view(360, 900, True)
         self.assert_no_sideways_scroll()

@@ -150,7 +150,7 @@ struct checkup_node {
     uint64_t timer_lateness_ms;
     char shared_process[CHECKUP_TEXT_SIZE]; /* The reason why its queries have no process of their own. */
     char sources[65];                       /* Empty if the node reports none. */
-    char query_sources[65];                 /* Empty unless its second process has other sources. */
+    char query_sources[65];                 /* Only from 0.8.0: its second process has these other sources. */
     struct checkup_operation operations[OPERATION_INCIDENT_KINDS][CHECKUP_OPERATIONS_MAX];
     raft_index replay_differs_at;
     raft_index checkpoint_preferred_at;

@@ -175,8 +175,9 @@ static void check_shared_process(const struct checkup_node *node, struct checkup
         checkup_say(found->problem, "on node %s, a slow query delays writes, because both share one process",
                     node->label.text);
         checkup_say(found->evidence, "%s", node->shared_process);
-        checkup_advise_text(found, "if that matters, give the node more memory, or remove the cause that its log names, "
-                                   "such as a fixed port");
+        checkup_advise_text(found,
+                            "if that matters, remove the cause, such as short memory, a fixed port that its log names, "
+                            "or new files without a restart");
     }
 }
 

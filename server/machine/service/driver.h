@@ -15,7 +15,7 @@ enum driver_status { DRIVER_PENDING, DRIVER_READY, DRIVER_FAILED };
 struct driver_features {
     bool is_parallel; /* A second process of the program may run the queries. */
     bool runs_timers;
-    char sources[DRIVER_SOURCES_SIZE]; /* The hash of its source files, for display only; empty if it reports none. */
+    char sources[DRIVER_SOURCES_SIZE]; /* The hash of its source files; empty if it reports none. */
     struct json_span hello;            /* The whole response. It is borrowed until the next call of the driver. */
 };
 

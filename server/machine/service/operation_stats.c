@@ -156,20 +156,12 @@ static void declare_rows(struct operation_stats *next, struct operation_stats *p
     }
 }
 
-void operation_stats_declare(struct operation_stats *stats, struct json_span hello, bool only_queries) {
+void operation_stats_declare(struct operation_stats *stats, struct json_span hello) {
     const struct json_span operations = get_member(hello, "operations");
     struct operation_stats next = {.rows = memory_alloc(OPERATION_ROWS_MAX * sizeof *next.rows)};
     pthread_mutex_lock(&stats->lock);
-    if (only_queries) {
-        for (size_t i = 0; i < stats->count; i++) {
-            if (stats->rows[i].kind != OPERATION_QUERY) {
-                declare_row(&next, stats, stats->rows[i].name, stats->rows[i].kind);
-            }
-        }
-    } else {
-        declare_rows(&next, stats, get_member(operations, "commands"), OPERATION_COMMAND);
-        declare_rows(&next, stats, get_member(operations, "private"), OPERATION_PRIVATE);
-    }
+    declare_rows(&next, stats, get_member(operations, "commands"), OPERATION_COMMAND);
+    declare_rows(&next, stats, get_member(operations, "private"), OPERATION_PRIVATE);
     declare_rows(&next, stats, get_member(operations, "queries"), OPERATION_QUERY);
     free_rows(stats);
     stats->rows = next.rows;

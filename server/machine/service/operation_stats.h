@@ -73,9 +73,8 @@ struct operation_call {
 void operation_stats_init(struct operation_stats *stats);
 void operation_stats_clear(struct operation_stats *stats);
 
-/* Replaces the rows with the operations in a response to hello. A row that stays keeps its counts. With `only_queries`,
- * the rows of commands stay as they are. */
-void operation_stats_declare(struct operation_stats *stats, struct json_span hello, bool only_queries);
+/* Replaces the rows with the operations in a response to hello. A row that stays keeps its counts. */
+void operation_stats_declare(struct operation_stats *stats, struct json_span hello);
 void operation_stats_count(struct operation_stats *stats, const struct operation_call *call, const struct effects *outcome);
 /* Adds the time of a call that the program cannot report, because it was ended. */
 void operation_stats_add_time(struct operation_stats *stats, const struct operation_call *call, uint64_t time_us);

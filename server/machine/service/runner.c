@@ -52,13 +52,16 @@ void runner_clear(struct runner *runner) {
 
 static void record_failure(struct runner *runner) {
     runner->failures++;
+    runner->was_ended_by_query = false;
     runner_clear(runner);
 }
 
 static void finish_start(struct runner *runner) {
     runner->process = runner->starting;
     runner->starting = NULL;
-    operation_stats_declare(runner->stats, runner->features.hello, runner->runs_only_queries);
+    if (!runner->runs_only_queries) {
+        operation_stats_declare(runner->stats, runner->features.hello);
+    }
     runner->start_ms = MAX(read_clock_ms(runner), runner->begun_ms) - runner->begun_ms;
     if (runner->begun_ms < runner->quarantine.delay_until_ms) { /* No other request could pass during the start. */
         runner->quarantine.delay_until_ms += runner->start_ms;
@@ -266,9 +269,10 @@ static void deliver_error(const struct runner *runner, struct runner_exchange *e
 /* Ends the process. Its unfinished requests become suspects, unless one of them is the known cause. */
 static void fail_exchange(struct runner *runner, struct runner_exchange *exchange) {
     /* A program that has not read the request was stuck for another reason, as in a callback of its own. */
-    const bool is_timeout = exchange->elapsed_ms >= RUNNER_DEADLINE_MS &&
-                            (exchange->responses > 0 || !runner->driver->has_unread_input(runner->process));
+    const bool has_begun = exchange->responses > 0 || !runner->driver->has_unread_input(runner->process);
+    const bool is_timeout = exchange->elapsed_ms >= RUNNER_DEADLINE_MS && has_begun;
     record_failure(runner);
+    runner->was_ended_by_query = exchange->kind == OPERATION_QUERY && has_begun;
     if (is_timeout) {
         fail(&runner->failure,
              "has not finished a handler within %d s; split long work (docs/own-state-machine.md: \"Migrate in batches\")",

@@ -69,6 +69,7 @@ struct runner {
     uint64_t start_ms;               /* The duration of the last successful start. */
     uint64_t failures;               /* The owner may reset this count. */
     struct program_message failure;  /* The last one. */
+    bool was_ended_by_query;         /* At the last failure, the process had begun a query. */
     struct suspects suspects;
     struct quarantine quarantine;
 

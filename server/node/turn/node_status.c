@@ -103,8 +103,7 @@ static void fill_state_status(const struct node *node, struct node_status *out_s
     out_status->state_hash = state_hash_newest(&node->applier.hash);
     custom_machine_status(node, &out_status->machine);
     out_status->machine.is_service_down = service_program_is_down(node);
-    memcpy(out_status->machine.shared_process, node->service_program->second.obstacle, NODE_FAILURE_SIZE);
-    service_program_describe_sources(node, &out_status->machine);
+    service_program_describe(node, &out_status->machine);
     timer_reports_describe(&node->timers->reports, node, &out_status->machine);
     out_status->is_suspended = fitness_is_suspended(&node->fitness);
     out_status->diverged_since = node->fitness.diverged_since;

@@ -134,11 +134,10 @@ class Operations(MachineTest):
         self.assertEqual(read_hints(leader, "mixed_sources"), [])
         self.change_helper()
         edit(self.get_path("faulty"), "refuse", "reject")
-        wait_for(lambda: leader.query({"op": "keys"}) and leader.status().get("query_sources"), "a second process with the new code")
-        self.assertIn("for queries", read_hints(leader, "mixed_sources")[0]["evidence"])
-        self.assertIn("refuse", read_rows(leader))
-        new = leader.status()["query_sources"]
-        for node in leader, *cluster.followers():
+        old = leader.status()["sources"]
+        kill_programs(leader)
+        new = wait_for(lambda: (found := leader.status().get("sources")) != old and found, "the leader has the new code")
+        for node in [node for node in cluster.nodes if node is not leader]:
             self.assertTrue(read_hints(leader, "mixed_sources"))
             kill_programs(node)
             wait_for(lambda: node.status().get("sources") == new, "the new code")

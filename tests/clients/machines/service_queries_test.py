@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import subprocess
 import uuid
@@ -13,13 +14,15 @@ from harness import ROOT, Cluster, Node, findings, free_ports, wait_for
 from in_flight import Request
 from processes import list_children
 from raftctl import assert_healthy
-from support import JAVASCRIPT, PYTHON, MachineTest
+from support import ENVIRONMENT, JAVASCRIPT, PYTHON, MachineTest, edit
 
 RELEASE = "8953d480"  # 0.7.0, whose libraries allow no second process.
 PID = {"op": "pid"}
 
 
 class QueryTests:
+    without_second: str  # The argument that turns the second process off.
+
     def make_rooms(self, count: int = 1) -> Cluster:
         return self.make_cluster(count, program="rooms")
 
@@ -75,6 +78,28 @@ class QueryTests:
         commands, queries = self.read_pids(node)
         self.assertEqual(queries, commands)
         wait_for(lambda: list_children(node.process) == [commands], "there is no other process")
+
+    def test_second_process_can_be_turned_off(self) -> None:
+        edit(self.get_path("rooms"), '"rooms"', f'"rooms", {self.without_second}')
+        [node] = self.make_rooms().start().nodes
+        self.check_single_process(node)
+        self.assertNotIn("shared_process", node.status())
+
+    def run_with_option(self, option: str) -> subprocess.CompletedProcess[str]:
+        edit(self.get_path("rooms"), '"rooms"', f'"rooms", {option}')
+        return subprocess.run(self.get_command("rooms"), input="", env=os.environ | ENVIRONMENT, capture_output=True, text=True, check=False)
+
+    def test_option_must_be_a_boolean(self) -> None:
+        self.assertRegex(self.run_with_option(re.sub("[Ff]alse", '"no"', self.without_second)).stderr, "TypeError: .* must be a bool")
+
+    def test_new_files_serve_no_query_before_a_restart(self) -> None:
+        [node] = self.make_rooms().start().nodes
+        edit(self.get_path("rooms"), "held", "kept")
+        self.get_result(node.query(PID))
+        wait_for(lambda: "sources have changed" in node.status().get("shared_process", ""), "the node ends the second process")
+        self.check_single_process(node)
+        self.assertIn("shared_process", findings(node))
+        self.assertEqual({row["op"] for row in node.status()["operations"]} & {"held", "kept"}, {"held"})
 
     def test_program_that_binds_a_port_serves(self) -> None:
         cluster = self.make_rooms(3)
@@ -136,7 +161,14 @@ class QueryTests:
 
 class PythonQueryTest(QueryTests, MachineTest):
     language = PYTHON
+    without_second = "query_process=False"
 
 
 class JavaScriptQueryTest(QueryTests, MachineTest):
     language = JAVASCRIPT
+    without_second = "{ queryProcess: false }"
+
+    def test_unknown_option_gets_only_a_warning(self) -> None:
+        result = self.run_with_option("{ query_process: false }")
+        self.assertEqual(result.returncode, 0, result.stderr)
+        self.assertIn('ignores the option "query_process"', result.stderr)

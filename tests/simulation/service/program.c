@@ -32,6 +32,8 @@ static void send_request(void *opaque, struct json_span request) {
          (int)request.size, request.data);
     ck_assert(!process->has_failed && !process->owes_response &&
               json_scan_message(request.data, request.size, &request, NULL));
+    ck_assert_msg(!process->is_second || !process->has_other_sources, "node %zu runs a query with other sources",
+                  member->at + 1);
     exchanges_receive(service, process, request);
     process->owes_response = true;
     if (process->is_query) {
@@ -122,6 +124,9 @@ static struct code draw_code(void) {
     code.delay_percent = 30 * service_draw(service, 3);
     code.features.is_parallel = service_draw(service, 4) > 0;
     code.features.runs_timers = service_draw(service, 8) > 0 || service->is_calm;
+    static const char *const hashes[] = {"", "new", "old", "old", "old", "old", "old", "old"};
+    snprintf(code.features.sources, sizeof code.features.sources, "%s",
+             hashes[service_draw(service, sizeof hashes / sizeof *hashes)]);
     return code;
 }
 
@@ -130,8 +135,9 @@ static void *start_process(bool is_expendable, struct program_message *out_messa
     struct cluster *cluster = service->simulation->cluster;
     struct member *member = &cluster->members[cluster->acting];
     const struct process *first = member->node->service_program->runner.process;
-    ck_assert_msg(first == NULL || first->code.features.is_parallel, "node %zu starts a second process of an old library",
+    ck_assert_msg(first == NULL || first->code.features.is_parallel, "node %zu starts a second process that is not allowed",
                   member->at + 1);
+    ck_assert_msg(first == NULL || !first->has_other_sources, "node %zu loads other sources again", member->at + 1);
     uint64_t *broken_until_ms = &service->broken_until_ms[member->at];
     if (draw_failure(2)) {
         *broken_until_ms = cluster->now_ms + 1 + service_draw(service, 4 * service->simulation->plan.trouble_ms);
@@ -152,15 +158,35 @@ static void *start_process(bool is_expendable, struct program_message *out_messa
 /* It omits some operations, so that the node also gets requests without a row. */
 #define HELLO "{\"operations\":{\"commands\":[{\"op\":\"cas\"},{\"op\":\"delete\"}],\"queries\":[{\"op\":\"get\"}]}}"
 
+static void check_queries_run(const struct member *member) {
+    ck_assert_msg(service->has_lost_query[member->at] ||
+                      service_program_find_runner(member->node, json_span_of("{\"op\":\"unused\"}")) != NULL,
+                  "the queries of node %zu wait for the start of its second process", member->at + 1);
+}
+
+static void record_second_start(struct process *second) {
+    struct process *first = second->member->node->service_program->runner.process;
+    const char *hashes[] = {first->code.features.sources, second->code.features.sources};
+    first->has_other_sources = second->has_other_sources =
+        *hashes[0] != '\0' && *hashes[1] != '\0' && strcmp(hashes[0], hashes[1]) != 0;
+    service->has_lost_query[second->member->at] = false;
+}
+
 static enum driver_status check_start(void *opaque, struct driver_features *out_features,
                                       struct program_message *out_message) {
-    const struct process *process = opaque;
+    struct process *process = opaque;
+    if (process->is_second) {
+        check_queries_run(process->member);
+    }
     if (service->simulation->cluster->now_ms < process->ready_ms && !service->is_calm) {
         return DRIVER_PENDING;
     }
     if (draw_failure(4) || (process->is_second && service_draw(service, 8) == 0)) {
         fail(out_message, "has exited");
         return DRIVER_FAILED;
+    }
+    if (process->is_second) {
+        record_second_start(process);
     }
     *out_features = process->code.features;
     out_features->hello = json_span_of(HELLO);
@@ -185,6 +211,7 @@ static void end_process(void *opaque) {
     if (process->is_query && process->owes_response) {
         process->member->event_ms = 0;
     }
+    service->has_lost_query[process->member->at] |= process->is_query && (process->owes_response || process->has_failed);
     json_writer_discard(&process->response);
     free(process->text);
     free(process);

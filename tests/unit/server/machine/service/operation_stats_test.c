@@ -14,7 +14,7 @@ static struct operation_stats stats;
 
 static void set_up(void) {
     operation_stats_init(&stats);
-    operation_stats_declare(&stats, json_span_of(SHOP), false);
+    operation_stats_declare(&stats, json_span_of(SHOP));
 }
 
 static void tear_down(void) {
@@ -46,8 +46,8 @@ static const char *format_table(void) {
 }
 
 START_TEST(no_name_or_message_keeps_a_lone_surrogate) {
-    operation_stats_declare(&stats, json_span_of("{\"operations\":{\"commands\":[{\"op\":\"\\udc00\"},{\"op\":\"pay\"}]}}"),
-                            false);
+    operation_stats_declare(&stats,
+                            json_span_of("{\"operations\":{\"commands\":[{\"op\":\"\\udc00\"},{\"op\":\"pay\"}]}}"));
     count_call(OPERATION_COMMAND, "{\"op\":\"pay\"}", "{\"refused\":\"\\ud7ff \\ud800\"}");
     ck_assert_str_eq(format_table(), "command pay 1; ");
     ck_assert_str_eq(stats.rows[0].incidents[OPERATION_ERRORS].message, "\ud7ff \ufffd");
@@ -75,7 +75,7 @@ START_TEST(a_timer_counts_for_a_private_or_a_public_command) {
 END_TEST
 
 START_TEST(a_query_does_not_count_for_a_command_of_its_name) {
-    operation_stats_declare(&stats, json_span_of("{\"operations\":{\"commands\":[{\"op\":\"pay\"}]}}"), false);
+    operation_stats_declare(&stats, json_span_of("{\"operations\":{\"commands\":[{\"op\":\"pay\"}]}}"));
     count_call(OPERATION_QUERY, "{\"op\":\"pay\"}", DONE);
     ck_assert_str_eq(format_table(), "command pay 0; ");
 }
@@ -120,12 +120,10 @@ START_TEST(a_new_process_replaces_its_rows_and_keeps_their_counts) {
         "{\"operations\":{\"commands\":[{\"op\":\"pay\"},{\"op\":\"buy\"},{\"op\":\"buy\"}],\"queries\":[{\"op\":\"sum\"}]}}";
     count_call(OPERATION_COMMAND, "{\"op\":\"pay\"}", DONE);
     add_report("[{\"command\":\"pay\",\"traceback\":\"kept\"},{\"command\":\"end\",\"traceback\":\"dropped\"}]");
-    operation_stats_declare(&stats, json_span_of(next), true);
-    ck_assert_str_eq(format_table(), "private end 0; command pay 1; query sum 0; ");
-    operation_stats_declare(&stats, json_span_of(next), false);
+    operation_stats_declare(&stats, json_span_of(next));
     ck_assert_str_eq(format_table(), "command buy 0; command pay 1; query sum 0; ");
     ck_assert_str_eq(stats.rows[1].traceback, "kept");
-    operation_stats_declare(&stats, json_span_of("{\"operations\":{\"commands\":1}}"), false);
+    operation_stats_declare(&stats, json_span_of("{\"operations\":{\"commands\":1}}"));
     ck_assert_str_eq(format_table(), "");
 }
 END_TEST
@@ -139,7 +137,7 @@ START_TEST(the_table_is_bounded) {
         json_write_raw(&hello, example);
     }
     json_write_raw(&hello, "]}}");
-    operation_stats_declare(&stats, (struct json_span){hello.data, hello.size}, false);
+    operation_stats_declare(&stats, (struct json_span){hello.data, hello.size});
     ck_assert_uint_eq(stats.count, OPERATION_ROWS_MAX);
     ck_assert_str_eq(stats.rows[OPERATION_ROWS_MAX - 1].name, "255");
     json_writer_discard(&hello);

@@ -28,6 +28,36 @@ static void allow_second(void) {
     cluster_settle(cluster);
 }
 
+static void start_second(void) {
+    allow_second();
+    assert_state(MISSING);
+    cluster_settle(cluster);
+    ck_assert_ptr_nonnull(get_program(leader)->query_runner.process);
+}
+
+static void assert_no_wait(void) {
+    struct client *query = QUERY(cluster, leader, .text = READ);
+    cluster_settle(cluster);
+    assert_result(query, MISSING);
+}
+
+static void swap_leader(void) {
+    const size_t former = leader;
+    client_await(cluster_transfer(cluster, leader, follower));
+    cluster_run(cluster, HEARTBEAT_MS);
+    leader = follower;
+    follower = former;
+}
+
+/* Lets the starts finish until the leader has a first process. Its second one then hangs at its start. */
+static void finish_first_start(void) {
+    echo.hangs_at_start = false;
+    ck_assert(runner_start(&get_program(leader)->runner));
+    echo.hangs_at_start = true;
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert_ptr_nonnull(get_program(leader)->query_runner.starting);
+}
+
 static void assert_shared(const char *reason) {
     const struct node_machine_status status = cluster_status(cluster, leader).machine;
     ck_assert_msg(strstr(status.shared_process, reason) != NULL, "the obstacle is \"%s\"", status.shared_process);
@@ -42,7 +72,7 @@ static void assert_timeout(struct client *query, const char *reason) {
 /* -- The view -- */
 
 START_TEST(a_query_keeps_its_view_while_the_node_applies_commands) {
-    allow_second();
+    start_second();
     const raft_index index = client_await(send_commands(STORE("a", "1"), NULL))->lines[0].id.index;
     const size_t at = _i == 0 ? leader : follower;
     struct client *query = hold_query(at);
@@ -51,7 +81,7 @@ START_TEST(a_query_keeps_its_view_while_the_node_applies_commands) {
     release_queries();
     assert_result(query, FOUND("1"));
     ck_assert_uint_eq(query->lines[0].id.index, index);
-    ck_assert_uint_eq(echo.processes, at == leader ? 4 : 3);
+    ck_assert_uint_eq(echo.processes, 4);
     assert_state(FOUND("2"));
 }
 END_TEST
@@ -162,7 +192,7 @@ static void release_during_handler(void) {
 }
 
 START_TEST(a_busy_node_serves_the_reads_of_a_query) {
-    allow_second();
+    start_second();
     pending = hold_query(leader);
     echo.in_handler = release_during_handler;
     client_await(send_commands(STORE("a", "1"), NULL));
@@ -212,18 +242,60 @@ START_TEST(a_node_starts_no_process_before_it_is_in_a_cluster) {
 }
 END_TEST
 
-START_TEST(queries_wait_only_a_moment_for_a_slow_second_start) {
-    static const uint64_t usual_ms[] = {0, 600, 10000};
-    static const uint64_t waited_ms[] = {500, 1700, 2000};
+START_TEST(no_query_waits_for_a_slow_second_start) {
     allow_second();
-    get_program(leader)->runner.start_ms = usual_ms[_i];
     echo.hangs_at_start = true;
-    struct client *query = client_await(QUERY(cluster, leader, .text = READ));
-    assert_result(query, MISSING);
-    ck_assert_uint_eq(query->answered_ms - query->asked_ms, waited_ms[_i]);
+    assert_no_wait();
+    ck_assert_ptr_nonnull(get_program(leader)->query_runner.starting);
+    assert_no_wait();
     echo.hangs_at_start = false;
     cluster_run(cluster, HEARTBEAT_MS);
     ck_assert_ptr_nonnull(get_program(leader)->query_runner.process);
+}
+END_TEST
+
+START_TEST(no_query_waits_for_the_second_after_a_command_has_ended_the_first) {
+    start_second();
+    client_await(QUERY(cluster, leader, .text = EXIT));
+    echo.hangs_at_start = true;
+    struct client *command = send_commands(EXIT, NULL);
+    echo.hangs_at_start = false;
+    ck_assert(runner_start(&get_program(leader)->runner));
+    echo.hangs_at_start = true;
+    assert_problem(client_await(command), PROBLEM_INVALID_COMMAND, false);
+    finish_first_start();
+    assert_no_wait();
+}
+END_TEST
+
+/* A poll or the next query finds the failure. */
+START_TEST(no_query_waits_for_the_second_after_it_has_failed_while_idle) {
+    start_second();
+    client_await(QUERY(cluster, leader, .text = EXIT));
+    cluster_run(cluster, HEARTBEAT_MS);
+    echo.hangs_at_start = true;
+    if (_i == 0) {
+        echo.is_killed = true;
+        runner_poll(&get_program(leader)->query_runner);
+        cluster_run(cluster, 1000);
+    }
+    echo.is_stuck = _i == 1;
+    assert_no_wait();
+    ck_assert_ptr_nonnull(get_program(leader)->query_runner.starting);
+}
+END_TEST
+
+START_TEST(a_new_leader_starts_the_second_process_if_it_has_served_queries) {
+    allow_second();
+    if (_i > 0) {
+        client_await(QUERY(cluster, follower, .text = _i == 1 ? READ : EXIT));
+    }
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert_uint_eq(echo.processes, 3);
+    echo.hangs_at_start = true;
+    swap_leader();
+    ck_assert_uint_eq(echo.processes, _i > 0 ? 4 : 3);
+    assert_no_wait();
 }
 END_TEST
 
@@ -275,6 +347,7 @@ END_TEST
 START_TEST(a_leader_that_stops_serves_a_query_without_restarting_the_second_process) {
     allow_second();
     assert_state(MISSING);
+    client_await(QUERY(cluster, leader, .text = EXIT));
     runner_clear(&get_program(leader)->query_runner);
     cluster_set_around(cluster, cluster->held, leader, true);
     struct client *query = QUERY(cluster, leader, .text = READ, .consistency = NODE_STALE);
@@ -310,32 +383,68 @@ START_TEST(a_timeout_names_the_restart_of_the_second_process) {
 }
 END_TEST
 
-START_TEST(the_status_has_the_sources_of_the_second_process_only_if_they_differ) {
-    snprintf(echo.features.sources, sizeof echo.features.sources, "old");
+static void set_sources(const char *hash) {
+    snprintf(echo.features.sources, sizeof echo.features.sources, "%s", hash);
+}
+
+START_TEST(a_second_process_serves_with_equal_or_absent_hashes) {
+    static const char *const hashes[][2] = {{"old", "old"}, {"old", ""}, {"", "new"}};
+    set_sources(hashes[_i][0]);
     allow_second();
-    snprintf(echo.features.sources, sizeof echo.features.sources, "%s", _i == 0 ? "old" : "new");
-    assert_state(MISSING);
-    const struct node_machine_status status = cluster_status(cluster, leader).machine;
-    ck_assert_str_eq(status.query_sources, _i == 0 ? "" : "new");
+    set_sources(hashes[_i][1]);
+    assert_no_wait();
+    hold_query(leader);
+    ck_assert(get_program(leader)->query_runner.is_querying);
+    release_queries();
+}
+END_TEST
+
+START_TEST(other_sources_rule_out_a_second_process_until_the_first_restarts) {
+    set_sources("old");
+    allow_second();
+    set_sources("new");
+    const unsigned starts = echo.starts;
+    assert_no_wait();
+    cluster_run(cluster, 20000);
+    assert_shared("sources have changed");
+    swap_leader();
+    ck_assert_str_eq(cluster_status(cluster, follower).machine.shared_process, "");
+    swap_leader();
+    assert_no_wait();
+    assert_shared("sources have changed");
+    ck_assert_uint_eq(echo.starts, starts + 1);
+    client_await(send_commands(EXIT, NULL));
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert_uint_eq(echo.processes, 4);
+    ck_assert_str_eq(cluster_status(cluster, leader).machine.shared_process, "");
 }
 END_TEST
 
 START_TEST(a_query_that_has_ended_the_first_process_waits_for_the_second) {
     allow_second();
-    struct service_program *program = get_program(leader);
-    const struct json_span query = json_span_of(EXIT);
-    suspects_add(&program->runner.suspects, &query, 1, cluster_node(cluster, leader)->now_ms);
     echo.hangs_at_start = true;
     struct client *client = QUERY(cluster, leader, .text = EXIT);
+    cluster_settle(cluster);
+    finish_first_start();
     cluster_run(cluster, 2000);
-    ck_assert_uint_eq(echo.handlers, 0);
+    ck_assert_uint_eq(echo.handlers, 1);
     echo.hangs_at_start = false;
     assert_problem(client_await(client), PROBLEM_INVALID_COMMAND, false);
 }
 END_TEST
 
+START_TEST(queries_stop_waiting_for_a_second_process_that_fails_or_hangs_at_its_start) {
+    start_second();
+    echo.cannot_start = _i == 0;
+    echo.hangs_at_start = echo.is_killed = true;
+    struct client *query = client_await(QUERY(cluster, leader, .text = READ, .timeout_ms = 10000));
+    assert_result(query, MISSING);
+    ck_assert_uint_eq(query->answered_ms - query->asked_ms, _i == 0 ? 0 : 5000);
+}
+END_TEST
+
 START_TEST(the_second_process_ends_with_the_first) {
-    allow_second();
+    start_second();
     struct client *query = hold_query(leader);
     echo.hangs_at_start = true;
     send_commands(EXIT, NULL);
@@ -347,13 +456,13 @@ START_TEST(the_second_process_ends_with_the_first) {
 END_TEST
 
 START_TEST(the_second_process_ends_with_the_leadership_after_its_query) {
-    allow_second();
+    start_second();
     struct client *query = hold_query(leader);
     client_await(cluster_transfer(cluster, leader, follower));
     ck_assert_uint_eq(echo.processes, 4);
     release_queries();
     assert_result(query, MISSING);
-    ck_assert(echo.processes == 3 && echo.handlers == 1);
+    ck_assert(echo.processes == 3 && echo.handlers == 2);
 }
 END_TEST
 
@@ -372,14 +481,19 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, in_one_process_a_command_waits_for_the_running_query_and_goes_before_the_next);
     tcase_add_test(tcase, a_program_serves_with_one_process_until_a_second_starts);
     tcase_add_test(tcase, a_node_starts_no_process_before_it_is_in_a_cluster);
-    tcase_add_loop_test(tcase, queries_wait_only_a_moment_for_a_slow_second_start, 0, 3);
+    tcase_add_test(tcase, no_query_waits_for_a_slow_second_start);
+    tcase_add_test(tcase, no_query_waits_for_the_second_after_a_command_has_ended_the_first);
+    tcase_add_loop_test(tcase, no_query_waits_for_the_second_after_it_has_failed_while_idle, 0, 2);
+    tcase_add_loop_test(tcase, a_new_leader_starts_the_second_process_if_it_has_served_queries, 0, 3);
     tcase_add_test(tcase, the_second_process_follows_the_free_memory);
     tcase_add_test(tcase, short_memory_is_checked_once_a_second);
     tcase_add_test(tcase, a_second_process_may_use_its_memory_while_it_starts);
     tcase_add_test(tcase, a_leader_that_stops_serves_a_query_without_restarting_the_second_process);
     tcase_add_test(tcase, a_query_that_crashes_never_reaches_the_first_process);
     tcase_add_test(tcase, a_timeout_names_the_restart_of_the_second_process);
-    tcase_add_loop_test(tcase, the_status_has_the_sources_of_the_second_process_only_if_they_differ, 0, 2);
+    tcase_add_loop_test(tcase, a_second_process_serves_with_equal_or_absent_hashes, 0, 3);
+    tcase_add_test(tcase, other_sources_rule_out_a_second_process_until_the_first_restarts);
+    tcase_add_loop_test(tcase, queries_stop_waiting_for_a_second_process_that_fails_or_hangs_at_its_start, 0, 2);
     tcase_add_test(tcase, a_query_that_has_ended_the_first_process_waits_for_the_second);
     tcase_add_test(tcase, the_second_process_ends_with_the_first);
     tcase_add_test(tcase, the_second_process_ends_with_the_leadership_after_its_query);

@@ -496,7 +496,7 @@ END_TEST
 /* Declares the operation, and returns its delays of watches. */
 static const struct operation_incidents *declare_rank(void) {
     struct operation_stats *stats = node_get_operation_stats(cluster_node(cluster, follower));
-    operation_stats_declare(stats, json_span_of("{\"operations\":{\"queries\":[{\"op\":\"rank\"}]}}"), false);
+    operation_stats_declare(stats, json_span_of("{\"operations\":{\"queries\":[{\"op\":\"rank\"}]}}"));
     return &stats->rows[0].incidents[OPERATION_WATCH_DELAYS];
 }
 
