@@ -16,7 +16,7 @@ class JavaScriptTest(MachineTest):
         return cluster.start().nodes[0]
 
     def get_pid(self, node: Node) -> int:
-        return self.get_result(node.query({"op": "pid"}))
+        return self.get_result(node.propose({"op": "pid"}))
 
     def test_all_loggers_reach_the_log(self) -> None:
         for kind, loggers in (("Service", ("descriptor", "stream", "thread", "queue")), ("Machine", ("descriptor", "thread", "queue"))):
@@ -60,7 +60,7 @@ class JavaScriptTest(MachineTest):
         node = self.start_program("Service")
         pid = self.get_pid(node)
         batch = [{"op": "put", "key": "a"}, {"op": "spin"}, {"op": "put", "key": "b"}]
-        response = node.ask("POST", "/v1/propose", "\n".join(map(json.dumps, batch)), {"Content-Type": "application/x-ndjson"})
+        response = node.ask("POST", "/v1/propose?timeout=20s", "\n".join(map(json.dumps, batch)), {"Content-Type": "application/x-ndjson"})
         self.assertEqual([json.loads(line).get("code") for line in response.body.splitlines()], [None, "invalid_command", None])
         self.assertEqual(self.get_result(node.query({"op": "list"})), [["a", "aa"], ["b", "bb"]])
         self.assertNotEqual(self.get_pid(node), pid)

@@ -15,7 +15,7 @@ program.command("spin", (state) => {
 });
 program.query("list", (state) => [...state]);
 program.query("after", (state, { key }) => [state.has(key), ...state.keys("", key)]);
-program.query("pid", () => process.pid);
+program.command("pid", () => process.pid);
 
 const events = [];
 function scheduleEvents() {

@@ -12,7 +12,7 @@ from raftd.machine import Refused, Service, State
 
 logging.basicConfig(stream=sys.stdout, level=logging.INFO)
 logging.info("logged before run")
-service = Service("unruly")
+service = Service("unruly", query_process=False)  # So `dump` names the process of the commands.
 
 
 @service.command
