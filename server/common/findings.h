@@ -50,7 +50,7 @@ static const struct finding_kind finding_removed = {"removed", CHECKUP_WARNING};
 /* A node runs on an older copy of its data directory, or was cloned. */
 static const struct finding_kind finding_forgot_entries = {"forgot_entries", CHECKUP_PROBLEM};
 /* A node has committed entries that the leader lacks: [older copies were put
- * back](troubleshooting.md#older-copies-were-put-back). */
+ * back](rare-failures.md#older-copies-were-put-back). */
 static const struct finding_kind finding_contradicted = {"contradicted", CHECKUP_PROBLEM};
 /* A member was added, and has not started. */
 static const struct finding_kind finding_member_unstarted = {"member_unstarted", CHECKUP_HINT};
@@ -81,7 +81,7 @@ static const struct finding_kind finding_disk_unwritable = {"disk_unwritable", C
 static const struct finding_kind finding_disk_nearly_full = {"disk_nearly_full", CHECKUP_WARNING};
 /* A disk will be full within 6 hours. A hint once it fills more slowly. */
 static const struct finding_kind finding_disk_filling = {"disk_filling", CHECKUP_WARNING};
-/* A running node has [lost a file](troubleshooting.md#files-were-deleted) that it needs to start. Take a backup now. */
+/* A running node has [lost a file](rare-failures.md#files-were-deleted) that it needs to start. Take a backup now. */
 static const struct finding_kind finding_files_deleted = {"files_deleted", CHECKUP_PROBLEM};
 /* A node has repaired such a loss. */
 static const struct finding_kind finding_files_repaired = {"files_repaired", CHECKUP_WARNING};
@@ -110,7 +110,7 @@ static const struct finding_kind finding_timer_fails = {"timer_fails", CHECKUP_W
 static const struct finding_kind finding_timers_late = {"timers_late", CHECKUP_HINT};
 /* A `Refused` has [ended a timer](machine-libraries.md#timers-that-fail) within the last 5 minutes. */
 static const struct finding_kind finding_timer_refused = {"timer_refused", CHECKUP_HINT};
-/* A service's [slow queries delay writes](troubleshooting.md#when-your-service-fails), because the leader has no second
+/* A service's [slow queries delay writes](machine-libraries.md#the-second-process), because the leader has no second
  * process for them: memory is short, its start fails, or the files have changed without a restart. */
 static const struct finding_kind finding_shared_process = {"shared_process", CHECKUP_HINT};
 /* An [operation](metrics.md#operations) of the service has failed within the last 5 minutes. */

@@ -68,7 +68,7 @@ static const struct problem_row rows[PROBLEM_CODE_COUNT] = {
     /* A new member does not respond, or makes no progress. Retry: after that is fixed. */
     [PROBLEM_CATCH_UP_FAILED] = {"catch_up_failed", "A new member did not catch up", 504},
     /* The disks have no space for commands, the state has reached its [quota](limits.md#quota), or nodes have
-     * [lost files](troubleshooting.md#files-were-deleted) or [cannot write](troubleshooting.md#a-node-cannot-write).
+     * [lost files](rare-failures.md#files-were-deleted) or [cannot write](troubleshooting.md#a-node-cannot-write).
      * `detail` names the cause. Retry: after you have followed the doctor's advice. */
     [PROBLEM_STORAGE_FULL] = {"storage_full", "Storage full", 507},
     /* The node is out of service, or belongs to no cluster yet. Retry: on another node. */

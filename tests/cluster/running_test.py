@@ -102,27 +102,31 @@ class RunningTest(LoggedTest):
 
     def manage_tokens(self):
         self.follow("tokens", "search' >>", NODES)
-        self.check_output("tokens", "/v1/whoami")
+        self.check_output("tokens", '"name":"search"')
         self.follow("tokens", "billing' >>", NODES)
         self.check_output("tokens", "/v1/kv/greeting")
         self.follow("tokens", "/ search$/d", NODES)
-        self.wait_for_output(1, find_block("tokens", "/v1/whoami").replace("curl", "curl -o /dev/null -w '%{http_code}'"), ["401"])
+        self.check_output("tokens", "unauthorized")
         self.run_on(DESK, "cd raftd-secrets\n" + find_block("tokens", "/CN=reports"))
-        line, request = re.findall(r"`((?:certificate|curl) [^`]*reports[^`]*)`", manual.page("docs/tokens.md"))
-        self.run_on(1, f"echo {line} >>/etc/raftd/tokens")
-        self.wait_for_output(DESK, f"cd raftd-secrets; {request} | grep -c reports || true", ["1"])
+        self.follow("tokens", "certificate read", [1])
+        block = find_block("tokens", "--cert reports.pem")
+        self.wait_for_output(DESK, "cd raftd-secrets\n" + block, re.findall(r"^# (.*)", block, re.MULTILINE))
 
     def renew_certificates(self):
-        self.make_certificates(NODES)
+        self.follow("tls", "for id in", [DESK])
         self.follow("tls", "rm -r raftd-secrets", NODES)
         self.wait_for_output(DESK, "openssl s_client node2:8001 | openssl x509 -noout -serial",
                              self.run_on(DESK, "openssl x509 -noout -serial -in raftd-secrets/node2/node.pem"))
 
     def change_members(self):
-        self.prepare([NEW_NODE])
-        block = find_block("members", "RAFTD_JOIN")
+        self.follow("members", "openssl req", [DESK])
+        self.follow("members", "apt-get install", [NEW_NODE])
+        for name in re.findall(r"`/(etc/\S+)`", manual.page("docs/members.md", "Add a node")):
+            shutil.copy(self.path(1, name), self.path(NEW_NODE, name))
+        self.follow("members", "RAFTD_JOIN", [NEW_NODE])
+        block = find_block("members", "systemctl start")
         self.wait_for_output(NEW_NODE, block, re.findall(r"^# (.*)", block, re.MULTILINE))
-        self.follow("members", "members remove", [1])
+        self.check_output("members", "members remove")
         self.run_on(NEW_NODE, "systemctl stop raftd")
         self.follow("running", "mv /var/lib/raftd/", [3])
         self.follow("members", "RAFTD_REPLACE", [3])
@@ -142,6 +146,7 @@ class RunningTest(LoggedTest):
         self.assertEqual(self.run_on(3, "raftctl get greeting"), ["hello"])
 
     def recover_survivor(self):
+        self.check_output("troubleshooting", "consistency=stale")
         self.follow("troubleshooting", "raftd inspect", NODES)
         self.run_on(1, find_block("troubleshooting", "raftd recover").replace("raftd recover", "raftd recover --yes"))
         self.assertEqual(self.run_on(1, "raftctl put color blue; raftctl get greeting"), ["OK", "hello"])
