@@ -1,5 +1,5 @@
 // The commands that the page offers for a cluster of docker-compose.yml, to be run in the folder of that file. Pure, so that the
-// container tests can run them, and compare them with the doctor's (server/common/service.c).
+// container tests can run them, and compare them with the doctor's (server/common/process_manager.c).
 
 import { shellQuote } from "./format.js";
 

@@ -13,7 +13,7 @@
 #include "server/base/standard_streams.h"
 #include "server/common/diagnostics.h"
 #include "server/common/heap.h"
-#include "server/common/service.h"
+#include "server/common/process_manager.h"
 #include "server/machine/plugin/machine_exec.h"
 #include "server/bootstrap/audit_path.h"
 #include "server/bootstrap/marks.h"

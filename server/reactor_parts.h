@@ -2,7 +2,7 @@
 #ifndef RAFTD_REACTOR_PARTS_H
 #define RAFTD_REACTOR_PARTS_H
 
-#include "server/common/service.h"
+#include "server/common/process_manager.h"
 #include "server/reactor.h"
 
 #include "api/api.h"

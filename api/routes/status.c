@@ -7,7 +7,7 @@
 #include "api/routes/operations.h"
 #include "api/routes/snapshot.h"
 
-#include "server/common/service.h"
+#include "server/common/process_manager.h"
 #include "server/json/base64.h"
 #include "server/machine/prefixes.h"
 #include "server/machine/registry.h"

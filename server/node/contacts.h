@@ -13,7 +13,7 @@ struct node;
 
 enum { CONTACTS_WHY_SIZE = 128 };
 
-/* The state of server/node/links.h for one member. */
+/* The state of server/node/links/links.h for one member. */
 struct contact_link {
     bool is_checked;             /* This node checks the member regularly. */
     uint64_t checked_ms;         /* The start of the last check. */

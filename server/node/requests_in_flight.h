@@ -30,7 +30,7 @@ struct requests_in_flight {
     struct call *list; /* Owned. */
     size_t count;
     size_t capacity;
-    raft_term settled_term; /* No call waits for the leader of an earlier term (server/node/replaced_leader.h). */
+    raft_term settled_term; /* No call waits for the leader of an earlier term (server/node/links/replaced_leader.h). */
 };
 
 void requests_in_flight_clear(struct requests_in_flight *calls);

@@ -136,7 +136,7 @@ struct message_request {
     bool state_full;    /* APPEND_ENTRIES: the leader's state has reached its quota. */
     bool has_users;     /* APPEND_ENTRIES: the leader's node_knows_users. */
     bool is_anonymous;  /* TRANSFER, CHANGE: see node_set_anonymous. */
-    bool survey;        /* APPEND_ENTRIES: the receiver is to check its links to all voters (server/node/links.h). */
+    bool survey;        /* APPEND_ENTRIES: the receiver is to check its links to all voters (server/node/links/links.h). */
     size_t full_count;  /* APPEND_ENTRIES: the number of members whose disks have no space for commands. */
     raft_node_id full_members[RAFT_MEMBERS_MAX];
     struct message_disk_error disk_error; /* APPEND_ENTRIES: one of the voters that have such an error, if any has. */

@@ -4,7 +4,7 @@
 #include "server/base/command_line.h"
 #include "server/base/memory.h"
 #include "server/access/token_file.h"
-#include "server/common/service.h"
+#include "server/common/process_manager.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -15,7 +15,7 @@
 #include "server/access/token_warnings.h"
 #include "server/base/command_line.h"
 #include "server/common/findings.h"
-#include "server/common/service.h"
+#include "server/common/process_manager.h"
 #include "server/machine/service/operation_stats.h"
 #include "server/node/events.h"
 #include "server/members/members.h"

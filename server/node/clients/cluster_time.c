@@ -7,7 +7,7 @@
 #include "server/node/handover.h"
 #include "server/node/membership/admission.h"
 #include "server/node/node_state.h"
-#include "server/node/service_program.h"
+#include "server/node/program/service_program.h"
 
 #include <assert.h>
 

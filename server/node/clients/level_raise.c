@@ -8,7 +8,7 @@
 #include "server/node/membership/admission.h"
 #include "server/node/membership/member_change_leader.h"
 #include "server/node/node_state.h"
-#include "server/node/peer_table.h"
+#include "server/node/links/peer_table.h"
 
 #include <inttypes.h>
 #include <stdio.h>

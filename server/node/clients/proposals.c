@@ -10,10 +10,10 @@
 #include "server/node/clients/state_quota.h"
 #include "server/node/disk_space.h"
 #include "server/node/handover.h"
-#include "server/node/machine_failures.h"
+#include "server/node/program/machine_failures.h"
 #include "server/node/membership/admission.h"
 #include "server/node/node_state.h"
-#include "server/node/service_program.h"
+#include "server/node/program/service_program.h"
 #include "server/node/traces.h"
 #include "server/sessions/stamp.h"
 

@@ -5,7 +5,7 @@
 #include "server/base/table.h"
 #include "server/base/work.h"
 #include "server/common/account.h"
-#include "server/node/clients/queries.h"
+#include "server/node/program/queries.h"
 #include "server/node/contradiction.h"
 #include "server/node/node_state.h"
 #include "server/node/outcomes.h"

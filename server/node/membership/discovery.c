@@ -6,7 +6,7 @@
 #include "server/node/contacts.h"
 #include "server/node/membership/formation.h"
 #include "server/node/node_state.h"
-#include "server/node/peer_table.h"
+#include "server/node/links/peer_table.h"
 
 #include <inttypes.h>
 #include <stdio.h>

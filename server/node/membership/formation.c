@@ -4,7 +4,7 @@
 #include "server/node/contacts.h"
 #include "server/node/membership/admission.h"
 #include "server/node/node_state.h"
-#include "server/node/peer_table.h"
+#include "server/node/links/peer_table.h"
 
 #include <assert.h>
 #include <inttypes.h>

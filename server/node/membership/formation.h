@@ -8,8 +8,9 @@
  * FORMED starts the consensus module.
  *
  * Nobody campaigns, votes or serves before FORMED, and FORMED needs every founding member's disk, so while one disk of the
- * list survives, the list cannot form a second cluster. Each node only asks (server/node/peer_table.h) and decides for
- * itself (server/node/membership/rules.h); any of them may be killed at any step and goes on where its disk says it was.
+ * list survives, the list cannot form a second cluster. Each node only asks (server/node/links/peer_table.h) and decides
+ * for itself (server/node/membership/rules.h); any of them may be killed at any step and goes on where its disk says it
+ * was.
  *
  * A node that comes back with a blank disk under a known id finds another incarnation in its place in the configuration: it
  * is no member, stays BLANK and says so (§3.8: it may have voted and forgotten it). So does one that was removed. With

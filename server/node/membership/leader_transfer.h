@@ -3,7 +3,7 @@
 #ifndef RAFTD_LEADER_TRANSFER_H
 #define RAFTD_LEADER_TRANSFER_H
 
-#include "server/node/pending.h"
+#include "server/node/links/pending.h"
 
 struct leader_transfer {
     struct pending_list requests;

@@ -9,7 +9,7 @@
 #include "server/node/membership/leaderless.h"
 #include "server/node/handover.h"
 #include "server/node/node_state.h"
-#include "server/node/peer_table.h"
+#include "server/node/links/peer_table.h"
 #include "server/raft/membership.h"
 #include "server/raft/quorum.h"
 

@@ -9,7 +9,7 @@
 #define RAFTD_MEMBER_REQUESTS_H
 
 #include "server/node/membership/member_change_leader.h"
-#include "server/node/pending.h"
+#include "server/node/links/pending.h"
 
 struct member_requests {
     struct pending_list requests;

@@ -5,7 +5,7 @@
 #include "server/node/contacts.h"
 #include "server/node/membership/member_requests.h"
 #include "server/node/node_state.h"
-#include "server/node/peer_table.h"
+#include "server/node/links/peer_table.h"
 #include "server/node/requests_in_flight.h"
 
 #include <inttypes.h>

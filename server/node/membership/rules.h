@@ -6,7 +6,7 @@
 #ifndef RAFTD_RULES_H
 #define RAFTD_RULES_H
 
-#include "server/node/peer_table.h"
+#include "server/node/links/peer_table.h"
 
 /* Ends a message about a provisional cluster that may have lost its majority. */
 #define RULES_RESTORE_REMEDY ". No leader: if a member was lost before any write, empty all and restore again"

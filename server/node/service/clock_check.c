@@ -2,7 +2,7 @@
 
 #include "server/base/min_max.h"
 #include "server/node/handover.h"
-#include "server/node/links.h"
+#include "server/node/links/links.h"
 #include "server/node/service/clock_votes.h"
 
 #include <stdlib.h>

@@ -11,7 +11,7 @@
 #include "server/node/service/clock_check.h"
 #include "server/node/service/service_batch.h"
 #include "server/node/service/timers.h"
-#include "server/node/service_program.h"
+#include "server/node/program/service_program.h"
 
 #include <stdlib.h>
 

@@ -5,7 +5,7 @@
 #include "server/node/node_state.h"
 #include "server/node/outcomes.h"
 #include "server/node/service/clock_check.h"
-#include "server/node/service_program.h"
+#include "server/node/program/service_program.h"
 
 #include <stdlib.h>
 

@@ -5,7 +5,7 @@
 #ifndef RAFTD_SNAPSHOT_REQUESTS_H
 #define RAFTD_SNAPSHOT_REQUESTS_H
 
-#include "server/node/pending.h"
+#include "server/node/links/pending.h"
 #include "server/node/snapshots/snapshot_taking.h"
 
 /* How long a request without a timeout waits for the file to be written and verified. It is long because a retry would not

@@ -5,7 +5,7 @@
 #include "server/base/memory.h"
 #include "server/node/contradiction.h"
 #include "server/node/disk_space.h"
-#include "server/node/links.h"
+#include "server/node/links/links.h"
 #include "server/node/node_state.h"
 #include "server/node/requests_in_flight.h"
 #include "server/node/service/clock_check.h"

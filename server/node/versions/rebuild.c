@@ -2,7 +2,7 @@
 
 #include "server/base/min_max.h"
 #include "server/node/clients/proposals.h"
-#include "server/node/machine_failures.h"
+#include "server/node/program/machine_failures.h"
 #include "server/node/snapshots/replay_check.h"
 #include "server/node/snapshots/restoring.h"
 #include "server/node/snapshots/snapshots.h"

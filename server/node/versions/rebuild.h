@@ -1,4 +1,4 @@
-/* Recovers from the failures of a library or a program (server/node/machine_failures.h).
+/* Recovers from the failures of a library or a program (server/node/program/machine_failures.h).
  *
  * If a program loses its state, a second applier loads the snapshot or checkpoint into a new process, and replays the log
  * up to the applied index. It then replaces the lost state, so the applied index never goes back.
@@ -9,7 +9,7 @@
 #ifndef RAFTD_REBUILD_H
 #define RAFTD_REBUILD_H
 
-#include "server/node/machine_failures.h"
+#include "server/node/program/machine_failures.h"
 #include "server/node/node_state.h"
 
 struct rebuild {

@@ -3,7 +3,7 @@
 
 #include "server/base/fail.h"
 #include "server/base/min_max.h"
-#include "server/node/service_program.h"
+#include "server/node/program/service_program.h"
 
 enum { DELAY_MS_MAX = 500, CALM_DELAY_MS_MAX = 20, PROCESS_BYTES = 30 * 1024 * 1024 };
 

@@ -4,7 +4,7 @@
 #include "server/base/min_max.h"
 #include "server/machine/service/service_state.h"
 #include "server/node/service/timers.h"
-#include "server/node/service_program.h"
+#include "server/node/program/service_program.h"
 
 enum { HOUR_MS = 3600000, FAILURES_TO_PASS = 3 };
 

@@ -2,7 +2,7 @@
  * The result is a hash of all that it has read. */
 #include "parts.h"
 
-#include "server/node/service_program.h"
+#include "server/node/program/service_program.h"
 
 enum { EARLY_MS = 9000 /* No node refreshes a query this soon after its last run, whatever its clock's drift. */ };
 

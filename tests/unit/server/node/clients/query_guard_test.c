@@ -1,5 +1,5 @@
 /* A query that changes the state of a built-in state machine ends the process. */
-#include "server/node/clients/queries.h"
+#include "server/node/program/queries.h"
 
 #include "tests/unit/server/cluster.h"
 #include "tests/support/check_main.h"

@@ -1,6 +1,6 @@
 /* Tests forwarded commands with an idempotency key whose response is lost. */
 #include "server/node/clients/resends.h"
-#include "server/node/lag.h"
+#include "server/node/links/lag.h"
 #include "server/node/retries.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/server/cluster_members.h"

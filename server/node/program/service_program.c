@@ -1,7 +1,7 @@
-#include "server/node/service_program.h"
+#include "server/node/program/service_program.h"
 
 #include "server/base/min_max.h"
-#include "server/node/machine_failures.h"
+#include "server/node/program/machine_failures.h"
 #include "server/node/node_state.h"
 
 #include <assert.h>

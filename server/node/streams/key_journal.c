@@ -1,4 +1,4 @@
-#include "server/node/clients/key_journal.h"
+#include "server/node/streams/key_journal.h"
 
 #include "server/base/memory.h"
 

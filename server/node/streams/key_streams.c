@@ -1,5 +1,5 @@
 /* Sends the changes of keys to their streams. key_streams.h describes the parts. */
-#include "server/node/clients/key_streams.h"
+#include "server/node/streams/key_streams.h"
 
 #include "server/base/list.h"
 #include "server/base/memory.h"
@@ -11,7 +11,7 @@
 #include "server/machine/btree/cow_garbage.h"
 #include "server/machine/btree/key_walk.h"
 #include "server/machine/registry.h"
-#include "server/node/clients/query_watches.h"
+#include "server/node/streams/query_watches.h"
 #include "server/node/clients/reads.h"
 #include "server/node/node_state.h"
 

@@ -10,8 +10,8 @@
 #define RAFTD_KEY_STREAMS_H
 
 #include "server/machine/btree/cow_tree.h"
-#include "server/node/clients/key_journal.h"
-#include "server/node/clients/key_topics.h"
+#include "server/node/streams/key_journal.h"
+#include "server/node/streams/key_topics.h"
 #include "server/node/key_stream.h"
 
 struct key_streams {

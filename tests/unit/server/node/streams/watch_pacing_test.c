@@ -1,5 +1,5 @@
 /* The times at which watched queries may run. */
-#include "server/node/clients/watch_pacing.h"
+#include "server/node/streams/watch_pacing.h"
 
 #include "tests/support/check_main.h"
 

@@ -1,12 +1,12 @@
-#include "server/node/clients/queries.h"
+#include "server/node/program/queries.h"
 
 #include "server/base/work.h"
 #include "server/machine/operation.h"
 #include "server/machine/registry.h"
-#include "server/node/clients/service_queries.h"
-#include "server/node/machine_failures.h"
+#include "server/node/program/service_queries.h"
+#include "server/node/program/machine_failures.h"
 #include "server/node/node_state.h"
-#include "server/node/service_program.h"
+#include "server/node/program/service_program.h"
 
 #include <inttypes.h>
 

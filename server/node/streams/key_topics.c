@@ -1,4 +1,4 @@
-#include "server/node/clients/key_topics.h"
+#include "server/node/streams/key_topics.h"
 
 #include "server/base/memory.h"
 #include "server/base/table.h"

@@ -6,7 +6,7 @@
 #define RAFTD_READ_SETS_H
 
 #include "server/common/account.h"
-#include "server/node/clients/key_topics.h"
+#include "server/node/streams/key_topics.h"
 #include "server/node/node.h"
 
 /* The reads of one run of a query. Zero-initialise before use. */

@@ -7,7 +7,7 @@
 #define RAFTD_SERVICE_QUERIES_H
 
 #include "server/machine/service/runner.h"
-#include "server/node/clients/queries.h"
+#include "server/node/program/queries.h"
 
 struct service_queries {
     struct runner *runner; /* The runner of the current query; NULL if there is no query. */

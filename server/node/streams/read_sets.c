@@ -1,10 +1,10 @@
-#include "server/node/clients/read_sets.h"
+#include "server/node/streams/read_sets.h"
 
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
 #include "server/base/work.h"
 #include "server/machine/service/service_state.h"
-#include "server/node/clients/key_streams.h"
+#include "server/node/streams/key_streams.h"
 #include "server/node/node_state.h"
 
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-#include "server/node/clients/watch_pacing.h"
+#include "server/node/streams/watch_pacing.h"
 
 #include "server/base/min_max.h"
 #include "server/machine/service/operation_stats.h"

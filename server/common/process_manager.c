@@ -1,4 +1,4 @@
-#include "server/common/service.h"
+#include "server/common/process_manager.h"
 
 #include "server/base/text.h"
 

@@ -1,8 +1,8 @@
-#include "server/node/lag.h"
+#include "server/node/links/lag.h"
 
 #include "server/base/min_max.h"
 #include "server/node/disk_watch.h"
-#include "server/node/links.h"
+#include "server/node/links/links.h"
 #include "server/node/node_state.h"
 
 #include <inttypes.h>

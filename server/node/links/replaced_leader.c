@@ -1,10 +1,10 @@
-#include "server/node/replaced_leader.h"
+#include "server/node/links/replaced_leader.h"
 
 #include "server/base/min_max.h"
 #include "server/node/failovers.h"
 #include "server/node/node_state.h"
 #include "server/node/own_membership.h"
-#include "server/node/peer_table.h"
+#include "server/node/links/peer_table.h"
 
 /* Returns true if no entry of `term` can ever be committed at `index` or above, because terms never decrease in a log. */
 static bool has_term_ended(const struct node *node, raft_term term, raft_index index) {

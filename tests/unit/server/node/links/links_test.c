@@ -1,5 +1,5 @@
 /* Leadership and readiness while calls fail in one direction. */
-#include "server/node/links.h"
+#include "server/node/links/links.h"
 #include "tests/unit/server/cluster.h"
 #include "tests/support/check_main.h"
 

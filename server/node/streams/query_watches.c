@@ -1,4 +1,4 @@
-#include "server/node/clients/query_watches.h"
+#include "server/node/streams/query_watches.h"
 
 #include "server/base/list.h"
 #include "server/base/memory.h"
@@ -9,7 +9,7 @@
 #include "server/machine/service/operation_stats.h"
 #include "server/node/clients/reads.h"
 #include "server/node/node_state.h"
-#include "server/node/service_program.h"
+#include "server/node/program/service_program.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* Readiness of a node whose state falls behind. links_test.c has the followers that get no entries. */
-#include "server/node/lag.h"
+#include "server/node/links/lag.h"
 #include "tests/unit/server/cluster.h"
 #include "tests/support/check_main.h"
 

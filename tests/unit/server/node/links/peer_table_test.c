@@ -1,5 +1,5 @@
 /* Probing other nodes through the peer table. */
-#include "server/node/peer_table.h"
+#include "server/node/links/peer_table.h"
 #include "tests/unit/server/cluster_forming.h"
 #include "tests/support/check_main.h"
 

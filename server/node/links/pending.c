@@ -1,4 +1,4 @@
-#include "server/node/pending.h"
+#include "server/node/links/pending.h"
 
 #include "server/base/memory.h"
 #include "server/base/min_max.h"

@@ -14,9 +14,9 @@
 #ifndef RAFTD_QUERY_WATCHES_H
 #define RAFTD_QUERY_WATCHES_H
 
-#include "server/node/clients/queries.h"
-#include "server/node/clients/read_sets.h"
-#include "server/node/clients/watch_pacing.h"
+#include "server/node/program/queries.h"
+#include "server/node/streams/read_sets.h"
+#include "server/node/streams/watch_pacing.h"
 #include "server/node/node.h"
 
 enum query_watches_state {

@@ -1,4 +1,4 @@
-#include "server/node/peer_table.h"
+#include "server/node/links/peer_table.h"
 
 #include "server/base/memory.h"
 #include "server/node/node_state.h"

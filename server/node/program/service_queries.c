@@ -1,10 +1,10 @@
-#include "server/node/clients/service_queries.h"
+#include "server/node/program/service_queries.h"
 
 #include "server/base/min_max.h"
 #include "server/base/work.h"
 #include "server/node/node_state.h"
 #include "server/node/outcomes.h"
-#include "server/node/service_program.h"
+#include "server/node/program/service_program.h"
 
 #include <assert.h>
 

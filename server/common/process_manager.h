@@ -1,6 +1,6 @@
 /* Detects the manager of this process, and words commands for it, so that advice can be pasted. */
-#ifndef RAFTD_SERVICE_H
-#define RAFTD_SERVICE_H
+#ifndef RAFTD_PROCESS_MANAGER_H
+#define RAFTD_PROCESS_MANAGER_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,4 +1,4 @@
-#include "server/node/clients/key_streams.h"
+#include "server/node/streams/key_streams.h"
 
 #include "server/base/work.h"
 #include "server/common/account.h"

@@ -1,4 +1,4 @@
-#include "server/node/links.h"
+#include "server/node/links/links.h"
 
 #include "server/base/min_max.h"
 #include "server/node/contacts.h"

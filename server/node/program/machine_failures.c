@@ -1,4 +1,4 @@
-#include "server/node/machine_failures.h"
+#include "server/node/program/machine_failures.h"
 
 #include "server/base/text.h"
 #include "server/node/node_state.h"
