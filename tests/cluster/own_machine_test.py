@@ -6,6 +6,7 @@ import re
 import shutil
 import subprocess
 import tempfile
+import textwrap
 import unittest
 
 import manual
@@ -69,9 +70,10 @@ class OwnMachineTest(ClusterTest):
         run("make", "-C", folder, STRICT)
         return os.path.join(folder, "queue.so")
 
-    def test_the_shown_function_is_that_of_the_queue(self):
+    def test_the_shown_code_is_that_of_the_queue(self):
+        shown = re.search(r"^```c\n(.*?)^```$", chapter(), re.DOTALL | re.MULTILINE)[1]
         with open(QUEUE, encoding="utf-8") as file:
-            self.assertIn(re.search(r"^```c\n(.*?)^```$", chapter(), re.DOTALL | re.MULTILINE)[1], file.read())
+            self.assertIn(textwrap.indent(shown, " " * 8), file.read())
         self.assertIn("cp server/machine/examples/queue.c queue/queue.c", chapter())
 
     def test_the_chapters_commands_give_the_chapters_answers(self):

@@ -138,7 +138,7 @@ class RunningTest(LoggedTest):
         self.follow("running", "mv /var/lib/raftd/", NODES)
         self.follow("backup", "RAFTD_CLUSTER=", NODES)
         self.follow("backup", "echo RAFTD_RESTORE", [1])
-        start, wait = find_block("backup", "systemctl start").splitlines()
+        start, wait, _output = find_block("backup", "systemctl start").splitlines()
         for command in (start, wait):
             for number in NODES:
                 self.run_on(number, command)
