@@ -42,7 +42,7 @@ uint64_t inodes_count_free(int directory) {
         return count;
     }
     if (!create_empty_file(directory, PROBE_NAME)) {
-        return errno == ENOSPC ? 0 : UINT64_MAX;
+        return failure_is_full(errno) ? 0 : UINT64_MAX;
     }
     (void)unlinkat(directory, PROBE_NAME, 0);
     count = read_free_count(directory);
@@ -83,14 +83,15 @@ void inodes_release_all(int data_directory) {
 }
 
 bool inodes_release_one(int data_directory) {
-    if (errno != ENOSPC) {
+    const int error = errno;
+    if (!failure_is_full(error)) {
         return false;
     }
     bool has_released = false;
     for (unsigned number = INODES_RESERVE; number > INODES_SLACK && !has_released; number--) {
         has_released = unlinkat(data_directory, format_spare_name(number).text, 0) == 0;
     }
-    errno = ENOSPC;
+    errno = error;
     return has_released;
 }
 

@@ -66,11 +66,12 @@ START_TEST(other_files_leave_the_log_its_part_of_the_reserve) {
         errno = EACCES;
         ck_assert(!inodes_release_one(directory));
         unsigned count = 0;
-        errno = ENOSPC;
+        const int error = round == 0 ? ENOSPC : EDQUOT;
+        errno = error;
         while (inodes_release_one(directory)) {
             count++;
         }
-        ck_assert_int_eq(errno, ENOSPC);
+        ck_assert_int_eq(errno, error);
         ck_assert_uint_eq(count, INODES_RESERVE - INODES_SLACK);
     }
     inodes_release_all(directory);
