@@ -9,6 +9,7 @@
 #include "server/subcommands/local_node.h"
 #include "server/base/error_text.h"
 #include "server/base/memory.h"
+#include "server/base/min_max.h"
 #include "server/base/plain_locale.h"
 #include "server/base/standard_streams.h"
 #include "server/common/diagnostics.h"
@@ -415,7 +416,8 @@ static enum raftd_end read_options(struct raftd *node, const struct raftd_option
     }
     node->diagnostics = (struct diagnostics){
         .descriptor = STDERR_FILENO,
-        .level = node->options.log_level,
+        /* The warnings of a dry run are part of its result. */
+        .level = node->options.dry_run ? MIN(node->options.log_level, DIAGNOSTICS_WARNING) : node->options.log_level,
         .json = node->options.log_json,
         .node_id = node->options.id,
     };

@@ -107,15 +107,20 @@ check_code() {
     check_volume || return 1
     for node in "${nodes[@]}"; do
         output=$(check_start "$node" "RAFTD_MACHINE=$machine" 2>&1) || reject_code "$output"
+        echo "$output"
     done
 }
 
-# Prints the title and runs the command. Its output appears only if it fails.
+# Prints the title and runs the command. Shows the warnings of nodes, and the whole output only after a failure.
 run_step() { # TITLE COMMAND...
     local output status=0
     echo "$1"
-    output=$("${@:2}" 2>&1) || status=$?
-    [ $status = 0 ] || echo "$output" >&2
+    output=$("${@:2}" 2>&1 </dev/null) || status=$? # Compose would wait at a prompt that is not shown.
+    if [ $status = 0 ]; then
+        grep -E '^[^ ]+Z warning ' <<<"$output" >&2 || true
+    else
+        echo "$output" >&2
+    fi
     return $status
 }
 

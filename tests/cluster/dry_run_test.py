@@ -141,7 +141,7 @@ class DryRunTest(ClusterTest):
         for pattern in "snapshots/*.snapshot", "log.db/CURRENT", "identity":
             lost, = data.glob(pattern)
             lost.unlink()
-            self.assertRegex(self.check(0, "hashmap"), f"a restart will fail.*{data}.*{lost.name}")
+            self.assertRegex(self.check(0, "hashmap", "--log-level", "error"), f"a restart will fail.*{data}.*{lost.name}")
         self.node.thaw()
         self.node.stop()
         self.assertTrue(self.can_start())
