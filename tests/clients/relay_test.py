@@ -10,6 +10,8 @@ from relays import BANK, Relay
 
 BALANCE = """    if account == "refused" and state.get(account) == 1:
         raise Refused("the account is blocked")
+    if account == "rich":
+        return 2**60 + 1
     return str(state.get(account, 0)) + " " * 500_000 * (account == "large")
 """
 
@@ -73,6 +75,11 @@ class PythonTest(ClusterTest):
         relay.wait_for_balance([other], relay.deposit("other"))
         balance = relay.deposit("refused")
         relay.wait_for_balance([relay.open_tab("refused")], balance)
+
+    def test_large_integer_keeps_its_digits(self) -> None:
+        tab = self.relay.open_tab("rich")
+        self.relay.wait_for_balance([tab], 0)
+        self.assertEqual(tab.arrivals[0][0], 2**60 + 1)
 
     def test_bad_names_are_rejected(self) -> None:
         for name in ("a" * 41, "ann%0A", "payment%2F1", "a%22,%22op%22:%22other", "__proto__"):
