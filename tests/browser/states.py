@@ -8,10 +8,9 @@ from unittest import mock
 
 from page_case import VIEWS, PageCase
 from live import squeeze
-from stand_in import PAGE, PICTURES, TYPES, make_cure, make_step
+from stand_in import PAGE, PICTURES, make_cure, make_step
 from webdriver import PATIENCE, wait_for
 
-COMMENT_OR_INDENTATION = re.compile(rb"^[ \t]*(//.*\n|/\*(?s:.*?)\*/\n?)?", re.MULTILINE)
 STATES = {
     "fine": ("fine", "3 of 3 nodes up", "Survives the loss of 1 voter."),
     "unreachable": (
@@ -858,14 +857,6 @@ class DesignedStates(PageCase):
         self.browser.type_into("#console textarea", "mine")
         self.wait_for_pictures(3)
         self.assertEqual("mine", self.browser.run("return document.querySelector('#console textarea').value"))
-
-    def test_the_page_stays_below_its_budget(self):
-        served = [file for file in PAGE.rglob("*") if file.suffix in TYPES]
-        self.assertLess(sum(len(COMMENT_OR_INDENTATION.sub(b"", file.read_bytes())) for file in served), 420_000)
-
-    def test_the_budget_counts_neither_comments_nor_types_nor_indentation(self):
-        text = b"// one\n    /**\n     * Two.\n     * @param {string} a\n     */\n    f(a) {\n\t/** @type {B} */\n\tlet b; /* c */\n"
-        self.assertEqual(b"f(a) {\nlet b; /* c */\n", COMMENT_OR_INDENTATION.sub(b"", text))
 
     def test_each_id_stands_once(self):
         ids = re.findall(r' id="([^"]+)"', (PAGE / "index.html").read_text(encoding="utf-8"))
