@@ -10,7 +10,10 @@ import { principal } from "./principal.js";
 import { hasToken } from "./token.js";
 import { newestConfiguration } from "./verdict.js";
 
-/** @typedef {ReturnType<typeof describeMember> & {url?: string, role?: string}} Member A new member also has `url` and `role`. */
+/**
+ * A new member also has `url` and `role`.
+ * @typedef {ReturnType<typeof describeMember> & {url?: string, role?: string}} Member
+ */
 
 /**
  * @typedef {object} Action
@@ -31,7 +34,8 @@ import { newestConfiguration } from "./verdict.js";
 export const giveUpMs = 63000;
 
 /**
- * Returns what the actions need to know of a member and its cluster. `others` are the IDs of the other voters, `running` those of them that respond.
+ * Returns what the actions need to know of a member and its cluster. `others` are the IDs of the other voters,
+ * `running` those of them that respond.
  * @param {Cluster | undefined} cluster
  * @param {number} [id]
  * @param {number} [selfId]
@@ -48,26 +52,49 @@ export function describeMember(cluster, id, selfId) {
     const running = others.filter(isUp);
     const compose = hasService(id) ? findCompose(nodes) : undefined;
     const cleanup = compose && planRemoval(compose, id, nodes.map((node) => node.id));
-    return { id, leader, others, running, spare: running.length - needed(others), isVoter, isLearner, isUp: isUp(id), isSelf: id === selfId, compose, cleanup };
+    const spare = running.length - needed(others);
+    return {
+        id,
+        leader,
+        others,
+        running,
+        spare,
+        isVoter,
+        isLearner,
+        isUp: isUp(id),
+        isSelf: id === selfId,
+        compose,
+        cleanup,
+    };
 }
 
 /** @param {Member} member */
 function warnOfRemoval({ isVoter, others, running, spare }) {
     if (!isVoter) return "";
     const away = others.filter((id) => !running.includes(id));
-    if (spare < 0) return `${nameNodes(away)} ${away.length === 1 ? "does" : "do"} not respond, so the remaining voters would have no majority. Start enough of them first.`;
-    if (others.length === 1) return `Only node ${others[0]} will vote. If it fails, the cluster stops; if its disk is lost, the data may be lost too.`;
+    if (spare < 0) {
+        const absence = `${nameNodes(away)} ${away.length === 1 ? "does" : "do"} not respond`;
+        return `${absence}, so the remaining voters would have no majority. Start enough of them first.`;
+    }
+    if (others.length === 1) {
+        const risk = "If it fails, the cluster stops; if its disk is lost, the data may be lost too.";
+        return `Only node ${others[0]} will vote. ${risk}`;
+    }
     return spare === 0 ? "The cluster will then need every running voter. If one more fails, writes stop." : "";
 }
 
 /** @param {Member} member */
 function describeRemoval({ id, leader, isVoter, isUp, isSelf, others, spare, cleanup }) {
+    const remaining = `${plural(others.length, "voter remains", "voters remain")}, and a majority is ${needed(others)}.`;
+    const isOnlyStopped = cleanup && !cleanup.isFinal;
     return [
-        isVoter ? `${plural(others.length, "voter remains", "voters remain")}, and a majority is ${needed(others)}.` : "It does not vote, so the majority stays the same.",
+        isVoter ? remaining : "It does not vote, so the majority stays the same.",
         isVoter && spare > 0 && `The cluster then survives the loss of ${plural(spare, "node")}.`,
         id === leader && "The node transfers its leadership first.",
         isUp && `${id === leader ? "Then it" : "The node"} stops serving its clients, and keeps its data directory.`,
-        cleanup && !cleanup.isFinal && "With docker-compose.yml, resize.sh shrinks the cluster from its last node, down to three. To renew this node, use Replace.",
+        isOnlyStopped &&
+            "With docker-compose.yml, resize.sh shrinks the cluster from its last node, down to three. " +
+            "To renew this node, use Replace.",
         isSelf && "This page comes from that node: continue on another one afterwards.",
     ].filter(Boolean).join(" ");
 }
@@ -78,7 +105,9 @@ export const actions = {
         verb: "Make leader",
         isPossible: ({ id, leader, isVoter, isUp }) => isVoter && isUp && leader > 0 && id !== leader,
         title: ({ id }) => `Make node ${id} the leader?`,
-        words: ({ leader }) => `${leader > 0 ? `Node ${leader}` : "The leader"} brings it up to date and transfers leadership. Writes wait until then, usually for a few milliseconds.`,
+        words: ({ leader }) =>
+            `${leader > 0 ? `Node ${leader}` : "The leader"} brings it up to date and transfers leadership. ` +
+            "Writes wait until then, usually for a few milliseconds.",
         request: ({ id }) => ({ method: "POST", path: "v1/leader/transfer", body: JSON.stringify({ to: id }) }),
         done: ({ id }) => `Node ${id} leads now.`,
         follows: true,
@@ -87,7 +116,8 @@ export const actions = {
         verb: "Make voter",
         isPossible: ({ isLearner, isUp }) => isLearner && isUp,
         title: ({ id }) => `Make node ${id} a voter?`,
-        words: ({ others }) => `It catches up first. A majority is then ${needed([...others, 0])} of ${others.length + 1} voters.`,
+        words: ({ others }) =>
+            `It catches up first. A majority is then ${needed([...others, 0])} of ${others.length + 1} voters.`,
         request: ({ id }) => ({ method: "POST", path: `v1/members/${id}/promote` }),
         done: ({ id }) => `Node ${id} is a voter now.`,
         follows: true,
@@ -96,8 +126,13 @@ export const actions = {
         verb: "Take snapshot",
         isPossible: ({ isUp }) => isUp,
         title: ({ id }) => `Take a snapshot on node ${id}?`,
-        words: () => "The node writes its state to disk and compacts its log. It keeps serving; a watch can no longer start at a compacted entry.",
-        request: ({ id, isSelf }) => ({ method: "POST", path: isSelf ? "v1/snapshot?timeout=60s" : `v1/members/${id}/snapshot` }),
+        words: () =>
+            "The node writes its state to disk and compacts its log. " +
+            "It keeps serving; a watch can no longer start at a compacted entry.",
+        request: ({ id, isSelf }) => ({
+            method: "POST",
+            path: isSelf ? "v1/snapshot?timeout=60s" : `v1/members/${id}/snapshot`,
+        }),
         done: ({ id }) => `Node ${id} has a new snapshot.`,
     },
     remove: {
@@ -114,8 +149,15 @@ export const actions = {
     add: {
         verb: "Add",
         title: ({ id, url, role }) => `Add node ${id} at ${url} as a ${role}?`,
-        words: ({ role }) => `It must already run with --join. It receives the log${role === "voter" ? ", and votes once it has caught up" : ", and does not vote"}.`,
-        request: ({ id, url, role }) => ({ method: "POST", path: "v1/members", body: JSON.stringify({ id, url, ...(role === "learner" && { role }) }) }),
+        words: ({ role }) => {
+            const voting = role === "voter" ? "votes once it has caught up" : "does not vote";
+            return `It must already run with --join. It receives the log, and ${voting}.`;
+        },
+        request: ({ id, url, role }) => ({
+            method: "POST",
+            path: "v1/members",
+            body: JSON.stringify({ id, url, ...(role === "learner" && { role }) }),
+        }),
         follows: true,
     },
     download: {
@@ -167,7 +209,9 @@ export function describeProgress(cluster, id) {
     /** @type {Api.Status["peers"][number]} */
     const peer = findPeer(status, id);
     if (!peer) return "";
-    if (peer.state === "snapshot") return `Node ${id} is receiving a snapshot: ${percent((peer.snapshot_percent ?? 0) / 100)}.`;
+    if (peer.state === "snapshot") {
+        return `Node ${id} is receiving a snapshot: ${percent((peer.snapshot_percent ?? 0) / 100)}.`;
+    }
     const lag = Math.max(0, status.last_index - peer.match_index);
     return lag > 0 ? `Node ${id} is ${plural(lag, "entry", "entries")} behind.` : `Node ${id} has the whole log.`;
 }
@@ -176,7 +220,8 @@ export function describeProgress(cluster, id) {
  * @param {ClusterNode[]} nodes
  * @param {number} leader
  */
-export const findContact = (nodes, leader) => nodes.find((node) => node.id === leader) ?? nodes.find((node) => node.reachable) ?? nodes[0];
+export const findContact = (nodes, leader) =>
+    nodes.find((node) => node.id === leader) ?? nodes.find((node) => node.reachable) ?? nodes[0];
 
 /** @param {string} url */
 export const isLoopback = (url) => /^https?:\/\/(127\.0\.0\.1|localhost)[:/]/.test(url);
@@ -187,8 +232,11 @@ export const isLoopback = (url) => /^https?:\/\/(127\.0\.0\.1|localhost)[:/]/.te
  */
 export function describeRisk(command) {
     if (command.startsWith("server/package/")) return hasToken() ? "Export an admin token as RAFTCTL_TOKEN first." : "";
-    const path = / --machine (exec:)?\.\//.test(command) ? "Correct the path after --machine: nodes report only the name. " : "";
-    return path + (command.includes(" --insecure") ? "With --insecure, anyone who can reach its port has full access. Outside a private network, use --token-file." : "");
+    const hasGuessedPath = / --machine (exec:)?\.\//.test(command);
+    const path = hasGuessedPath ? "Correct the path after --machine: nodes report only the name. " : "";
+    const insecure =
+        "With --insecure, anyone who can reach its port has full access. Outside a private network, use --token-file.";
+    return path + (command.includes(" --insecure") ? insecure : "");
 }
 
 /**
@@ -198,7 +246,8 @@ export function describeRisk(command) {
 export const hasEtcdOptions = (nodes) => nodes.some((node) => node.status?.open_urls);
 
 /**
- * Returns the command that starts a node which joins through `member`. A port that others can reach needs tokens or --insecure.
+ * Returns the command that starts a node which joins through `member`. A port that others can reach needs tokens or
+ * --insecure.
  * @param {number} id
  * @param {string} url
  * @param {ClusterNode} member
@@ -207,10 +256,13 @@ export const hasEtcdOptions = (nodes) => nodes.some((node) => node.status?.open_
 export function makeStartCommand(id, url, member, ...more) {
     const port = url.match(/:(\d+)\/?$/)?.[1] ?? (url.startsWith("https:") ? 443 : 80);
     const isLocal = isLoopback(url);
-    const options = ["--id", id, "--listen", `${isLocal ? "127.0.0.1" : "0.0.0.0"}:${port}`, "--advertise", url, "--data-dir", isLocal ? `raftd-data-${id}` : "/var/lib/raftd", "--join", member.url];
+    const listen = `${isLocal ? "127.0.0.1" : "0.0.0.0"}:${port}`;
+    const directory = isLocal ? `raftd-data-${id}` : "/var/lib/raftd";
     const machine = member.status?.machine ?? "hashmap";
+    const builtIn = machine.match(/^(register|etcd|sqlite)(-\d+)?$/)?.[1];
+    const options = ["--id", id, "--listen", listen, "--advertise", url, "--data-dir", directory, "--join", member.url];
     if (member.status?.service) options.push("--machine", `exec:./${machine}`);
-    else if (machine !== "hashmap") options.push("--machine", machine.match(/^(register|etcd|sqlite)(-\d+)?$/)?.[1] ?? `./${machine}.so`);
+    else if (machine !== "hashmap") options.push("--machine", builtIn ?? `./${machine}.so`);
     if (hasToken() || principal()?.credential === "certificate") options.push("--token-file", "/etc/raftd/tokens");
     else if (!isLocal) options.push("--insecure");
     return ["raftd", ...options, ...more].map((one) => shellQuote(String(one))).join(" ");

@@ -9,11 +9,15 @@ import { nodeName } from "./names.js";
  * @returns {{text: string, title: string}}
  */
 export function describeBackup(nodes) {
-    const [newest] = nodes.map(({ status }) => status).filter((status) => status?.backup).sort((a, b) => b.backup.time - a.backup.time);
+    const statuses = nodes.map(({ status }) => status).filter((status) => status?.backup);
+    const [newest] = statuses.sort((a, b) => b.backup.time - a.backup.time);
     if (!newest) return { text: "not set up", title: "For scheduled backups, start the nodes with --backup-dir." };
     const { index, time } = newest.backup;
-    if (time === 0) return { text: "none known", title: "No node that responds has written or found a backup since it started." };
+    if (time === 0) {
+        return { text: "none known", title: "No node that responds has written or found a backup since it started." };
+    }
     // The browser's clock may differ from the node's.
     const [amount, unit] = duration(newest.clock.wall_ms / 1000 - time).split(" ");
-    return { text: `${amount} ${unit} ago`, title: `${new Date(1000 * time).toLocaleString()}, up to index ${number(index)}, on node ${nodeName(newest.id)}` };
+    const title = `${new Date(1000 * time).toLocaleString()}, up to index ${number(index)}, on node ${nodeName(newest.id)}`;
+    return { text: `${amount} ${unit} ago`, title };
 }

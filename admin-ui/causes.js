@@ -3,7 +3,8 @@
 import { nameNodes } from "./format.js";
 
 const severities = ["problem", "warning", "hint"];
-// The findings that explain a status that clients get. Of the limits, the doctor warns only of those that are overloading a node.
+// The findings that explain a status that clients get. Of the limits, the doctor warns only of those that are
+// overloading a node.
 /** @type {Record<number, string[]>} */
 const explanations = { 429: ["limit_hit"], 507: ["state_full", "state_nearly_full", "disk_full", "disk_unwritable"] };
 const absences = ["member_silent", "lost_disk", "refused"];
@@ -19,7 +20,9 @@ export const nameFinding = ({ code, node }) => (node ? `${code}/${node}` : code)
 function nameCause({ code, severity, command }, status, hasLeader) {
     const name = severity !== "hint" && explanations[status]?.includes(code) ? "clients_failing" : code;
     // Without a leader, the waiting requests fill the queues.
-    const isOutage = absences.includes(name) || (name === "limit_hit" && severity !== "hint") || (name === "clients_failing" && [429, 503, 504].includes(status));
+    const isOverloaded = name === "limit_hit" && severity !== "hint";
+    const isUnavailable = name === "clients_failing" && [429, 503, 504].includes(status);
+    const isOutage = absences.includes(name) || isOverloaded || isUnavailable;
     if (isOutage && !hasLeader) return "no_leader";
     return name === "limit_hit" ? command : name; // All limits have one code, but each has its own cure.
 }
@@ -30,11 +33,13 @@ function nameCause({ code, severity, command }, status, hasLeader) {
  */
 function listOtherNodes([first, ...rest]) {
     const codes = first.code === "no_leader" ? absences : [first.code];
-    return [...new Set(rest.filter(({ code, node }) => codes.includes(code) && node && node !== first.node).map(({ node }) => node))];
+    const others = rest.filter(({ code, node }) => codes.includes(code) && node && node !== first.node);
+    return [...new Set(others.map(({ node }) => node))];
 }
 
 /**
- * If the verdict states the problem, the title is the remedy. Returns "" for other problems, and if the remedy is a command to copy.
+ * If the verdict states the problem, the title is the remedy. Returns "" for other problems, and if the remedy is a
+ * command to copy.
  * @param {Finding[]} findings
  */
 function findRemedy(findings) {
@@ -48,7 +53,8 @@ function findRemedy(findings) {
 function describeProblem(findings) {
     const [{ code, problem }] = findings;
     const ids = listOtherNodes(findings);
-    return ids.length === 0 ? problem : `${problem} (${code === "no_leader" ? "missing:" : "also"} ${nameNodes(ids, "node")})`;
+    const relation = code === "no_leader" ? "missing:" : "also";
+    return ids.length === 0 ? problem : `${problem} (${relation} ${nameNodes(ids, "node")})`;
 }
 
 /**
@@ -70,7 +76,10 @@ export function groupFindings(all, clients) {
         const twins = group.findings.filter((one) => nameFinding(one) === nameFinding(finding)).length;
         const problem = finding.summary ?? finding.problem; // The verdict has the current duration.
         const steps = finding.steps ?? [{ command: finding.command }]; // A node before 0.7.0 sends only this line.
-        group.findings[finding.code === id && !finding.node ? "unshift" : "push"]({ ...finding, problem, steps, id: `${nameFinding(finding)} ${twins}` });
+        const shown = { ...finding, problem, steps, id: `${nameFinding(finding)} ${twins}` };
+        const isRootCause = finding.code === id && !finding.node;
+        if (isRootCause) group.findings.unshift(shown);
+        else group.findings.push(shown);
     }
     return [...groups.values()].map((group) => {
         const remedy = findRemedy(group.findings);

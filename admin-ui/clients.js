@@ -59,7 +59,8 @@ export function judgeClients(nodes, before, now) {
     const times = counts.flatMap((count) => count.failing_ms ?? []);
     if (times.length === 0) return rates;
     const failures = listFailures(nodes);
-    const cause = failures.find((one) => one.id === before?.cause?.id && 1.5 * one.per_second > failures[0].per_second) ?? failures[0];
+    const lasting = failures.find((one) => one.id === before?.cause?.id && 1.5 * one.per_second > failures[0].per_second);
+    const cause = lasting ?? failures[0];
     const isAll = failed / all >= 0.995;
     const mostMs = 2 * failed >= all ? now : before?.mostMs;
     const leftAllMs = before?.amount === "all" && !isAll ? now : before?.leftAllMs;
@@ -89,7 +90,8 @@ export function coverPause(clients, before, now) {
  */
 export function isHint(clients, causes) {
     const found = causes?.find(({ id }) => id === "clients_failing");
-    return clients?.amount === "some" && (found ? found.severity === "hint" : [400, 404, 410, 422].includes(clients.cause?.status));
+    if (clients?.amount !== "some") return false;
+    return found ? found.severity === "hint" : [400, 404, 410, 422].includes(clients.cause?.status);
 }
 
 /**
@@ -98,7 +100,8 @@ export function isHint(clients, causes) {
  */
 export function describeClients({ all, failed, counted, scope, amount, cause, failingMs }) {
     // "Most" outlasts its share, which would contradict it.
-    const share = amount === "all" || (amount === "most" && 2 * failed < all) ? "" : ` (${percent(failed / all)} of ${rate(all)}/s)`;
+    const isOutlasting = amount === "most" && 2 * failed < all;
+    const share = amount === "all" || isOutlasting ? "" : ` (${percent(failed / all)} of ${rate(all)}/s)`;
     if (amount) return `: ${cause.id}, for ${duration(failingMs / 1000)}${share}`;
     const load = all === 0 ? "no client requests" : `${rate(all)} requests/s`;
     const failing = failed > 0 ? `, ${rate(failed)}/s failing` : "";

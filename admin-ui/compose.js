@@ -1,5 +1,5 @@
-// The commands that the page offers for a cluster of docker-compose.yml, to be run in the folder of that file. Pure, so that the
-// container tests can run them, and compare them with the doctor's (server/common/process_manager.c).
+// The commands that the page offers for a cluster of docker-compose.yml, to be run in the folder of that file. Pure, so
+// that the container tests can run them, and compare them with the doctor's (server/common/process_manager.c).
 
 import { shellQuote } from "./format.js";
 
@@ -50,8 +50,9 @@ export function startCommand(compose, ids) {
 export const replaceCommand = (compose, id) => `server/package/replace.sh node${id}${projectOption(compose)}`;
 
 /**
- * Returns the nodes to add, and the command that adds them, or "" if there are none. If one of the first three was removed, it
- * comes back first. Otherwise the cluster grows to five, because four voters survive no more failures than three.
+ * Returns the nodes to add, and the command that adds them, or "" if there are none. If one of the first three was
+ * removed, it comes back first. Otherwise the cluster grows to five, because four voters survive no more failures than
+ * three.
  * @param {Compose} compose
  * @param {number[]} members
  */
@@ -62,8 +63,8 @@ export function planAddition(compose, members) {
 }
 
 /**
- * Returns the command to run once a node has been removed from the cluster. `isFinal` is true if the command also deletes its
- * container and volume. Otherwise it only stops the node, because resize.sh removes only the last one.
+ * Returns the command to run once a node has been removed from the cluster. `isFinal` is true if the command also
+ * deletes its container and volume. Otherwise it only stops the node, because resize.sh removes only the last one.
  * @param {Compose} compose
  * @param {number} id
  * @param {number[]} members

@@ -17,8 +17,10 @@ const controls = /[\0-\t\v-\x1f\x7f]/;
  */
 export function curlCommand({ method = "GET", path, headers = {}, body = null }, options = []) {
     const isImplied = method === (body === null ? "GET" : "POST");
-    const start = ["curl", ...options, ...(isImplied ? [] : ["-X", method]), shellQuote(new URL(path, document.baseURI).href)].join(" ");
-    const more = [...listCredentials(), ...Object.entries(headers).map(([name, value]) => `-H ${shellQuote(`${name}: ${value}`)}`)];
+    const url = new URL(path, document.baseURI).href;
+    const start = ["curl", ...options, ...(isImplied ? [] : ["-X", method]), shellQuote(url)].join(" ");
+    const headerOptions = Object.entries(headers).map(([name, value]) => `-H ${shellQuote(`${name}: ${value}`)}`);
+    const more = [...listCredentials(), ...headerOptions];
     const gap = more.length > 0 ? " \\\n  " : " ";
     const words = [start, ...more].join(gap);
     if (body === null) return words;

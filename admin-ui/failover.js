@@ -9,7 +9,16 @@ import { circle, draw, label, makeSvg, path, rect, scale, setSize } from "./svg.
 import { getJson } from "./token.js";
 
 /** @typedef {Api.FailoverOfNode["steps"][number] & {by: number, after: number}} Moment */
-/** @typedef {{x: number, words: string, kind?: string, isFlipped?: boolean, left?: number, right?: number, row?: number}} Label */
+/**
+ * @typedef {object} Label
+ * @property {number} x
+ * @property {string} words
+ * @property {string} [kind]
+ * @property {boolean} [isFlipped]
+ * @property {number} [left]
+ * @property {number} [right]
+ * @property {number} [row]
+ */
 
 const rowHeight = 16;
 const mostRows = 6;
@@ -24,8 +33,14 @@ const named = (text) => withNames(text, false);
 // After a trailing space, stepText appends the other node.
 /** @type {Record<string, string>} */
 const acts = {
-    last_contact: "receives the last message from ", led: "stops leading", asks_for_votes: "requests votes", votes: "votes for ", leads: "leads",
-    follows: "follows ", commits: "commits its first entry", answers: "responds to its first command",
+    last_contact: "receives the last message from ",
+    led: "stops leading",
+    asks_for_votes: "requests votes",
+    votes: "votes for ",
+    leads: "leads",
+    follows: "follows ",
+    commits: "commits its first entry",
+    answers: "responds to its first command",
 };
 /** @type {Record<string, string>} */
 const shortActs = { last_contact: "last message", commits: "first commit", answers: "first response" };
@@ -42,7 +57,8 @@ function stepText({ step, node, by }, names) {
 }
 
 /**
- * Returns all steps in order, each with the node that recorded it (`by`) and the milliseconds since the last contact (`after`).
+ * Returns all steps in order, each with the node that recorded it (`by`) and the milliseconds since the last contact
+ * (`after`).
  * @param {Api.Failover} failover
  * @returns {Moment[]}
  */
@@ -51,7 +67,10 @@ function orderSteps({ nodes, leader }) {
     /** @param {Moment["step"]} step */
     const find = (step) => found.findLast((one) => one.step === step && one.by === leader);
     // The nodes' ages differ by the delay of their responses, which must not put an effect before its cause.
-    for (const one of found) if (one.step === "follows" && one.term === find("leads")?.term) one.ago_ms = Math.min(one.ago_ms, find("leads").ago_ms);
+    for (const one of found) {
+        const followsWinner = one.step === "follows" && one.term === find("leads")?.term;
+        if (followsWinner) one.ago_ms = Math.min(one.ago_ms, find("leads").ago_ms);
+    }
     found.sort((a, b) => b.ago_ms - a.ago_ms || Number(a.step === "follows") - Number(b.step === "follows"));
     const zeroMs = (find("last_contact") ?? found[0])?.ago_ms;
     return found.map((moment) => ({ ...moment, after: zeroMs - moment.ago_ms }));
@@ -60,7 +79,8 @@ function orderSteps({ nodes, leader }) {
 /** @param {string} time */
 function formatTime(time) {
     const at = new Date(time);
-    return `${Date.now() - at.getTime() < 12 * 3600000 ? "" : `${at.toLocaleDateString()} `}${at.toLocaleTimeString("en-GB")}`;
+    const isRecent = Date.now() - at.getTime() < 12 * 3600000;
+    return `${isRecent ? "" : `${at.toLocaleDateString()} `}${at.toLocaleTimeString("en-GB")}`;
 }
 
 /** @param {number} ms */
@@ -72,11 +92,14 @@ const formatGap = (ms) => (ms < 1000 || ms >= 10000 ? wholeMilliseconds(ms) : `$
  */
 function failoverWords({ before, leader, time, without_leader_ms: lostMs }, hasTime) {
     if (time === undefined) return `Node ${leader} took over from node ${before}.`;
-    return `Node ${before} fell silent${hasTime ? ` at ${formatTime(time)}` : ""}. Node ${leader} led ${before === leader ? "again " : ""}${formatGap(lostMs)} later.`;
+    const when = hasTime ? ` at ${formatTime(time)}` : "";
+    const again = before === leader ? "again " : "";
+    return `Node ${before} fell silent${when}. Node ${leader} led ${again}${formatGap(lostMs)} later.`;
 }
 
 /**
- * Returns the times that the drawings need. A step long before or after the failover would squeeze the others, and is only in the table.
+ * Returns the times that the drawings need. A step long before or after the failover would squeeze the others, and is
+ * only in the table.
  * @param {Api.Failover} failover
  * @param {Moment[]} moments
  */
@@ -86,7 +109,9 @@ function measure({ leader }, moments) {
     const ledMs = find("leads") ?? find("follows") ?? moments.at(-1).after;
     const lostMs = Math.min(ledMs, find("last_contact", leader) ?? find("last_contact") ?? 0);
     const reachMs = Math.max(50, (ledMs - lostMs) / 4);
-    const near = moments.filter(({ after, step }) => after >= lostMs - reachMs && after <= ledMs + (step === "answers" ? 20 : reachMs));
+    const near = moments.filter(
+        ({ after, step }) => after >= lostMs - reachMs && after <= ledMs + (step === "answers" ? 20 : reachMs),
+    );
     const election = near.filter(({ step }) => step !== "last_contact" && step !== "led");
     return { lostMs, ledMs, near, election };
 }
@@ -105,7 +130,8 @@ function listTicks(from, to, width) {
 }
 
 /**
- * Puts each label {x, words} into the lowest row above its lane in which it covers no other. Sets `row`, `left` and `right`.
+ * Puts each label {x, words} into the lowest row above its lane in which it covers no other. Sets `row`, `left` and
+ * `right`.
  * @param {Label[]} labels
  * @param {number} width
  */
@@ -129,7 +155,10 @@ function stackLabels(labels, width) {
  * @param {string} id
  * @returns {SVGSVGElement}
  */
-const addDrawing = (id) => element(id).appendChild(makeSvg("svg", { role: "img", class: "time", "aria-label": "Diagram of the steps; the table below has them all" }));
+const addDrawing = (id) =>
+    element(id).appendChild(
+        makeSvg("svg", { role: "img", class: "time", "aria-label": "Diagram of the steps; the table below has them all" }),
+    );
 
 export class FailoverPanel {
     constructor() {
@@ -139,7 +168,8 @@ export class FailoverPanel {
         this.found = null;
         this.seen = "";
         addEventListener("hashchange", () => {
-            if (["#/failover", "#/history"].includes(location.hash)) this.load(); // Nodes may have returned, or recorded more.
+            // Nodes may have returned, or recorded more.
+            if (["#/failover", "#/history"].includes(location.hash)) this.load();
             this.scrollIfWanted();
         });
         new ResizeObserver(() => this.draw()).observe(this.whole);
@@ -167,14 +197,20 @@ export class FailoverPanel {
         }
         addNames(found.names);
         const isFirst = this.found === null;
-        const away = found.nodes.filter(({ state }) => absenceWords[state]).map(({ id, state }) => `; node ${id}: ${absenceWords[state]}`);
+        const away = found.nodes
+            .filter(({ state }) => absenceWords[state])
+            .map(({ id, state }) => `; node ${id}: ${absenceWords[state]}`);
         this.found = found;
         this.moments = orderSteps(found);
         element("failover-line").hidden = element("failover").hidden = false;
         say("failover-time", found.time ? formatTime(found.time) : "");
         say("failover-words", named(failoverWords(found)));
         say("failover-more", named(`${failoverWords(found, true)} Term ${number(found.term)}${away.join("")}.`));
-        const rows = this.moments.map((one) => [makeNumeric(wholeMilliseconds(one.after)), named(`node ${one.by}`), stepText(one)]);
+        const rows = this.moments.map((one) => [
+            makeNumeric(wholeMilliseconds(one.after)),
+            named(`node ${one.by}`),
+            stepText(one),
+        ]);
         element("failover-table").replaceChildren(makeTable(["After", "Node", "Step"], rows, "No steps were recorded."));
         this.draw();
         if (isFirst) this.scrollIfWanted();
@@ -182,7 +218,9 @@ export class FailoverPanel {
 
     // Waits for a frame, because another listener switches the tab.
     scrollIfWanted() {
-        if (location.hash === "#/failover") requestAnimationFrame(() => element("failover").scrollIntoView({ block: "nearest" }));
+        if (location.hash === "#/failover") {
+            requestAnimationFrame(() => element("failover").scrollIntoView({ block: "nearest" }));
+        }
     }
 
     draw() {
@@ -216,7 +254,8 @@ export class FailoverPanel {
         const x = (ms) => left + (width - left) * Math.min(1, Math.max(0, (ms - from) / (to - from)));
         // The old leader's last contact is the newest message that any node received from it.
         const contactMs = steps.findLast(({ step }) => step === "last_contact")?.after ?? lostMs;
-        const ids = [...new Set([...(isWhole ? [before] : []), ...nodes.map(({ id }) => id)])].filter((id) => isWhole || steps.some(({ by }) => by === id));
+        const allIds = [...new Set([...(isWhole ? [before] : []), ...nodes.map(({ id }) => id)])];
+        const ids = allIds.filter((id) => isWhole || steps.some(({ by }) => by === id));
         const hasRounds = new Set(steps.filter(({ step }) => step === "votes").map(({ term }) => term)).size > 1;
         /** @param {Moment} moment */
         const nameTerm = ({ step, term }) => (hasRounds && step === "votes" ? `, term ${number(term)}` : "");
@@ -225,24 +264,39 @@ export class FailoverPanel {
         for (const id of ids) {
             const own = steps.filter(({ by }) => by === id);
             /** @type {Label[]} */
-            const labels = own.filter(isLabelled).map((one) => ({ x: x(one.after), words: (shortActs[one.step] ?? stepText(one, names)) + nameTerm(one) }));
-            if (id === before && isWhole) labels.unshift({ x: x(contactMs), words: `last contact${time ? `, ${formatTime(time)}` : ""}`, kind: "outage" });
+            const labels = own
+                .filter(isLabelled)
+                .map((one) => ({ x: x(one.after), words: (shortActs[one.step] ?? stepText(one, names)) + nameTerm(one) }));
+            if (id === before && isWhole) {
+                labels.unshift({
+                    x: x(contactMs),
+                    words: `last contact${time ? `, ${formatTime(time)}` : ""}`,
+                    kind: "outage",
+                });
+            }
             const stacked = stackLabels(labels, width);
             y += 20 + rowHeight * Math.max(1, ...stacked.map(({ row }) => row + 1));
             shapes.push(label("who", 0, y + 4, names.get(id)), ...this.drawRoles(id, contactMs, x, y));
             for (const { x: at, row, left: begin, right, words, isFlipped, kind = "" } of stacked) {
                 const top = y - 13 - rowHeight * row;
-                shapes.push(path("stem", `M${at} ${y}V${top - 9}`), isFlipped ? label(kind, right - 4, top, words, "end") : label(kind, begin + 4, top, words));
+                const caption = isFlipped ? label(kind, right - 4, top, words, "end") : label(kind, begin + 4, top, words);
+                shapes.push(path("stem", `M${at} ${y}V${top - 9}`), caption);
             }
             shapes.push(...own.map(({ after }) => circle("moment", x(after), y, 3.5)));
             if (id === before && isWhole) shapes.push(path("cross", `M${x(contactMs) - 4} ${y - 4}l8 8m0 -8l-8 8`));
         }
         const bottom = y + 14;
-        const ticks = listTicks(from, to, width - left).filter(([ms]) => x(ms) < width - 26).flatMap(([ms, step]) => [path("rule", `M${x(ms)} ${bottom}v5`),
-            label("when middle", x(ms), bottom + 18, step >= 1000 ? `${number(ms / 1000)} s` : `${number(ms)} ms`)]);
-        const gap = isWhole ? [label("gap-words middle", (x(lostMs) + x(ledMs)) / 2, 15, `no leader for ${formatGap(this.found.without_leader_ms ?? ledMs - lostMs)}`)] : [];
+        const ticks = listTicks(from, to, width - left)
+            .filter(([ms]) => x(ms) < width - 26)
+            .flatMap(([ms, step]) => [
+                path("rule", `M${x(ms)} ${bottom}v5`),
+                label("when middle", x(ms), bottom + 18, step >= 1000 ? `${number(ms / 1000)} s` : `${number(ms)} ms`),
+            ]);
+        const gapWords = `no leader for ${formatGap(this.found.without_leader_ms ?? ledMs - lostMs)}`;
+        const gap = isWhole ? [label("gap-words middle", (x(lostMs) + x(ledMs)) / 2, 15, gapWords)] : [];
         setSize(svg, width, bottom + 22);
-        draw(svg, [rect("gap", x(lostMs), 0, x(ledMs) - x(lostMs), bottom), ...gap, path("rule", `M${left} ${bottom}H${width}`), ...ticks, ...shapes]);
+        const shade = rect("gap", x(lostMs), 0, x(ledMs) - x(lostMs), bottom);
+        draw(svg, [shade, ...gap, path("rule", `M${left} ${bottom}H${width}`), ...ticks, ...shapes]);
     }
 
     /**
@@ -258,7 +312,9 @@ export class FailoverPanel {
         const changes = this.moments.filter(({ by }) => by === id).map(({ after, step }) => [after, roles[step] ?? "lost"]);
         if (!isOld && changes.length === 0) return [path("rule", `M${x(-Infinity)} ${y}H${x(Infinity)}`)];
         /** @type {[number, string][]} */
-        const spells = isOld ? [[-Infinity, "leader"], [contactMs, "silent"], ...changes] : [[-Infinity, "follower"], ...changes];
+        const spells = isOld
+            ? [[-Infinity, "leader"], [contactMs, "silent"], ...changes]
+            : [[-Infinity, "follower"], ...changes];
         return spells.flatMap(([begin, kind], at) => {
             const height = { leader: 12, follower: 4 }[kind] ?? 1.5;
             const length = x(spells[at + 1]?.[0] ?? Infinity) - x(begin);

@@ -1,5 +1,5 @@
-// If this page's node is dead, opens the same view on a live member, unless the user is working here. The token is not passed on:
-// the other node prompts for its own.
+// If this page's node is dead, opens the same view on a live member, unless the user is working here. The token is not
+// passed on: the other node prompts for its own.
 
 // Nodes respond during an election, and a node with a million keys restarts within 10 s (docs/performance.md).
 const deadMs = 30000;
@@ -11,7 +11,9 @@ const signals = AbortSignal;
 // Forms with input that no node has accepted.
 /** @type {Set<HTMLFormElement>} */
 const unsent = new Set();
-addEventListener("input", (/** @type {ElementEvent<Event, HTMLInputElement>} */ { target }) => target.form && unsent.add(target.form));
+addEventListener("input", (/** @type {ElementEvent<Event, HTMLInputElement>} */ { target }) => {
+    if (target.form) unsent.add(target.form);
+});
 
 /**
  * @param {HTMLFormElement} form
@@ -59,7 +61,8 @@ export class Leaving {
     check(links) {
         if (links.length === 0) return "";
         if (isAtWork()) return "This page stays open because you are editing or have selected text.";
-        if (this.silentMs() < deadMs) this.words = `After ${deadMs / 1000}\u00a0s, this page switches to a node that responds.`;
+        const mayReturn = this.silentMs() < deadMs;
+        if (mayReturn) this.words = `After ${deadMs / 1000}\u00a0s, this page switches to a node that responds.`;
         else if (performance.now() - this.askedMs > pauseMs) this.probe(links);
         return this.words;
     }

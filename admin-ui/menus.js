@@ -1,6 +1,9 @@
 // The menu of each node, and the outcome of the action that was chosen from it.
 
-import { actions, confirmAction, describeMember, describeProgress, describeRisk, findContact, giveUpMs, hasEtcdOptions, makeStartCommand } from "./actions.js";
+import {
+    actions, confirmAction, describeMember, describeProgress, describeRisk, findContact, giveUpMs, hasEtcdOptions,
+    makeStartCommand,
+} from "./actions.js";
 import { AnswerView } from "./answer.js";
 import { inFolder, replaceCommand } from "./compose.js";
 import { element, make, say, setText } from "./dom.js";
@@ -51,9 +54,13 @@ export class NodeMenus {
         if (!may("admin")) return [];
         const member = this.describe(id);
         /** @param {Action} action */
-        const offer = (action) => (action.isPossible(member) ? [{ words: `${action.verb} …`, danger: action.isDangerous, act: () => this.run(action, id) }] : []);
+        const offer = (action) =>
+            action.isPossible(member)
+                ? [{ words: `${action.verb} …`, danger: action.isDangerous, act: () => this.run(action, id) }]
+                : [];
         const replace = actions.remove.isPossible(member) ? [{ words: "Replace …", act: () => this.replace(id) }] : [];
-        return [...[actions.transfer, actions.promote, actions.snapshot].flatMap(offer), ...replace, ...offer(actions.remove)];
+        const harmless = [actions.transfer, actions.promote, actions.snapshot].flatMap(offer);
+        return [...harmless, ...replace, ...offer(actions.remove)];
     }
 
     /**
@@ -61,7 +68,9 @@ export class NodeMenus {
      * @param {number} id
      */
     async run(action, id) {
-        if (this.view.busy) return showDialog("Another action is in progress", [make("p", {}, "Wait for its outcome, below the nodes.")]);
+        if (this.view.busy) {
+            return showDialog("Another action is in progress", [make("p", {}, "Wait for its outcome, below the nodes.")]);
+        }
         const member = this.describe(id);
         if (!(await confirmAction(action, member))) return;
         const name = withNames(`node ${id}`);
@@ -69,18 +78,22 @@ export class NodeMenus {
         say("action-title", `${action.verb}: ${name}`);
         element("action-cleanup").replaceChildren();
         this.view.showRequest(request);
-        this.onUpdate = () => this.view.show("idle", "in progress", action.follows ? describeProgress(this.cluster, id) : "", "");
+        this.onUpdate = () =>
+            this.view.show("idle", "in progress", action.follows ? describeProgress(this.cluster, id) : "", "");
         this.onUpdate();
         this.box.hidden = false;
         this.box.focus(); // The menu may disappear with its node.
         const response = await this.view.send(request, true, undefined, () => (this.onUpdate = null));
         // A removed node has lost its name by now.
-        say("action-title", response?.ok ? action.done({ ...member, id: name.slice("node ".length) }) : `${action.verb}: ${name}`);
-        if (response?.ok && action === actions.remove && member.cleanup) element("action-cleanup").append(...makeCleanup(member.cleanup));
+        const named = { ...member, id: name.slice("node ".length) };
+        say("action-title", response?.ok ? action.done(named) : `${action.verb}: ${name}`);
+        const isRemoved = response?.ok && action === actions.remove;
+        if (isRemoved && member.cleanup) element("action-cleanup").append(...makeCleanup(member.cleanup));
     }
 
     /**
-     * A node is replaced when its successor starts with --replace, so the dialog sends nothing. It has the command, and shows the progress.
+     * A node is replaced when its successor starts with --replace, so the dialog sends nothing. It has the command, and
+     * shows the progress.
      * @param {number} id
      */
     async replace(id) {
@@ -96,7 +109,10 @@ export class NodeMenus {
         };
         this.onReplacementUpdate();
         const steps = compose ? makeComposeSteps(compose, id) : makeManualSteps(this.cluster, old);
-        const words = `The new node takes over the ${hasEtcdOptions(this.cluster.nodes) ? "name" : "ID"}, and gets the data from the leader. The old one can never rejoin with its data.`;
+        const identity = hasEtcdOptions(this.cluster.nodes) ? "name" : "ID";
+        const words =
+            `The new node takes over the ${identity}, and gets the data from the leader. ` +
+            "The old one can never rejoin with its data.";
         await showDialog(withNames(`Replace node ${id}`), [make("p", {}, words), steps, progress]).closed;
         this.onReplacementUpdate = null;
     }
@@ -109,20 +125,32 @@ export class NodeMenus {
      */
     describeReplacement(old, wasDown) {
         const { id, isUp, isVoter, others, running, compose } = this.describe(old.id);
-        const [before, now] = [old.known, this.cluster.nodes.find((node) => node.id === id)?.status].map((status) => status?.incarnation);
-        if (isUp && before && before !== now) return ["fine", `The new node ${id} has joined. ${describeProgress(this.cluster, id)}`];
+        const before = old.known?.incarnation;
+        const now = this.cluster.nodes.find((node) => node.id === id)?.status?.incarnation;
+        const isReplaced = isUp && before && before !== now;
+        if (isReplaced) return ["fine", `The new node ${id} has joined. ${describeProgress(this.cluster, id)}`];
         if (isUp && wasDown) return ["fine", `Node ${id} responds again. ${describeProgress(this.cluster, id)}`];
         const spare = running.length - needed(isVoter ? [...others, id] : others);
-        if (spare < 0 && isUp) return ["bad", "Do not stop it: the other voters have no majority without it, so writes would stop and it could not be replaced. Add or start another voter first."];
-        if (spare < 0) return ["bad", `The other voters have no majority, so no node can be replaced. ${compose ? "Follow the advice in the overview first." : "Start them, or recover a survivor with raftd recover."}`];
+        if (spare < 0 && isUp) {
+            const why = "the other voters have no majority without it, so writes would stop and it could not be replaced";
+            return ["bad", `Do not stop it: ${why}. Add or start another voter first.`];
+        }
+        if (spare < 0) {
+            const cure = compose
+                ? "Follow the advice in the overview first."
+                : "Start them, or recover a survivor with raftd recover.";
+            return ["bad", `The other voters have no majority, so no node can be replaced. ${cure}`];
+        }
         if (!isUp) return ["idle", "Waiting for the new node."];
-        return ["warn", `Node ${id} still runs.${isVoter && spare === 0 ? " From its stop until the new node has caught up, one more failure stops all writes." : ""}`];
+        const risk = " From its stop until the new node has caught up, one more failure stops all writes.";
+        return ["warn", `Node ${id} still runs.${isVoter && spare === 0 ? risk : ""}`];
     }
 }
 
 /** @param {{isFinal: boolean, command: string}} cleanup */
 function makeCleanup({ isFinal, command }) {
-    const words = `To ${isFinal ? "delete its container and its volume" : "stop its container"}, run this ${inFolder}. ${describeRisk(command)}`;
+    const purpose = isFinal ? "delete its container and its volume" : "stop its container";
+    const words = `To ${purpose}, run this ${inFolder}. ${describeRisk(command)}`;
     return [make("p", {}, words.trim()), makeCommand(command, "The command for the removed node")];
 }
 
@@ -131,8 +159,10 @@ function makeCleanup({ isFinal, command }) {
  * @param {number} id
  */
 function makeComposeSteps(compose, id) {
-    const words = `Run this ${inFolder}. It stops the old node, moves its data to the volume backups, and starts the new one.`;
-    return make("div", { class: "stack" }, words, makeCommand(replaceCommand(compose, id), "The command that replaces the node"));
+    const words =
+        `Run this ${inFolder}. It stops the old node, moves its data to the volume backups, and starts the new one.`;
+    const command = makeCommand(replaceCommand(compose, id), "The command that replaces the node");
+    return make("div", { class: "stack" }, words, command);
 }
 
 /**
@@ -145,14 +175,19 @@ function makeManualSteps({ nodes, leader }, old) {
     const command = makeCommand("", "The command that starts the new node");
     const risk = make("p", { class: "hint" });
     const update = () => {
-        setText(command.firstChild, isEtcd ? "export RAFTD_REPLACE=true" : makeStartCommand(old.id, url.value.trim() || old.url, findContact(nodes.filter((node) => node !== old), leader), "--replace"));
+        const contact = findContact(nodes.filter((node) => node !== old), leader);
+        const newUrl = url.value.trim() || old.url;
+        const line = isEtcd ? "export RAFTD_REPLACE=true" : makeStartCommand(old.id, newUrl, contact, "--replace");
+        setText(command.firstChild, line);
         setText(risk, describeRisk(command.textContent));
     };
     url.addEventListener("input", update);
     update();
-    const start = isEtcd ? "Start the new node at the same address, with the old options, an empty data directory and this variable."
+    const start = isEtcd
+        ? "Start the new node at the same address, with the old options, an empty data directory and this variable."
         : "Start the new node with an empty data directory. Add the TLS and other options of the old one.";
+    const urlField = isEtcd ? "" : make("label", { class: "field" }, "URL of the new node", url);
     return make("ol", { class: "steps stack" },
         make("li", {}, "Stop the old node. Move its data directory away; do not delete it yet."),
-        make("li", {}, make("div", { class: "stack" }, start, isEtcd ? "" : make("label", { class: "field" }, "URL of the new node", url), command, risk)));
+        make("li", {}, make("div", { class: "stack" }, start, urlField, command, risk)));
 }

@@ -1,21 +1,40 @@
-// Orders the steps of one write (GET /v1/trace/{id}). Each node has its own clock, and it is only certain that a message arrives
-// after it is sent. So a node's times are shifted to the middle of the range that this allows.
+// Orders the steps of one write (GET /v1/trace/{id}). Each node has its own clock, and it is only certain that a
+// message arrives after it is sent. So a node's times are shifted to the middle of the range that this allows.
 
 /** @typedef {Api.TraceOfNode["steps"][number]} TraceStep */
-/** @typedef {TraceStep & {id: number, us: number, x?: number}} Moment A step of the node `id`, at `us` on the leader's clock. */
+/**
+ * A step of the node `id`, at `us` on the leader's clock.
+ * @typedef {TraceStep & {id: number, us: number, x?: number}} Moment
+ */
 
 // After a trailing space, stepText appends the peer.
 /** @type {Record<string, string>} */
 const acts = {
-    asked: "receives the request from ", passed_on: "forwards it to ", appended: "appends it to its log", sent: "sends it to ",
-    received: "receives it from ", writing: "starts writing it", stored: "has it on disk",
-    confirmed: "gets an acknowledgement from ", committed: "marks it committed", applied: "applies it",
-    told: "receives the result from ", answered: "responds to ", cut: "has another entry in its place", covered: "has a snapshot in its place",
+    asked: "receives the request from ",
+    passed_on: "forwards it to ",
+    appended: "appends it to its log",
+    sent: "sends it to ",
+    received: "receives it from ",
+    writing: "starts writing it",
+    stored: "has it on disk",
+    confirmed: "gets an acknowledgement from ",
+    committed: "marks it committed",
+    applied: "applies it",
+    told: "receives the result from ",
+    answered: "responds to ",
+    cut: "has another entry in its place",
+    covered: "has a snapshot in its place",
 };
 
 // Why a node has no steps in a trace or a failover.
 /** @type {Record<string, string>} */
-export const absenceWords = { untraced: "no record", unrecorded: "no record", silent: "no response", unsupported: "older version", refused: "rejected the request" };
+export const absenceWords = {
+    untraced: "no record",
+    unrecorded: "no record",
+    silent: "no response",
+    unsupported: "older version",
+    refused: "rejected the request",
+};
 
 /** @param {TraceStep} moment */
 export function stepText({ step, node }) {
@@ -30,10 +49,13 @@ export function stepText({ step, node }) {
  */
 function clockOffset(leader, node) {
     /** @param {Api.TraceOfNode} one @param {string} step @param {number} [other] */
-    const at = (one, step, other) => one?.steps?.find((seen) => seen.step === step && (!other || seen.node === other))?.at_us;
+    const at = (one, step, other) =>
+        one?.steps?.find((seen) => seen.step === step && (!other || seen.node === other))?.at_us;
     /** @param {[string, number, string][]} pairs */
-    const gaps = (pairs) => pairs.map(([step, other, own]) => at(leader, step, other) - at(node, own)).filter((gap) => !Number.isNaN(gap));
-    const least = Math.max(...gaps([["sent", node.id, "received"], ["committed", 0, "committed"], ["answered", node.id, "told"]]));
+    const gaps = (pairs) =>
+        pairs.map(([step, other, own]) => at(leader, step, other) - at(node, own)).filter((gap) => !Number.isNaN(gap));
+    const lowerBounds = gaps([["sent", node.id, "received"], ["committed", 0, "committed"], ["answered", node.id, "told"]]);
+    const least = Math.max(...lowerBounds);
     const most = Math.min(...gaps([["confirmed", node.id, "stored"], ["asked", node.id, "passed_on"]]));
     return [(least + most) / 2, least, most, 0].find(Number.isFinite);
 }

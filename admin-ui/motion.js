@@ -22,7 +22,14 @@ const still = matchMedia("(prefers-reduced-motion: reduce)");
 const links = { asked: "passed_on", sent: "received", confirmed: "stored", answered: "told" };
 // The entry's state in a node's log; empty if it is gone.
 /** @type {Record<string, string>} */
-const spells = { appended: "in memory", received: "in memory", stored: "on disk", committed: "committed", cut: "", covered: "" };
+const spells = {
+    appended: "in memory",
+    received: "in memory",
+    stored: "on disk",
+    committed: "committed",
+    cut: "",
+    covered: "",
+};
 /** @param {string} text */
 const named = (text) => withNames(text, false);
 /** @param {Moment} moment */
@@ -36,7 +43,8 @@ function isComplete(nodes) {
     /** @param {Api.TraceOfNode} node @param {...Moment["step"]} kinds */
     const has = ({ steps }, ...kinds) => steps?.some(({ step }) => kinds.includes(step));
     /** @param {number} id */
-    const isConfirmed = (id) => nodes.some(({ steps }) => steps?.some(({ step, node }) => step === "confirmed" && node === id));
+    const isConfirmed = (id) =>
+        nodes.some(({ steps }) => steps?.some(({ step, node }) => step === "confirmed" && node === id));
     /** @param {Api.TraceOfNode} one */
     const isDone = (one) => has(one, "applied") && has(one, "stored") && (has(one, "appended") || isConfirmed(one.id));
     return nodes.every((one) => !one.steps || has(one, "cut", "covered") || isDone(one));
@@ -56,7 +64,9 @@ export class SlowMotion {
         this.moments = [];
         this.at = 1;
         element("motion-again").addEventListener("click", () => (this.frame ? this.stop(this.at) : this.play(this.at % 1)));
-        element("motion-next").addEventListener("click", () => this.stop(this.moments.find(({ x }) => x > this.at)?.x ?? 0));
+        element("motion-next").addEventListener("click", () =>
+            this.stop(this.moments.find(({ x }) => x > this.at)?.x ?? 0),
+        );
         new ResizeObserver(() => this.layOut()).observe(this.svg);
     }
 
@@ -92,16 +102,21 @@ export class SlowMotion {
      * @param {number} [other]
      */
     find(id, step, other) {
-        return this.moments.find((moment) => moment.id === id && moment.step === step && (!other || !moment.node || moment.node === other));
+        return this.moments.find(
+            (moment) => moment.id === id && moment.step === step && (!other || !moment.node || moment.node === other),
+        );
     }
 
     describe() {
         const answered = this.moments.find(({ step, node }) => step === "answered" && !node);
-        const words = this.nodes.filter(({ state }) => absenceWords[state]).map(({ id, state }) => named(`node ${id}: ${absenceWords[state]}`));
+        const words = this.nodes
+            .filter(({ state }) => absenceWords[state])
+            .map(({ id, state }) => named(`node ${id}: ${absenceWords[state]}`));
         if (answered) words.unshift(`${clock(answered)} from request to response, in the cluster`);
         say("motion-words", `Entry ${number(this.index)}: ${words.join("; ") || "its trace could not be loaded"}.`);
         const rows = this.moments.map((one) => [named(`node ${one.id}`), named(stepText(one)), makeNumeric(clock(one))]);
-        element("motion-table").replaceChildren(makeTable(["Node", "Step", "By its clock"], rows, "No steps were recorded."));
+        const table = makeTable(["Node", "Step", "By its clock"], rows, "No steps were recorded.");
+        element("motion-table").replaceChildren(table);
     }
 
     layOut() {
@@ -111,17 +126,28 @@ export class SlowMotion {
         this.size = [width, laneHeight * (this.nodes.length + 1)];
         /** @param {number} x */
         this.x = (x) => left + 18 + x * (width - left - 36);
+        // The first lane is the client's.
         /** @param {number} id */
-        this.y = (id) => 12 + laneHeight * (1 + this.nodes.findIndex((node) => node.id === id)); // The first lane is the client's.
+        this.y = (id) => 12 + laneHeight * (1 + this.nodes.findIndex((node) => node.id === id));
         this.ways = this.moments.flatMap((moment) => this.lineOf(moment));
         /** @param {number} y */
         const rail = (y) => path("rule", `M${left} ${y}H${width}`);
         const commit = this.find(this.leader, "committed");
         const x = this.x(commit?.x);
-        const majority = commit ? [path("majority", `M${x} 0V${this.size[1]}`), label("in majority", x - 5, 30, `majority: ${needed(this.voters)} of ${this.voters.length}`)] : [];
+        const majority = commit
+            ? [
+                  path("majority", `M${x} 0V${this.size[1]}`),
+                  label("in majority", x - 5, 30, `majority: ${needed(this.voters)} of ${this.voters.length}`),
+              ]
+            : [];
         setSize(this.svg, ...this.size);
-        const shapes = [label("who", 0, 16, "client"), rail(12), ...this.nodes.flatMap((node) => [rail(this.y(node.id)), ...this.lane(node, lanes.labels.get(node.id))]),
-            ...this.ways.map(({ from, to, kind }) => path(`way ${kind}`, `M${from.x} ${from.y}L${to.x} ${to.y}`)), ...majority];
+        const shapes = [
+            label("who", 0, 16, "client"),
+            rail(12),
+            ...this.nodes.flatMap((node) => [rail(this.y(node.id)), ...this.lane(node, lanes.labels.get(node.id))]),
+            ...this.ways.map(({ from, to, kind }) => path(`way ${kind}`, `M${from.x} ${from.y}L${to.x} ${to.y}`)),
+            ...majority,
+        ];
         draw(this.svg.firstChild, shapes.sort(([a], [b]) => Number(a === "text") - Number(b === "text")));
         this.show(this.at);
     }
@@ -136,7 +162,8 @@ export class SlowMotion {
         if (!(learned ? other : links[step])) return [];
         const out = step === "sent" || step === "answered";
         const here = { x: this.x(x), y: this.y(id) };
-        const there = other ? { x: this.x(other.x), y: this.y(other.id) } : { x: here.x + (out ? 14 : -14), y: this.y(node) };
+        const stub = { x: here.x + (out ? 14 : -14), y: this.y(node) };
+        const there = other ? { x: this.x(other.x), y: this.y(other.id) } : stub;
         const down = 8 * Math.sign(there.y - here.y);
         here.y += down;
         there.y -= down;
@@ -150,7 +177,8 @@ export class SlowMotion {
      */
     lane({ id, state }, name) {
         const y = this.y(id);
-        const shapes = [label("who", 0, y, name), label("when", 0, y + 13, absenceWords[state] ?? (this.leader === id ? "leader" : "follower"))];
+        const role = this.leader === id ? "leader" : "follower";
+        const shapes = [label("who", 0, y, name), label("when", 0, y + 13, absenceWords[state] ?? role)];
         const seen = this.moments.filter((moment) => moment.id === id && moment.step in spells);
         let kind = "loose";
         for (const [at, { x, step }] of seen.entries()) {
@@ -200,11 +228,19 @@ export class SlowMotion {
         const x = this.x(at);
         const [width, height] = this.size;
         const under = this.ways.filter(({ from, to, kind }) => from.x <= x && x < to.x && kind !== "cut");
-        draw(this.svg.lastChild, at === 1 ? [] : [rect("chip", x, 0, width - x, height), path("now", `M${x} 0V${height}`),
-            ...under.map(({ from, to }) => circle("tip", x, from.y + ((x - from.x) / (to.x - from.x)) * (to.y - from.y), 5))]);
+        const tips = under.map(({ from, to }) => {
+            const progress = (x - from.x) / (to.x - from.x);
+            return circle("tip", x, from.y + progress * (to.y - from.y), 5);
+        });
+        const cursor = [rect("chip", x, 0, width - x, height), path("now", `M${x} 0V${height}`), ...tips];
+        draw(this.svg.lastChild, at === 1 ? [] : cursor);
         const last = this.moments.findLast((moment) => moment.x <= at);
         const stage = ["appended", "committed", "applied"].filter((step) => this.find(this.leader, step)?.x <= at).length;
-        element("motion").querySelectorAll(".stages li").forEach((item, place) => (item.ariaCurrent = last && place === stage ? "step" : null));
-        if (last) element("motion-step").replaceChildren(make("b", {}, named(`node ${last.id}`)), ` ${named(stepText(last))}`);
+        for (const [place, item] of element("motion").querySelectorAll(".stages li").entries()) {
+            item.ariaCurrent = last && place === stage ? "step" : null;
+        }
+        if (last) {
+            element("motion-step").replaceChildren(make("b", {}, named(`node ${last.id}`)), ` ${named(stepText(last))}`);
+        }
     }
 }

@@ -1,5 +1,6 @@
-// Display names of nodes. A member with a name is "node alpha", as in raftctl. Otherwise a short id is its own name. Identical nodes
-// choose ids of nine digits, which are hard to read: the page shows their last digits, and the host to identify the machine.
+// Display names of nodes. A member with a name is "node alpha", as in raftctl. Otherwise a short id is its own name.
+// Identical nodes choose ids of nine digits, which are hard to read: the page shows their last digits, and the host to
+// identify the machine.
 
 const longestId = 4;
 const endDigits = 3;
@@ -63,7 +64,8 @@ function hostOf(id) {
 }
 
 /**
- * Returns the word that follows "node": the member's name, or else its ID. A former member whose name is in use again gets both.
+ * Returns the word that follows "node": the member's name, or else its ID. A former member whose name is in use again
+ * gets both.
  * @param {number | string} id
  */
 export function nodeName(id) {
@@ -83,9 +85,11 @@ export const hasName = (id) => given.has(String(id));
 export function shortName(id, longest = 16) {
     if (!given.has(String(id))) return shortId(id);
     /** @param {string} name @param {number} head */
-    const cut = (name, head) => (name.length > longest ? `${name.slice(0, head)}…${name.slice(name.length + head + 1 - longest)}` : name);
+    const cut = (name, head) =>
+        name.length > longest ? `${name.slice(0, head)}…${name.slice(name.length + head + 1 - longest)}` : name;
     const all = [...given.keys()].map(nodeName);
-    const head = [longest >> 1, longest - 1, 0].find((one) => new Set(all.map((name) => cut(name, one))).size === all.length);
+    const headLengths = [longest >> 1, longest - 1, 0];
+    const head = headLengths.find((one) => new Set(all.map((name) => cut(name, one))).size === all.length);
     return head === undefined ? shortId(id) : cut(nodeName(id), head);
 }
 
@@ -100,7 +104,8 @@ export function labelLanes(ids, width) {
 }
 
 /**
- * Replaces ids by names: "node 482193789" becomes "node alpha", or else "node …789 (172.18.0.3)". A short id must follow "node".
+ * Replaces ids by names: "node 482193789" becomes "node alpha", or else "node …789 (172.18.0.3)". A short id must
+ * follow "node".
  * @param {string} text
  * @param {boolean} [hosts]
  */

@@ -31,7 +31,9 @@ const isRecent = (incidents) => incidents?.ago_ms < recentMs;
  * @param {?Api.Status} status
  */
 export function summarizeService(status) {
-    const troubled = (status?.operations ?? []).flatMap((one) => incidentKinds.filter((kind) => isRecent(one[kind])).map((kind) => one.op + kind));
+    const troubled = (status?.operations ?? []).flatMap((one) =>
+        incidentKinds.filter((kind) => isRecent(one[kind])).map((kind) => one.op + kind),
+    );
     return [status?.sources, status?.query_sources, status?.timer_lateness_ms >= lateMs, ...troubled].join();
 }
 
@@ -89,7 +91,10 @@ function describeSources(nodes) {
     const known = nodes.filter(({ status }) => status?.sources);
     const isMixed = known.some(({ status }) => status.query_sources || status.sources !== known[0].status.sources);
     if (!isMixed) return { isMixed, words: known.length > 0 ? `Code ${known[0].status.sources.slice(0, 8)}` : "" };
-    const each = known.map(({ id, status }) => `node ${id}: ${[status.sources, status.query_sources].filter(Boolean).map((hash) => hash.slice(0, 8)).join(" and ")}`);
+    const each = known.map(({ id, status }) => {
+        const hashes = [status.sources, status.query_sources].filter(Boolean).map((hash) => hash.slice(0, 8));
+        return `node ${id}: ${hashes.join(" and ")}`;
+    });
     return { isMixed, words: `The code differs. On ${each.join("; ")}` };
 }
 
@@ -100,7 +105,10 @@ async function showTraceback({ op, kind }) {
     const all = nodes.flatMap(({ id, tracebacks = [] }) => tracebacks.map((traceback) => ({ ...traceback, id })));
     const [last] = all.filter((one) => one.op === op && one.kind === kind).sort((a, b) => a.ago_ms - b.ago_ms);
     const body = last
-        ? [make("p", { class: "hint" }, withNames(`It was thrown ${describePlace(last.id, last.ago_ms)}.`)), make("pre", { class: "well", tabindex: "0", role: "group", "aria-label": "Traceback" }, last.text)]
+        ? [
+              make("p", { class: "hint" }, withNames(`It was thrown ${describePlace(last.id, last.ago_ms)}.`)),
+              make("pre", { class: "well", tabindex: "0", role: "group", "aria-label": "Traceback" }, last.text),
+          ]
         : [make("p", {}, "The traceback could not be loaded. The node's log may have it.")];
     showDialog(`Last traceback of ${op}`, body).node.classList.add("wide");
 }
@@ -110,7 +118,8 @@ export class OperationTable {
     constructor(openConsole) {
         this.openConsole = openConsole;
         const heads = figures.map((name) => make("th", { scope: "col", class: "numeric" }, name));
-        element("operation-heads").append(make("th", { scope: "col" }, "Operation"), ...heads, make("th", { scope: "col" }, "Last problem"), make("td"));
+        const [first, last] = ["Operation", "Last problem"].map((name) => make("th", { scope: "col" }, name));
+        element("operation-heads").append(first, ...heads, last, make("td"));
     }
 
     /** @param {Cluster} cluster */
@@ -128,11 +137,13 @@ export class OperationTable {
         const { op, kind } = row;
         const name = make("th", { scope: "row" }, make("span", { class: "mono" }, op), " ", makeTag(kindWords[kind]));
         const traceback = makeButton("Traceback", () => showTraceback(row), "small traceback");
-        const open = makeButton("Console", () => this.openConsole(kind === "query" ? "query" : "propose", op), "small open");
+        const consoleKind = kind === "query" ? "query" : "propose";
+        const open = makeButton("Console", () => this.openConsole(consoleKind, op), "small open");
         traceback.ariaLabel = `Traceback of ${op}`;
         open.ariaLabel = `Console with ${op}`;
         const cells = figures.map((label) => make("td", { class: "numeric", "data-label": label }));
-        return make("tr", {}, name, ...cells, make("td", { class: "incidents" }), make("td", { class: "actions" }, traceback, " ", open));
+        const actions = make("td", { class: "actions" }, traceback, " ", open);
+        return make("tr", {}, name, ...cells, make("td", { class: "incidents" }), actions);
     }
 }
 
@@ -142,7 +153,8 @@ export class OperationTable {
  */
 function fillRow(target, { kind, parts }) {
     formatFigures(parts).forEach((text, at) => setPlain(target.cells[1 + at], text));
-    updateChildren(target.querySelector(".incidents"), listIncidents(parts), () => make("p", {}, make("span"), " ", make("span", { class: "hint" })), fillIncident);
+    const makeIncident = () => make("p", {}, make("span"), " ", make("span", { class: "hint" }));
+    updateChildren(target.querySelector(".incidents"), listIncidents(parts), makeIncident, fillIncident);
     const [traceback, open] = target.querySelectorAll("button");
     traceback.hidden = !may("admin") || !parts.some((part) => part.has_traceback);
     open.hidden = kind === "private" || !may("all") || (kind === "command" && !may("write"));

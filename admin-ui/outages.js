@@ -1,5 +1,5 @@
-// Finds the outages: periods in which too few voters were running, from the downtimes that each node keeps across restarts, and
-// periods in which no node was ready. Pure.
+// Finds the outages: periods in which too few voters were running, from the downtimes that each node keeps across
+// restarts, and periods in which no node was ready. Pure.
 
 import { needed } from "./majority.js";
 

@@ -89,7 +89,9 @@ export const makeNumeric = (text) => make("td", { class: "numeric" }, text);
  * @returns {HTMLTableElement}
  */
 export function makeTable(names, rows, emptyText = "") {
-    const body = rows.map((cells) => make("tr", {}, ...cells.map((cell) => (cell instanceof Element ? cell : make("td", {}, cell)))));
+    const body = rows.map((cells) =>
+        make("tr", {}, ...cells.map((cell) => (cell instanceof Element ? cell : make("td", {}, cell)))),
+    );
     const heads = names.map((name, at) => make("th", { scope: "col", class: body[0]?.cells[at].className ?? "" }, name));
     if (body.length === 0) body.push(make("tr", {}, make("td", { class: "hint", colspan: names.length }, emptyText)));
     return make("table", {}, make("thead", {}, make("tr", {}, ...heads)), make("tbody", {}, ...body));
@@ -150,7 +152,8 @@ function placeMenu(menu, { right, top, bottom }) {
 }
 
 /**
- * Shows a modal dialog with the buttons below its body. Returns {node, closed}: the promise resolves when the dialog is gone.
+ * Shows a modal dialog with the buttons below its body. Returns {node, closed}: the promise resolves when the dialog is
+ * gone.
  * @param {string} title
  * @param {Content[]} body
  * @param {HTMLButtonElement[]} [buttons]
@@ -158,7 +161,8 @@ function placeMenu(menu, { right, top, bottom }) {
  */
 export function showDialog(title, body, buttons) {
     const close = Object.assign(makeButton("Close", () => node.close()), { autofocus: true });
-    const node = make("dialog", { "aria-label": title }, make("h2", {}, title), ...body, make("p", { class: "send" }, ...(buttons ?? [close])));
+    const footer = make("p", { class: "send" }, ...(buttons ?? [close]));
+    const node = make("dialog", { "aria-label": title }, make("h2", {}, title), ...body, footer);
     document.querySelector("main").append(node);
     node.showModal();
     return { node, closed: new Promise((resolve) => node.addEventListener("close", resolve)).then(() => node.remove()) };

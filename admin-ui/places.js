@@ -2,7 +2,16 @@
 
 import { element } from "./dom.js";
 
-const homes = new Map([["", "overview"], ["advice", "overview"], ["data", "data"], ["console", "console"], ["history", "history"], ["failover", "history"], ["operate", "operate"], ["all", "all"]]);
+const homes = new Map([
+    ["", "overview"],
+    ["advice", "overview"],
+    ["data", "data"],
+    ["console", "console"],
+    ["history", "history"],
+    ["failover", "history"],
+    ["operate", "operate"],
+    ["all", "all"],
+]);
 
 /**
  * Returns {place, rest}, where rest is the decoded remainder, or null if the hash names no tab.
@@ -30,7 +39,9 @@ export function followAddress(onChange) {
         if (!found) return;
         if (found.place !== dataset.place) scrollTo(0, 0);
         dataset.place = found.place;
-        for (const link of element("places").querySelectorAll("a")) link.ariaCurrent = readAddress(link.hash).place === found.place ? "page" : null;
+        for (const link of element("places").querySelectorAll("a")) {
+            link.ariaCurrent = readAddress(link.hash).place === found.place ? "page" : null;
+        }
         onChange(found);
     };
     addEventListener("hashchange", go);

@@ -1,7 +1,7 @@
 // The name, role and prefixes of the page's token or certificate, from /v1/whoami.
 //
-// An element with data-needs="ABILITY" is hidden unless the token has that ability. Code calls may(), and listens for the event
-// "principal" on the document.
+// An element with data-needs="ABILITY" is hidden unless the token has that ability. Code calls may(), and listens for
+// the event "principal" on the document.
 
 const refreshMs = 60000; // The node's token file can change.
 const retryMs = 2000;
@@ -19,14 +19,20 @@ export const principal = () => current;
  * @param {Grant} grant
  */
 export function describeGrant(grant) {
-    const forms = [[grant.prefix, grant.prefix_base64], [grant.key, grant.key_base64], [grant.range_end, grant.range_end_base64]];
+    const forms = [
+        [grant.prefix, grant.prefix_base64],
+        [grant.key, grant.key_base64],
+        [grant.range_end, grant.range_end_base64],
+    ];
     const [prefix, key, end] = forms.map(([text, base64]) => text ?? base64?.replace(/^/, "base64:"));
-    return `${grant.access.replace("_only", "")} ${(prefix ?? (end ? `from "${key}" ${end === "\0" ? "on" : `up to "${end}"`}` : `key "${key}"`)) || "all keys"}`;
+    const until = end === "\0" ? "on" : `up to "${end}"`;
+    const range = end ? `from "${key}" ${until}` : `key "${key}"`;
+    return `${grant.access.replace("_only", "")} ${(prefix ?? range) || "all keys"}`;
 }
 
 /**
- * Returns true if the token has the ability: "read", "write", "admin", or "all" for what is not limited to prefixes (/v1/log,
- * /v1/doctor). Returns false until the node has responded.
+ * Returns true if the token has the ability: "read", "write", "admin", or "all" for what is not limited to prefixes
+ * (/v1/log, /v1/doctor). Returns false until the node has responded.
  * @param {Ability} ability
  */
 export const may = (ability) => listAbilities().includes(ability);

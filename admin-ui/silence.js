@@ -1,5 +1,5 @@
-// Finds since when nodes have been silent, and the cluster without a leader or a majority. No leader reports that in an outage.
-// If a start is not exact, the true one is earlier. Pure.
+// Finds since when nodes have been silent, and the cluster without a leader or a majority. No leader reports that in an
+// outage. If a start is not exact, the true one is earlier. Pure.
 
 import { duration } from "./format.js";
 import { canVote, countSpare, findLeader, findPeer, isHeard } from "./majority.js";
@@ -37,8 +37,9 @@ export class Silences {
             const peer = findPeer(leader?.status, id);
             // If this node completes a majority, its response would have led to an election.
             const isDecisive = state === "majority-lost" && up.length > 0 && countSpare(configuration, [...up, id]) >= 0;
+            const isSilent = peer && !isHeard(peer);
             // Until a node's first response, a leader counts from its own election.
-            const contact = peer && !isHeard(peer) ? { atMs: now - peer.last_contact_ms, isExact: peer.match_index > 0 } : {};
+            const contact = isSilent ? { atMs: now - peer.last_contact_ms, isExact: peer.match_index > 0 } : {};
             if (contact.isExact) this.starts.set(id, contact);
             else record(id, contact, { atMs: timeline.silentMs(id) }, isDecisive ? { atMs: leaderlessMs } : {});
         }

@@ -27,7 +27,8 @@ export function clockTime(atMs, digits = 8) {
  */
 export function spanMs(oldestMs) {
     const choice = /** @type {HTMLSelectElement} */ (element("time-span"));
-    const wanted = Number(choice.value) || [...spans.keys()].find((minutes) => performance.now() - oldestMs < minutes * minuteMs);
+    const fitting = [...spans.keys()].find((minutes) => performance.now() - oldestMs < minutes * minuteMs);
+    const wanted = Number(choice.value) || fitting;
     return (wanted ?? 1440) * minuteMs;
 }
 
@@ -61,10 +62,13 @@ export class Axis {
             const atMs = this.now - this.span * (1 - at / parts);
             const [x, anchor] = [this.x(atMs), at === parts ? "end" : at === 0 ? "start" : "middle"];
             const seconds = Math.round((this.now - atMs) / 1000);
-            const words = at === parts ? "now" : `−${seconds < 60 ? `${seconds} s` : seconds < 3600 ? `${seconds / 60} min` : `${seconds / 3600} h`}`;
+            const longAge = seconds < 3600 ? `${seconds / 60} min` : `${seconds / 3600} h`;
+            const age = seconds < 60 ? `${seconds} s` : longAge;
+            const words = at === parts ? "now" : `−${age}`;
+            const caption = hasAges || at === parts ? words : clockTime(atMs, digits);
             return [
                 path("rule", `M${x} 0V${height}`),
-                label(at === parts ? "when current" : "when", x, height + 14, hasAges || at === parts ? words : clockTime(atMs, digits), anchor),
+                label(at === parts ? "when current" : "when", x, height + 14, caption, anchor),
                 label("when", x, height + 28, clockTime(atMs, digits), anchor),
             ].slice(0, hasAges ? 3 : 2);
         }).flat();
@@ -75,7 +79,9 @@ export class Axis {
      * @param {number} height
      */
     shade(outages, height) {
-        return outages.filter(({ to }) => to > this.now - this.span).map(({ from, to }) => rect("downtime", this.x(from) - 1, 0, this.x(to) - this.x(from) + 2, height));
+        return outages
+            .filter(({ to }) => to > this.now - this.span)
+            .map(({ from, to }) => rect("downtime", this.x(from) - 1, 0, this.x(to) - this.x(from) + 2, height));
     }
 
     // Returns the time under the pointer, or null.

@@ -8,14 +8,17 @@ import { draw, label, makeSvg, path, setSize } from "../svg.js";
 import { most } from "./series.js";
 
 /** @typedef {import("./series.js").Row} Row */
-/** @typedef {{name: string, field: string, median?: string, isAlarm?: boolean, onClick?: () => void}} Line `median` is the field of a second value. */
+/**
+ * `median` is the field of a second value.
+ * @typedef {{name: string, field: string, median?: string, isAlarm?: boolean, onClick?: () => void}} Line
+ */
 /** @typedef {{title: string, unit: Unit, lines: Line[], nothing?: string}} Design */
 
 /**
  * @typedef {object} Unit
  * @property {(value: ?number) => string} format
- * @property {(peak: number, least: number, parts: number) => number[]} ticks Returns the labelled values of the axis, in ascending order
- *     and at equal distances.
+ * @property {(peak: number, least: number, parts: number) => number[]} ticks Returns the labelled values of the axis,
+ *     in ascending order and at equal distances.
  * @property {(value: number) => string} [label] Formats a tick, in place of `format`.
  */
 
@@ -28,7 +31,8 @@ const letterWidth = 7.5;
  */
 function roundUp(value) {
     const power = 10 ** Math.ceil(Math.log10(value) - 1);
-    return Math.round([1.2, 1.6, 2, 3, 4, 5, 6, 8, 10].map((step) => step * power).find((one) => one >= value && Math.round(10 * one) % 20 === 0));
+    const candidates = [1.2, 1.6, 2, 3, 4, 5, 6, 8, 10].map((step) => step * power);
+    return Math.round(candidates.find((one) => one >= value && Math.round(10 * one) % 20 === 0));
 }
 
 const compact = new Intl.NumberFormat("en-US", { notation: "compact" });
@@ -60,7 +64,10 @@ function findDecades(peak, least, parts) {
 }
 
 /** @type {Omit<Unit, "format">} */
-const counted = { ticks: (peak) => halve(roundUp(Math.max(2, peak))), label: (value) => compact.format(value).replace("K", "k") };
+const counted = {
+    ticks: (peak) => halve(roundUp(Math.max(2, peak))),
+    label: (value) => compact.format(value).replace("K", "k"),
+};
 
 /** @type {Record<"rate" | "count" | "time" | "bytes", Unit>} */
 export const units = {
@@ -85,12 +92,14 @@ export class Chart {
         this.svg = makeSvg("svg", { role: "img", class: "time", "aria-label": title });
         this.aside = make("span", { class: "hint" });
         this.values = lines.map(({ name, onClick }, at) => {
-            const value = make(onClick ? "button" : "span", { class: `value series-${at}` }, make("span", { class: "name" }, name), make("b"), make("span", { class: "hint" }));
+            const parts = [make("span", { class: "name" }, name), make("b"), make("span", { class: "hint" })];
+            const value = make(onClick ? "button" : "span", { class: `value series-${at}` }, ...parts);
             if (onClick) Object.assign(value, { type: "button", ariaHasPopup: "dialog", onclick: onClick });
             return value;
         });
         this.quota = make("span", { class: "quota" });
-        const caption = make("figcaption", {}, make("span", { class: "title" }, title), this.aside, make("span", { class: "values" }, ...this.values, this.quota));
+        const figures = make("span", { class: "values" }, ...this.values, this.quota);
+        const caption = make("figcaption", {}, make("span", { class: "title" }, title), this.aside, figures);
         this.gaps = make("p", { class: "gaps" });
         this.figure = make("figure", { id, class: "chart" }, caption, this.svg, this.gaps);
         followPointer(this.svg);
@@ -104,31 +113,51 @@ export class Chart {
      */
     update({ steps, span, height, outages, leaders }, quota, gaps) {
         const peak = most(steps.flatMap((step) => this.lines.map(({ field }) => step[field])));
-        const least = steps.flatMap((step) => this.lines.map(({ field, median }) => step[(!this.isSmall && median) || field])).filter((value) => value > 0).reduce((a, b) => Math.min(a, b), peak);
+        const lowFields = this.lines.map(({ field, median }) => (!this.isSmall && median) || field);
+        const positive = steps.flatMap((step) => lowFields.map((field) => step[field])).filter((value) => value > 0);
+        const least = positive.reduce((a, b) => Math.min(a, b), peak);
         // A distant quota would flatten the line. The caption shows it then.
-        const values = this.unit.ticks(peak >= quota / 4 ? Math.max(peak, quota) : peak, Math.max(0.01, least ?? 1), height < 120 ? 2 : 4);
+        const highest = peak >= quota / 4 ? Math.max(peak, quota) : peak;
+        const values = this.unit.ticks(highest, Math.max(0.01, least ?? 1), height < 120 ? 2 : 4);
         const [low, high] = [values[0], values.at(-1)];
+        const formatTick = this.unit.label ?? this.unit.format;
         /** @type {[number, string][]} */
-        const ticks = values.map((value) => [value, value === 0 ? "0" : (this.unit.label ?? this.unit.format)(value).replace(/\.0+\b|(?<=\.\d)0\b/, "")]);
-        if (this.isSmall) setAttribute(this.svg, "data-left", Math.ceil(letterWidth * most(ticks.map(([, words]) => words.length)) + 8));
+        const ticks = values.map((value) => [
+            value,
+            value === 0 ? "0" : formatTick(value).replace(/\.0+\b|(?<=\.\d)0\b/, ""),
+        ]);
+        if (this.isSmall) {
+            setAttribute(this.svg, "data-left", Math.ceil(letterWidth * most(ticks.map(([, words]) => words.length)) + 8));
+        }
         const axis = new Axis(this.svg, span);
         const right = axis.x(axis.now);
         /** @param {number} value */
-        const y = (value) => height - (height - top) * (low > 0 ? Math.log(Math.max(value, low) / low) / Math.log(high / low) : value / high);
+        const toShare = (value) => (low > 0 ? Math.log(Math.max(value, low) / low) / Math.log(high / low) : value / high);
+        /** @param {number} value */
+        const y = (value) => height - (height - top) * toShare(value);
         this.empty = (!gaps && this.nothing) || "No data for this period";
         setSize(this.svg, axis.width, height + 22);
+        const isQuotaInRange = quota > 0 && quota <= high;
+        const drawQuota = () => [
+            path("limit", `M${axis.left} ${y(quota)}H${right}`),
+            label("when", axis.left + 4, y(quota) + 14, "quota"),
+        ];
         draw(this.svg, [
             ...axis.shade(outages, height),
-            ...ticks.flatMap(([value, words]) => [path(value === low ? "rule base" : "rule", `M${axis.left} ${y(value)}H${right}`), label("when", axis.left - 8, y(value) + 4, words, "end")]),
+            ...ticks.flatMap(([value, words]) => [
+                path(value === low ? "rule base" : "rule", `M${axis.left} ${y(value)}H${right}`),
+                label("when", axis.left - 8, y(value) + 4, words, "end"),
+            ]),
             ...axis.marks(height + 4, false),
             ...drawLeaders(leaders, axis, height),
             ...this.lines.flatMap((line, at) => drawLine(steps, line, at, axis, y, this.isSmall)),
-            ...(quota > 0 && quota <= high ? [path("limit", `M${axis.left} ${y(quota)}H${right}`), label("when", axis.left + 4, y(quota) + 14, "quota")] : []),
+            ...(isQuotaInRange ? drawQuota() : []),
             ...(peak === null ? [label("when", (axis.left + right) / 2, top + 18, this.empty, "middle")] : []),
             ...axis.cursor(height),
         ]);
         const atMs = axis.pointed();
-        this.drawn = { atMs, peak, quota, step: atMs === null ? null : (steps.find((step) => step.atMs >= atMs) ?? steps.at(-1)) };
+        const pointed = atMs === null ? null : (steps.find((step) => step.atMs >= atMs) ?? steps.at(-1));
+        this.drawn = { atMs, peak, quota, step: pointed };
         setPlain(this.gaps, gaps);
     }
 
@@ -144,14 +173,16 @@ export class Chart {
         setText(this.aside, atMs === null ? "" : clockTime(atMs));
         for (const [at, { field, median }] of this.lines.entries()) {
             setText(this.values[at].children[1], format(read(field)));
-            setText(this.values[at].children[2], median && !this.isSmall && read(median) !== null ? `p50 ${format(read(median))}` : "");
+            const hasMedian = median && !this.isSmall && read(median) !== null;
+            setText(this.values[at].children[2], hasMedian ? `p50 ${format(read(median))}` : "");
         }
         const used = read(this.lines[0].field);
         const share = used / quota;
         setText(this.quota, quota > 0 && used !== null ? `${percent(share)} of ${bytes(quota)} quota` : "");
         setAttribute(this.quota, "data-tone", share >= 1 ? "bad" : share >= 0.8 ? "warn" : "idle");
         const values = this.lines.map(({ name, field }) => `${name} ${format(read(field))}`);
-        setAttribute(this.svg, "aria-label", `${this.title}: ${peak === null ? this.empty : `${values.join(", ")}; at most ${format(peak)}`}`);
+        const summary = peak === null ? this.empty : `${values.join(", ")}; at most ${format(peak)}`;
+        setAttribute(this.svg, "aria-label", `${this.title}: ${summary}`);
     }
 }
 

@@ -14,28 +14,63 @@ import { most, Series, stepLengthMs } from "./series.js";
 /** @typedef {{box: HTMLElement, span: number, steps: ?Row[], charts: Map<string, Chart>}} Group */
 
 const minuteMs = 60000;
-const glanceSpans = new Map([[minuteMs, "1 min"], [5 * minuteMs, "5 min"], [60 * minuteMs, "1 h"], [1440 * minuteMs, "24 h"]]);
+const glanceSpans = new Map([
+    [minuteMs, "1 min"],
+    [5 * minuteMs, "5 min"],
+    [60 * minuteMs, "1 h"],
+    [1440 * minuteMs, "24 h"],
+]);
 
 const failures = make("div", { id: "failures" });
 
 function showFailures() {
-    const words = "The most frequent failures of the nodes that respond, since each started. A missing key or a failed condition counts as served.";
+    const words =
+        "The most frequent failures of the nodes that respond, since each started. " +
+        "A missing key or a failed condition counts as served.";
     showDialog("Failed requests", [failures, make("p", { class: "hint" }, words)]);
 }
 
 /** @type {Record<string, import("./chart.js").Design>} */
 const charts = {
-    rate: { title: "Requests", unit: units.rate, lines: [{ name: "Served", field: "servedRate" }, { name: "Failed", field: "failedRate", isAlarm: true, onClick: showFailures }] },
+    rate: {
+        title: "Requests",
+        unit: units.rate,
+        lines: [
+            { name: "Served", field: "servedRate" },
+            { name: "Failed", field: "failedRate", isAlarm: true, onClick: showFailures },
+        ],
+    },
     latency: {
         title: "Latency, p99", unit: units.time, nothing: "No write or read was served",
-        lines: [{ name: "Writes", field: "latency_p99_ms", median: "latency_p50_ms" }, { name: "Reads", field: "read_latency_p99_ms", median: "read_latency_p50_ms" }],
+        lines: [
+            { name: "Writes", field: "latency_p99_ms", median: "latency_p50_ms" },
+            { name: "Reads", field: "read_latency_p99_ms", median: "read_latency_p50_ms" },
+        ],
     },
-    log: { title: "Log entries and reads", unit: units.rate, lines: [{ name: "Committed", field: "rate" }, { name: "Reads", field: "readRate" }] },
+    log: {
+        title: "Log entries and reads",
+        unit: units.rate,
+        lines: [
+            { name: "Committed", field: "rate" },
+            { name: "Reads", field: "readRate" },
+        ],
+    },
     keys: { title: "Keys", unit: units.count, lines: [{ name: "Stored", field: "keys" }] },
     state: { title: "Data", unit: units.bytes, lines: [{ name: "Used", field: "state_bytes" }] },
     waiting: { title: "Pending commands", unit: units.count, lines: [{ name: "Busiest node", field: "waiting" }] },
-    disk: { title: "Disk writes", unit: units.time, lines: [{ name: "Slowest node, p99", field: "disk_write_p99_ms", median: "disk_write_p50_ms" }] },
-    size: { title: "Size on disk", unit: units.bytes, lines: [{ name: "Store", field: "storage_bytes" }, { name: "Snapshot", field: "snapshot_bytes" }] },
+    disk: {
+        title: "Disk writes",
+        unit: units.time,
+        lines: [{ name: "Slowest node, p99", field: "disk_write_p99_ms", median: "disk_write_p50_ms" }],
+    },
+    size: {
+        title: "Size on disk",
+        unit: units.bytes,
+        lines: [
+            { name: "Store", field: "storage_bytes" },
+            { name: "Snapshot", field: "snapshot_bytes" },
+        ],
+    },
 };
 
 // Only the node that served a request has it in these charts.
@@ -64,8 +99,11 @@ export class ChartPanel {
      * @returns {Group}
      */
     addGroup(id, prefix, names) {
+        const byName = new Map(
+            names.map((name) => [name, new Chart(`${prefix}-${name}`, charts[name], prefix === "glance")]),
+        );
         /** @type {Group} */
-        const group = { box: element(id), span: 0, steps: null, charts: new Map(names.map((name) => [name, new Chart(`${prefix}-${name}`, charts[name], prefix === "glance")])) };
+        const group = { box: element(id), span: 0, steps: null, charts: byName };
         group.box.append(...[...group.charts.values()].map((chart) => chart.figure));
         new ResizeObserver(() => requestAnimationFrame(() => this.draw())).observe(group.box);
         return group;
@@ -90,14 +128,21 @@ export class ChartPanel {
         /** @type {ClusterNode | undefined} */
         const leader = findLeader(cluster.nodes);
         this.quota = (leader?.status ?? statuses[0])?.state?.max_bytes ?? 0;
-        // Not every state machine reports its keys and its size. The size on disk takes the place of the data on the overview.
+        // Not every state machine reports its keys and its size. The size on disk takes the place of the data on the
+        // overview.
         /** @type {Record<string, boolean>} */
-        const has = { keys: statuses.some((status) => typeof status.sample?.keys === "number"), state: statuses.some((status) => status.state) };
-        for (const group of [this.glance, this.history]) for (const [name, chart] of group.charts) chart.figure.hidden = has[name] === false;
+        const has = {
+            keys: statuses.some((status) => typeof status.sample?.keys === "number"),
+            state: statuses.some((status) => status.state),
+        };
+        for (const group of [this.glance, this.history]) {
+            for (const [name, chart] of group.charts) chart.figure.hidden = has[name] === false;
+        }
         this.glance.charts.get("size").figure.hidden = has.state;
         this.sampled = this.series.readNow();
         this.hasState = has.state;
-        say("charts-step", `Steps of ${roundDuration(stepLengthMs(historySpan) / 1000)}: rates are averages, other values maxima`);
+        const stepLength = roundDuration(stepLengthMs(historySpan) / 1000);
+        say("charts-step", `Steps of ${stepLength}: rates are averages, other values maxima`);
         this.draw();
     }
 
@@ -111,9 +156,15 @@ export class ChartPanel {
         this.clients = clients;
         if (!this.sampled) return;
         const now = { ...this.sampled, servedRate: clients?.served ?? null, failedRate: clients?.failed ?? null };
-        for (const group of [this.glance, this.history]) for (const chart of group.charts.values()) if (chart.drawn) chart.showValues(now);
+        for (const group of [this.glance, this.history]) {
+            for (const chart of group.charts.values()) if (chart.drawn) chart.showValues(now);
+        }
         this.showFigures(now);
-        const rows = listFailures(cluster.nodes).map((one) => [one.id, makeNumeric(units.rate.format(one.per_second)), makeNumeric(number(one.total))]);
+        const rows = listFailures(cluster.nodes).map((one) => [
+            one.id,
+            makeNumeric(units.rate.format(one.per_second)),
+            makeNumeric(number(one.total)),
+        ]);
         const table = makeTable(["Response", "Now", "Total"], rows, "No request has failed.");
         if (table.textContent !== failures.textContent) failures.replaceChildren(table);
     }
@@ -123,13 +174,16 @@ export class ChartPanel {
      * @param {Row} now
      */
     showFigures(now) {
-        const { servedRate, failedRate, latency_p99_ms: write, read_latency_p99_ms: read, state_bytes: used, storage_bytes: stored } = now;
+        const { servedRate, failedRate, state_bytes: used, storage_bytes: stored } = now;
+        const { latency_p99_ms: write, read_latency_p99_ms: read } = now;
+        const share = this.quota > 0 && used !== null ? `${percent(used / this.quota)} of quota` : "";
         const figures = [
             [units.rate.format(servedRate), failedRate > 0 ? `${units.rate.format(failedRate)} failed` : ""],
             [units.time.format(most([write, read])), ""],
-            this.hasState ? [bytes(used), this.quota > 0 && used !== null ? `${percent(used / this.quota)} of quota` : ""] : [bytes(stored), "on disk"],
+            this.hasState ? [bytes(used), share] : [bytes(stored), "on disk"],
         ];
-        for (const [at, cell] of element("glance-figures").querySelectorAll("dd").entries()) setPlain(cell, figures.flat()[at]);
+        const cells = element("glance-figures").querySelectorAll("dd");
+        for (const [at, cell] of cells.entries()) setPlain(cell, figures.flat()[at]);
     }
 
     /**
@@ -145,13 +199,17 @@ export class ChartPanel {
         for (const [id, events] of eventsByNode) {
             const times = this.series.listTimes(id, span);
             /** @param {TimelineEvent} event */
-            const isLost = ({ kind, atMs }) => kind === "silent" && !times.some((ms) => ms < atMs && ms > atMs - noticedMs - stepLengthMs(span));
+            const isLost = ({ kind, atMs }) =>
+                kind === "silent" && !times.some((ms) => ms < atMs && ms > atMs - noticedMs - stepLengthMs(span));
             const stop = events.findLast((event) => event.atMs > fromMs && (times.length === 0 || isLost(event)));
-            if (stop || (times.length === 0 && this.cluster.nodes.some((node) => node.id === id))) ends.set(id, times.find((ms) => ms > stop.atMs) ?? Infinity);
+            const isMemberWithoutSamples = times.length === 0 && this.cluster.nodes.some((node) => node.id === id);
+            if (stop || isMemberWithoutSamples) ends.set(id, times.find((ms) => ms > stop.atMs) ?? Infinity);
         }
         return [false, true].flatMap((isBack) => {
             const ids = [...ends.keys()].filter((id) => isFinite(ends.get(id)) === isBack);
-            return ids.length ? `The chart omits ${nameNodes(ids, "node")}${isBack ? ` before ${clockTime(most(ids.map((id) => ends.get(id))))}` : ""}.` : [];
+            if (ids.length === 0) return [];
+            const until = isBack ? ` before ${clockTime(most(ids.map((id) => ends.get(id))))}` : "";
+            return `The chart omits ${nameNodes(ids, "node")}${until}.`;
         }).join(" ");
     }
 
@@ -172,9 +230,16 @@ export class ChartPanel {
             /** @type {{events: Map<number, TimelineEvent[]>, outages: Outage[]}} */
             const { events, outages } = this.timeline;
             const fromMs = performance.now() - group.span;
-            const leaders = [...events.values()].flat().filter(({ kind, atMs }) => kind === "leader" && atMs > fromMs).sort((a, b) => b.atMs - a.atMs);
-            const [view, gaps] = [{ ...group, height: this.findHeight(group), outages, leaders }, this.describeGaps(fromMs, group.span)];
-            for (const [name, chart] of group.charts) if (!chart.figure.hidden) chart.update(view, name === "state" ? this.quota : 0, ofClients.includes(name) ? gaps : "");
+            const leaders = [...events.values()]
+                .flat()
+                .filter(({ kind, atMs }) => kind === "leader" && atMs > fromMs)
+                .sort((a, b) => b.atMs - a.atMs);
+            const view = { ...group, height: this.findHeight(group), outages, leaders };
+            const gaps = this.describeGaps(fromMs, group.span);
+            for (const [name, chart] of group.charts) {
+                if (chart.figure.hidden) continue;
+                chart.update(view, name === "state" ? this.quota : 0, ofClients.includes(name) ? gaps : "");
+            }
         }
         this.showNow(this.cluster, this.clients);
     }

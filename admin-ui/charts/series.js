@@ -22,8 +22,19 @@ const counters = { readRate: "reads", servedRate: "served", failedRate: "failed"
 // These describe the replicated state, of which a node may have an old copy.
 const replicated = ["keys", "state_bytes"];
 const fields = [
-    "commit_index", ...Object.values(counters), "waiting", "keys", "state_bytes", "storage_bytes", "snapshot_bytes", "latency_p50_ms", "latency_p99_ms",
-    "read_latency_p50_ms", "read_latency_p99_ms", "disk_write_p50_ms", "disk_write_p99_ms",
+    "commit_index",
+    ...Object.values(counters),
+    "waiting",
+    "keys",
+    "state_bytes",
+    "storage_bytes",
+    "snapshot_bytes",
+    "latency_p50_ms",
+    "latency_p99_ms",
+    "read_latency_p50_ms",
+    "read_latency_p99_ms",
+    "disk_write_p50_ms",
+    "disk_write_p99_ms",
 ];
 
 /**
@@ -31,7 +42,8 @@ const fields = [
  * @param {(?number)[]} values
  * @returns {?number}
  */
-export const most = (values) => values.reduce((found, value) => (typeof value === "number" && (found === null || value > found) ? value : found), null);
+export const most = (values) =>
+    values.reduce((found, value) => (typeof value === "number" && (found === null || value > found) ? value : found), null);
 
 /** @param {number[]} values */
 const sum = (values) => values.reduce((all, value) => all + value, 0);
@@ -48,11 +60,20 @@ export const stepLengthMs = (span) => findLevel(span)[1];
  */
 function readSample(status) {
     const { latency_ms: latency, waiting } = status.proposals ?? {};
-    return status.sample ?? {
-        age_ms: 0, waiting, commit_index: status.commit_index, state_bytes: status.state?.bytes, storage_bytes: status.storage_bytes,
-        snapshot_bytes: status.snapshot?.size_bytes ?? 0, latency_p50_ms: latency?.p50, latency_p99_ms: latency?.p99,
-        disk_write_p50_ms: status.disk_write_ms?.p50, disk_write_p99_ms: status.disk_write_ms?.p99,
-    };
+    return (
+        status.sample ?? {
+            age_ms: 0,
+            waiting,
+            commit_index: status.commit_index,
+            state_bytes: status.state?.bytes,
+            storage_bytes: status.storage_bytes,
+            snapshot_bytes: status.snapshot?.size_bytes ?? 0,
+            latency_p50_ms: latency?.p50,
+            latency_p99_ms: latency?.p99,
+            disk_write_p50_ms: status.disk_write_ms?.p50,
+            disk_write_p99_ms: status.disk_write_ms?.p99,
+        }
+    );
 }
 
 /**
@@ -61,17 +82,25 @@ function readSample(status) {
  * @returns {Row[] | undefined}
  */
 function readSamples(samples, now) {
-    return samples?.age_ms.map((age, at) => ({ atMs: now - age, ...Object.fromEntries(fields.map((name) => [name, samples[name]?.[at]])) }));
+    return samples?.age_ms.map((age, at) => ({
+        atMs: now - age,
+        ...Object.fromEntries(fields.map((name) => [name, samples[name]?.[at]])),
+    }));
 }
 
 /**
  * @param {Row[]} rows
  * @returns {Row}
  */
-const fold = (rows) => (rows.length === 1 ? rows[0] : { atMs: rows.at(-1).atMs, ...Object.fromEntries(fields.map((name) => [name, most(rows.map((row) => row[name]))])) });
+function fold(rows) {
+    if (rows.length === 1) return rows[0];
+    const maxima = fields.map((name) => [name, most(rows.map((row) => row[name]))]);
+    return { atMs: rows.at(-1).atMs, ...Object.fromEntries(maxima) };
+}
 
 /** @param {Row[]} rows */
-const newest = (rows) => rows.reduce((found, row) => ((row.commit_index - found.commit_index || row.atMs - found.atMs) > 0 ? row : found));
+const newest = (rows) =>
+    rows.reduce((found, row) => ((row.commit_index - found.commit_index || row.atMs - found.atMs) > 0 ? row : found));
 
 /**
  * Counts only nodes that have both rows, because a node that catches up jumps over many commits. Returns null if they are
@@ -91,13 +120,17 @@ function commitRate(rows, before, size) {
 }
 
 /**
- * Returns the increase per second of one node's counter over these rows, or null. A counter that falls has restarted with its node.
+ * Returns the increase per second of one node's counter over these rows, or null. A counter that falls has restarted
+ * with its node.
  * @param {Row[]} rows
  * @param {string} counter
  * @param {number} stepMs
  */
 function findRate(rows, counter, stepMs) {
-    const pairs = rows.slice(1).map((row, at) => [rows[at], row]).filter(([from, to]) => to[counter] >= from[counter] && to.atMs - from.atMs < 3 * stepMs);
+    const pairs = rows
+        .slice(1)
+        .map((row, at) => [rows[at], row])
+        .filter(([from, to]) => to[counter] >= from[counter] && to.atMs - from.atMs < 3 * stepMs);
     /** @param {string} field */
     const total = (field) => sum(pairs.map(([from, to]) => to[field] - from[field]));
     return pairs.length > 0 ? (1000 * total(counter)) / total("atMs") : null;
@@ -131,12 +164,14 @@ function readStep(list, end, stepMs) {
     }
     // A sample that is merely late leaves no gap, but the last one of a node that has stopped is not repeated.
     const next = list.rows[list.at];
-    return (next ? next.atMs - list.row?.atMs < 2 * stepMs : !list.isAway && end - list.row?.atMs < 2 * sampleMs) ? list.row : null;
+    const isCurrent = next ? next.atMs - list.row?.atMs < 2 * stepMs : !list.isAway && end - list.row?.atMs < 2 * sampleMs;
+    return isCurrent ? list.row : null;
 }
 
 /**
- * Returns the steps of `span` until now: {atMs, rate, ...counters, ...fields}, with null for unknown values. away: the nodes that do
- * not respond. Only counters are summed over the nodes: a forwarded command is pending on two of them, and each has the whole state.
+ * Returns the steps of `span` until now: {atMs, rate, ...counters, ...fields}, with null for unknown values. away: the
+ * nodes that do not respond. Only counters are summed over the nodes: a forwarded command is pending on two of them,
+ * and each has the whole state.
  * @param {Map<number, Past>} recorded
  * @param {Map<number, Row[]>} received
  * @param {number} size
@@ -170,8 +205,14 @@ export function makeSteps(recorded, received, size, now, span, away = []) {
         const settled = reached.filter((id) => current?.includes(id) ?? stepMs > sampleMs).map((id) => rows.get(id));
         if (current || reached.length > 0) current = reached;
         committed = most([committed, ...all.map((row) => row.commit_index)]);
-        const rates = Object.keys(counters).map((name) => [name, all.some((row) => row[name] !== null) ? sum(all.map((row) => row[name])) : null]);
-        const values = fields.map((field) => [field, most((replicated.includes(field) ? settled : all).map((row) => row[field]))]);
+        const rates = Object.keys(counters).map((name) => {
+            const isKnown = all.some((row) => row[name] !== null);
+            return [name, isKnown ? sum(all.map((row) => row[name])) : null];
+        });
+        const values = fields.map((field) => {
+            const sources = replicated.includes(field) ? settled : all;
+            return [field, most(sources.map((row) => row[field]))];
+        });
         steps.push({ atMs: Math.min(end, now), rate: before.rate, ...Object.fromEntries([...rates, ...values]) });
     }
     return steps;
@@ -216,7 +257,9 @@ export class Series {
             const rows = readSamples(told[name], now);
             /** @param {Row} row */
             const isLost = ({ atMs }) => atMs > now - stepMs * stepsKept && atMs < (rows[0]?.atMs ?? now) - sampleMs / 2;
-            return [name, rows && [...listRows(this.recorded.get(id), this.received.get(id), name).filter(isLost), ...rows]];
+            if (!rows) return [name, rows];
+            const kept = listRows(this.recorded.get(id), this.received.get(id), name).filter(isLost);
+            return [name, [...kept, ...rows]];
         })));
     }
 
@@ -237,19 +280,25 @@ export class Series {
         if (this.clusterId && clusterId !== this.clusterId) this.forget();
         this.clusterId = clusterId;
         this.size = nodes.length;
-        this.away = [...this.received.keys(), ...this.recorded.keys()].filter((id) => !nodes.some((node) => node.id === id && node.status));
-        for (const id of this.away) if (now - this.received.get(id)?.at(-1).atMs > dayMs) for (const map of [this.recorded, this.received, this.offsets]) map.delete(id);
+        const known = [...this.received.keys(), ...this.recorded.keys()];
+        this.away = known.filter((id) => !nodes.some((node) => node.id === id && node.status));
+        for (const id of this.away) {
+            const isExpired = now - this.received.get(id)?.at(-1).atMs > dayMs;
+            if (isExpired) for (const map of [this.recorded, this.received, this.offsets]) map.delete(id);
+        }
         for (const { id, status } of nodes.filter((node) => node.status)) {
             const sample = readSample(status);
             const rows = this.received.get(id) ?? [];
             const atMs = this.placeStatus(id, status.clock, now) - sample.age_ms;
             if (atMs - rows.at(-1)?.atMs < (status.sample && status.clock ? sameSampleMs : sampleMs)) continue;
-            this.received.set(id, [...rows.slice(1 - stepsKept), { ...sample, atMs, commit_index: canVote({ status }) ? sample.commit_index : null }]);
+            const commitIndex = canVote({ status }) ? sample.commit_index : null;
+            this.received.set(id, [...rows.slice(1 - stepsKept), { ...sample, atMs, commit_index: commitIndex }]);
         }
     }
 
     /**
-     * Returns when a status was written, on the page's clock. Its arrival varies too much for a rate, so the fastest one sets the offset.
+     * Returns when a status was written, on the page's clock. Its arrival varies too much for a rate, so the fastest
+     * one sets the offset.
      * @param {number} id
      * @param {Api.Status["clock"] | undefined} clock
      * @param {number} now
@@ -266,11 +315,12 @@ export class Series {
         return makeSteps(this.recorded, this.received, this.size, performance.now(), span, this.away);
     }
 
-    // Returns the current values, whatever range the charts have: the average of a rate over the last two seconds, and the newest of
-    // any other value. A latency is current only while requests are served.
+    // Returns the current values, whatever range the charts have: the average of a rate over the last two seconds, and
+    // the newest of any other value. A latency is current only while requests are served.
     readNow() {
         const steps = this.steps(8 * sampleMs).slice(-4);
-        const now = Object.fromEntries(fields.map((name) => [name, steps.findLast((step) => step[name] !== null)?.[name] ?? null]));
+        const latest = fields.map((name) => [name, steps.findLast((step) => step[name] !== null)?.[name] ?? null]);
+        const now = Object.fromEntries(latest);
         for (const name of ["rate", ...Object.keys(counters)]) now[name] = average(steps.slice(-2), name);
         if (now.servedRate === 0) for (const name of fields.filter((one) => one.includes("latency"))) now[name] = null;
         return now;

@@ -25,7 +25,11 @@ const historyKept = 20;
 const historyLabel = 60;
 
 const kinds = {
-    propose: { verb: "Propose", noun: "Command", words: "A command is committed by a majority, then applied on every node." },
+    propose: {
+        verb: "Propose",
+        noun: "Command",
+        words: "A command is committed by a majority, then applied on every node.",
+    },
     query: { verb: "Query", noun: "Query", words: "A query reads the applied state, and writes nothing to the log." },
 };
 
@@ -35,7 +39,9 @@ const kinds = {
  */
 function isReading(sql) {
     const bare = sql.replace(/'[^']*'|"[^"]*"|--.*|\/\*[^]*?\*\//g, " ");
-    return /^\s*(select|with|values|explain)\b/i.test(bare) && !/\b(insert|update|delete|replace\s+into|create|drop|alter)\b/i.test(bare);
+    const beginsAsQuery = /^\s*(select|with|values|explain)\b/i.test(bare);
+    const mayWrite = /\b(insert|update|delete|replace\s+into|create|drop|alter)\b/i.test(bare);
+    return beginsAsQuery && !mayWrite;
 }
 
 export class Console {
@@ -59,8 +65,9 @@ export class Console {
         /** @type {Kind} */
         this.wanted = "propose"; // A token that may not write gets "query" regardless.
         this.offered = ""; // The example in the text area. Any other text is the user's, and is kept.
+        // An attempt also has the `body` that was sent with its key, and `doneMs` once it has an outcome.
         /** @type {{key: string, body?: string, doneMs?: number}} */
-        this.attempt = { key: makeKey() }; // Also the `body` that was sent with that key, and `doneMs` once it has an outcome.
+        this.attempt = { key: makeKey() };
         this.listen();
         this.update();
     }
@@ -153,7 +160,8 @@ export class Console {
         say("console-send", kinds[kind].verb);
         setPlain(element("motion-offer"), this.first?.words ?? "Write a command for your state machine above.");
         element("console").dataset.kind = kind;
-        element("console-examples").replaceChildren(...examples.map(([name, text]) => makeButton(name, () => this.offer(text, true), "small mono")));
+        const buttons = examples.map(([name, text]) => makeButton(name, () => this.offer(text, true), "small mono"));
+        element("console-examples").replaceChildren(...buttons);
         if (this.text.value === this.offered) this.offer(examples[0]?.[1] ?? "");
         // The requests of these state machines name no keys that could be checked against prefixes.
         const isBarred = Boolean(prefixes) && ["register", "sqlite"].includes(this.machine?.split("-")[0]);
@@ -181,7 +189,8 @@ export class Console {
      * @param {string} op
      */
     openOperation(kind, op) {
-        const [, text = JSON.stringify({ op })] = this.operations[kind].find(([, example]) => JSON.parse(example)?.op === op) ?? [];
+        const found = this.operations[kind].find(([, example]) => JSON.parse(example)?.op === op);
+        const [, text = JSON.stringify({ op })] = found ?? [];
         if (this.text.value !== this.offered) this.remember(this.kind, this.text.value);
         this.choose(kind);
         this.text.value = text;
@@ -208,9 +217,12 @@ export class Console {
      * @returns {?string}
      */
     makeBody(kind, text, isSent) {
-        if (!this.examples.isEtcd) return this.examples.isSql && !text.trimStart().startsWith("{") ? reveal(JSON.stringify({ sql: text })) : text;
+        const isPlainSql = this.examples.isSql && !text.trimStart().startsWith("{");
+        if (!this.examples.isEtcd) return isPlainSql ? reveal(JSON.stringify({ sql: text })) : text;
         const needed = findKind(text) ?? kind;
-        let cause = may("write") ? `This is a ${kinds[needed].noun.toLowerCase()}: choose "${kinds[needed].verb}" above.` : "You may only query.";
+        let cause = may("write")
+            ? `This is a ${kinds[needed].noun.toLowerCase()}: choose "${kinds[needed].verb}" above.`
+            : "You may only query.";
         try {
             if (needed === kind) return encodeRequest(text);
         } catch (error) {
@@ -229,8 +241,10 @@ export class Console {
      */
     makeRequest(kind, body, isTraced) {
         const level = this.consistency.value;
-        if (kind === "query") return { method: "POST", path: `v1/query${level === "linearizable" ? "" : `?consistency=${level}`}`, body };
-        return { method: "POST", path: `v1/propose${isTraced ? "?trace=true" : ""}`, headers: { "Idempotency-Key": this.attempt.key }, body };
+        const consistency = level === "linearizable" ? "" : `?consistency=${level}`;
+        if (kind === "query") return { method: "POST", path: `v1/query${consistency}`, body };
+        const headers = { "Idempotency-Key": this.attempt.key };
+        return { method: "POST", path: `v1/propose${isTraced ? "?trace=true" : ""}`, headers, body };
     }
 
     // Shows the request that the form would send. Once one was sent, that one stays beside its response.
@@ -243,7 +257,8 @@ export class Console {
     }
 
     /**
-     * A key belongs to one command, and stays until that has an outcome in the log: a retry after a timeout is applied once.
+     * A key belongs to one command, and stays until that has an outcome in the log: a retry after a timeout is applied
+     * once.
      * @param {string} body
      */
     useKeyFor(body) {
@@ -257,8 +272,10 @@ export class Console {
      * @param {string} text
      */
     remember(kind, text) {
-        this.history = [{ kind, text }, ...this.history.filter((one) => one.kind !== kind || one.text !== text)].slice(0, historyKept);
-        const options = this.history.map((one, at) => make("option", { value: String(at) }, `${kinds[one.kind].verb}: ${one.text.slice(0, historyLabel)}`));
+        const others = this.history.filter((one) => one.kind !== kind || one.text !== text);
+        this.history = [{ kind, text }, ...others].slice(0, historyKept);
+        const labels = this.history.map((one) => `${kinds[one.kind].verb}: ${one.text.slice(0, historyLabel)}`);
+        const options = labels.map((label, at) => make("option", { value: String(at) }, label));
         this.past.replaceChildren(this.past.firstChild, ...options);
         this.past.hidden = false;
     }
@@ -277,7 +294,8 @@ export class Console {
         if (isCommand) this.useKeyFor(body);
         const request = this.makeRequest(kind, body, isTraced);
         this.remember(kind, text);
-        const commandHint = text === harmlessCommand.text ? harmlessCommand.words : "Its idempotency key keeps it from being applied twice.";
+        const isHarmless = text === harmlessCommand.text;
+        const commandHint = isHarmless ? harmlessCommand.words : "Its idempotency key keeps it from being applied twice.";
         const hint = isCommand ? commandHint : "";
         this.view.showRequest(request, isEtcd ? `With curl, keys and values are base64. ${hint}` : hint);
         this.view.decode = isEtcd ? (/** @type {string} */ json) => decodeResponse(json, body) : null;

@@ -6,8 +6,8 @@ import { items, members } from "../raw.js";
 
 /**
  * @typedef {object} Examples
- * @property {{text: string, words: string}} [first] The command of the invitation to slow motion. It is sent with one click, so it never
- *     overwrites anything.
+ * @property {{text: string, words: string}} [first] The command of the invitation to slow motion. It is sent with one
+ *     click, so it never overwrites anything.
  * @property {Record<string, string>} propose The commands, by their labels.
  * @property {Record<string, string>} query
  * @property {string} [language]
@@ -30,7 +30,12 @@ export const harmlessCommand = {
  */
 function listWrites(key) {
     const [first, second] = [{ key, value: "hello" }, { key, value: "good morning" }];
-    if (isLevelZero()) return { create: { op: "cas", ...first }, examples: { put: json({ op: "put", ...first }), cas: json({ op: "cas", ...second, expected: "hello" }) } };
+    if (isLevelZero()) {
+        return {
+            create: { op: "cas", ...first },
+            examples: { put: json({ op: "put", ...first }), cas: json({ op: "cas", ...second, expected: "hello" }) },
+        };
+    }
     return {
         create: { op: "set", ...first, if: { absent: true } },
         examples: { set: json({ op: "set", ...first }), "set if": json({ op: "set", ...second, if: { equals: "hello" } }) },
@@ -43,16 +48,28 @@ const machines = {
     hashmap: (prefix, key = `${prefix}greeting`) => ({
         first: { text: json(listWrites(key).create), words: `It creates the key ${json(key)}, unless that exists.` },
         propose: { ...listWrites(key).examples, delete: json({ op: "delete", key }) },
-        query: { get: json({ op: "get", key }), list: json({ op: "list", ...(prefix && { prefix }), limit: 100 }), ...(!prefix && { count: json({ op: "count" }) }) },
+        query: {
+            get: json({ op: "get", key }),
+            list: json({ op: "list", ...(prefix && { prefix }), limit: 100 }),
+            ...(!prefix && { count: json({ op: "count" }) }),
+        },
     }),
     register: () => ({
-        first: { text: json({ op: "cas", expected: null, value: "hello" }), words: 'It writes "hello", unless the register has a value.' },
+        first: {
+            text: json({ op: "cas", expected: null, value: "hello" }),
+            words: 'It writes "hello", unless the register has a value.',
+        },
         propose: { write: json({ op: "write", value: 1 }), cas: json({ op: "cas", expected: 1, value: 2 }) },
         query: { read: json({ op: "read" }) },
     }),
     etcd: (prefix, key = `${prefix}greeting`, word = shellQuote(key)) => ({
         first: {
-            text: json({ txn: { compare: [{ key, target: "CREATE", create_revision: 0 }], success: [{ request_put: { key, value: "hello" } }] } }),
+            text: json({
+                txn: {
+                    compare: [{ key, target: "CREATE", create_revision: 0 }],
+                    success: [{ request_put: { key, value: "hello" } }],
+                },
+            }),
             words: `It creates the key ${json(key)}, unless that exists.`,
         },
         propose: { put: `put ${word} "hello world"`, del: `del ${word}`, JSON: json({ put: { key, value: "hello" } }) },
@@ -61,7 +78,10 @@ const machines = {
         isEtcd: true,
     }),
     sqlite: () => ({
-        first: { text: "CREATE TABLE IF NOT EXISTS people (name TEXT)", words: 'It creates the table "people", unless that exists.' },
+        first: {
+            text: "CREATE TABLE IF NOT EXISTS people (name TEXT)",
+            words: 'It creates the table "people", unless that exists.',
+        },
         propose: { create: "CREATE TABLE IF NOT EXISTS people (name TEXT)", insert: "INSERT INTO people VALUES ('Ada')" },
         query: { tables: "SELECT name, sql FROM sqlite_schema", select: "SELECT * FROM people" },
         language: "SQL, or JSON with arguments or a batch",
@@ -77,7 +97,8 @@ const machines = {
  */
 export function findExamples(machine, prefix = "") {
     const name = machine?.split("-")[0];
-    return { propose: {}, query: {}, language: "any JSON value", ...(Object.hasOwn(machines, name) && machines[name](prefix)) };
+    const specific = Object.hasOwn(machines, name) && machines[name](prefix);
+    return { propose: {}, query: {}, language: "any JSON value", ...specific };
 }
 
 /**

@@ -78,7 +78,9 @@ const makeQueryUrl = (query, path = "v1/query") => `${readPath(path)}&q=${encode
  * @param {string} [path]
  */
 export async function runQuery(query, path) {
-    const request = path ? { path: makeQueryUrl(query, path) } : { method: "POST", path: readPath("v1/query"), body: query };
+    const request = path
+        ? { path: makeQueryUrl(query, path) }
+        : { method: "POST", path: readPath("v1/query"), body: query };
     return takeResult((await send(request)).text);
 }
 
@@ -127,8 +129,8 @@ export async function runWrite(request) {
 }
 
 /**
- * Calls onResult(text) for each new result, and onError(error) for a rejection, until `signal` aborts. It does not stream: a browser
- * opens only six connections to a node for all its windows.
+ * Calls onResult(text) for each new result, and onError(error) for a rejection, until `signal` aborts. It does not
+ * stream: a browser opens only six connections to a node for all its windows.
  * @param {string} query
  * @param {AbortSignal} signal
  * @param {(text: string) => void} onResult
@@ -141,7 +143,8 @@ export async function poll(query, signal, onResult, onError, path) {
     while (!signal.aborted) {
         let waitMs = pauseMs;
         try {
-            const { headers, text } = await send({ path: makeQueryUrl(query, path), headers: seen ? { "If-None-Match": seen } : {} }, signal);
+            const request = { path: makeQueryUrl(query, path), headers: seen ? { "If-None-Match": seen } : {} };
+            const { headers, text } = await send(request, signal);
             seen = headers.get("ETag");
             if (!signal.aborted) onResult(text);
         } catch (error) {

@@ -38,7 +38,8 @@ function findMatch(old, now, from, to) {
 }
 
 /**
- * Returns [{from, removed, to, added}]: at index `from` of the old lines and `to` of the new ones, lines are removed and added.
+ * Returns [{from, removed, to, added}]: at index `from` of the old lines and `to` of the new ones, lines are removed
+ * and added.
  * @param {[string[], string[]]} texts
  * @returns {Change[]}
  */
@@ -56,8 +57,8 @@ export function findChanges(...texts) {
 }
 
 /**
- * A textarea turns all line ends into LF. Returns the edited text with those of the original. A changed line gets the end of the
- * line that it replaces, and a new line that of the line before.
+ * A textarea turns all line ends into LF. Returns the edited text with those of the original. A changed line gets the
+ * end of the line that it replaces, and a new line that of the line before.
  * @param {string} original
  * @param {string} edited
  */
@@ -69,7 +70,9 @@ export function restoreLineEnds(original, edited) {
     let [next, shift, end] = [0, 0, ends[0]];
     /** @param {string} line @param {number} at */
     const restore = (line, at) => {
-        for (; changes[next]?.to + changes[next]?.added <= at; next += 1) shift += changes[next].removed - changes[next].added;
+        for (; changes[next]?.to + changes[next]?.added <= at; next += 1) {
+            shift += changes[next].removed - changes[next].added;
+        }
         const isNew = changes[next]?.to + changes[next]?.removed <= at;
         const own = (isNew ? null : ends[at + shift]) ?? end;
         end = line === "" && end === "\r" && own === "\n" ? end : own; // CR and LF would merge into one line end.

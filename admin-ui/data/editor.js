@@ -40,7 +40,8 @@ export class KeyEditor {
         this.part = (name) => node.querySelector(`.${name}`);
         this.heading = node.querySelector("h3");
         this.form = node.querySelector("form");
-        this.fields = /** @type {HTMLFormControlsCollection & Record<"key" | "text" | "seconds", HTMLInputElement>} */ (this.form.elements);
+        /** @typedef {HTMLFormControlsCollection & Record<"key" | "text" | "seconds", HTMLInputElement>} Fields */
+        this.fields = /** @type {Fields} */ (this.form.elements);
         /** @type {Map<string | undefined, Draft>} */
         this.drafts = new Map(); // By id.
         this.field = new TextField(() => this.updateForm());
@@ -71,7 +72,14 @@ export class KeyEditor {
     }
 
     close() {
-        if (this.isEdited) this.drafts.set(this.id, { seen: this.seen, key: this.fields.key.value, text: this.fields.text.value, isJson: this.field.isJson });
+        if (this.isEdited) {
+            this.drafts.set(this.id, {
+                seen: this.seen,
+                key: this.fields.key.value,
+                text: this.fields.text.value,
+                isJson: this.field.isJson,
+            });
+        }
         this.id = this.seen = this.reading = this.latest = undefined;
         this.isEditable = this.isRevealed = this.isHistory = false;
         this.node.ariaBusy = null;
@@ -110,7 +118,8 @@ export class KeyEditor {
         const reading = (this.reading = {});
         this.node.ariaBusy = "true";
         try {
-            if (this.id !== undefined && !this.store.allows("read", this.id)) throw new Error("This key is not in your prefixes.");
+            const isForbidden = this.id !== undefined && !this.store.allows("read", this.id);
+            if (isForbidden) throw new Error("This key is not in your prefixes.");
             if (this.id !== undefined) reading.seen = await this.store.read(this.id);
         } catch (error) {
             reading.error = error.message;
@@ -133,7 +142,8 @@ export class KeyEditor {
     setNotice(tone, words, action) {
         const notice = this.part("notice");
         if (notice.firstChild?.firstChild?.nodeValue === words && words) return;
-        notice.replaceChildren(words ? makeNote(tone, words, action ? makeButton(action, () => this.reload(), "small") : "") : "");
+        const button = action ? makeButton(action, () => this.reload(), "small") : "";
+        notice.replaceChildren(words ? makeNote(tone, words, button) : "");
     }
 
     uncover() {
@@ -160,13 +170,21 @@ export class KeyEditor {
         fields.key.disabled = id !== undefined;
         fields.text.readOnly = !this.isEditable;
         const visible = {
-            content: true, tabs: this.store.isEtcd && id !== undefined, "key-field": id === undefined,
-            value: isText, modes: this.isEditable, expiry: this.isEditable && !this.store.isEtcd, save: this.isEditable, remove: seen && this.mayWrite,
+            content: true,
+            tabs: this.store.isEtcd && id !== undefined,
+            "key-field": id === undefined,
+            value: isText,
+            modes: this.isEditable,
+            expiry: this.isEditable && !this.store.isEtcd,
+            save: this.isEditable,
+            remove: seen && this.mayWrite,
         };
         for (const [name, isVisible] of Object.entries(visible)) this.part(name).hidden = !isVisible;
-        this.part("view").replaceChildren(...(isCovered ? [makeCover(() => this.uncover())] : isBinary(value) ? showBinary(value) : []));
+        if (isCovered) this.part("view").replaceChildren(makeCover(() => this.uncover()));
+        else this.part("view").replaceChildren(...(isBinary(value) ? showBinary(value) : []));
         this.showFacts();
-        this.field.load(isText ? value : emptyValue, isText && (this.store.isEtcd ? isDocument(value.text) : value.isJson), draft);
+        const isJsonText = isText && (this.store.isEtcd ? isDocument(value.text) : value.isJson);
+        this.field.load(isText ? value : emptyValue, isJsonText, draft);
         this.showTab(this.isHistory);
         if (!draft) markSent(this.form, true);
     }
@@ -186,7 +204,9 @@ export class KeyEditor {
             ["Timer", seen.atMs !== undefined && new Date(seen.atMs).toLocaleString()],
             ["Time left", (seen.lease || seen.endsMs || seen.atMs !== undefined) && this.timeLeft],
         ];
-        const pairs = (facts ?? []).filter(([, content]) => content).map(([name, content]) => make("div", {}, make("dt", {}, name), make("dd", {}, content)));
+        const pairs = (facts ?? [])
+            .filter(([, content]) => content)
+            .map(([name, content]) => make("div", {}, make("dt", {}, name), make("dd", {}, content)));
         this.part("pairs").replaceChildren(...pairs);
         this.showTimeLeft();
     }
@@ -209,7 +229,8 @@ export class KeyEditor {
         this.form.hidden = isHistory;
         /** @type {?(entry: Entry) => Promise<void>} */
         const restore = this.mayWrite ? (entry) => this.write("Restore", entry.value) : null;
-        this.part("past-values").replaceChildren(...(isHistory ? [new KeyHistory(this.store, this.id, this.seen, this.isRevealed, restore).node] : []));
+        const pastValues = isHistory ? [new KeyHistory(this.store, this.id, this.seen, this.isRevealed, restore).node] : [];
+        this.part("past-values").replaceChildren(...pastValues);
     }
 
     updateForm() {
@@ -219,7 +240,8 @@ export class KeyEditor {
         this.part("discard").hidden = !this.isEdited;
         this.part("save").ariaDisabled = String(Boolean((this.seen && !this.isEdited) || (field.isJson && field.error)));
         setPlain(this.part("save"), this.seen ? "Save" : "Create");
-        fields.key.setCustomValidity(this.store.allows("write", this.store.toId(fields.key.value)) ? "" : "This key is in no writable prefix.");
+        const isWritable = this.store.allows("write", this.store.toId(fields.key.value));
+        fields.key.setCustomValidity(isWritable ? "" : "This key is in no writable prefix.");
     }
 
     /**
@@ -230,7 +252,9 @@ export class KeyEditor {
         const { seen } = this;
         this.latest = { entry };
         if (this.node.ariaBusy || this.isWriting) return;
-        if (entry && entry.version === seen?.version && (entry.version || entry.value?.text === seen.value.text || !entry.value)) {
+        const hasSameVersion = entry && entry.version === seen?.version;
+        const isUnchanged = hasSameVersion && (entry.version || entry.value?.text === seen.value.text || !entry.value);
+        if (isUnchanged) {
             seen.endsMs = entry.endsMs;
             this.node.querySelector('.notice [data-tone="warn"]')?.remove();
             return;
@@ -249,7 +273,8 @@ export class KeyEditor {
         if (this.seen && !this.isEdited) return this.setNotice("idle", "Nothing has changed.");
         const isJson = field.isJson && !store.isEtcd;
         const text = isJson ? field.text.trim() : field.text.toWellFormed();
-        this.write(this.seen ? "Save" : "Create", { text, isJson }, fields.seconds.value === "" ? undefined : { ttlMs: 1000 * Number(fields.seconds.value) });
+        const expiry = fields.seconds.value === "" ? undefined : { ttlMs: 1000 * Number(fields.seconds.value) };
+        this.write(this.seen ? "Save" : "Create", { text, isJson }, expiry);
     }
 
     /**
@@ -262,7 +287,8 @@ export class KeyEditor {
         const opened = this.id;
         const id = opened ?? this.store.toId(this.fields.key.value);
         this.isWriting = true;
-        const done = await reviewChange(this.store, { verb, id, value, seen: this.seen, expiry, isRevealed: this.isRevealed });
+        const change = { verb, id, value, seen: this.seen, expiry, isRevealed: this.isRevealed };
+        const done = await reviewChange(this.store, change);
         this.isWriting = false;
         if (!done || this.id !== opened) return;
         this.id = id;
@@ -272,6 +298,7 @@ export class KeyEditor {
         setPlain(this.heading, this.store.label(id));
         this.view.onWritten(id);
         if (await this.reload()) this.setNotice("fine", `${verb}d.`);
-        if (!document.activeElement.checkVisibility() || document.activeElement === document.body) this.heading.focus({ preventScroll: true });
+        const isFocusLost = !document.activeElement.checkVisibility() || document.activeElement === document.body;
+        if (isFocusLost) this.heading.focus({ preventScroll: true });
     }
 }

@@ -11,7 +11,10 @@ export class KeyExport {
         this.button = button;
         this.store = store;
         this.view = view;
-        button.addEventListener("click", () => (this.leases ? this.stop() : this.run({ prefix: view.folder, contains: view.contains })));
+        button.addEventListener("click", () => {
+            if (this.leases) this.stop();
+            else this.run({ prefix: view.folder, contains: view.contains });
+        });
     }
 
     stop() {
@@ -32,7 +35,8 @@ export class KeyExport {
                 for (const entry of page.entries) lines.push(await this.store.exportLines(entry, leases));
                 if (this.leases !== leases) return;
             }
-            const name = `raftd-${this.store.toText(filter.prefix)?.slice(-80).match(/[\p{L}\d]+/gu)?.join("-") ?? "keys"}.ndjson`;
+            const prefixWords = this.store.toText(filter.prefix)?.slice(-80).match(/[\p{L}\d]+/gu);
+            const name = `raftd-${prefixWords?.join("-") ?? "keys"}.ndjson`;
             offerFile(new Blob(lines, { type: "application/x-ndjson" }), name);
             this.view.setResult("fine", `Exported ${plural(lines.length, "key")} to ${name}.`);
         } catch (error) {

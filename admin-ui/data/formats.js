@@ -28,8 +28,10 @@ const name = /(?:export[ \t]+)?(?![!$%&*<>|-]|\/\*|\/\/(?![^\s=]*(?<=\/):))([^\0
 const innerQuote = /'\\''|\\'(?!\\''|[ \t]*(?:[#\n]|$))/;
 /** @type {Record<string, string>} */
 const escapes = { n: "\n", r: "\r", t: "\t" };
+const doubleQuoted = String.raw`"([^"\\]*(?:\\[^][^"\\]*)*)"`;
 // The lookahead prevents backtracking.
-const quoted = new RegExp(String.raw`[ \t]*(?:"([^"\\]*(?:\\[^][^"\\]*)*)"|'(?=((?:[^'\\]+|${innerQuote.source}|\\)*))\2')[ \t]*(?:#[^\n]*)?(?=\n|$)`, "y");
+const singleQuoted = String.raw`'(?=((?:[^'\\]+|${innerQuote.source}|\\)*))\2'`;
+const quoted = new RegExp(String.raw`[ \t]*(?:${doubleQuoted}|${singleQuoted})[ \t]*(?:#[^\n]*)?(?=\n|$)`, "y");
 
 /**
  * @param {string} text
@@ -43,14 +45,20 @@ function* readDotenv(text, warnings) {
             at = bareName.lastIndex;
             continue;
         }
-        const [head, key] = matchAt(name, text, at) ?? fail("expected NAME=VALUE; a file that does not begin with { or [ is read as .env", at);
-        const [rest, double, single] = matchAt(quoted, text, at + head.length) ?? matchAt(/[^\n]*/y, text, at + head.length);
-        let value = single?.replace(/'\\''|\\'(?!\\'')/g, "'") ?? double?.replace(/\\([nrt"\\$`])/g, (escape, sign) => escapes[sign] ?? sign);
+        const [head, key] =
+            matchAt(name, text, at) ??
+            fail("expected NAME=VALUE; a file that does not begin with { or [ is read as .env", at);
+        const valueAt = at + head.length;
+        const [rest, double, single] = matchAt(quoted, text, valueAt) ?? matchAt(/[^\n]*/y, text, valueAt);
+        let value =
+            single?.replace(/'\\''|\\'(?!\\'')/g, "'") ??
+            double?.replace(/\\([nrt"\\$`])/g, (escape, sign) => escapes[sign] ?? sign);
         if (value === undefined) {
             value = rest.split(/[ \t]#/)[0].match(/[^ \t](?:.*[^ \t])?/s)?.[0] ?? "";
             if (/^["']/.test(value)) fail("the closing quote is missing, or text follows it", at);
         }
-        if ((single === undefined ? /\$[{$A-Za-z_]/ : /\$\{/).test(value)) warnings.add("Variables such as ${NAME} are not expanded.");
+        const variable = single === undefined ? /\$[{$A-Za-z_]/ : /\$\{/;
+        if (variable.test(value)) warnings.add("Variables such as ${NAME} are not expanded.");
         yield { key: { text: key }, value: { text: value }, at };
         at += head.length + rest.length;
     }
@@ -60,7 +68,14 @@ function* readDotenv(text, warnings) {
 
 /**
  * The members of a file's first JSON value that identify its format.
- * @typedef {{op?: string, type?: string, key?: string, key_base64?: string, entries?: unknown, header?: {revision?: number}, put?: {key?: string}}} FirstValue
+ * @typedef {object} FirstValue
+ * @property {string} [op]
+ * @property {string} [type]
+ * @property {string} [key]
+ * @property {string} [key_base64]
+ * @property {unknown} [entries]
+ * @property {{revision?: number}} [header]
+ * @property {{key?: string}} [put]
  */
 
 const lineMember = /^(op|(key|value)(_base64)?|ttl_ms|at_ms|lease)$/;
@@ -84,11 +99,15 @@ function readBase64(base64, at) {
 function detectFormat(first, isAlone) {
     if (Array.isArray(first)) return first[0]?.op ? "raftd export" : "consul kv export";
     const names = Object.keys(first).sort().join();
-    if ((first.type === "about:blank" && "status" in first) || names === "code,error,message") fail("this is an error response, not keys: the request that wrote it has failed", 0);
+    const isProblem = first.type === "about:blank" && "status" in first;
+    const isEtcdError = names === "code,error,message";
+    if (isProblem || isEtcdError) fail("this is an error response, not keys: the request that wrote it has failed", 0);
     if (names === "index,result,term") fail("this is a response of /v1/query; save the keys with Export", 0);
-    if (names === "entries,index,more" && Array.isArray(first.entries)) fail("this is a list of /v1/kv; use raftctl import", 0);
+    const isKeyList = names === "entries,index,more" && Array.isArray(first.entries);
+    if (isKeyList) fail("this is a list of /v1/kv; use raftctl import", 0);
     if (first.header?.revision) return "etcdctl get -w json";
-    return !isAlone || (first.op && (first.key ?? first.key_base64) !== undefined) || first.put?.key ? "raftd export" : "JSON object";
+    const isCommand = first.op && (first.key ?? first.key_base64) !== undefined;
+    return !isAlone || isCommand || first.put?.key ? "raftd export" : "JSON object";
 }
 
 /**
@@ -102,15 +121,27 @@ function readEntry(json, at, { format, leases, warnings }) {
     const entry = JSON.parse(json) ?? {};
     const pair = format.startsWith("etcdctl") ? entry : entry.put;
     if (entry.grant?.TTL > 0) return void leases.set(entry.grant.ID, 1000 * entry.grant.TTL);
-    if (pair?.key) return { key: readBase64(pair.key, at), value: readBase64(pair.value, at), lease: pair.lease, ttlMs: leases.get(pair.lease), at };
+    if (pair?.key) {
+        return {
+            key: readBase64(pair.key, at),
+            value: readBase64(pair.value, at),
+            lease: pair.lease,
+            ttlMs: leases.get(pair.lease),
+            at,
+        };
+    }
     const { op = "put", key, key_base64: key64, value_base64: value64, ttl_ms: ttlMs, lease, flags } = entry;
     if (format.startsWith("consul")) {
-        if (typeof key !== "string" || flags === undefined) fail('expected "key", "flags" and "value", as from consul kv export', at);
+        const isConsulEntry = typeof key === "string" && flags !== undefined;
+        if (!isConsulEntry) fail('expected "key", "flags" and "value", as from consul kv export', at);
         return { key: { text: key }, value: readBase64(entry.value, at), at };
     }
     if (op !== "put" && op !== "set") fail("an import takes only put and set; use raftctl propose --file", at);
-    const isValid = Object.keys(entry).every((one) => lineMember.test(one)) && typeof (key ?? key64) === "string" && ("value" in entry || value64 !== undefined);
-    if (!isValid || !/^[1-9]\d*$/.test(ttlMs ?? 1)) fail('expected "key", "value", and perhaps a whole "ttl_ms" above 0', at);
+    const hasKey = typeof (key ?? key64) === "string";
+    const hasValue = "value" in entry || value64 !== undefined;
+    const isValid = Object.keys(entry).every((one) => lineMember.test(one)) && hasKey && hasValue;
+    const isTtlValid = /^[1-9]\d*$/.test(ttlMs ?? 1);
+    if (!isValid || !isTtlValid) fail('expected "key", "value", and perhaps a whole "ttl_ms" above 0', at);
     if ("at_ms" in entry) warnings.add("The file has timers of a service: they become plain keys, and will not run.");
     const value = "value" in entry ? fromJson(members(json).value) : readBase64(value64, at);
     return { key: key64 ? readBase64(key64, at) : { text: key }, value, ttlMs, lease, at };
@@ -138,7 +169,8 @@ export function* readItems(text, about) {
             at = text.indexOf(part, at);
             const [key, value] = isObject ? Object.entries(members(`{${part}}`))[0] : [];
             const item = isObject ? { key: { text: key }, value: fromJson(value), at } : readEntry(part, at, about);
-            if (Number(item?.lease) && !item.ttlMs) about.warnings.add("The file has leases without a TTL: their keys no longer expire.");
+            const losesLease = Number(item?.lease) && !item.ttlMs;
+            if (losesLease) about.warnings.add("The file has leases without a TTL: their keys no longer expire.");
             if (item) yield item;
         }
     }

@@ -11,8 +11,8 @@ const pageQueries = 20;
 const windowRevisions = 1000;
 
 /**
- * Searches a window of revisions that ends at `last`. Returns {first, deleted}: its first revision, and the last one that deleted the
- * key, if any.
+ * Searches a window of revisions that ends at `last`. Returns {first, deleted}: its first revision, and the last one
+ * that deleted the key, if any.
  * @param {string} id
  * @param {number} last
  */
@@ -20,8 +20,10 @@ async function findDeletion(id, last) {
     /** @type {{first?: number, deleted?: number}} */
     const found = { first: Math.max(1, last - windowRevisions + 1) };
     for (let from = found.first; from <= last; ) {
-        const { changes = [], next, compact_revision: compacted } = await queryObject({ watch: { create_request: { key: btoa(id), filters: ["NOPUT"] }, from } });
-        found.deleted = changes.map(({ revision }) => Number(revision)).findLast((revision) => revision <= last) ?? found.deleted;
+        const query = { watch: { create_request: { key: btoa(id), filters: ["NOPUT"] }, from } };
+        const { changes = [], next, compact_revision: compacted } = await queryObject(query);
+        const revisions = changes.map(({ revision }) => Number(revision));
+        found.deleted = revisions.findLast((revision) => revision <= last) ?? found.deleted;
         if (compacted) found.first = Math.min(Number(compacted), last);
         if (!(Number(compacted ?? next) > from)) break;
         from = Number(compacted ?? next);
@@ -61,7 +63,9 @@ export class KeyHistory {
         try {
             this.revision ??= Number((await queryObject({ range: { key: btoa(this.id) } })).header.revision);
             for (let left = pageQueries; left > 0 && this.revision > 1; left -= 1) await this.loadOne();
-            words = this.revision > 1 ? `These are all changes after revision ${number(this.revision)}.` : this.oldest ? `Created in revision ${number(this.oldest)}.` : "This key has never existed.";
+            if (this.revision > 1) words = `These are all changes after revision ${number(this.revision)}.`;
+            else if (this.oldest) words = `Created in revision ${number(this.oldest)}.`;
+            else words = "This key has never existed.";
         } catch (error) {
             const isCompacted = error.message.includes("compacted");
             if (isCompacted) this.revision = 0;
@@ -83,13 +87,15 @@ export class KeyHistory {
     /** @param {Entry} entry */
     makeRow(entry) {
         const { id, seen } = this;
-        const row = make("details", {}, make("summary", {}, `Revision ${number(entry.version)}: `, make("code", {}, ...summarize(entry))));
+        const summary = make("summary", {}, `Revision ${number(entry.version)}: `, make("code", {}, ...summarize(entry)));
+        const row = make("details", {}, summary);
         row.open = !this.list.querySelector("details");
         this.oldest = entry.version;
         const makeDifference = () => [showDifference("What restoring would change", seen?.value, entry.value)];
         const fill = () => {
             const isHidden = !this.isRevealed && [entry, seen].some((one) => one && isSecret(id, one.value));
-            const restore = this.restore ? make("p", {}, makeButton("Restore this value", () => this.restore(entry), "small")) : "";
+            const button = makeButton("Restore this value", () => this.restore(entry), "small");
+            const restore = this.restore ? make("p", {}, button) : "";
             row.append(make("div", { class: "stack" }, coverIf(isHidden, makeDifference), restore));
         };
         row.addEventListener("toggle", fill, { once: true });

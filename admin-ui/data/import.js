@@ -1,4 +1,5 @@
-// Imports a file. Checks all of it and shows a preview, then writes the keys in transactions, each of which is applied once.
+// Imports a file. Checks all of it and shows a preview, then writes the keys in transactions, each of which is applied
+// once.
 
 import { make } from "../dom.js";
 import { bytes, duration, number, plural } from "../format.js";
@@ -32,7 +33,8 @@ function checkItem(store, prefix, { key, value, at }, limits) {
     if (id === "" && store.isEtcd) fail("etcd has no empty key", at);
     if (store.toByteString(id).length > store.keyBytesMax) fail(`a key may have ${number(store.keyBytesMax)} bytes`, at);
     if (!store.allows("write", id)) fail(`the key ${store.label(id)} is in no writable prefix`, at);
-    if (toBytes(value).length > limits.command_bytes) fail(`--max-command-bytes allows values of ${bytes(limits.command_bytes)}`, at);
+    const isTooLarge = toBytes(value).length > limits.command_bytes;
+    if (isTooLarge) fail(`--max-command-bytes allows values of ${bytes(limits.command_bytes)}`, at);
     return id;
 }
 
@@ -65,7 +67,8 @@ async function* eachWrite(store, items, limits) {
         const operationBytes = encodeUtf8(operation).length + 1;
         if (batch.length === keysMax || (batch.length > 0 && size + operationBytes > bytesMax)) yield flush();
         // The limit of a PUT applies to the value alone.
-        if (operationBytes > limits.command_bytes - envelopeBytes && store.pathOf(id)) yield { request: store.putRequest(id, value, ttlMs), count: 1 };
+        const needsPut = operationBytes > limits.command_bytes - envelopeBytes && store.pathOf(id);
+        if (needsPut) yield { request: store.putRequest(id, value, ttlMs), count: 1 };
         else size = operationBytes + (batch.push(operation) > 1 ? size : 0);
     }
     if (batch.length > 0) yield flush();
@@ -86,9 +89,12 @@ export class ImportDialog {
         this.dialog = new ActionDialog("Import a file");
         this.file = make("input", { type: "file", name: "file" });
         this.prefix = make("input", { name: "prefix", placeholder: "none", autocapitalize: "off" });
-        this.words = make("div", { class: "stack", role: "status" }, makeHint("An export of raftd or Consul, the output of etcdctl get -w json, a JSON object, or .env."));
+        const formats = "An export of raftd or Consul, the output of etcdctl get -w json, a JSON object, or .env.";
+        this.words = make("div", { class: "stack", role: "status" }, makeHint(formats));
         this.preview = make("div");
-        const fields = make("div", { class: "fields" }, make("label", { class: "wide" }, "File", this.file), make("label", { class: "wide" }, "Prefix for each key", this.prefix));
+        const fileField = make("label", { class: "wide" }, "File", this.file);
+        const prefixField = make("label", { class: "wide" }, "Prefix for each key", this.prefix);
+        const fields = make("div", { class: "fields" }, fileField, prefixField);
         this.dialog.body.append(fields, this.words, this.preview);
         this.file.addEventListener("change", () => this.check(0));
         this.prefix.addEventListener("input", () => {
@@ -118,11 +124,15 @@ export class ImportDialog {
             about.limits = status.accepts;
             about.text = decodeFile(new Uint8Array(await file.arrayBuffer()), about.warnings);
             const items = this.readFile(about);
-            const rows = await Promise.all([...items].slice(0, previewRows).map(([id, item]) => this.makeRow(id, item, about.warnings)));
+            const previewed = [...items].slice(0, previewRows);
+            const rows = await Promise.all(previewed.map(([id, item]) => this.makeRow(id, item, about.warnings)));
             if (this.newest === about) this.showPreview(about, items, rows);
         } catch (error) {
-            const cause = error.at >= 0 ? `Line ${number(locate(about.text, error.at).line)}: ${error.message}.` : error.message;
-            if (this.newest === about) this.words.replaceChildren(makeNote("bad", `This file cannot be imported. ${cause}`));
+            const cause =
+                error.at >= 0 ? `Line ${number(locate(about.text, error.at).line)}: ${error.message}.` : error.message;
+            if (this.newest === about) {
+                this.words.replaceChildren(makeNote("bad", `This file cannot be imported. ${cause}`));
+            }
         }
     }
 
@@ -133,7 +143,8 @@ export class ImportDialog {
         // The other formats have whole keys.
         if (!this.hasOwnPrefix) this.prefix.value = [".env", "JSON object"].includes(about.format) ? this.folder : "";
         const prefix = this.store.toId(this.prefix.value);
-        if (prefix && list.some(({ key }) => key.text?.startsWith(this.prefix.value))) about.warnings.add("Some keys already begin with the prefix, and get it twice.");
+        const repeatsPrefix = prefix && list.some(({ key }) => key.text?.startsWith(this.prefix.value));
+        if (repeatsPrefix) about.warnings.add("Some keys already begin with the prefix, and get it twice.");
         return new Map(list.map((item) => [checkItem(this.store, prefix, item, about.limits), item]));
     }
 
@@ -147,9 +158,11 @@ export class ImportDialog {
         const old = await store.readAtomically(id);
         const loss = old?.lease ? "lease" : old?.endsMs && "expiry";
         if (old?.lease) warnings.add("Some keys are taken from their lease: its holder no longer keeps them alive.");
-        const isSame = old && !loss && !ttlMs && store.putOperation(id, old.value, {}) === store.putOperation(id, value, {});
+        const neverExpires = !loss && !ttlMs;
+        const isSame = old && neverExpires && store.putOperation(id, old.value, {}) === store.putOperation(id, value, {});
         const effect = isSame ? makeTag("same value") : old ? makeTag("overwrites", "warn") : makeTag("new", "fine");
-        const cells = [[store.label(id)], summarize({ id, value, size: toBytes(value).length }), [effect, ttlMs ? ` for ${duration(ttlMs / 1000)}` : "", loss ? `, drops its ${loss}` : ""]];
+        const effects = [effect, ttlMs ? ` for ${duration(ttlMs / 1000)}` : "", loss ? `, drops its ${loss}` : ""];
+        const cells = [[store.label(id)], summarize({ id, value, size: toBytes(value).length }), effects];
         return cells.map((nodes) => make("td", {}, ...nodes));
     }
 
@@ -160,9 +173,12 @@ export class ImportDialog {
      */
     showPreview({ format, warnings, limits }, items, rows) {
         const count = plural(items.size, "key");
-        const words = `${count} (${format}).${items.size > previewRows ? ` These are the first ${previewRows}.` : ""} Existing keys are overwritten, and lose their ${this.store.isEtcd ? "lease" : "expiry"}.`;
+        const excerpt = items.size > previewRows ? ` These are the first ${previewRows}.` : "";
+        const lost = this.store.isEtcd ? "lease" : "expiry";
+        const words = `${count} (${format}).${excerpt} Existing keys are overwritten, and lose their ${lost}.`;
         this.words.replaceChildren(words, ...[...warnings].map((warning) => makeNote("warn", warning)));
-        this.preview.replaceChildren(make("div", { class: "rows preview", tabindex: "0", role: "group", "aria-label": "Preview" }, makeTable(["Key", "Value", "Effect"], rows)));
+        const attributes = { class: "rows preview", tabindex: "0", role: "group", "aria-label": "Preview" };
+        this.preview.replaceChildren(make("div", attributes, makeTable(["Key", "Value", "Effect"], rows)));
         this.total = items.size;
         this.writes = eachWrite(this.store, items, limits);
         this.dialog.offer(`Import ${count}`, () => this.writeAll());

@@ -125,7 +125,8 @@ function joinLines(json, gap) {
 }
 
 /**
- * Returns {text, restore} if the text is a document on one line, and restore(text) returns exactly that line. Otherwise null.
+ * Returns {text, restore} if the text is a document on one line, and restore(text) returns exactly that line. Otherwise
+ * null.
  * @param {string} line
  * @returns {?{text: string, restore: (text: string) => string}}
  */
@@ -134,7 +135,10 @@ export function unfold(line) {
     if (body.length <= shortestUnfolded || body.includes("\n") || !isDocument(body)) return null;
     const gap = ["", " "].find((one) => joinLines(body, one) === body);
     if (gap === undefined) return null;
-    return { text: layOut(joinLines(body, " "), shortestUnfolded), restore: (text) => joinLines(text, gap) + line.slice(body.length) };
+    return {
+        text: layOut(joinLines(body, " "), shortestUnfolded),
+        restore: (text) => joinLines(text, gap) + line.slice(body.length),
+    };
 }
 
 /**
@@ -143,7 +147,10 @@ export function unfold(line) {
  */
 export const spread = (text) => (isDocument(text) ? layOut(joinLines(text, " "), 0).replace(/\n\n */g, "") : text);
 
-const colouredToken = new RegExp(`(${string}(?=\\s*:))|(${string})|(?<![\\w.])(?:-?\\d[\\w.+-]*|(?:true|false|null)\\b)`, "g");
+const colouredToken = new RegExp(
+    `(${string}(?=\\s*:))|(${string})|(?<![\\w.])(?:-?\\d[\\w.+-]*|(?:true|false|null)\\b)`,
+    "g",
+);
 
 /**
  * Yields [text, kind] for the parts of one line, which need not be valid. kind is "" for punctuation.

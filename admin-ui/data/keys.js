@@ -20,7 +20,9 @@ const mostSorted = 1000;
 const typingMs = 250;
 const movingMs = 120; // Until the focused key opens.
 const longestObject = 16 * 1024; // Bytes of a value that is listed to show its Kubernetes kind.
-const upgradeWords = "An earlier raftd created this cluster. raftctl upgrade adds the index of each key's last change; no node can go back afterwards.";
+const upgradeWords =
+    "An earlier raftd created this cluster. " +
+    "raftctl upgrade adds the index of each key's last change; no node can go back afterwards.";
 const manyWords = `Only up to ${number(mostSorted)} keys can be sorted: open a folder, or search.`;
 
 /** @type {Record<string, (one: Entry, other: Entry) => number>} */
@@ -49,7 +51,12 @@ export class KeysView {
         this.order = this.part("order");
         /** @type {HTMLElement} */
         this.result = this.node.querySelector(".result-words");
-        this.list = new KeyList(this.node.querySelector(".rows"), (cells, entry) => this.fillRow(cells, entry), () => panel.follow(), (entry) => this.onMove(entry));
+        this.list = new KeyList(
+            this.node.querySelector(".rows"),
+            (cells, entry) => this.fillRow(cells, entry),
+            () => panel.follow(),
+            (entry) => this.onMove(entry),
+        );
         this.editor = new KeyEditor(this.node.querySelector(".editor"), store, this);
         new KeyExport(this.part("export"), store, this);
         if (store.isEtcd) this.order.querySelector("[value=ends]").remove();
@@ -71,8 +78,12 @@ export class KeysView {
             this.updateAddress();
         });
         this.part("new").addEventListener("click", () => this.startKey());
-        this.part("import").addEventListener("click", () => this.runDialog(new ImportDialog(this.store, this.folder).done, "Imported"));
-        this.part("remove").addEventListener("click", () => this.runDialog(reviewFolderDeletion(this.store, this.folder), "Deleted"));
+        this.part("import").addEventListener("click", () =>
+            this.runDialog(new ImportDialog(this.store, this.folder).done, "Imported"),
+        );
+        this.part("remove").addEventListener("click", () =>
+            this.runDialog(reviewFolderDeletion(this.store, this.folder), "Deleted"),
+        );
         this.list.frame.addEventListener("click", (/** @type {ElementEvent<MouseEvent>} */ event) => this.onClick(event));
         document.addEventListener("keydown", (/** @type {ElementEvent<KeyboardEvent>} */ event) => this.onKey(event));
     }
@@ -90,13 +101,15 @@ export class KeysView {
     /** @param {ElementEvent<KeyboardEvent>} event */
     onKey(event) {
         const { key, target } = event;
-        if (!this.node.checkVisibility() || event.ctrlKey || event.metaKey || event.altKey || document.querySelector("dialog[open]")) return;
+        const hasModifier = event.ctrlKey || event.metaKey || event.altKey;
+        if (!this.node.checkVisibility() || hasModifier || document.querySelector("dialog[open]")) return;
         const isInList = this.list.frame.contains(target);
+        const isAboveList = target.matches("[name=search], body, #places a") && document.body.dataset.place === "data";
         if (key === "/" && !target.matches("input, textarea, select")) {
             if (!this.search.checkVisibility()) this.closeKey();
             this.search.focus();
         } else if (key === "Escape" && target.closest(".panes") && !this.editor.isEdited) this.closeKey();
-        else if (key === "ArrowDown" && target.matches("[name=search], body, #places a") && document.body.dataset.place === "data") this.list.moveFocus(1);
+        else if (key === "ArrowDown" && isAboveList) this.list.moveFocus(1);
         else if (key === "ArrowRight" && isInList) target.click();
         else if (key === "ArrowLeft" && isInList) this.openParent();
         else return;
@@ -152,7 +165,8 @@ export class KeysView {
      */
     folderOf(id) {
         const folder = this.separator.value ? id.slice(0, id.lastIndexOf(this.separator.value) + 1) : "";
-        return this.store.allows("read", folder) ? folder : (this.store.prefixes()?.find((prefix) => id.startsWith(prefix)) ?? "");
+        if (this.store.allows("read", folder)) return folder;
+        return this.store.prefixes()?.find((prefix) => id.startsWith(prefix)) ?? "";
     }
 
     choose() {
@@ -160,7 +174,8 @@ export class KeysView {
         const { path, search } = readDataAddress();
         const prefixes = store.prefixes() ?? [];
         const id = path === "" && prefixes.length === 1 ? prefixes[0] : store.toId(path);
-        if (this.list.entries.length === 0 && !this.isChosen && id.includes(":") && !id.includes("/")) this.separator.value = ":";
+        const hasOnlyColons = id.includes(":") && !id.includes("/");
+        if (this.list.entries.length === 0 && !this.isChosen && hasOnlyColons) this.separator.value = ":";
         clearTimeout(this.moving);
         const isFound = search && search === this.search.value && id !== this.folderOf(id) && id.startsWith(this.folder);
         const folder = isFound ? this.folder : this.folderOf(id);
@@ -180,7 +195,8 @@ export class KeysView {
 
     updateAddress() {
         const { id } = this.editor;
-        replaceAddress((id !== undefined && this.addressOf(id)) || makeDataAddress(this.store.toText(this.folder), this.search.value));
+        const keyAddress = id !== undefined && this.addressOf(id);
+        replaceAddress(keyAddress || makeDataAddress(this.store.toText(this.folder), this.search.value));
     }
 
     /** @param {string} folder */
@@ -192,7 +208,8 @@ export class KeysView {
         for (let begin = 0, end = 0; end < folder.length; ) {
             end = (sign && folder.indexOf(sign, end) + 1) || folder.length;
             if (!store.allows("read", folder.slice(0, end))) continue;
-            trail.push(make("a", { href: makeDataAddress(store.toText(folder.slice(0, end))) ?? "#/data" }, store.label(folder.slice(begin, end))));
+            const address = makeDataAddress(store.toText(folder.slice(0, end))) ?? "#/data";
+            trail.push(make("a", { href: address }, store.label(folder.slice(begin, end))));
             begin = end;
         }
         if (store.prefixes()?.length === 1) trail.shift();
@@ -207,17 +224,26 @@ export class KeysView {
         const { store, folder } = this;
         const contains = (this.contains = this.search.value);
         const isListable = (this.isListable = store.allows("read", folder));
-        const filter = { prefix: folder, folders: contains ? "" : this.separator.value, contains, limit: this.order.value === "name" ? chunkKeys : mostSorted };
-        const longest = store.isEtcd && folder.startsWith("/") && filter.limit === chunkKeys ? longestObject : longestListed;
-        const mayCreate = store.allows("write", folder) || (store.prefixes("write") ?? []).some((prefix) => prefix.startsWith(folder));
+        const limit = this.order.value === "name" ? chunkKeys : mostSorted;
+        const filter = { prefix: folder, folders: contains ? "" : this.separator.value, contains, limit };
+        const mayHaveObjects = store.isEtcd && folder.startsWith("/");
+        const longest = mayHaveObjects && filter.limit === chunkKeys ? longestObject : longestListed;
+        const writable = store.prefixes("write") ?? [];
+        const mayCreate = store.allows("write", folder) || writable.some((prefix) => prefix.startsWith(folder));
         this.words = "";
         this.part("new").hidden = this.part("import").hidden = !mayCreate;
         this.order.parentElement.hidden = this.separator.parentElement.hidden = !isListable;
         this.showCount();
-        const nextStep = contains ? "The search looks in the names below this folder." : mayCreate ? "Create a key, or import a file." : "";
-        const labels = [...(isListable || contains ? ["Key", "Value", store.versionName] : ["Prefix", "Access", "Keys"]), "Time left", "Lease"];
+        const invitation = mayCreate ? "Create a key, or import a file." : "";
+        const nextStep = contains ? "The search looks in the names below this folder." : invitation;
+        const firstLabels = isListable || contains ? ["Key", "Value", store.versionName] : ["Prefix", "Access", "Keys"];
+        const labels = [...firstLabels, "Time left", "Lease"];
         this.panel.stopPolls(); // A running poll of the same query would not repeat its result.
-        this.list.show((after) => store.listQuery(isListable ? { ...filter, after, longest } : this.toPrefixFilter(after)), makeEmpty(contains ? "No key matches." : "No keys.", nextStep), labels);
+        this.list.show(
+            (after) => store.listQuery(isListable ? { ...filter, after, longest } : this.toPrefixFilter(after)),
+            makeEmpty(contains ? "No key matches." : "No keys.", nextStep),
+            labels,
+        );
     }
 
     /**
@@ -227,7 +253,8 @@ export class KeysView {
      */
     toPrefixFilter(position = "{}") {
         const { contains } = this;
-        return { prefix: this.store.prefixes()[0], contains, limit: contains ? chunkKeys : 1, longest: longestListed, ...JSON.parse(position) };
+        const limit = contains ? chunkKeys : 1;
+        return { prefix: this.store.prefixes()[0], contains, limit, longest: longestListed, ...JSON.parse(position) };
     }
 
     /**
@@ -236,8 +263,11 @@ export class KeysView {
      */
     takePrefix(query, { entries, more, after, count }) {
         const { prefix, contains } = this.toPrefixFilter(this.list.chunks.find((chunk) => chunk.query === query)?.after);
-        const next = contains && more ? { prefix, after } : { prefix: this.store.prefixes().find((one) => one > prefix && !(contains && one.startsWith(prefix))) };
-        this.list.take(query, { entries: contains ? entries : [{ id: prefix, isFolder: true, count }], more: Boolean(next.prefix), after: JSON.stringify(next) });
+        /** @param {string} one */
+        const isUnlisted = (one) => one > prefix && !(contains && one.startsWith(prefix));
+        const next = contains && more ? { prefix, after } : { prefix: this.store.prefixes().find(isUnlisted) };
+        const rows = contains ? entries : [{ id: prefix, isFolder: true, count }];
+        this.list.take(query, { entries: rows, more: Boolean(next.prefix), after: JSON.stringify(next) });
         return "";
     }
 
@@ -247,14 +277,17 @@ export class KeysView {
      */
     showCount(count) {
         const found = `${number(this.list.entries.length)}${this.list.isComplete ? "" : " or more"} found in `;
-        setPlain(this.node.querySelector(".count"), count === undefined ? "" : `${this.search.value ? found : ""}${plural(count, "key")}`);
+        const matches = this.search.value ? found : "";
+        setPlain(this.node.querySelector(".count"), count === undefined ? "" : `${matches}${plural(count, "key")}`);
         this.part("export").hidden = !this.isListable || count === 0;
-        this.part("remove").hidden = !count || this.folder === "" || this.search.value !== "" || !this.store.allows("write", this.folder);
+        const showsWholeFolder = this.folder !== "" && this.search.value === "";
+        this.part("remove").hidden = !count || !showsWholeFolder || !this.store.allows("write", this.folder);
     }
 
     async startKey() {
         const { store, folder } = this;
-        const prefix = store.allows("write", folder) ? folder : store.prefixes("write").find((one) => one.startsWith(folder));
+        const isWritable = store.allows("write", folder);
+        const prefix = isWritable ? folder : store.prefixes("write").find((one) => one.startsWith(folder));
         await this.editor.open(undefined, store.toText(prefix) ?? "");
         this.updateAddress();
         this.showSelection();
@@ -283,7 +316,8 @@ export class KeysView {
 
     /** @param {string} id */
     onWritten(id) {
-        if (this.folderOf(id) !== this.folder && !(this.search.value && id.startsWith(this.folder))) this.openFolder(this.folderOf(id));
+        const isInSearch = this.search.value && id.startsWith(this.folder);
+        if (this.folderOf(id) !== this.folder && !isInSearch) this.openFolder(this.folderOf(id));
         this.updateAddress();
         this.panel.restart();
     }
@@ -300,8 +334,12 @@ export class KeysView {
      * @param {string} prefix
      */
     async findFolder(id, prefix) {
-        const found = this.addressOf(id) && this.store.allows("read", prefix) && (await this.store.list({ prefix, limit: 1, longest: 1 }).catch(() => null));
-        if (found?.entries?.length > 0 && this.editor.id === id && prefix !== id) location.replace(makeDataAddress(this.store.toText(prefix)));
+        const mayList = this.addressOf(id) && this.store.allows("read", prefix);
+        const found = mayList && (await this.store.list({ prefix, limit: 1, longest: 1 }).catch(() => null));
+        const isFolder = found?.entries?.length > 0;
+        if (isFolder && this.editor.id === id && prefix !== id) {
+            location.replace(makeDataAddress(this.store.toText(prefix)));
+        }
     }
 
     /**
@@ -322,8 +360,11 @@ export class KeysView {
      */
     fillKey(cell, { id, isFolder }) {
         const act = () => (isFolder ? this.openFolder(id) : this.edit(id));
-        fillLink(cell, this.store.label(id.slice(this.folder.length) || id), isFolder ? makeDataAddress(this.store.toText(id)) : this.addressOf(id), act);
-        cell.firstElementChild.ariaCurrent = cell.parentElement.classList.toggle("chosen", id === this.editor.id && !isFolder) ? "true" : null;
+        const address = isFolder ? makeDataAddress(this.store.toText(id)) : this.addressOf(id);
+        fillLink(cell, this.store.label(id.slice(this.folder.length) || id), address, act);
+        const isOpen = id === this.editor.id && !isFolder;
+        cell.parentElement.classList.toggle("chosen", isOpen);
+        cell.firstElementChild.ariaCurrent = isOpen ? "true" : null;
     }
 
     /**
@@ -331,7 +372,8 @@ export class KeysView {
      * @param {Entry} entry
      */
     fillValue(cell, entry) {
-        const words = entry.isFolder && (this.isListable ? plural(entry.count, "key") : this.store.allows("write", entry.id) ? "read and write" : "read only");
+        const describeAccess = () => (this.store.allows("write", entry.id) ? "read and write" : "read only");
+        const words = entry.isFolder && (this.isListable ? plural(entry.count, "key") : describeAccess());
         const version = words || entry.version;
         if (!version || cell.version !== version) cell.replaceChildren(...(words ? [makeTag(words)] : summarize(entry)));
         cell.version = version;
@@ -348,7 +390,8 @@ export class KeysView {
     // Finds the upgrade's index: the lowest version, if that log entry is not a command.
     async findUpgrade() {
         const oldest = this.list.entries.reduce((least, { version }) => Math.min(least, version || Infinity), Infinity);
-        if (this.store.isEtcd || !may("all") || oldest === Infinity || oldest === this.oldest || !(oldest >= this.panel.firstIndex)) return;
+        const isInLog = oldest !== Infinity && oldest >= this.panel.firstIndex;
+        if (this.store.isEtcd || !may("all") || !isInLog || oldest === this.oldest) return;
         this.oldest = oldest;
         const response = await send({ path: `v1/log?from=${oldest}&limit=1` }).catch(() => null);
         /** @type {?Api.Log} */
@@ -395,8 +438,10 @@ export class KeysView {
 
     /** @param {KeyPage} page */
     guessSeparator({ entries }) {
-        const isPlain = this.separator.value === "/" && this.folder === "" && !this.search.value && !entries.some(({ isFolder }) => isFolder);
-        if (this.isChosen || !isPlain || entries.filter(({ id }) => id.includes(":")).length * 2 <= entries.length) return false;
+        const showsRoot = this.folder === "" && !this.search.value;
+        const isPlain = this.separator.value === "/" && showsRoot && !entries.some(({ isFolder }) => isFolder);
+        const withColons = entries.filter(({ id }) => id.includes(":"));
+        if (this.isChosen || !isPlain || withColons.length * 2 <= entries.length) return false;
         this.separator.value = ":";
         this.isChosen = true;
         this.show();

@@ -1,4 +1,5 @@
-// Recognizes the objects that kube-apiserver stores: protobuf after "k8s\0", JSON for custom resources, and encrypted values.
+// Recognizes the objects that kube-apiserver stores: protobuf after "k8s\0", JSON for custom resources, and encrypted
+// values.
 
 import { decodeUtf8, fromBase64, toByteString } from "./value.js";
 
@@ -51,7 +52,8 @@ function readProtobuf(bytes) {
 function readJson(text) {
     try {
         const { kind, apiVersion, metadata: { namespace = "", name = "" } } = JSON.parse(text);
-        return [kind, apiVersion, namespace, name].every((one) => typeof one === "string") ? { kind, namespace, name } : null;
+        const isValid = [kind, apiVersion, namespace, name].every((one) => typeof one === "string");
+        return isValid ? { kind, namespace, name } : null;
     } catch {
         return null;
     }
@@ -64,7 +66,11 @@ function readJson(text) {
 function readKey(key) {
     const parts = key.split("/").slice(2);
     if (parts[0]?.includes(".")) parts.shift();
-    return { kind: parts[0] === "secrets" ? "Secret" : (parts[0] ?? "Object"), namespace: parts.length > 2 ? parts.at(-2) : "", name: parts.at(-1) ?? key };
+    return {
+        kind: parts[0] === "secrets" ? "Secret" : (parts[0] ?? "Object"),
+        namespace: parts.length > 2 ? parts.at(-2) : "",
+        name: parts.at(-1) ?? key,
+    };
 }
 
 /** @param {string} id */

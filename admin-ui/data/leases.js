@@ -30,7 +30,8 @@ export async function refreshLease(lease) {
     if (known.size > leasesKept) known.clear();
     const found = { ...before, dueMs: performance.now() + 10000 };
     known.set(lease, found);
-    const response = await send({ method: "POST", path: readPath("v1/query"), body: JSON.stringify({ timetolive: { ID: lease } }) }).catch(() => null);
+    const body = JSON.stringify({ timetolive: { ID: lease } });
+    const response = await send({ method: "POST", path: readPath("v1/query"), body }).catch(() => null);
     if (!response) return;
     const { index, result } = JSON.parse(response.text);
     const leftMs = 1000 * (Number(result.TTL ?? 0) + 1);

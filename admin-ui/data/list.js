@@ -12,7 +12,10 @@ const longestName = 56;
  * @param {string} first
  * @param {string} role
  */
-const makeCells = (first, role) => ["key", "value", "version", "left", "lease"].map((name, at) => make("span", { role: at ? role : first, class: `cell-${name}` }));
+const makeCells = (first, role) =>
+    ["key", "value", "version", "left", "lease"].map((name, at) =>
+        make("span", { role: at ? role : first, class: `cell-${name}` }),
+    );
 
 export class KeyList {
     /**
@@ -38,7 +41,8 @@ export class KeyList {
     }
 
     /**
-     * makeQuery(after) returns the query for the keys after that one; undefined means from the start. `empty` stands for no keys.
+     * makeQuery(after) returns the query for the keys after that one; undefined means from the start. `empty` stands
+     * for no keys.
      * @param {(after?: string) => string} makeQuery
      * @param {HTMLElement} empty
      * @param {string[]} labels
@@ -94,7 +98,9 @@ export class KeyList {
 
     // An empty chunk of a search is not polled again, unless it is the last.
     get queries() {
-        return this.chunks.filter(({ isSeen, entries }, at) => isSeen && (entries?.length !== 0 || at === this.chunks.length - 1)).map(({ query }) => query);
+        return this.chunks
+            .filter(({ isSeen, entries }, at) => isSeen && (entries?.length !== 0 || at === this.chunks.length - 1))
+            .map(({ query }) => query);
     }
 
     get isComplete() {
@@ -130,7 +136,8 @@ export class KeyList {
         const shown = [...chunk.node.children];
         const old = new Map(shown.map((row) => [row.getAttribute("data-key"), row]));
         const rows = chunk.entries.map((entry) => {
-            const row = old.get(entry.id) ?? make("div", { role: "row", "data-key": entry.id }, ...makeCells("rowheader", "cell"));
+            const row =
+                old.get(entry.id) ?? make("div", { role: "row", "data-key": entry.id }, ...makeCells("rowheader", "cell"));
             row.entry = entry;
             row.classList.toggle("folder", entry.isFolder);
             this.fillRow(row.children, entry);
@@ -139,7 +146,8 @@ export class KeyList {
         if (rows.length === shown.length && rows.every((row, at) => row === shown[at])) return;
         const focused = /** @type {HTMLElement} */ (document.activeElement);
         chunk.node.replaceChildren(...rows);
-        if (focused !== document.activeElement) (focused.isConnected ? focused : this.frame).focus({ preventScroll: true }); // Its row moved.
+        const hasRowMoved = focused !== document.activeElement;
+        if (hasRowMoved) (focused.isConnected ? focused : this.frame).focus({ preventScroll: true });
     }
 
     /** @param {Chunk} chunk */
@@ -197,9 +205,12 @@ export class KeyList {
  * @param {() => void} act
  */
 export function fillLink(cell, words, address, act) {
-    if (cell.firstElementChild?.getAttribute("href") !== address) cell.replaceChildren(address ? make("a", { href: address }) : makeButton("", act));
+    if (cell.firstElementChild?.getAttribute("href") !== address) {
+        cell.replaceChildren(address ? make("a", { href: address }) : makeButton("", act));
+    }
     cell.firstElementChild.setAttribute("tabindex", "-1");
     const signs = [...words];
     if (signs.length > longestName) cell.title = words;
-    setPlain(cell.firstChild, cell.title ? signs.toSpliced(longestName / 2, signs.length - longestName, "…").join("") : words);
+    const shown = cell.title ? signs.toSpliced(longestName / 2, signs.length - longestName, "…").join("") : words;
+    setPlain(cell.firstChild, shown);
 }

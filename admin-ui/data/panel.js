@@ -13,8 +13,13 @@ import { TablesView } from "./sql.js";
 import { isPrefix, ServiceStore, stores } from "./store.js";
 
 const tickMs = 1000;
-const barredWords = "They show what the service's queries may hide, as a backup does. Log in with that role, or use Live query.";
-const examples = new Map([["hashmap", '{"op":"count"}'], ["etcd", '{"range":{"key":"AA==","range_end":"AA==","count_only":true}}'], ["register", '{"op":"read"}']]);
+const barredWords =
+    "They show what the service's queries may hide, as a backup does. Log in with that role, or use Live query.";
+const examples = new Map([
+    ["hashmap", '{"op":"count"}'],
+    ["etcd", '{"range":{"key":"AA==","range_end":"AA==","count_only":true}}'],
+    ["register", '{"op":"read"}'],
+]);
 
 export class DataPanel {
     /** @type {string | undefined} */
@@ -33,7 +38,9 @@ export class DataPanel {
         new IntersectionObserver(onIntersect).observe(element("data-view"));
         document.addEventListener("visibilitychange", () => this.follow());
         document.addEventListener("principal", () => this.onPrincipal());
-        element("data-view").addEventListener("keydown", (/** @type {FieldKeyEvent} */ event) => takeSubmitKey(event) && event.target.form?.requestSubmit());
+        element("data-view").addEventListener("keydown", (/** @type {FieldKeyEvent} */ event) => {
+            if (takeSubmitKey(event)) event.target.form?.requestSubmit();
+        });
         setInterval(() => this.polls.size > 0 && this.view.tick?.(), tickMs);
     }
 
@@ -55,10 +62,13 @@ export class DataPanel {
         this.views ??= this.makeViews();
         const isBarred = this.isService && !may("admin");
         /** @type {Record<string, PanelView>} */
-        const views = { ...this.views, ...(isBarred && { Keys: { node: makeEmpty("A service's keys need the role admin", barredWords) } }) };
-        const names = Object.keys(views).filter((name) => may("all") || (name === "Keys" && !isBarred && this.views.Keys.store.prefixes()?.length !== 0));
+        const views = { ...this.views };
+        if (isBarred) views.Keys = { node: makeEmpty("A service's keys need the role admin", barredWords) };
+        const mayReadKeys = () => !isBarred && this.views.Keys.store.prefixes()?.length !== 0;
+        const names = Object.keys(views).filter((name) => may("all") || (name === "Keys" && mayReadKeys()));
         const others = principal().prefixes?.filter((one) => !isPrefix(one)).map(describeGrant).join(", ");
-        const hint = this.isService ? "Only the service's own commands change its keys." : others ? `Use the Console to ${others}.` : "";
+        const consoleHint = others ? `Use the Console to ${others}.` : "";
+        const hint = this.isService ? "Only the service's own commands change its keys." : consoleHint;
         setPlain(element("data-others"), isBarred ? "" : hint);
         const buttons = names.map((name) => makeButton(name, (event) => this.show(views[name], event.target)));
         element("data-views").replaceChildren(...buttons);
@@ -83,7 +93,8 @@ export class DataPanel {
 
     choose() {
         if (!principal()) return;
-        if (!this.view?.choose && location.hash.length > "#/data/".length) element("data-views").querySelector("button")?.click();
+        const hasPath = location.hash.length > "#/data/".length;
+        if (!this.view?.choose && hasPath) element("data-views").querySelector("button")?.click();
         this.view?.choose?.();
     }
 
@@ -117,7 +128,8 @@ export class DataPanel {
     showAge() {
         if (this.lostMs === null) return;
         const ago = (performance.now() - Math.min(this.lostMs, this.recordedMs)) / 1000;
-        say("data-words", `This node has had no leader for ${roundDuration(ago)}. These are its own data: newer writes may be missing.`);
+        const outage = `This node has had no leader for ${roundDuration(ago)}.`;
+        say("data-words", `${outage} These are its own data: newer writes may be missing.`);
     }
 
     stopPolls() {
@@ -136,7 +148,13 @@ export class DataPanel {
         for (const query of queries) {
             const stop = new AbortController();
             this.polls.set(query, stop);
-            poll(query, stop.signal, (text) => this.take(text, query), (error) => setPlain(element("data-words"), error.message), this.view.store?.queryPath);
+            poll(
+                query,
+                stop.signal,
+                (text) => this.take(text, query),
+                (error) => setPlain(element("data-words"), error.message),
+                this.view.store?.queryPath,
+            );
         }
     }
 

@@ -10,7 +10,8 @@ import { coverIf, makeNote, showDifference } from "./show.js";
 import { isLevelZero } from "./store.js";
 
 const growthMax = 1.1; // A folder that has grown more since its count was shown needs another confirmation.
-export const levelWords = "The earlier raftd that created this cluster lacks this command. Once it is sent, no node can go back to it.";
+export const levelWords =
+    "The earlier raftd that created this cluster lacks this command. Once it is sent, no node can go back to it.";
 
 /**
  * Returns true for Ctrl+Enter, and keeps it from also pressing the button that has the focus by then.
@@ -35,7 +36,9 @@ export class ActionDialog {
         this.closed = closed;
         this.node.className = "review wide";
         this.node.addEventListener("cancel", (event) => this.node.ariaBusy && event.preventDefault());
-        this.node.addEventListener("keydown", (/** @type {FieldKeyEvent} */ event) => takeSubmitKey(event) && this.confirm.matches(":not([hidden], .danger)") && this.run());
+        this.node.addEventListener("keydown", (/** @type {FieldKeyEvent} */ event) => {
+            if (takeSubmitKey(event) && this.confirm.matches(":not([hidden], .danger)")) this.run();
+        });
     }
 
     /**
@@ -45,7 +48,11 @@ export class ActionDialog {
      * @param {boolean} [isDanger]
      */
     offer(words, act, isDanger) {
-        Object.assign(this.confirm, { hidden: words === null, textContent: words, className: isDanger ? "primary danger" : "primary" });
+        Object.assign(this.confirm, {
+            hidden: words === null,
+            textContent: words,
+            className: isDanger ? "primary danger" : "primary",
+        });
         this.act = act;
         if (isDanger) this.cancel.focus();
     }
@@ -78,7 +85,8 @@ export class ActionDialog {
  */
 function showCommand(request) {
     const details = make("details", {}, make("summary", {}, "The request as a command"));
-    details.addEventListener("toggle", () => details.append(makeCommand(curlCommand(/** @type {ApiRequest} */ (request)))), { once: true });
+    const fill = () => details.append(makeCommand(curlCommand(/** @type {ApiRequest} */ (request))));
+    details.addEventListener("toggle", fill, { once: true });
     return details;
 }
 
@@ -87,7 +95,8 @@ function showCommand(request) {
  * @returns {Expiry}
  */
 function keepExpiry(seen) {
-    return seen?.endsMs ? { ttlMs: Math.max(1, Math.ceil((seen.endsMs - performance.now()) / 1000)) * 1000 } : { lease: seen?.lease };
+    if (!seen?.endsMs) return { lease: seen?.lease };
+    return { ttlMs: Math.max(1, Math.ceil((seen.endsMs - performance.now()) / 1000)) * 1000 };
 }
 
 /**
@@ -105,8 +114,8 @@ function listEffects(seen, value, { ttlMs }) {
 }
 
 /**
- * Writes `value`, or deletes the key if that is undefined. `seen` is the entry that the user has seen. Without `expiry`, the key keeps
- * its own. Resolves to false if the user has cancelled.
+ * Writes `value`, or deletes the key if that is undefined. `seen` is the entry that the user has seen. Without
+ * `expiry`, the key keeps its own. Resolves to false if the user has cancelled.
  * @param {KeyStore} store
  * @param {{verb: string, id: string, value?: Value, seen?: Entry, expiry?: Expiry, isRevealed: boolean}} change
  * @returns {Promise<boolean>}
@@ -124,7 +133,8 @@ export async function reviewChange(store, { verb, id, value, seen, expiry, isRev
             showCommand(request),
         ];
         const isHidden = [seen?.value, current?.value, value].some((one) => one && isSecret(id, one)) && !isRevealed;
-        const happened = !current ? "The key has been deleted, or has expired." : `Another client has ${seen ? "changed" : "created"} this key.`;
+        const rivalWrite = `Another client has ${seen ? "changed" : "created"} this key.`;
+        const happened = !current ? "The key has been deleted, or has expired." : rivalWrite;
         dialog.body.replaceChildren(
             ...(isConflict ? [make("div", { role: "alert" }, makeNote("warn", `Nothing was changed. ${happened}`))] : []),
             ...listEffects(current ?? seen, value, ends).map((words) => make("p", {}, words)),
@@ -160,11 +170,14 @@ export async function reviewFolderDeletion(store, prefix) {
     let deleted = null;
     /** @param {number} count @param {...HTMLElement} notes */
     const show = (count, ...notes) => {
-        const words = make("p", {}, `This deletes ${plural(count, "key")}, including those in subfolders. It cannot be undone.`);
+        const warning = `This deletes ${plural(count, "key")}, including those in subfolders. It cannot be undone.`;
+        const words = make("p", {}, warning);
         dialog.body.replaceChildren(...notes, words, showCommand(request));
         const write = async () => {
             const now = await countKeys();
-            if (now > count * growthMax) return show(now, makeNote("warn", "Nothing was deleted, because the folder has grown."));
+            if (now > count * growthMax) {
+                return show(now, makeNote("warn", "Nothing was deleted, because the folder has grown."));
+            }
             deleted = Number((await runWrite(request)).deleted ?? 0);
             dialog.node.close();
         };

@@ -41,11 +41,17 @@ export function summarize({ id, value, size }) {
     const object = describeObject(id, value);
     const isHidden = isSecret(id, value);
     const name = [object?.namespace, object?.name].filter(Boolean).join("/");
-    if (object || isHidden) return [makeTag(reveal(object?.kind ?? "Secret"), isHidden ? "warn" : "accent"), ` ${name && `${reveal(name)} · `}${bytes(size)}`];
+    if (object || isHidden) {
+        return [
+            makeTag(reveal(object?.kind ?? "Secret"), isHidden ? "warn" : "accent"),
+            ` ${name && `${reveal(name)} · `}${bytes(size)}`,
+        ];
+    }
     if (!value) return [makeTag(bytes(size))];
     if (isBinary(value)) return [makeTag("binary"), ` ${toHex(toBytes(value).subarray(0, 16))}${size > 16 ? " …" : ""}`];
     // Quotes set a string apart from the JSON value with the same text.
-    if (!value.isJson && !value.bytes && isJson(value.text)) return [reveal(JSON.stringify(value.text)).slice(0, summaryLength)];
+    const looksLikeJson = !value.isJson && !value.bytes && isJson(value.text);
+    if (looksLikeJson) return [reveal(JSON.stringify(value.text)).slice(0, summaryLength)];
     return [value.text === "" ? makeTag("empty") : (value.isJson ? readable : reveal)(value.text).slice(0, summaryLength)];
 }
 
@@ -53,7 +59,8 @@ export function summarize({ id, value, size }) {
  * @param {() => void} uncover
  * @returns {HTMLElement}
  */
-export const makeCover = (uncover) => make("p", { class: "cover well" }, "The value of a Secret is hidden.", makeButton("Show value", uncover, "small"));
+export const makeCover = (uncover) =>
+    make("p", { class: "cover well" }, "The value of a Secret is hidden.", makeButton("Show value", uncover, "small"));
 
 /**
  * Returns makeContent() in a box, behind a cover if isHidden.
@@ -79,7 +86,8 @@ function formatDump(data, width) {
     const lines = [];
     for (let at = 0; at < data.length; at += width) {
         const row = data.subarray(at, at + width);
-        lines.push(`${at.toString(16).padStart(6, "0")}  ${toHex(row).padEnd(3 * width)} ${toByteString(row).replace(/[^ -~]/g, ".")}`);
+        const printable = toByteString(row).replace(/[^ -~]/g, ".");
+        lines.push(`${at.toString(16).padStart(6, "0")}  ${toHex(row).padEnd(3 * width)} ${printable}`);
     }
     return lines.join("\n");
 }
@@ -93,7 +101,8 @@ export function showBinary(value) {
     const strings = (toByteString(data).match(/[ -~]{4,}/g) ?? []).join("\n");
     const dump = makePre("Hexadecimal", formatDump(data.subarray(0, dumpBytes), innerWidth < 1200 ? 8 : 16));
     dump.classList.add("dump");
-    return [strings && makeSection("Strings", makePre("Strings", strings)), makeSection(`Hexadecimal${data.length > dumpBytes ? `, the first ${bytes(dumpBytes)}` : ""}`, dump)];
+    const title = `Hexadecimal${data.length > dumpBytes ? `, the first ${bytes(dumpBytes)}` : ""}`;
+    return [strings && makeSection("Strings", makePre("Strings", strings)), makeSection(title, dump)];
 }
 
 /**
@@ -103,10 +112,12 @@ export function showBinary(value) {
 const makeSection = (title, ...content) => make("div", { class: "part" }, makeHint(title), ...content);
 
 /** @param {string} text */
-const clip = (text) => reveal(text.length <= longestPart ? text : `${text.slice(0, longestPart / 2)} … ${text.slice(-longestPart / 2)}`);
+const clip = (text) =>
+    reveal(text.length <= longestPart ? text : `${text.slice(0, longestPart / 2)} … ${text.slice(-longestPart / 2)}`);
 
 /**
- * Returns each string as a line, and the bytes between in hexadecimal. Unlike in a dump, an insertion does not shift the rest.
+ * Returns each string as a line, and the bytes between in hexadecimal. Unlike in a dump, an insertion does not shift
+ * the rest.
  * @param {Value} value
  */
 function listBinaryLines(value) {
@@ -119,7 +130,8 @@ function listBinaryLines(value) {
  * @param {(Value | undefined)[]} values
  */
 function listLines(values) {
-    if (values.some((value) => value && isBinary(value))) return values.map((value) => (value ? listBinaryLines(value) : []));
+    const hasBinary = values.some((value) => value && isBinary(value));
+    if (hasBinary) return values.map((value) => (value ? listBinaryLines(value) : []));
     const texts = values.map((value) => value?.text ?? "");
     const unfolded = texts.some(unfold) ? texts.map(spread) : texts;
     return (unfolded[0] === unfolded[1] ? texts : unfolded).map(splitLines);
@@ -136,7 +148,8 @@ function markLine(line, other) {
     if (other === undefined) return [plain(line)];
     const signs = [...line];
     const [head, tail] = countEqualEnds(signs, [...other]);
-    const [before, change, after] = [[0, head], [head, signs.length - tail], [signs.length - tail]].map((range) => signs.slice(...range).join(""));
+    const ranges = [[0, head], [head, signs.length - tail], [signs.length - tail]];
+    const [before, change, after] = ranges.map((range) => signs.slice(...range).join(""));
     return [plain(before), make("mark", {}, clip(change).replace("\r", "␍").replace("\n", "↵")), plain(after)];
 }
 
@@ -147,7 +160,8 @@ function markLine(line, other) {
  * @param {Content[]} nodes
  */
 function makeRow(tag, line, sign, nodes) {
-    return make("div", { class: tag }, make("span", { class: "hint" }, line ? number(line) : ""), make("span", {}, sign), make(tag, {}, ...nodes));
+    const lineNumber = make("span", { class: "hint" }, line ? number(line) : "");
+    return make("div", { class: tag }, lineNumber, make("span", {}, sign), make(tag, {}, ...nodes));
 }
 
 /**
@@ -165,8 +179,12 @@ function* eachRow(old, now, changes) {
         if (to - contextLines > shown) yield makeRow("i", 0, "", [plural(to - contextLines - shown, "unchanged line")]);
         shown = Math.max(shown, to - contextLines);
         yield* eachEqual(to);
-        for (let i = 0; i < removed; i += 1) yield makeRow("del", from + i + 1, "−", markLine(old[from + i], i < added ? now[to + i] : undefined));
-        for (let i = 0; i < added; i += 1) yield makeRow("ins", to + i + 1, "+", markLine(now[to + i], i < removed ? old[from + i] : undefined));
+        for (let i = 0; i < removed; i += 1) {
+            yield makeRow("del", from + i + 1, "−", markLine(old[from + i], i < added ? now[to + i] : undefined));
+        }
+        for (let i = 0; i < added; i += 1) {
+            yield makeRow("ins", to + i + 1, "+", markLine(now[to + i], i < removed ? old[from + i] : undefined));
+        }
         shown = to + added;
         yield* eachEqual(Math.min(shown + contextLines, changes[at + 1]?.to ?? now.length));
     }
@@ -182,7 +200,8 @@ function* eachRow(old, now, changes) {
 export function showDifference(title, before, after) {
     const [old, now] = listLines([before, after]);
     const changes = findChanges(old, now);
-    if (changes.length === 0) return makeHint(`${title}: ${before && after ? "the content is the same" : "the value is empty"}.`);
+    const sameness = before && after ? "the content is the same" : "the value is empty";
+    if (changes.length === 0) return makeHint(`${title}: ${sameness}.`);
     const list = make("div", { class: "diff mono", tabindex: "0", role: "group", "aria-label": title });
     for (const row of eachRow(old, now, changes)) {
         if (list.childElementCount > diffRows) break;

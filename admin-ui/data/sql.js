@@ -10,7 +10,9 @@ import { PromptView } from "./prompt.js";
 const longestFetched = 2000;
 const mostRows = 500;
 const longestCell = 160; // Characters before a click.
-const schemaQuery = JSON.stringify({ sql: "SELECT name, sql FROM sqlite_schema WHERE type IN ('table', 'view') ORDER BY name" });
+const schemaQuery = JSON.stringify({
+    sql: "SELECT name, sql FROM sqlite_schema WHERE type IN ('table', 'view') ORDER BY name",
+});
 /** @param {string} name */
 const quote = (name) => `"${name.replaceAll('"', '""')}"`;
 
@@ -19,8 +21,11 @@ const quote = (name) => `"${name.replaceAll('"', '""')}"`;
  * @param {string} json
  */
 function makeCell(json) {
-    const text = json[0] === '"' ? reveal(JSON.parse(json)).replace(/^(-?\d+(\.\d+)?|NULL)$/, "'$&'") : json[0] === "{" ? `x'${JSON.parse(json).blob}'` : json.replace("null", "NULL");
-    const cell = make("td", { class: json === "null" ? "hint" : /^["{]/.test(json) ? "" : "numeric" }, text.slice(0, longestCell));
+    let text = json.replace("null", "NULL");
+    if (json[0] === '"') text = reveal(JSON.parse(json)).replace(/^(-?\d+(\.\d+)?|NULL)$/, "'$&'");
+    else if (json[0] === "{") text = `x'${JSON.parse(json).blob}'`;
+    const alignment = /^["{]/.test(json) ? "" : "numeric";
+    const cell = make("td", { class: json === "null" ? "hint" : alignment }, text.slice(0, longestCell));
     if (text.length > longestCell) cell.append(" … ", makeButton("More", () => setPlain(cell, text), "small"));
     return cell;
 }
@@ -32,7 +37,8 @@ function makeCell(json) {
  */
 export function showRows({ columns, rows }) {
     const found = items(rows, mostRows + 1);
-    const table = makeTable(JSON.parse(columns).map(reveal), found.slice(0, mostRows).map((json) => items(json).map(makeCell)), "No rows.");
+    const cells = found.slice(0, mostRows).map((json) => items(json).map(makeCell));
+    const table = makeTable(JSON.parse(columns).map(reveal), cells, "No rows.");
     return [table, found.length > mostRows ? `These are the first ${mostRows} rows: see LIMIT and OFFSET.` : ""];
 }
 
@@ -42,7 +48,9 @@ export function showRows({ columns, rows }) {
  */
 function shorten(name) {
     const column = quote(name);
-    return `iif(length(${column})>${longestFetched},iif(typeof(${column})='blob','blob of '||length(${column})||' bytes',substr(${column},1,${longestFetched})||'…'),${column}) ${column}`;
+    const blobSize = `'blob of '||length(${column})||' bytes'`;
+    const shortened = `iif(typeof(${column})='blob',${blobSize},substr(${column},1,${longestFetched})||'…')`;
+    return `iif(length(${column})>${longestFetched},${shortened},${column}) ${column}`;
 }
 
 export class TablesView extends PromptView {
@@ -55,7 +63,9 @@ export class TablesView extends PromptView {
     constructor(panel) {
         super(panel, "SQL", "");
         this.nav = this.node.querySelector("nav");
-        this.nav.addEventListener("click", (/** @type {ElementEvent<MouseEvent, HTMLAnchorElement>} */ { target }) => target.href === location.href && this.choose(true));
+        this.nav.addEventListener("click", (/** @type {ElementEvent<MouseEvent, HTMLAnchorElement>} */ { target }) => {
+            if (target.href === location.href) this.choose(true);
+        });
         this.nav.addEventListener("keydown", (/** @type {ElementEvent<KeyboardEvent>} */ { key, target }) => {
             const next = { ArrowDown: target.nextSibling, ArrowUp: target.previousSibling }[key];
             if (next instanceof HTMLElement) next.focus();
@@ -67,7 +77,8 @@ export class TablesView extends PromptView {
      * @param {string} sql
      */
     toQuery(sql) {
-        return JSON.stringify({ sql: sql.replace(/\d+$/, "0") === this.statement ? sql.replace("*", () => this.columns) : sql });
+        const isBrowsing = sql.replace(/\d+$/, "0") === this.statement;
+        return JSON.stringify({ sql: isBrowsing ? sql.replace("*", () => this.columns) : sql });
     }
 
     get queries() {
@@ -86,7 +97,9 @@ export class TablesView extends PromptView {
         if (statement !== this.statement) return;
         const columns = head?.columns.map(shorten).join();
         this.columns = columns?.length < 8000 ? columns : "*"; // The query is part of a URL.
-        for (const link of this.nav.children) link.ariaCurrent = link.getAttribute("href") === makeDataAddress(name) ? "true" : null;
+        for (const link of this.nav.children) {
+            link.ariaCurrent = link.getAttribute("href") === makeDataAddress(name) ? "true" : null;
+        }
         setPlain(this.node.querySelector("code"), reveal(definition));
         this.text.value = statement;
         this.run();

@@ -1,10 +1,13 @@
-// Reads and writes the keys of `hashmap` and `etcd`. Values go through /v1/kv. Queries and commands serve where a path cannot: for
-// folders and search, for keys that no URL can name, and to keep a lease.
+// Reads and writes the keys of `hashmap` and `etcd`. Values go through /v1/kv. Queries and commands serve where a path
+// cannot: for folders and search, for keys that no URL can name, and to keep a lease.
 
 import { may, principal } from "../principal.js";
 import { items, members, reveal, textWords } from "../raw.js";
 import { addParameter, makeProposal, makeWrite, queryObject, readPath, runQuery, send } from "./client.js";
-import { decodeUtf8, encodeUtf8, fromBase64, fromBytes, fromByteString, fromJson, isBinary, toBase64, toBytes, toByteString, toJson } from "./value.js";
+import {
+    decodeUtf8, encodeUtf8, fromBase64, fromBytes, fromByteString, fromJson, isBinary, toBase64, toBytes, toByteString,
+    toJson,
+} from "./value.js";
 
 export const longestListed = 500; // Bytes of a value in a list.
 
@@ -31,8 +34,8 @@ export class Store {
     }
 
     /**
-     * Returns the key's URL, or null if it has none. Browsers and proxies normalize paths, so only a key that offers them nothing to
-     * change stands there.
+     * Returns the key's URL, or null if it has none. Browsers and proxies normalize paths, so only a key that offers
+     * them nothing to change stands there.
      * @this {KeyStore}
      * @param {string} id
      */
@@ -48,10 +51,14 @@ export class Store {
      * @param {"read" | "write"} [access]
      */
     prefixes(access = "read") {
-        const grants = principal()?.prefixes?.filter(isPrefix).map((one) => [one.prefix_base64 ? atob(one.prefix_base64) : this.toId(one.prefix), one.access]);
+        const grants = principal()
+            ?.prefixes?.filter(isPrefix)
+            .map((one) => [one.prefix_base64 ? atob(one.prefix_base64) : this.toId(one.prefix), one.access]);
         /** @param {string} id @param {Grant["access"]} than */
         const hasMore = (id, than) => grants.some(([prefix, granted]) => granted !== than && id.startsWith(prefix));
-        const ids = grants?.map(([id]) => id).filter((id) => hasMore(id, "write_only") && (access === "read" || hasMore(id, "read")));
+        const ids = grants
+            ?.map(([id]) => id)
+            .filter((id) => hasMore(id, "write_only") && (access === "read" || hasMore(id, "read")));
         if (ids && !ids.includes("")) return [...new Set(ids)].sort();
     }
 
@@ -99,7 +106,8 @@ export class Store {
         const entry = this.parseEntry(id, await runQuery(this.entryQuery(id), this.queryPath));
         if (!entry) return undefined;
         const path = entry.version && this.pathOf(id);
-        const response = path && (await send({ path: readPath(path), headers: { Accept: "application/json" } }).catch(() => null));
+        const response =
+            path && (await send({ path: readPath(path), headers: { Accept: "application/json" } }).catch(() => null));
         if (response?.headers?.get("ETag") === `"${entry.version}"`) return { ...entry, value: this.parseValue(response) };
         return this.readAtomically(id);
     }
@@ -113,8 +121,10 @@ export class Store {
      * @param {Expiry} expiry
      */
     saveRequest(id, value, seen, expiry) {
-        if (!this.pathOf(id) || expiry.lease || isBinary(value) || !this.hasVersion(seen)) return makeProposal(this.saveCommand(id, value, seen, expiry));
-        return this.putRequest(id, value, expiry.ttlMs, seen ? { "If-Match": `"${seen.version}"` } : { "If-None-Match": "*" });
+        const needsCommand = !this.pathOf(id) || expiry.lease || isBinary(value) || !this.hasVersion(seen);
+        if (needsCommand) return makeProposal(this.saveCommand(id, value, seen, expiry));
+        const precondition = seen ? { "If-Match": `"${seen.version}"` } : { "If-None-Match": "*" };
+        return this.putRequest(id, value, expiry.ttlMs, precondition);
     }
 
     /**
@@ -127,7 +137,8 @@ export class Store {
     putRequest(id, value, ttlMs, condition) {
         const path = this.pathOf(id);
         const headers = { "Content-Type": value.isJson ? "application/json" : "text/plain", ...condition };
-        return makeWrite("PUT", ttlMs ? addParameter(path, `ttl=${Math.ceil(ttlMs / 1000)}s`) : path, headers, value.text ?? value.bytes);
+        const url = ttlMs ? addParameter(path, `ttl=${Math.ceil(ttlMs / 1000)}s`) : path;
+        return makeWrite("PUT", url, headers, value.text ?? value.bytes);
     }
 
     /**
@@ -137,7 +148,9 @@ export class Store {
      */
     deleteRequest(id, seen) {
         const path = this.hasVersion(seen) && this.pathOf(id);
-        return path ? makeWrite("DELETE", path, { "If-Match": `"${seen.version}"` }) : makeProposal(this.deleteCommand(id, seen));
+        return path
+            ? makeWrite("DELETE", path, { "If-Match": `"${seen.version}"` })
+            : makeProposal(this.deleteCommand(id, seen));
     }
 
     /**
@@ -146,7 +159,9 @@ export class Store {
      */
     deleteFolderRequest(prefix) {
         const path = this.pathOf(prefix);
-        return path ? makeWrite("DELETE", addParameter(path, "prefix"), {}) : makeProposal(this.deleteFolderCommand(prefix));
+        return path
+            ? makeWrite("DELETE", addParameter(path, "prefix"), {})
+            : makeProposal(this.deleteFolderCommand(prefix));
     }
 }
 
@@ -156,7 +171,10 @@ export class Store {
  */
 const toPageMs = (ends, now) => ends && performance.now() + (Number(ends) - Number(now));
 /** @param {Entry | undefined} seen */
-const condition = (seen) => (!seen ? '"absent":true' : seen.version ? `"modified":${seen.version}` : `"equals":${toJson(seen.value)}`);
+function condition(seen) {
+    if (!seen) return '"absent":true';
+    return seen.version ? `"modified":${seen.version}` : `"equals":${toJson(seen.value)}`;
+}
 
 // A cluster that an earlier raftd has created stays at this level until it gets a newer command.
 export const isLevelZero = () => document.body.dataset.level === "0";
@@ -177,7 +195,8 @@ class HashmapStore extends Store {
 
     /** @param {KeyFilter} filter */
     listQuery({ prefix, after, folders = "", contains, limit, longest }) {
-        return JSON.stringify({ op: "list", prefix, after, folders, ...(contains && { contains }), limit, longest, meta: true });
+        const search = contains && { contains };
+        return JSON.stringify({ op: "list", prefix, after, folders, ...search, limit, longest, meta: true });
     }
 
     /**
@@ -188,9 +207,12 @@ class HashmapStore extends Store {
         const { entries, more, after, count, now_ms: now } = members(result);
         const found = items(entries).map((item) => {
             const { key, folder, count: inside, ...rest } = members(item);
-            return key ? this.makeEntry(JSON.parse(key), rest, now) : { id: JSON.parse(folder), isFolder: true, count: Number(inside) };
+            return key
+                ? this.makeEntry(JSON.parse(key), rest, now)
+                : { id: JSON.parse(folder), isFolder: true, count: Number(inside) };
         });
-        return { entries: found, more: more === "true", after: after ? JSON.parse(after) : found.at(-1)?.id, count: count && Number(count) };
+        const last = after ? JSON.parse(after) : found.at(-1)?.id;
+        return { entries: found, more: more === "true", after: last, count: count && Number(count) };
     }
 
     /**
@@ -202,7 +224,8 @@ class HashmapStore extends Store {
     makeEntry(id, { value, bytes, modified, expires_ms: ends, at_ms: at }, now) {
         const size = Number(bytes ?? encodeUtf8(value).length);
         const times = { endsMs: toPageMs(ends, now), atMs: at && Number(at) };
-        return { id, isFolder: false, json: value, value: value && fromJson(value), size, version: Number(modified ?? 0), ...times };
+        const version = Number(modified ?? 0);
+        return { id, isFolder: false, json: value, value: value && fromJson(value), size, version, ...times };
     }
 
     /** @param {string} id */
@@ -219,7 +242,10 @@ class HashmapStore extends Store {
      * @param {Expiry} expiry
      */
     saveCommand(id, value, seen, { ttlMs }) {
-        if (!ttlMs && !seen?.version) return `{"op":"cas","key":${quote(id)},"value":${toJson(value)}${seen ? `,"expected":${toJson(seen.value)}` : ""}}`;
+        if (!ttlMs && !seen?.version) {
+            const expected = seen ? `,"expected":${toJson(seen.value)}` : "";
+            return `{"op":"cas","key":${quote(id)},"value":${toJson(value)}${expected}}`;
+        }
         return `${this.putOperation(id, value, { ttlMs }).slice(0, -1)},"if":{${condition(seen)}}}`;
     }
 
@@ -229,7 +255,8 @@ class HashmapStore extends Store {
      * @param {Expiry} expiry
      * @param {string} [op]
      */
-    putOperation = (id, value, { ttlMs }, op = "set") => `{"op":"${op}","key":${quote(id)},"value":${toJson(value)}${ttlMs ? `,"ttl_ms":${ttlMs}` : ""}}`;
+    putOperation = (id, value, { ttlMs }, op = "set") =>
+        `{"op":"${op}","key":${quote(id)},"value":${toJson(value)}${ttlMs ? `,"ttl_ms":${ttlMs}` : ""}}`;
     /** @param {string[]} operations */
     batchCommand = (operations) => `{"op":"txn","then":[${operations}]}`;
 
@@ -239,14 +266,16 @@ class HashmapStore extends Store {
      */
     exportLines({ id, json, endsMs }) {
         const ttlMs = endsMs && Math.max(1, Math.round(endsMs - performance.now()));
-        return `${this.putOperation(id, { text: json.replace(/[\r\n]/g, " "), isJson: true }, { ttlMs }, ttlMs ? "set" : "put")}\n`;
+        const oneLine = { text: json.replace(/[\r\n]/g, " "), isJson: true };
+        return `${this.putOperation(id, oneLine, { ttlMs }, ttlMs ? "set" : "put")}\n`;
     }
 
     /**
      * @param {string} id
      * @param {Entry} seen
      */
-    deleteCommand = (id, seen) => `{"op":"txn","if":[{"key":${quote(id)},${condition(seen)}}],"then":[{"op":"delete","key":${quote(id)}}]}`;
+    deleteCommand = (id, seen) =>
+        `{"op":"txn","if":[{"key":${quote(id)},${condition(seen)}}],"then":[{"op":"delete","key":${quote(id)}}]}`;
     /** @param {string} prefix */
     deleteFolderCommand = (prefix) => `{"op":"delete","prefix":${quote(prefix)}}`;
 }
@@ -290,7 +319,16 @@ class EtcdStore extends Store {
 
     /** @param {KeyFilter} filter */
     listQuery({ prefix, after, folders = "", contains = "", limit, longest }) {
-        return JSON.stringify({ browse: { prefix: btoa(prefix), after: after && btoa(after), folders: btoa(folders), contains: btoa(this.toId(contains)), limit, longest } });
+        return JSON.stringify({
+            browse: {
+                prefix: btoa(prefix),
+                after: after && btoa(after),
+                folders: btoa(folders),
+                contains: btoa(this.toId(contains)),
+                limit,
+                longest,
+            },
+        });
     }
 
     /**
@@ -298,9 +336,12 @@ class EtcdStore extends Store {
      * @returns {KeyPage}
      */
     parseList(result) {
-        /** @type {{entries: (EtcdPair & {folder?: string, count?: string})[], more?: boolean, after?: string, count?: string}} */
+        /** @typedef {EtcdPair & {folder?: string, count?: string}} PairOrFolder */
+        /** @type {{entries: PairOrFolder[], more?: boolean, after?: string, count?: string}} */
         const { entries, more = false, after, count = "0" } = JSON.parse(result);
-        const found = entries.map((one) => (one.key ? this.makeEntry(one) : { id: atob(one.folder), isFolder: true, count: Number(one.count) }));
+        const found = entries.map((one) =>
+            one.key ? this.makeEntry(one) : { id: atob(one.folder), isFolder: true, count: Number(one.count) },
+        );
         return { entries: found, more, after: after && atob(after), count: Number(count) };
     }
 
@@ -310,7 +351,8 @@ class EtcdStore extends Store {
      */
     makeEntry({ key, value: base64, bytes, mod_revision: version, lease }) {
         const value = bytes ? undefined : fromBase64(base64);
-        return { id: atob(key), isFolder: false, value, size: Number(bytes ?? toBytes(value).length), version: Number(version), lease };
+        const size = Number(bytes ?? toBytes(value).length);
+        return { id: atob(key), isFolder: false, value, size, version: Number(version), lease };
     }
 
     /**
@@ -338,7 +380,8 @@ class EtcdStore extends Store {
      * @param {Value} value
      * @param {Expiry} expiry
      */
-    putOperation = (id, value, { lease }) => JSON.stringify({ request_put: { key: btoa(id), value: toBase64(value), lease } });
+    putOperation = (id, value, { lease }) =>
+        JSON.stringify({ request_put: { key: btoa(id), value: toBase64(value), lease } });
     /** @param {string[]} operations */
     batchCommand = (operations) => `{"txn":{"success":[${operations}]}}`;
 
@@ -359,7 +402,8 @@ class EtcdStore extends Store {
      * @param {string} id
      * @param {Entry} seen
      */
-    deleteCommand = (id, seen) => `{"txn":{"compare":${compare(id, seen)},"success":[{"request_delete_range":{"key":"${btoa(id)}"}}]}}`;
+    deleteCommand = (id, seen) =>
+        `{"txn":{"compare":${compare(id, seen)},"success":[{"request_delete_range":{"key":"${btoa(id)}"}}]}}`;
     /** @param {string} prefix */
     deleteFolderCommand = (prefix) => JSON.stringify({ deleteprefix: { prefix: btoa(prefix) } });
 }

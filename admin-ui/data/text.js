@@ -1,7 +1,7 @@
 // A text field for one value.
 //
-// The colours are a layer behind the transparent text of the <textarea>. It has only the visible lines, so its cost does not grow
-// with the value.
+// The colours are a layer behind the transparent text of the <textarea>. It has only the visible lines, so its cost
+// does not grow with the value.
 
 import { make, setPlain } from "../dom.js";
 import { number } from "../format.js";
@@ -16,7 +16,9 @@ const longestColouredLine = 20000;
  * @param {boolean} isWrong
  */
 function makeLine(text, isWrong) {
-    const tokens = [...eachToken(`${text} `)].map(([token, kind]) => make("span", { class: kind && `json-${kind}` }, token));
+    const tokens = [...eachToken(`${text} `)].map(([token, kind]) =>
+        make("span", { class: kind && `json-${kind}` }, token),
+    );
     return make("div", { class: isWrong ? "wrong" : "" }, ...tokens);
 }
 
@@ -25,7 +27,12 @@ export class TextField {
     constructor(onChange) {
         this.onChange = onChange;
         /** @type {HTMLTextAreaElement} */
-        this.area = make("textarea", { name: "text", "aria-label": "Value", "aria-describedby": "data-json-error", autocapitalize: "off" });
+        this.area = make("textarea", {
+            name: "text",
+            "aria-label": "Value",
+            "aria-describedby": "data-json-error",
+            autocapitalize: "off",
+        });
         this.layer = make("div", { class: "mono", "aria-hidden": "true" });
         this.frame = make("div", { class: "code" }, this.layer, this.area);
         this.message = make("p", { id: "data-json-error", class: "danger", role: "status" });
@@ -80,7 +87,8 @@ export class TextField {
         this.frame.classList.toggle("coloured", this.isColoured);
         this.area.rows = Math.min(Math.max(this.lines.length + 1, Math.ceil(text.length / 60), 6), 30);
         this.area.ariaInvalid = String(this.isJson && this.error !== null);
-        setPlain(this.message, this.error ? `Line ${number(this.place.line)}, column ${number(this.place.column)}: ${this.error.message}` : "");
+        const where = this.error && `Line ${number(this.place.line)}, column ${number(this.place.column)}`;
+        setPlain(this.message, this.error ? `${where}: ${this.error.message}` : "");
         this.paint();
         this.onChange();
     }

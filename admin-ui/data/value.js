@@ -36,7 +36,8 @@ export const toHex = (bytes) => Array.from(bytes, (byte) => byte.toString(16).pa
  */
 export const fromBytes = (bytes) => ({ text: decodeUtf8(bytes), isJson: false, bytes });
 /** @param {string} [base64] */
-export const fromBase64 = (base64 = "") => fromBytes(fromByteString(atob(base64.replaceAll("-", "+").replaceAll("_", "/"))));
+export const fromBase64 = (base64 = "") =>
+    fromBytes(fromByteString(atob(base64.replaceAll("-", "+").replaceAll("_", "/"))));
 
 /**
  * A string with a lone surrogate stays JSON, because it has no UTF-8 form.
