@@ -41,6 +41,7 @@ import operations  # noqa: E402
 import past  # noqa: E402
 import places  # noqa: E402
 import programs  # noqa: E402
+import recovery  # noqa: E402
 import ring  # noqa: E402
 import rows  # noqa: E402
 import services  # noqa: E402
@@ -51,7 +52,7 @@ from webdriver import Browser  # noqa: E402
 
 STATES = [states.DesignedStates, states.PureParts, accessible.AccessibleStates, places.Places, history.HistoryOfNodes, ring.Ring,
           endurance.HourOfUpdates, data_parts.DataParts]
-STATES += [etcd_members.Names, console.Console, members.Nodes, rows.Rows, clicks.Clicks]
+STATES += [etcd_members.Names, console.Console, members.Nodes, rows.Rows, clicks.Clicks, recovery.LostFiles]
 STATES += [advice.Findings, advice.UnderCompose, verdicts.Verdicts, verdicts.Advice, verdicts.CurrentValues]
 CLUSTERS = [drawing.Drawing, faults.FaultyCluster, past.PastOfCluster, failover.FailoverOfCluster, motion.SlowMotionOfCluster,
             console.ConsoleOfMachines, etcd_members.EtcdMembers,

@@ -466,6 +466,7 @@ class StandIn:
         class Handler(_Handler):
             house = outer
 
+        self.is_lost = lambda path: False  # Whether a GET gets a proxy's 502.
         self.server = _Server(("127.0.0.1", port), Handler)
         self.url = f"http://127.0.0.1:{self.server.server_address[1]}"
         self.thread = threading.Thread(target=self.server.serve_forever, args=(0.02,), daemon=True)
@@ -574,6 +575,9 @@ class _Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         path, state = self.path.split("?")[0], self.house.state  # Once a request is counted, its answer is decided.
         self.house.requests.append(path)
+        if self.house.is_lost(path):
+            self.answer(502, "text/plain", b"Bad Gateway")
+            return
         if path == "/v1/cluster/watch":
             if not self.refuses():
                 self.stream()
