@@ -73,7 +73,7 @@ function warnOfRemoval({ isVoter, others, running, spare }) {
     if (!isVoter) return "";
     const away = others.filter((id) => !running.includes(id));
     if (spare < 0) {
-        const absence = `${nameNodes(away)} ${away.length === 1 ? "does" : "do"} not respond`;
+        const absence = `${nameNodes(away)} ${away.length === 1 ? "is" : "are"} unreachable`;
         return `${absence}, so the remaining voters would have no majority. Start enough of them first.`;
     }
     if (others.length === 1) {

@@ -172,14 +172,14 @@ class Page {
 
     showSilence() {
         const name = this.last ? `Node ${this.last.selfId}` : "This node";
-        this.setPulse("no response");
+        this.setPulse("unreachable");
         this.time.tellAll();
         this.drawOthers();
         const next = this.leaving.check([...element("other-links").querySelectorAll("a")]);
         this.setBanner({
             tone: "bad",
             state: "silent",
-            headline: `${name} is not responding`,
+            headline: `${name} is unreachable`,
             ...this.adviseStart(),
             sentence: `${this.last ? `Below is its last status, ${duration((performance.now() - this.last.atMs) / 1000)} old.` : "It has sent no status yet."} Reconnecting. ${next}`,
         });
@@ -200,7 +200,7 @@ class Page {
         updateChildren(element("other-links"), others, () => make("li", {}, make("a"), make("span")), ({ children: [link, note] }, node) => {
             setText(link, `node ${node.id}, ${node.client_url}`);
             setAttribute(link, "href", new URL(location.hash, node.client_url).href);
-            setText(note, node.reachable ? "" : " (did not respond either)");
+            setText(note, node.reachable ? "" : " (also unreachable)");
         });
     }
 

@@ -58,6 +58,15 @@ function describeProblem(findings) {
 }
 
 /**
+ * Returns the problem without its duration, which the verdict has, and with the page's one word for a dead node.
+ * @param {Finding} finding
+ */
+function phraseProblem({ code, problem, summary }) {
+    const text = summary ?? problem;
+    return code === "member_silent" ? text.replace("does not respond", "is unreachable") : text;
+}
+
+/**
  * Returns the causes, the worst first. clients: the result of judgeClients, which is newer than the findings.
  * @param {Finding[]} all
  * @param {?ClientVerdict} clients
@@ -74,7 +83,7 @@ export function groupFindings(all, clients) {
         const id = nameCause(finding, clients?.cause?.status, hasLeader);
         const group = groups.get(id) ?? groups.set(id, { id, severity: finding.severity, findings: [] }).get(id);
         const twins = group.findings.filter((one) => nameFinding(one) === nameFinding(finding)).length;
-        const problem = finding.summary ?? finding.problem; // The verdict has the current duration.
+        const problem = phraseProblem(finding);
         const steps = finding.steps ?? [{ command: finding.command }]; // A node before 0.7.0 sends only this line.
         const shown = { ...finding, problem, steps, id: `${nameFinding(finding)} ${twins}` };
         const isRootCause = finding.code === id && !finding.node;

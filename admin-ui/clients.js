@@ -106,7 +106,9 @@ export function describeClients({ all, failed, counted, scope, amount, cause, fa
     const load = all === 0 ? "no client requests" : `${rate(all)} requests/s`;
     const failing = failed > 0 ? `, ${rate(failed)}/s failing` : "";
     if (scope === "all") return `, ${load}${all > 0 ? failing || ", none failing" : ""}`;
+    const ending = counted === 1 ? "s" : "";
+    if (scope === "some") return `. ${plural(counted, "node")} report${ending} ${load}${failing}`;
     const others = counted === 1 ? "The remaining node" : "The others";
-    const verb = scope === "some" ? "report" : all > 0 && failed === 0 ? "serve" : "get";
-    return `. ${scope === "some" ? plural(counted, "node") : others} ${verb}${counted === 1 ? "s" : ""} ${load}${failing}`;
+    if (all === 0) return `. ${others} ${counted === 1 ? "is" : "are"} up and idle`;
+    return `. ${others} ${failed === 0 ? "serve" : "get"}${ending} ${load}${failing}`;
 }

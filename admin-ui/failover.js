@@ -94,7 +94,7 @@ function failoverWords({ before, leader, time, without_leader_ms: lostMs }, hasT
     if (time === undefined) return `Node ${leader} took over from node ${before}.`;
     const when = hasTime ? ` at ${formatTime(time)}` : "";
     const again = before === leader ? "again " : "";
-    return `Node ${before} fell silent${when}. Node ${leader} led ${again}${formatGap(lostMs)} later.`;
+    return `Node ${before} became unreachable${when}. Node ${leader} led ${again}${formatGap(lostMs)} later.`;
 }
 
 /**

@@ -129,7 +129,7 @@ export class NodeMenus {
         const now = this.cluster.nodes.find((node) => node.id === id)?.status?.incarnation;
         const isReplaced = isUp && before && before !== now;
         if (isReplaced) return ["fine", `The new node ${id} has joined. ${describeProgress(this.cluster, id)}`];
-        if (isUp && wasDown) return ["fine", `Node ${id} responds again. ${describeProgress(this.cluster, id)}`];
+        if (isUp && wasDown) return ["fine", `Node ${id} is reachable again. ${describeProgress(this.cluster, id)}`];
         const spare = running.length - needed(isVoter ? [...others, id] : others);
         if (spare < 0 && isUp) {
             const why = "the other voters have no majority without it, so writes would stop and it could not be replaced";

@@ -31,7 +31,7 @@ const acts = {
 export const absenceWords = {
     untraced: "no record",
     unrecorded: "no record",
-    silent: "no response",
+    silent: "unreachable",
     unsupported: "older version",
     refused: "rejected the request",
 };

@@ -56,12 +56,12 @@ function countLag({ known, peer }, reference) {
 }
 
 // Returns [words, tone, note] for how well the node keeps up with the reference log.
-function describeLag({ id, known, peer, reachable, lag, conflict, isRepaired, silence }, reference) {
+function describeLag({ id, known, peer, reachable, lag, conflict, isRepaired }, reference) {
     const note = !known ? "" : known.last_index === 0 ? "empty log" : `last ${number(known.last_index)}`;
     const behind = lag > 0 ? `${number(lag)} behind` : "";
     if (conflict > 0) return [`✕ ${number(known.last_index - conflict + 1)} in conflict`, "bad", note];
     if (peer?.state === "snapshot" && reachable) return [`gets a snapshot, ${percent((peer.snapshot_percent ?? 0) / 100)}`, "warn", ""];
-    if (!reachable) return [behind || "no contact", "bad", `silent ${silence}`];
+    if (!reachable) return [behind || "–", behind ? "bad" : "idle", note];
     if (peer && !isHeard(peer)) return [behind || "no contact", "bad", `silent for ${peer.match_index ? "" : "over "}${duration(peer.last_contact_ms / 1000)}`];
     if (isRepaired) return ["✓ repaired", "fine", note];
     if (behind) return [behind, peer?.state === "probe" ? "warn" : "idle", note];
@@ -102,7 +102,7 @@ export class NodeTable {
         const menu = makeMenu(() => this.listItems(id));
         const row = makeRow({
             node: [make("div", {}, toggle, make("small", { class: "here" })), make("small", { class: "node-url" })],
-            role: [makeTag(""), make("small")],
+            role: [makeTag(""), make("small", { class: "absence" }), make("small")],
             lag: [make("span"), make("small"), make("progress", { max: "100", "aria-hidden": "true" })],
             disk: [make("span"), make("small")],
             log: lane,
@@ -116,7 +116,7 @@ export class NodeTable {
     fillRow(node, reference) {
         const parts = this.rows.get(node.id);
         const { id, status, reachable, conflict, peer } = node;
-        const [[title, url], [tag, standing], [lag, note, bar], [storage, latency]] = [...parts.row.cells].map((cell) => cell.children);
+        const [[title, url], [tag, absence, standing], [lag, note, bar], [storage, latency]] = [...parts.row.cells].map((cell) => cell.children);
         const role = status?.role ?? "unreachable";
         if (reachable && conflict === 0 && parts.hadConflict) parts.repairedMs = performance.now();
         if (reachable) parts.hadConflict = conflict > 0;
@@ -127,8 +127,9 @@ export class NodeTable {
         setPlain(parts.toggle.firstChild, hasName(id) ? shortName(id, phone.matches || node.isSelf ? 11 : 16) : `node ${shortName(id)}`);
         setText(title.lastChild, node.isSelf ? "this page" : "");
         setPlain(url, node.client_url || `peer ${node.url}`);
-        setText(tag, reachable ? role.replace("pre_candidate", "seeks votes") : "no response");
+        setText(tag, reachable ? role.replace("pre_candidate", "seeks votes") : "unreachable");
         setAttribute(tag, "data-tone", roleTones[role] ?? "idle");
+        setText(absence, node.silence);
         setText(standing, node.standing);
         standing.classList.toggle("alarm", troubleWords(status) !== "");
         setText(lag, words);

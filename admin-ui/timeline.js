@@ -33,8 +33,8 @@ const words = {
     mended: () => "agrees with the majority again",
     removed: () => "was removed from the cluster",
     ran: () => "started",
-    silent: ({ isOld }) => (isOld ? "does not respond" : "stops responding"),
-    answers: () => "responds again",
+    silent: ({ isOld }) => (isOld ? "is unreachable" : "becomes unreachable"),
+    answers: () => "is reachable again",
     takes_over: (event) => `takes over in term ${number(event.term)}: node ${event.subject} transferred leadership to it`,
 };
 const alarms = new Set(["disk_full", "disk_stalled", "diverged", "removed", "silent", "outage"]);
@@ -54,7 +54,7 @@ const stateWords = { ran: ["runs", "run"], leader: ["leads", "lead"], follower: 
 const length = (ms) => roundDuration(Math.round(ms / 1000));
 
 function tell(event) {
-    const after = event.silentMs >= shortestToldMs ? ` after ${length(event.silentMs)} of silence` : event.lostMs >= shortestToldMs ? ` after ${length(event.lostMs)} without a leader` : "";
+    const after = event.silentMs >= shortestToldMs ? ` after ${length(event.silentMs)}` : event.lostMs >= shortestToldMs ? ` after ${length(event.lostMs)} without a leader` : "";
     return `${(words[event.kind] ?? (() => event.kind.replaceAll("_", " ")))(event)}${after}`;
 }
 

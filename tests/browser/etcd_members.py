@@ -140,7 +140,7 @@ class EtcdMembers(PageCase):
         self.browser.click("#motion-start")
         self.wait_for_words("#motion-words", "from request to response")
         cluster.kill(3)
-        self.wait_for_words("#failover-more", f"Node {long_name} fell silent")
+        self.wait_for_words("#failover-more", f"Node {long_name} became unreachable")
         cluster.ask(1, f"/v1/members/{ids[long_name]}", method="DELETE")
         self.wait_for_words("#time-list", f"node {long_name} was removed")
         for width in (390, 1280):

@@ -156,7 +156,7 @@ class FailingClients(PageCase):
         with self.sending(*PUT, nodes=[other]):
             wait_for(has_requests, PATIENCE, "requests in the chart")
         self.cluster.kill(other)
-        self.wait_for_words("#nodes", "silent for")
+        self.wait_for_words('#nodes [data-role="unreachable"] .absence', "for ")
         self.cluster.start(other)
         self.wait_for_verdict("^3 of 3 nodes up")
         wait_for(lambda: self.browser.text("#time-list").count(f"node {other} started") > 1, PATIENCE, "the record of the new process")
@@ -171,7 +171,7 @@ class FailingClients(PageCase):
 
     def test_a_new_leader_does_not_restart_the_silence_of_a_dead_node(self):
         def read_silence():
-            count, unit = re.search(r"silent for over (\d+) (s|min)", self.browser.text('#nodes [data-key="3"]')).groups()
+            count, unit = re.search(r"for over (\d+) (s|min)", self.browser.text('#nodes [data-key="3"]')).groups()
             return int(count) * (60 if unit == "min" else 1)
 
         self.start(3)
@@ -184,7 +184,7 @@ class FailingClients(PageCase):
         self.wait_for_words("#glance-latency", "No data for this period")
         wait_for(lambda: read_silence() >= 5, PATIENCE, "some seconds of silence")
         self.cluster.start(2)
-        wait_for(lambda: "node 3 does not respond" in self.browser.text("#time-list"), PATIENCE, lambda: self.browser.text("#time-list"))
+        wait_for(lambda: "node 3 is unreachable" in self.browser.text("#time-list"), PATIENCE, lambda: self.browser.text("#time-list"))
         self.wait_for_causes("Start node 3 if stopped. To check, run on its machine: ps -f -C raftd")
         self.wait_for_pictures(10)
         self.assertGreater(read_silence(), 5)
@@ -272,7 +272,7 @@ class FailingClients(PageCase):
             self.assertEqual(["0/s", "–"], [self.browser.text(f"#glance-{chart} b") for chart in ("rate", "latency")])
             self.wait_for_causes(rf"Start 1 of the stopped voters \(node {first}, node {second}\): .*")
             self.assertRegex(self.browser.text("#sentence"), "^No majority for (over )?[0-9]+ s")
-            self.assertEqual(2, self.browser.text("#nodes").count("silent for"))
+            self.assertEqual(2, self.browser.text("#nodes").count("unreachablefor "))
             self.browser.click(".cause summary")
             self.keep_pictures("majority")
 

@@ -34,13 +34,25 @@ class FailoverOfCluster(ClusterPage):
     def steps(self):
         return [(row["Node"], row["Step"]) for row in self.rows("failover-table")]
 
+    def test_dead_leader_has_one_wording_on_all_tabs(self):
+        self.cluster.kill(self.leader)
+        self.wait_for_words("h1", f"Node {self.leader} is unreachable")
+        self.wait_for_words("#failover-words", f"Node {self.leader} became unreachable")
+        self.wait_for_words("#time-list", "unreachable")
+        self.wait_for_words("#findings", f"Start node {self.leader}")
+        self.browser.run("for (const one of document.querySelectorAll('details:not(.evidence)')) one.open = true")
+        self.wait_for_words("#findings", f"Node {self.leader} is unreachable")
+        for part in "#ring", "#nodes":
+            self.assertIn("unreachable", self.browser.text(part))
+        self.assertNotRegex(self.browser.run("return document.body.innerText"), "silen|no response|no contact|not respond|stops responding")
+
     def test_failover_is_shown_in_the_banner_and_drawn_when_its_link_is_opened_later(self):
         old_leader = self.leader
         self.assertEqual("", self.banner_text())
         self.cluster.kill(old_leader)
         summary = wait_for(self.banner_text, PATIENCE, "the sentence on the page that was open")
         new_leader = self.wait_for_new_leader()
-        self.assertRegex(summary, rf"^[0-9:]{{8}} Node {old_leader} fell silent\. Node {new_leader} led {DURATION} later\.$")
+        self.assertRegex(summary, rf"^[0-9:]{{8}} Node {old_leader} became unreachable\. Node {new_leader} led {DURATION} later\.$")
         self.browser.click("#failover-line a")
         wait_for(lambda: self.browser.run(IS_VISIBLE, "#failover-picture svg"), PATIENCE, "the drawing")
         link = self.browser.run("return location.href")
@@ -61,7 +73,7 @@ class FailoverOfCluster(ClusterPage):
         self.assertEqual("0 ms", self.rows("failover-table")[contact]["After"])
         self.assertLess(steps.index((f"node {new_leader}", "leads")), steps.index((f"node {other}", f"follows node {new_leader}")))
         self.wait_for_words("#failover", "last contact, ")
-        self.assertIn(f"node {old_leader}: no response", self.browser.text("#failover-more"))
+        self.assertIn(f"node {old_leader}: unreachable", self.browser.text("#failover-more"))
         axe = find_axe()
         for width, dark in ((1440, False), (1440, True), (1024, False), (1024, True), (390, False), (390, True)):
             with self.subTest(width=width, dark=dark):
@@ -98,7 +110,7 @@ class FailoverOfCluster(ClusterPage):
         self.cluster.kill(new_leader)
         wait_for(lambda: not self.cluster.ask(other, "/v1/status")["leader"], PATIENCE, "that there is no leader")
         self.open_page(self.cluster.url(other), place="#/failover")
-        self.wait_for_words("#failover-more", f"Node {self.leader} fell silent")
+        self.wait_for_words("#failover-more", f"Node {self.leader} became unreachable")
         self.wait_for_step(f"votes for node {new_leader}")
 
     def test_failover_steps_are_fetched_again_when_opened(self):

@@ -78,7 +78,7 @@ class FaultyCluster(ClusterPage):
         wait_for(lambda: self.browser.text("#figure-leader") in names, PATIENCE, "the new leader")
         self.assertTrue(self.browser.run("return window.same"))
         self.await_event(f"{self.browser.text('#figure-leader')} leads in term ")
-        self.await_event(f"node {self.leader} stops responding")
+        self.await_event(f"node {self.leader} becomes unreachable")
         self.wait_for_state("unreachable")
         self.assert_quiet_console()
 
@@ -116,7 +116,7 @@ class FaultyCluster(ClusterPage):
         self.keep_picture("paused")
         self.cluster.go_on(paused)
         wait_for(lambda: self.lane(paused)["state"] == "fine", PATIENCE, "that it is repaired")
-        self.await_event(f"node {paused} responds again")
+        self.await_event(f"node {paused} is reachable again")
         self.assert_quiet_console()
 
     def test_a_node_that_was_frozen_does_not_say_that_its_disk_stalled(self):
@@ -135,7 +135,7 @@ class FaultyCluster(ClusterPage):
             self.wait_until_equal("follower", lambda: self.role(frozen))
             committed = self.cluster.ask(self.leader, "/v1/status")["commit_index"]
             wait_for(lambda: last() >= committed, PATIENCE, "that it has caught up")  # noqa: B023
-        self.await_event(f"node {frozen} responds again")
+        self.await_event(f"node {frozen} is reachable again")
         self.assertNotIn("disk_stalled", [event["kind"] for event in self.cluster.ask(frozen, "/v1/events")["events"]])
         self.assertEqual([], [event for event in self.events() if f"node {frozen} has a stalled disk" in event])
         self.assertNotIn("disk", self.browser.text("#headline"))
@@ -168,7 +168,7 @@ class FaultyCluster(ClusterPage):
         own = self.followers[0]
         self.cluster.kill(own)
         self.wait_for_state("silent")
-        self.assertEqual(f"Node {own} is not responding", self.browser.text("#headline"))
+        self.assertEqual(f"Node {own} is unreachable", self.browser.text("#headline"))
         links = self.browser.run("return [...document.querySelectorAll('#others a')].map((link) => link.href)")
         self.assertEqual(sorted(self.cluster.url(node_id) + "/#/all" for node_id in self.cluster.ports if node_id != own), sorted(links))
         self.cluster.start(own)

@@ -52,7 +52,7 @@ class HistoryOfNodes(PageCase):
         wait_for(lambda: len(self.chart_points("disk")) > 250, PATIENCE, "a day of points")
         self.assertIn("Point at a moment", pointer_text())
         self.assertRegex(self.browser.run("return document.getElementById('time-list').innerText"),
-                         r"[0-9]{2}:[0-9]{2}:[0-9]{2}, (6 h|5 h 59 min) ago\s*node 3 responds again after 59 min 5[0-9] s of silence")
+                         r"[0-9]{2}:[0-9]{2}:[0-9]{2}, (6 h|5 h 59 min) ago\s*node 3 is reachable again after 59 min 5[0-9] s")
         self.browser.run("document.querySelector('#chart-disk svg').focus()")
         self.browser.press("\ue012")  # The left arrow.
         wait_for(lambda: self.browser.text("#chart-disk figcaption > .hint"), PATIENCE, "the time of the chosen moment")

@@ -28,7 +28,7 @@ class Nodes(PageCase):
         self.assertEqual([], violations(self.browser, axe) if axe else [])
         self.browser.press("\ue00c")
         self.choose_on_node(2, "Remove …")
-        self.wait_for_words("#sure-warning", "Node 3 does not respond, so the remaining voters would have no majority")
+        self.wait_for_words("#sure-warning", "Node 3 is unreachable, so the remaining voters would have no majority")
         self.assertFalse(self.browser.run("return document.getElementById('sure-yes').checkVisibility()"))
         self.browser.press("\ue00c")
         self.choose_on_node(3, "Remove …")

@@ -61,7 +61,7 @@ class SlowMotionOfCluster(ClusterPage):
         self.assertFalse(self.browser.run("return document.getElementById('motion-again').checkVisibility()"))
         self.assertEqual(2, self.browser.run(COMMITTED_LANE_COUNT))
         self.assertEqual({}, self.steps(killed))
-        self.assertIn(f"node {killed}: no response", self.browser.text("#motion-words"))
+        self.assertIn(f"node {killed}: unreachable", self.browser.text("#motion-words"))
         axe = find_axe()
         self.browser.run("document.querySelector('#motion details').open = true")
         for width, dark in ((1440, False), (1024, True), (390, False)):

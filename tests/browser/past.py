@@ -17,15 +17,15 @@ class PastOfCluster(ClusterPage):
         self.cluster.kill(killed)
         wait_for(lambda: "silent" in self.event_kinds(self.leader), PATIENCE, "that the leader notes it")
         self.open_page()
-        stop = f"node {killed} (stops responding|does not respond)"  # The latter soon after an election.
+        stop = f"node {killed} (becomes|is) unreachable"  # The latter soon after an election.
         wait_for(lambda: re.search(stop, str(self.events())), PATIENCE, stop)
         self.assertEqual(1, self.browser.run("return document.querySelectorAll('.spell.silent').length"))
         self.browser.go("about:blank")
         self.cluster.start(killed)
         wait_for(lambda: "answers" in self.event_kinds(self.leader), PATIENCE, "that it is back")
         self.open_page()
-        self.await_event(f"node {killed} responds again")
-        events = [event for event in self.events() if re.search(stop, event) or f"node {killed} responds again" in event]
+        self.await_event(f"node {killed} is reachable again")
+        events = [event for event in self.events() if re.search(stop, event) or f"node {killed} is reachable again" in event]
         self.assertEqual(2, len(events), events)
         self.keep_picture("past-silent")
         self.assert_quiet_console()

@@ -52,7 +52,7 @@ class Places(PageCase):
         wait_for(lambda: self.browser.text("#findings h3"), PATIENCE, "what to do")
         self.assertIn("systemctl restart raftd", self.browser.text("#findings"))
         self.assertIn("Node ", self.browser.text("#last-event"))
-        for element_id, text in (("headline", "Node 3 is unreachable"), ("figure-leader", "node 1"), ("nodes", "no response")):
+        for element_id, text in (("headline", "Node 3 is unreachable"), ("figure-leader", "node 1"), ("nodes", "unreachable")):
             with self.subTest(element_id):
                 self.assertTrue(self.browser.run(IS_IN_VIEWPORT, element_id))
                 self.assertIn(text, self.browser.text(f"#{element_id}"))

@@ -108,7 +108,7 @@ class Rows(PageCase):
         self.open_picture(make_picture(3))
         before = find_cells()
         PICTURES["custom"] = make_picture(3, [3])
-        self.wait_for_words('#nodes [data-key="3"]', "silent for 12 min 34 s")
+        self.wait_for_words('#nodes [data-key="3"]', "unreachable\nfor 12 min 34 s")
         self.assertEqual(before, find_cells())
         grounds = self.browser.run("return [...document.querySelectorAll('#nodes [data-key]')].map((row) => getComputedStyle(row).backgroundColor)")
         self.assertEqual(["rgba(0, 0, 0, 0)", "rgba(0, 0, 0, 0)", "rgb(253, 238, 236)"], grounds)

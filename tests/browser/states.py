@@ -426,7 +426,7 @@ class DesignedStates(PageCase):
         before = self.rows()
         self.stand_in.state = "silent"
         self.wait_for_state("silent")
-        self.assertEqual("Node 1 is not responding", self.browser.text("#headline"))
+        self.assertEqual("Node 1 is unreachable", self.browser.text("#headline"))
         self.assertRegex(self.browser.text("#sentence"), r"^Below is its last status, [0-9]+ s old\.")
         self.assertEqual([row["key"] for row in before], [row["key"] for row in self.rows()])
         self.assertIn("past", self.browser.run("return document.getElementById('picture').className"))
@@ -524,11 +524,11 @@ class DesignedStates(PageCase):
     def test_what_was_seen_before_the_computer_slept_is_not_told_as_new(self):
         self.open_page()
         self.stand_in.state = "unreachable"
-        wait_for(lambda: "node 3 stops responding" in self.browser.text("#time-list"), PATIENCE, "what the page saw itself")
+        wait_for(lambda: "node 3 becomes unreachable" in self.browser.text("#time-list"), PATIENCE, "what the page saw itself")
         streams = self.stand_in.count("/v1/cluster/watch")
         # An hour passes for the clock on the wall, and none for the page.
         self.browser.run("const now = Date.now.bind(Date); Date.now = () => now() + 3600000")
-        wait_for(lambda: "node 3 stops responding" not in self.browser.text("#time-list"), PATIENCE, "that it is forgotten")
+        wait_for(lambda: "node 3 becomes unreachable" not in self.browser.text("#time-list"), PATIENCE, "that it is forgotten")
         wait_for(lambda: "node 1 leads" in self.browser.text("#time-list"), PATIENCE, "what the nodes tell")
         self.assertEqual(streams + 1, self.stand_in.count("/v1/cluster/watch"))
         self.assert_quiet_console()
@@ -679,8 +679,8 @@ class DesignedStates(PageCase):
     def test_what_a_new_leader_does_not_know_is_no_lag(self):
         self.stand_in.state = "unheard"
         self.open_page(still=True)
-        self.assertEqual(["up to date", "up to date", "no contact"], [lane["note"] for lane in self.lanes()])
-        self.assertIn("silent for over 48 s", self.rows()[2]["Lag"])
+        self.assertEqual(["up to date", "up to date", "–"], [lane["note"] for lane in self.lanes()])
+        self.assertIn("for over 48 s", self.rows()[2]["Role"])
 
     def test_what_is_kept_does_not_grow_with_the_updates(self):
         self.open_page()

@@ -78,7 +78,7 @@ class Verdicts(PageCase):
             (make_picture(make_clients(50, 50, 3000)), "bad", "Nodes are up, but most requests fail: 401, unknown token, for 3 s (50% of 300/s)"),
             (one_fails, "warn", "Nodes are up, but some requests fail: 429, overloaded, for 0 s (10% of 300/s)"),
             (PICTURES["unreachable"](9), "warn", "Node 3 is unreachable. The others serve 200 requests/s"),
-            (make_picture(make_clients(0), "unreachable"), "warn", "Node 3 is unreachable. The others get no client requests"),
+            (make_picture(make_clients(0), "unreachable"), "warn", "Node 3 is unreachable. The others are up and idle"),
             (make_picture(make_clients(0), "lost-disk"), "warn", "Node 3 has no data, no client requests"),
             (make_picture(make_clients(0, 9, 3000), "unreachable"), "bad",
              "Node 3 is unreachable, and all requests fail: 401, unknown token, for 3 s"),
@@ -137,7 +137,7 @@ class Verdicts(PageCase):
             with self.subTest(name), mock.patch("stand_in.make_events", lambda node: change(make_events(node))):
                 self.open_page(place="#/", still=True)
                 self.wait_for_words("h1", f"Majority lost for {since}")
-                self.assertEqual(["no contactsilent for over 9 s", f"no contactsilent for over {third}"], [row["Lag"] for row in self.rows()[1:]])
+                self.assertEqual(["unreachablefor over 9 s", f"unreachablefor over {third}"], [row["Role"] for row in self.rows()[1:]])
 
     def test_the_time_without_a_ready_node_includes_the_election(self) -> None:
         electing = make_picture(make_clients(100), "no-leader", not_ready="any reason")
@@ -153,12 +153,12 @@ class Verdicts(PageCase):
     def test_silent_nodes_keep_their_durations_when_the_leader_is_lost(self):
         self.stand_in.state = "unheard"
         self.open_page(place="#/", still=True)
-        self.wait_for_words('#nodes [data-key="3"]', "silent for over 48 s")
+        self.wait_for_words('#nodes [data-key="3"]', "unreachable\nfor over 48 s")
         self.stand_in.state = "majority-lost"
         self.wait_for_state("majority-lost")
         self.pass_time(3000)
         self.wait_for_words("h1", "Majority lost for 3 s")
-        self.assertEqual(["3 s", "over 51 s"], [row["Lag"].partition("silent for ")[2] for row in self.rows()[1:]])
+        self.assertEqual(["3 s", "over 51 s"], [row["Role"].partition("for ")[2] for row in self.rows()[1:]])
 
     def test_a_node_that_only_the_leader_reaches_has_a_growing_silence(self):
         def make_cut(last):
@@ -171,7 +171,7 @@ class Verdicts(PageCase):
         self.stand_in.state = "cut"
         self.wait_for_state("unreachable")
         self.pass_time(3000)
-        self.wait_for_words('#nodes [data-key="3"]', "silent for 3 s")
+        self.wait_for_words('#nodes [data-key="3"]', "unreachable\nfor 3 s")
 
     def test_a_node_that_died_while_the_tab_was_hidden_is_marked_in_the_chart(self):
         self.open_page(place="#/", still=True)
