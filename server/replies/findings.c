@@ -73,9 +73,11 @@ bool findings_show(const cJSON *response, enum findings_form form, FILE *out, bo
         return true;
     }
     bool has_outage = false; /* no_leader is always the first finding. */
+    bool has_failing_operation = false;
     cJSON_ArrayForEach(finding, findings) {
         const bool is_outage = has_code(finding, "no_leader");
         has_outage = has_outage || is_outage;
+        has_failing_operation |= has_code(finding, "operation_fails");
         if (!cJSON_IsObject(finding) || (has_outage && belongs_to_outage(finding, form))) {
             continue;
         }
@@ -89,7 +91,7 @@ bool findings_show(const cJSON *response, enum findings_form form, FILE *out, bo
         fputs("(--evidence shows the details)\n", out);
     }
     if (*out_healthy) {
-        fputs("nothing wrong was found", out);
+        fputs(has_failing_operation ? "the nodes are up, but an operation fails" : "nothing wrong was found", out);
         if (response_json_number(response, "leader", &leader) && leader != 0) {
             fprintf(out, "; node %s leads", response_json_label(response, leader).text);
         }

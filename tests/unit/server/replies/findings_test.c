@@ -74,6 +74,10 @@ START_TEST(health_is_told) {
     text = told("{\"findings\":[],\"healthy\":true,\"leader\":9007199254740991}");
     ck_assert_str_eq(text, "nothing wrong was found; node 9007199254740991 leads\n");
     free(text);
+    text = told("{\"findings\":[{\"code\":\"operation_fails\"},{\"code\":\"wall_clock\"}],\"healthy\":true,\"leader\":2}");
+    ck_assert_ptr_nonnull(strstr(text, "\nthe nodes are up, but an operation fails; node 2 leads\n"));
+    ck_assert(healthy);
+    free(text);
 }
 END_TEST
 
