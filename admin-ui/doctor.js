@@ -89,9 +89,9 @@ export class DoctorPanel {
         if (findings && seen === this.seen && leader === this.leader) this.findings = findings;
     }
 
-    // Hints stay out of sight until the user opens them.
+    // Hints stay out of sight until the user opens them, except a failing operation, which may explain an alarm.
     show(causes, isAlarm) {
-        const serious = causes.filter(({ severity }) => severity !== "hint");
+        const serious = causes.filter(({ id, severity }) => severity !== "hint" || (isAlarm && id === "operation_fails"));
         const shown = this.hints.getAttribute("aria-expanded") === "true" ? causes : serious;
         const nothing = this.isBarred ? "Advice needs a login that is not limited." : this.findings ? "No cause found yet. Still checking." : "Checking all nodes …";
         if (shown.length > 0) updateChildren(element("findings"), shown, ({ id }) => this.makeCause(id), fillCause);

@@ -2,6 +2,7 @@
 
 import { element, make, setPlain, setText, updateChildren } from "./dom.js";
 import { duration, latency, number } from "./format.js";
+import { isFailing, isRecent } from "./incidents.js";
 import { withNames } from "./names.js";
 import { makeButton, makeTag, showDialog } from "./parts.js";
 import { may } from "./principal.js";
@@ -18,13 +19,8 @@ import { getJson } from "./token.js";
 const kindWords = { command: "command", private: "timers only", query: "query" };
 const figures = ["Calls", "Refusals", "Errors", "Mean time"];
 const incidentKinds = /** @type {const} */ (["errors", "warnings", "delays", "timer_refusals", "watch_delays"]);
-// The doctor reports an incident for as long.
-const recentMs = 5 * 60 * 1000;
 // The doctor reports timers that are this late.
 const lateMs = 60 * 1000;
-
-/** @param {Api.Incidents | undefined} incidents */
-const isRecent = (incidents) => incidents?.ago_ms < recentMs;
 
 /**
  * Returns a text that changes whenever the doctor's hints about the service may change.
@@ -38,6 +34,7 @@ export function summarizeService(status) {
 }
 
 /**
+ * Returns the failing operations first.
  * @param {Cluster["nodes"]} nodes
  * @returns {Row[]}
  */
@@ -52,7 +49,9 @@ function listRows(nodes) {
             rows.get(id).parts.push({ ...operation, node });
         }
     }
-    return [...rows.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
+    /** @param {Row} row */
+    const rank = ({ parts }) => (parts.some(isFailing) ? 0 : 1);
+    return [...rows.values()].sort((a, b) => rank(a) - rank(b) || (a.id < b.id ? -1 : 1));
 }
 
 /**
@@ -152,7 +151,11 @@ export class OperationTable {
  * @param {Row} row
  */
 function fillRow(target, { kind, parts }) {
-    formatFigures(parts).forEach((text, at) => setPlain(target.cells[1 + at], text));
+    target.classList.toggle("failing", parts.some(isFailing));
+    for (const [at, text] of formatFigures(parts).entries()) {
+        setPlain(target.cells[1 + at], text);
+        target.cells[1 + at].classList.toggle("zero", text === "0");
+    }
     const makeIncident = () => make("p", {}, make("span"), " ", make("span", { class: "hint" }));
     updateChildren(target.querySelector(".incidents"), listIncidents(parts), makeIncident, fillIncident);
     const [traceback, open] = target.querySelectorAll("button");

@@ -2,6 +2,7 @@
 
 import { coverPause, describeClients, holdMs, isHint, judgeClients } from "./clients.js";
 import { bytes, listWords, nameNodes, number, plural, wholeMilliseconds } from "./format.js";
+import { addFailingOperations, findFailingOperations } from "./incidents.js";
 import { canVote, countSpare, findLeader, leaderWords, listsOf } from "./majority.js";
 
 // In these states the rate of served requests is of the past, and requests that still wait have not failed yet.
@@ -25,16 +26,23 @@ export function judge(cluster, selfId, led = 0, before = null, now = 0) {
     const [tone, state, headline, sentence] = findState(cluster, configuration, own, led, isFull, ready);
     const error = state === "halted" ? findHalted(cluster.nodes)[0].status.machine_error : "";
     const covered = stopped.includes(state) ? coverPause(clients, before?.clients, now) : clients;
-    return { tone, state, headline, sentence, notes, error, fullMs, readyMs, hasReadyNode: Object.values(readyMs).includes(now), clients: covered };
+    const operations = findFailingOperations(cluster.nodes);
+    return { tone, state, headline, sentence, notes, error, operations, fullMs, readyMs, hasReadyNode: Object.values(readyMs).includes(now), clients: covered };
 }
 
-// Adds the clients and the doctor to the verdict on the nodes. causes is null until the doctor responds.
+// Adds the clients, the operations and the doctor to the verdict on the nodes. causes is null until the doctor responds.
 // isBarred: the token may not run the doctor. since: the duration of an outage, as "for 40 s".
 export function conclude(verdict, causes, isBarred = false, since = "") {
+    return addFailingOperations(addClients(verdict, causes, isBarred, since), verdict.operations);
+}
+
+function addClients(verdict, causes, isBarred, since) {
     const { state, headline } = verdict;
     const clients = isHint(verdict.clients, causes) ? { ...verdict.clients, amount: "" } : verdict.clients;
     const isServing = !["halted", "none-ready"].includes(state) && !stopped.includes(state);
-    const figures = clients && (clients.amount || clients.failed > 0 || isServing) ? describeClients(clients) : "";
+    // Between the calls of a failing operation, the load would read "none failing".
+    const showsLoad = isServing && !verdict.operations;
+    const figures = clients && (clients.amount || clients.failed > 0 || showsLoad) ? describeClients(clients) : "";
     const nodes = addCauses(verdict, causes && causes.filter(({ id }) => id !== "clients_failing"), isBarred);
     if (!clients?.amount) return { ...nodes, figures: `${since && ` ${since}`}${figures}` };
     const words = `${state === "fine" ? "Nodes are up, but" : `${headline}, and`} ${clients.amount} requests fail`;

@@ -2,17 +2,20 @@
 
 import contextlib
 import json
+import os
 import pathlib
+import subprocess
 import sys
 import tempfile
 import urllib.error
 
-from access import TOKENS
+import access
 from cluster import Cluster
 from page_case import PageCase
 from webdriver import PATIENCE, wait_for
 
 LIBRARY = pathlib.Path(__file__).resolve().parents[2] / "api/python"
+TOKENS = {role: f"{token}-long-enough-for-no-warning" for role, token in access.TOKENS.items()}
 LONG_NAME = "recalculate_the_interest_of_all_savings_accounts_that_were_opened_before_the_merger"
 PROGRAM = f"""
 import sys, time
@@ -49,6 +52,14 @@ MARKUP = "<img src=x>"
 ROWS = """return Object.fromEntries([...document.querySelectorAll('#operation-rows tr')].map((row) => [row.querySelector('.mono').textContent, {
     counts: [...row.cells].slice(1, 4).map((cell) => cell.textContent),
     buttons: [...row.querySelectorAll('button')].filter((one) => one.checkVisibility()).map((one) => one.textContent)}]))"""
+# Returns for each operation the number of lines that its name, buttons and counts take.
+LINES = """return Object.fromEntries([...document.querySelectorAll('#operation-rows tr')].map((row) => {
+    const range = new Range(), boxes = [...row.querySelectorAll('.mono, .tag, .numeric, button')].flatMap((part) => {
+        range.selectNodeContents(part);
+        return [...range.getClientRects()];
+    }).sort((a, b) => a.top - b.top);
+    return [row.querySelector('.mono').textContent, boxes.filter((box, at) => at === 0 || box.top > boxes[at - 1].bottom - 2).length];
+}))"""
 
 
 class Operations(PageCase):
@@ -107,6 +118,41 @@ class Operations(PageCase):
         self.wait_for_words("#console-send", "Query")
         text = self.browser.run("return document.getElementById('console-text').value")
         self.assertEqual({"op": "balance", "account": "example"}, json.loads(text))
+
+    def test_failing_operation_comes_first_and_neither_banner_nor_doctor_denies_it(self) -> None:
+        self.call("propose", "deposit", amount=-1)
+        self.log_in("admin")
+        self.wait_for_column("counts", deposit=["1", "1", "0"])
+        self.wait_for_words("#headline", "3 of 3 nodes up")  # A refusal is no failure.
+        self.assertEqual("deposit", self.browser.text("#operation-rows .mono"))
+        self.call("propose", "withdraw", note="")
+        self.wait_for_words("#headline", "Nodes are up, but the operation “withdraw” fails")
+        self.assertEqual("withdraw", self.browser.text("#operation-rows .mono"))
+        url, raftctl = self.cluster.url(self.follower), pathlib.Path(self.raftd).with_name("raftctl")
+        environment = {**os.environ, "RAFTCTL_TOKEN": TOKENS["admin"]}
+        for command in [raftctl, "--endpoints", url, "doctor"], [self.raftd, "doctor", url, "--token-file", self.program.with_name("tokens")]:
+            done = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=PATIENCE)
+            self.assertEqual(0, done.returncode, done)
+            self.assertEqual(f"the nodes are up, but an operation fails; node {self.leader} leads", done.stdout.splitlines()[-1])
+        response = self.cluster.ask(self.follower, "/v1/doctor")
+        self.assertTrue(response["healthy"])
+        self.assertIn("operation_fails", [finding["code"] for finding in response["findings"]])
+        self.cluster.kill(self.follower % 3 + 1)
+        self.wait_for_words("#notes", "The operation “withdraw” fails.")
+        self.wait_for_words("#findings", 'the command "withdraw" fails')
+
+    def test_operation_takes_two_lines_on_a_phone(self) -> None:
+        self.call("propose", "deposit", amount=-1)
+        self.call("propose", "withdraw", note="")
+        self.log_in("admin")
+        self.wait_for_column("buttons", withdraw=["Traceback", "Console"])
+        self.change_view(360, 740, False)
+        lines = self.browser.run(LINES)
+        del lines[LONG_NAME]
+        self.assertEqual({"withdraw": 2, "deposit": 2, "release": 2, "balance": 2}, lines)
+        for is_dark in False, True:
+            self.change_view(360, 740, is_dark)
+            self.assert_readable()
 
     def test_reader_gets_no_traceback_and_sees_different_code(self) -> None:
         self.call("propose", "withdraw", note=MARKUP)

@@ -19,6 +19,15 @@ const isSeen = (part) => {
 return [...parts].filter((part) => !isSeen(part)).map((part) => part.outerHTML.slice(0, 80));
 """
 BOXES = "return [...document.querySelectorAll(arguments[0])].map((one) => one.getBoundingClientRect().toJSON())"
+# Returns the texts and buttons below the nodes that the legend overlaps.
+UNDER_LEGEND = """
+const find = (selector) => [...document.querySelectorAll(selector)].filter((one) => one.checkVisibility());
+const legend = find("#log-legend summary, #log-legend span").map((one) => one.getBoundingClientRect());
+return find("#log-tools > *, #ring-words, #lanes-axis text").filter((one) => {
+    const a = one.getBoundingClientRect();
+    return legend.some((b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom);
+}).map((one) => one.textContent);
+"""
 
 
 def make_picture(size, dead=(), names=(), **more):
@@ -159,3 +168,12 @@ class Rows(PageCase):
         self.browser.type_into("#member-url", "http://node4:8001")
         self.assertIn(" --machine exec:./shop ", self.browser.text("#join-line"))
         self.assertIn("Correct the path", self.browser.text("#join-risk"))
+
+    def test_legend_overlaps_nothing(self):
+        self.open_page(place="#/")
+        for is_open in False, True:
+            self.browser.run("document.getElementById('log-legend').open = arguments[0]", is_open)
+            for width in 320, 360, 390, 700, 900, 1280:
+                with self.subTest(width=width, is_open=is_open):
+                    self.change_view(width, 900, False)
+                    self.assertEqual([], self.browser.run(UNDER_LEGEND))

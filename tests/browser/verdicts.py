@@ -12,10 +12,10 @@ FULL = (507, "storage_full", "storage full")
 OVERLOADED = (429, "overloaded", "overloaded")
 # Judges one update a second. Returns the tone, the headline and the figures of each.
 JUDGE = """
-const [pictures, done] = arguments;
+const [pictures, causes, done] = arguments;
 import(`${location.origin}/verdict.js`).then(({ judge, conclude }) => {
     let before = null;
-    done(pictures.map((picture, at) => conclude((before = judge(picture, 1, 0, before, 1000 * at)), []))
+    done(pictures.map((picture, at) => conclude((before = judge(picture, 1, 0, before, 1000 * at)), causes))
         .map(({ tone, headline, figures }) => [tone, headline, figures]));
 }).catch((error) => done(String(error)));
 """
@@ -58,9 +58,9 @@ def list_changes(values):
 
 
 class Verdicts(PageCase):
-    def judge(self, *pictures):
+    def judge(self, *pictures, causes=()):
         self.browser.go(f"{self.url}/format.js")
-        return self.browser.run_async(JUDGE, pictures)
+        return self.browser.run_async(JUDGE, pictures, causes)
 
     def test_the_verdict_has_both_halves(self):
         mixed = make_picture(make_clients(100))
@@ -89,6 +89,17 @@ class Verdicts(PageCase):
             with self.subTest(words):
                 (found, headline, figures), = self.judge(picture)
                 self.assertEqual((tone, words), (found, headline + figures))
+
+    def test_operations_with_a_recent_error_are_named_although_no_request_fails_now(self):
+        def make_service(**ages_ms):
+            return make_picture(make_clients(100), operations=[{"op": op, "errors": {"ago_ms": age}} for op, age in ages_ms.items()])
+
+        self.assertEqual([["warn", "Nodes are up, but the operation “pay” fails", ""],
+                          ["warn", "Nodes are up, but the operations “a”, “b”, “c” and 2 more fail", ""],
+                          ["fine", "3 of 3 nodes up", ", 300 requests/s, none failing"]],
+                         self.judge(make_service(pay=299_000, old=300_000), make_service(e=0, d=0, c=0, b=0, a=0), make_service(pay=300_000)))
+        for severity, headline in ("warning", "Nodes are up, but the operation “pay” fails"), ("problem", "3 of 3 nodes up, with 1 problem"):
+            self.assertEqual(headline, self.judge(make_service(pay=0), causes=[{"id": "any", "severity": severity}])[0][1])
 
     def test_only_ready_voters_count_whatever_the_reason(self):
         fine, one, none = make_picture(None), make_picture(None), make_picture(None, not_ready="any reason")
