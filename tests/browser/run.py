@@ -44,6 +44,7 @@ import programs  # noqa: E402
 import recovery  # noqa: E402
 import ring  # noqa: E402
 import rows  # noqa: E402
+import screenshots  # noqa: E402
 import services  # noqa: E402
 import states  # noqa: E402
 import verdicts  # noqa: E402
@@ -58,7 +59,7 @@ CLUSTERS = [drawing.Drawing, faults.FaultyCluster, past.PastOfCluster, failover.
             console.ConsoleOfMachines, etcd_members.EtcdMembers,
             access.TokenCluster, foreign.ForeignPages]
 CLUSTERS += [*data.CASES, failing.FailingClients, login.Login, operations.Operations, programs.Programs]
-CLUSTERS += [services.Services, services.Timers, auction.Auction]
+CLUSTERS += [services.Services, services.Timers, auction.Auction, screenshots.Screenshots]
 
 
 def make_suite(browser, url, nodes, pictures):
