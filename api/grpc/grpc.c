@@ -444,6 +444,10 @@ bool grpc_connection_admit_lasting(struct grpc_connection *connection) {
 static bool make_space(struct grpc *grpc, bool *out_in_reserve) {
     const struct api *api = grpc->api;
     *out_in_reserve = !has_lasting_space(api);
+    if (*out_in_reserve && grpc_take_turned_away(grpc)) {
+        api_record_limit(grpc->api, LIMIT_CONNECTIONS);
+        return false;
+    }
     if (!*out_in_reserve || api->grpc_reserve_connections < http_connections(api->http)->capacity.reserve / 2) {
         return true;
     }

@@ -253,6 +253,8 @@ struct grpc {
     uint64_t certificate_delay_until_ms; /* Until then, new connections with an invalid certificate are delayed. */
     struct grpc_refusal refusals[GRPC_REFUSALS_MAX]; /* A ring buffer. */
     size_t refusal_count;
+    size_t turned_away; /* Clients that are expected back until `turned_away_until_ms`. */
+    uint64_t turned_away_until_ms;
     struct grpc_counters counters;
     bool may_have_idle_place; /* False: a search with grpc_connection_has_idle_place would find nothing. */
     bool draining;            /* grpc_drain was called. */
@@ -316,6 +318,11 @@ uint64_t grpc_connection_sweep_drain(struct grpc_connection *connection, uint64_
 void grpc_stream_refuse(struct grpc_stream *stream, const char *reason);
 /* Sends clients away during an outage. Call it in every run. */
 void grpc_failover_turn(struct grpc *grpc);
+/* Refuses a stream or lock for which the node has no place. Many libraries try their next address only if a connection
+ * fails, so the node also closes the next one that needs the reserve. */
+void grpc_stream_turn_away(struct grpc_stream *stream);
+/* Returns true once for each client that has just been turned away. */
+bool grpc_take_turned_away(struct grpc *grpc);
 /* Returns how long a new connection is held back. */
 uint64_t grpc_failover_delay_ms(const struct grpc *grpc);
 /* Returns true if this node has an outage because it knows no leader. */

@@ -176,17 +176,6 @@ static bool admit_call(struct grpc_stream *stream, bool allowed, const struct pr
     return false;
 }
 
-/* Clients reopen a stream many times a second, so it keeps its connection. They repeat a lock on another node only if it
- * is refused. */
-static void reject_lasting(struct grpc_stream *stream, const struct grpc_method *method) {
-    api_record_limit(stream->call.api, LIMIT_WATCHES);
-    if (method->blocks) {
-        grpc_stream_refuse(stream, GRPC_TOO_MANY_CONNECTIONS);
-    } else {
-        grpc_stream_fail(stream, GRPC_UNAVAILABLE, GRPC_TOO_MANY_CONNECTIONS);
-    }
-}
-
 static bool check_preconditions(struct grpc_stream *stream, const struct grpc_method *method) {
     const struct grpc_headers *headers = &stream->connection->headers;
     struct grpc *grpc = stream->connection->grpc;
@@ -196,7 +185,8 @@ static bool check_preconditions(struct grpc_stream *stream, const struct grpc_me
     } else if (stream->connection->too_many_pings) { /* GOAWAY reports this stream as not processed. */
         grpc_stream_fail(stream, GRPC_UNAVAILABLE, "grpc: the connection is closing");
     } else if (is_lasting && !grpc_connection_admit_lasting(stream->connection)) {
-        reject_lasting(stream, method);
+        api_record_limit(grpc->api, LIMIT_WATCHES);
+        grpc_stream_turn_away(stream);
     } else if (!stream->anonymous && grpc->authenticated_streams > grpc_calls_limit(grpc->api, is_lasting)) {
         api_record_limit(grpc->api, LIMIT_OPEN_CALLS);
         grpc_stream_fail(stream, grpc_code_for_retry(method, GRPC_RESOURCE_EXHAUSTED), GRPC_TOO_MANY_REQUESTS);

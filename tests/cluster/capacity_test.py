@@ -63,6 +63,12 @@ class CapacityTest(ClusterTest):
         self.streams += [call for call in calls if not call.ended]
         return sum(not call.ended for call in calls)
 
+    def check_turned_away(self, connection: Grpc, request: Request) -> None:
+        """Also connects again, as a library would. The node may close that connection."""
+        self.assertEqual(self.fill(1, lambda: connection.start(*request)), 0)
+        call = Grpc(self.client).start(*GRPC_WRITE)
+        self.client.wait(lambda: call.ended)
+
     def check_served(self, call: Call) -> None:
         self.client.wait(lambda: call.ended)
         self.assertFalse(call.has_failed(), call)
@@ -102,7 +108,8 @@ class CapacityTest(ClusterTest):
         self.start()
         for request in GRPC_STREAMS:
             with self.subTest(request[0]), self.connect() as client:
-                self.assertEqual(self.fill(MAXIMUM + 1, lambda: Grpc(client).start(*request)), MAXIMUM)
+                self.assertEqual(self.fill(MAXIMUM, lambda: Grpc(client).start(*request)), MAXIMUM)
+                self.check_turned_away(Grpc(client), request)
                 for other in (HTTP_WATCH, *HTTP_LOCKS):
                     self.assertEqual(self.fill(1, lambda: Grpc(client).start_http(*other)), 0)
                 self.assertEqual(self.fill(MAXIMUM + 1, lambda: Http1(client).start(*HTTP_WATCH)), MAXIMUM)
@@ -113,9 +120,9 @@ class CapacityTest(ClusterTest):
         with self.connect() as client:
             self.fill(MAXIMUM, lambda: Grpc(client).start(*GRPC_WATCH))
             for free_place in (self.streams[0].connection.close, lambda: self.streams[1].connection.cancel(self.streams[1])):
+                self.check_turned_away(Grpc(client), GRPC_WATCH)
                 late = Grpc(client)
                 self.check_served(late.start(*GRPC_WRITE))
-                self.assertEqual(self.fill(1, lambda: late.start(*GRPC_WATCH)), 0)
                 free_place()
                 self.subject.settle(client)
                 self.assertEqual(self.fill(1, lambda: late.start(*GRPC_WATCH)), 1)
@@ -143,7 +150,7 @@ class CapacityTest(ClusterTest):
             for _ in range(56):  # These must yield their descriptors.
                 self.check_served(Http1(client).start(*HEALTH))
             self.assertEqual(self.fill(56, lambda: Grpc(client).start(*GRPC_WATCH)), 56)
-            self.assertEqual(self.fill(1, lambda: Grpc(client).start(*GRPC_LOCK)), 0)
+            self.check_turned_away(Grpc(client), GRPC_LOCK)
             self.check_requests(10)
 
     def test_little_memory(self) -> None:
