@@ -150,6 +150,8 @@ class RunningTest(LoggedTest):
         self.follow("troubleshooting", "raftd inspect", NODES)
         self.run_on(1, find_block("troubleshooting", "raftd recover").replace("raftd recover", "raftd recover --yes"))
         self.assertEqual(self.run_on(1, "raftctl put color blue; raftctl get greeting"), ["OK", "hello"])
+        self.follow("troubleshooting", "RAFTD_JOIN", [2, 3])
+        self.wait_for_output(1, "raftctl members | grep -c voter", ["3"])
 
     def test_from_three_empty_machines_to_a_recovery(self):
         self.set_up_cluster()
