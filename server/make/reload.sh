@@ -9,6 +9,7 @@ urls=("http://127.0.0.1:$first_port" "http://127.0.0.1:$((first_port + 1))" "htt
 # The libraries append the paths of the files that the program has imported, each ended by a zero byte.
 export RELOAD_IMPORTS_FILE=$PWD/$data/imports
 imports=()
+time_and_path='%.9Z %n'
 
 # A program that fails at its start lists nothing, and none lists the files that it reads later. So the program's folder is watched, too,
 # and those of PYTHONPATH. After `-m`, the program is no file.
@@ -20,25 +21,24 @@ folder=$PWD
 [ ! -f "$program" ] || folder=$(dirname "$(realpath "$program")")
 IFS=: read -ra python_folders <<<"$PYTHONPATH"
 
-list_files() { # FIND_TEST...: lists the program and its imports.
-    find -L "$(realpath "$program")" "${imports[@]}" -maxdepth 0 -type f "$@" -printf '%C@ %p\n'
-}
-
-list_folders() {
-    find -L "$folder" "${python_folders[@]}" -mindepth 1 -regextype posix-extended \
-        \( -name '.*' -o -name build -o -name 'cluster-data*' -o -name node_modules -o -name site-packages \) -prune -o \
-        -regex '.*\.(py|[cm]?[jt]s|json)' -printf '%C@ %p\n'
-}
-
-# Prints the time of the last change and the path of each source file.
+# Prints the time of the last change and the path of each source file. A linked folder may hold output, so only imports count there.
 list_sources() {
-    sort -u <(list_files) <(list_folders)
+    {
+        [ ! -f "$program" ] || realpath -z "$program"
+        printf '%s\0' "${imports[@]}"
+        find -H "$folder" "${python_folders[@]}" -mindepth 1 -regextype posix-extended \
+            \( -name '.*' -o -name build -o -name 'cluster-data*' -o -name node_modules -o -name site-packages \) -prune -o \
+            -regex '.*\.(py|[cm]?[jt]s|json)' -print0
+    } | xargs -0 stat -L -c "$time_and_path" | sort -u
 }
 
-# Adds the imports to `sources`. One that was saved during the start is left out, so that it counts as changed.
+# Adds new imports to `sources`. One that has changed during the start is generated, and would cause restarts without end.
 watch_imports() { # START_TIME
-    mapfile -d '' -t imports < <(sort -zu "$RELOAD_IMPORTS_FILE")
-    sources=$(sort -u <(echo "$sources") <(list_files ! -newerct "@$1") | grep .)
+    local added
+    mapfile -d '' -t added < <(grep -zvxFf <(printf '%s\n' "${imports[@]}") "$RELOAD_IMPORTS_FILE" | sort -zu |
+        xargs -0 -I {} find -L {} -maxdepth 0 ! -newerct "@$1" -print0)
+    imports+=("${added[@]}")
+    sources=$(sort -u <(echo "$sources") <(stat -L -c "$time_and_path" "${added[@]}") | grep .)
 }
 
 # Prints the new lines of the logs, except for the nodes' own below the level of errors. Those about timers appear at any level
@@ -55,7 +55,7 @@ report_ended_nodes() {
     for id in "${!pids[@]}"; do
         if ! kill -0 "${pids[id]}"; then
             show_output
-            echo "Node $id has ended. The next save starts all nodes again."
+            echo "Node $id has ended. The next save in $folder starts all nodes again."
             unset "pids[id]"
         fi
     done

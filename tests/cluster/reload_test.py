@@ -27,6 +27,13 @@ def deposit(state, amount: int):
 
 bank.run()
 """
+GENERATOR = """
+import sys
+sys.path.append("out")
+for name in "out/rates.py", "bank/logs/start.json":
+    with open(name, "a") as file:
+        print("FACTOR = 1", file=file)
+"""
 TIMERS = """
 from raftd.machine import Refused, Service
 bank = Service("bank")
@@ -170,21 +177,29 @@ class ReloadTest(LoggedTest):
     def test_files_behind_links_and_imports_from_other_folders_are_watched(self) -> None:
         self.save("bank/bank.py", "import sys\nsys.path.append('far')" + BANK)
         self.save("linked/rates.py", "(")
-        self.save("linked/fees/__init__.py", "(")
+        self.save("linked/fees/__init__.py", "from factors import FACTOR")
         self.save("far/factors.py", "FACTOR = 1")
         for name in "rates.py", "fees":
             (self.folder / "bank" / name).symlink_to(f"../linked/{name}")
         self.start("exec:python3 bank/bank.py")
         self.await_output(ENDED)
         self.save("linked/rates.py", "from fees import FACTOR")
-        self.await_output(ENDED, 2)
-        self.save("linked/fees/__init__.py", "from factors import FACTOR")
         self.await_output(STARTED)
         self.save("far/factors.py", "(")
-        self.await_output(ENDED, 3)
-        self.save("far/factors.py", "FACTOR = 5")
+        self.await_output(ENDED, 2)
+        self.save("linked/fees/__init__.py", "FACTOR = 5")
         self.await_output(LIVE)
-        self.assertEqual((self.deposit(amount=1), self.count("Changed:")), (5, 4))
+        self.assertEqual((self.deposit(amount=1), self.count("Changed:")), (5, 3))
+
+    def test_the_programs_own_output_causes_no_restart(self) -> None:
+        self.save("bank/bank.py", GENERATOR + BANK)
+        (self.folder / "out").mkdir()
+        (self.folder / "bank/logs").symlink_to("../out")
+        self.start("exec:python3 bank/bank.py")
+        self.await_output(STARTED)
+        self.save("bank/bank.py", GENERATOR + BANK)
+        self.await_output(LIVE)
+        self.assertEqual(self.count("Changed:"), 1)
 
     @unittest.skipUnless(shutil.which("node"), "needs Node.js")
     def test_a_loader_is_not_taken_for_the_program(self) -> None:
