@@ -12,6 +12,7 @@ enum {
     CHECK_MS = 1000,
     START_CHECK_MS = 5,
     SLOW_START_MS = 5000, /* After this long, a process that is still starting counts as down. */
+    QUICK_START_MS = 250,
     SECOND_RETRY_MS_MIN = 5000,
     /* The memory that must stay free beside both processes, for their caches and the growth of the state. */
     SPARE_BYTES = 96 * 1024 * 1024
@@ -207,6 +208,7 @@ static bool do_sources_differ(const char *first, const char *second) {
 /* Lets a second process that has become ready serve, or ends it if it has loaded other code than the first. */
 static void admit_second(struct node *node) {
     struct service_program *program = node->service_program;
+    program->first_wait_until_ms = 0;
     program->second = (struct second_process){
         .has_other_sources = do_sources_differ(program->sources, program->query_runner.features.sources)};
     if (program->second.has_other_sources) {
@@ -305,8 +307,11 @@ bool service_program_delays(const struct node *node, struct json_span command) {
 /* Returns true, and schedules a turn, if queries wait for a second process. */
 static bool awaits_second(struct node *node) {
     const struct service_program *program = node->service_program;
-    if (!program->is_second_awaited || node->shutting_down) {
+    if (node->shutting_down) {
         return false;
+    }
+    if (!program->is_second_awaited) {
+        return program->second.obstacle[0] == '\0' && !node_is_due(node, program->first_wait_until_ms);
     }
     if (program->query_runner.starting != NULL) {
         return !node_is_due(node, program->second.awaited_until_ms);
@@ -315,10 +320,20 @@ static bool awaits_second(struct node *node) {
     return true;
 }
 
+static void record_first_query(struct node *node) {
+    struct service_program *program = node->service_program;
+    program->has_served_queries = node->work = true;
+    if (node_is_leader(node) && program->runner.features.is_parallel &&
+        get_usual_start_ms(&program->runner) <= QUICK_START_MS) {
+        program->first_wait_until_ms = node->now_ms + (2 * (uint64_t)QUICK_START_MS);
+    }
+}
+
 struct runner *service_program_find_runner(struct node *node, struct json_span query) {
     struct service_program *program = node->service_program;
-    node->work |= !program->has_served_queries;
-    program->has_served_queries = true;
+    if (!program->has_served_queries) {
+        record_first_query(node);
+    }
     const bool has_second = node_is_leader(node) && program->query_runner.process != NULL;
     if (program->runner.process == NULL || (node_is_leader(node) && !has_second && awaits_second(node))) {
         return NULL;

@@ -6,9 +6,12 @@
  * twice the program's usual start.
  *
  * A leader that has served a query, in any role, starts a second process for all queries, if the program allows it. Until
- * that is ready, or while memory is short, queries share the first process with the commands. They wait for its start only
+ * that is ready, or while memory is short, queries share the first process with the commands. They wait for its start
  * after a query has ended a process, since that query would end the first one next. A failed start is retried with
  * exponential backoff. If its sources differ from those of the first, it is ended, and none starts until the first does.
+ *
+ * A node's very first queries also wait, for half a second at most, if the program starts quickly. What they load or lock
+ * then stays out of the first process, and programs rely on that.
  *
  * A program may grow between two checks of the memory, so the second is the OOM killer's first choice. It never outlives
  * the first, whose successor may need a port or a lock that it has taken. */
@@ -33,6 +36,7 @@ struct service_program {
     struct runner query_runner; /* The second process. */
     struct second_process second;
     bool has_served_queries;
+    uint64_t first_wait_until_ms;      /* The end of the wait for a program that starts quickly. */
     bool is_second_awaited;            /* A query has caused this leader's last failure, and no obstacle has followed. */
     struct operation_stats stats;      /* Both runners count here. */
     char sources[DRIVER_SOURCES_SIZE]; /* A copy from the first process, which may be read while the node is busy. */

@@ -160,6 +160,7 @@ static void *start_process(bool is_expendable, struct program_message *out_messa
 
 static void check_queries_run(const struct member *member) {
     ck_assert_msg(service->has_lost_query[member->at] ||
+                      member->node->now_ms < member->node->service_program->first_wait_until_ms ||
                       service_program_find_runner(member->node, json_span_of("{\"op\":\"unused\"}")) != NULL,
                   "the queries of node %zu wait for the start of its second process", member->at + 1);
 }

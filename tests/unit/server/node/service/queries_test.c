@@ -242,8 +242,19 @@ START_TEST(a_node_starts_no_process_before_it_is_in_a_cluster) {
 }
 END_TEST
 
+START_TEST(the_first_query_waits_a_moment_for_a_program_that_starts_quickly) {
+    allow_second();
+    echo.hangs_at_start = true;
+    struct client *query = client_await(QUERY(cluster, leader, .text = READ));
+    assert_result(query, MISSING);
+    ck_assert_uint_eq(query->answered_ms - query->asked_ms, 500);
+    assert_no_wait();
+}
+END_TEST
+
 START_TEST(no_query_waits_for_a_slow_second_start) {
     allow_second();
+    get_program(leader)->runner.start_ms = 251;
     echo.hangs_at_start = true;
     assert_no_wait();
     ck_assert_ptr_nonnull(get_program(leader)->query_runner.starting);
@@ -287,6 +298,7 @@ END_TEST
 
 START_TEST(a_new_leader_starts_the_second_process_if_it_has_served_queries) {
     allow_second();
+    get_program(follower)->runner.start_ms = _i == 0 ? 251 : 0;
     if (_i > 0) {
         client_await(QUERY(cluster, follower, .text = _i == 1 ? READ : EXIT));
     }
@@ -481,6 +493,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, in_one_process_a_command_waits_for_the_running_query_and_goes_before_the_next);
     tcase_add_test(tcase, a_program_serves_with_one_process_until_a_second_starts);
     tcase_add_test(tcase, a_node_starts_no_process_before_it_is_in_a_cluster);
+    tcase_add_test(tcase, the_first_query_waits_a_moment_for_a_program_that_starts_quickly);
     tcase_add_test(tcase, no_query_waits_for_a_slow_second_start);
     tcase_add_test(tcase, no_query_waits_for_the_second_after_a_command_has_ended_the_first);
     tcase_add_loop_test(tcase, no_query_waits_for_the_second_after_it_has_failed_while_idle, 0, 2);
