@@ -81,10 +81,10 @@ check_volume() {
         fail "the image's user cannot write to the nodes' volumes: end $app/Dockerfile with USER raftd, and keep its ID 8001"
 }
 
-# Prints the line of a failed start that names its cause: the program's exception, or else the node's error.
+# Prints the line of a failed start that names its cause: the program's exception, or else the node's first error.
 find_cause() { # OUTPUT
     {
-        grep -E '^[A-Za-z0-9_.]*(Error|Exception)( \[[A-Z_]+\])?: ' <<<"$1" || grep -E '^(raftd:|[^ ]+Z error) ' <<<"$1" || echo "$1"
+        grep -E '^[A-Za-z0-9_.]*(Error|Exception)( \[[A-Z_]+\])?: ' <<<"$1" || grep -m 1 -E '^(raftd:|[^ ]+Z error) ' <<<"$1" || echo "$1"
     } | tail -n 1
 }
 

@@ -138,8 +138,7 @@ run_compose up -d --no-recreate node1
 until_true 60 "that command works" has_tasks 1 'dishes.*WINDOWS'
 run_compose rm --stop --force node1
 run docker volume rm "${project}_node1"
-run_compose run --rm --no-deps -T node1 sh -c 'echo other >/var/lib/raftd/machine'
-rejects_edit "a name that only a node without a log has" "belongs to the Service jobs" 's/Service("jobs")/Service("other")/'
+rejects_edit "a name that only an empty node accepts" "belongs to the Service jobs" 's/Service("jobs")/Service("other")/'
 run_compose down --volumes
 
 # -- The data of 0.6.0, from its own compose file --
