@@ -35,7 +35,7 @@ function describeFailure(names) {
 }
 
 /**
- * Names the failing operations in the headline, or below it if the banner reports more than warnings of the doctor.
+ * Names the failing operations in the headline, or below it if the banner already has a warning or a problem.
  * @param {Banner} banner
  * @param {?FailingOperations} operations
  * @returns {Banner}
@@ -44,8 +44,8 @@ export function addFailingOperations(banner, operations) {
     if (!operations) return banner;
     const failure = describeFailure(operations.names);
     const sentence = `The last error was ${duration(operations.agoMs / 1000)} ago.`;
-    const hasAlarm = banner.tone === "bad" || !["fine", "checking", "findings"].includes(banner.state);
+    const hasAlarm = !["fine", "checking"].includes(banner.state);
     if (hasAlarm) return { ...banner, notes: [`The ${failure}. ${sentence}`, ...banner.notes] };
     const headline = `Nodes are up, but the ${failure}`;
-    return { ...banner, tone: "warn", mark: "!", state: "operation-fails", headline, sentence };
+    return { ...banner, tone: "warn", mark: "!", state: "operation-fails", headline, sentence: `${sentence} ${banner.sentence}` };
 }

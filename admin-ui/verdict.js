@@ -41,7 +41,7 @@ function addClients(verdict, causes, isBarred, since) {
     const clients = isHint(verdict.clients, causes) ? { ...verdict.clients, amount: "" } : verdict.clients;
     const isServing = !["halted", "none-ready"].includes(state) && !stopped.includes(state);
     // Between the calls of a failing operation, the load would read "none failing".
-    const showsLoad = isServing && !verdict.operations;
+    const showsLoad = isServing && !(verdict.operations && clients?.scope === "all");
     const figures = clients && (clients.amount || clients.failed > 0 || showsLoad) ? describeClients(clients) : "";
     const nodes = addCauses(verdict, causes && causes.filter(({ id }) => id !== "clients_failing"), isBarred);
     if (!clients?.amount) return { ...nodes, figures: `${since && ` ${since}`}${figures}` };

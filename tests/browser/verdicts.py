@@ -98,8 +98,10 @@ class Verdicts(PageCase):
                           ["warn", "Nodes are up, but the operations “a”, “b”, “c” and 2 more fail", ""],
                           ["fine", "3 of 3 nodes up", ", 300 requests/s, none failing"]],
                          self.judge(make_service(pay=299_000, old=300_000), make_service(e=0, d=0, c=0, b=0, a=0), make_service(pay=300_000)))
-        for severity, headline in ("warning", "Nodes are up, but the operation “pay” fails"), ("problem", "3 of 3 nodes up, with 1 problem"):
+        for severity, headline in ("warning", "3 of 3 nodes up, with 1 warning"), ("problem", "3 of 3 nodes up, with 1 problem"):
             self.assertEqual(headline, self.judge(make_service(pay=0), causes=[{"id": "any", "severity": severity}])[0][1])
+        with_dead_node = make_picture(make_clients(100), "unreachable", operations=[{"op": "pay", "errors": {"ago_ms": 0}}])
+        self.assertIn("The others serve", self.judge(with_dead_node)[0][2])
 
     def test_only_ready_voters_count_whatever_the_reason(self):
         fine, one, none = make_picture(None), make_picture(None), make_picture(None, not_ready="any reason")
