@@ -192,7 +192,7 @@ void space_look(struct space *space, struct storage_room *out_room) {
     };
     if (lacks_inodes) {
         out_room->lacks_inodes = true;
-        out_room->for_commands = out_room->for_entries = 0;
+        out_room->for_entries = 0;
     }
     space->room = *out_room;
     space->ample_until_us =

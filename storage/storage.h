@@ -162,7 +162,7 @@ struct storage_room {
     uint64_t for_entries;  /* Bytes that entries from a leader's log may take: more, because they are in a log already. */
     bool files_deleted;    /* storage_check has found a file of the log missing or truncated, and has not repaired it. */
     int error;         /* The errno that keeps the store from creating its reserve file, unless space is lacking; or 0. */
-    bool lacks_inodes; /* That is why the disk counts as full. */
+    bool lacks_inodes; /* The disk counts as full, whatever `for_commands` is. */
 };
 
 #define STORAGE_ROOM_UNKNOWN ((struct storage_room){UINT64_MAX, UINT64_MAX, UINT64_MAX, false, 0, false})

@@ -93,7 +93,8 @@ static void move_to_written(struct disk_threads *threads, size_t length, uint64_
 
 /* Others use the disk too. The reactor is only woken when its answers to commands change. The mutex is held. */
 static void note_room(struct disk_threads *threads, const struct storage_room *room) {
-    bool changed = (room->for_commands == 0) != (threads->room.for_commands == 0) || room->error != threads->room.error;
+    bool changed = (room->for_commands == 0) != (threads->room.for_commands == 0) || room->error != threads->room.error ||
+                   room->lacks_inodes != threads->room.lacks_inodes;
     threads->room = *room;
     threads->room_is_new = true;
     if (changed) {

@@ -40,7 +40,7 @@ uint64_t disk_space_bytes(const struct raft_entry *entries, size_t count) {
 /* -- This node's disk -- */
 
 bool disk_space_is_full(const struct node *node) {
-    return node->disk_space->room.for_commands == 0;
+    return node->disk_space->room.for_commands == 0 || node->disk_space->room.lacks_inodes;
 }
 
 const char *disk_space_get_cause(const struct node *node) {
@@ -62,7 +62,8 @@ bool disk_space_is_unwritable(const struct node *node) {
 }
 
 bool disk_space_stays_unwritable(const struct node *node) {
-    return (disk_space_is_full(node) && !node->disk_space->is_freeable) || get_own_error(node) != 0;
+    const bool can_free = node->disk_space->is_freeable && !node->disk_space->room.lacks_inodes;
+    return (disk_space_is_full(node) && !can_free) || get_own_error(node) != 0;
 }
 
 /* Returns false if there is an error. The code is that of a full disk, because clients know it as a rejection. */

@@ -120,10 +120,10 @@ static void begin_incoming_job(struct node *node) {
 
 /* -- The turn -- */
 
-/* Returns true if nothing is left to free, and the disk has been measured since. */
-static bool has_measured(const struct node *node) {
+bool cleanup_has_measured(const struct node *node) {
     const struct cleanup *cleanup = &node->snapshots->cleanup;
-    if (cleanup->is_running || cleanup->has_files || cleanup->has_entries || node->snapshots->cut_write != 0) {
+    const bool is_running = cleanup->is_running || cleanup->ended_ms == UINT64_MAX;
+    if (is_running || cleanup->has_files || cleanup->has_entries || node->snapshots->cut_write != 0) {
         return false;
     }
     return node->disk_space->measured_ms > cleanup->ended_ms + SPACE_AMPLE_MS ||
@@ -139,7 +139,7 @@ void cleanup_turn(struct node *node, bool is_settled, bool may_gather) {
         cleanup->has_gathered = false;
         cleanup->has_entries = cleanup->expects_space = true;
     }
-    if (cleanup->expects_space && has_measured(node)) {
+    if (cleanup->expects_space && cleanup_has_measured(node)) {
         cleanup->expects_space = false;
         node->work = true;
     }

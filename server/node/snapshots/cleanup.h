@@ -31,5 +31,7 @@ void cleanup_schedule_entries(struct node *node);
 void cleanup_expect_space(struct node *node);
 /* Begins a job if `is_settled`, which means that no snapshot is about to be named. Call it after the turn's cut. */
 void cleanup_turn(struct node *node, bool is_settled, bool may_gather);
+/* Returns true if nothing is left to free, and the disk has been measured since. */
+bool cleanup_has_measured(const struct node *node);
 
 #endif

@@ -99,7 +99,7 @@ struct snapshot_facts {
     uint64_t undo_log_bytes;
     uint64_t backup_bytes;
     bool is_backup_intact; /* It is verified, and requests still use it. */
-    bool is_retaining;     /* As retention_takes_space returns. */
+    bool is_retaining;     /* As retention_takes_space returns, or a backup awaits a cleanup. */
 
     /* The disk. */
     uint64_t free_bytes;    /* The space that is left for commands; UINT64_MAX if unknown. */

@@ -100,6 +100,11 @@ static bool is_saving(const struct snapshots *snapshots) {
     return snapshots->taking != NULL || snapshots->fresh.length != 0 || snapshots->naming_write != 0;
 }
 
+/* A backup waits for the space of a replaced snapshot before it cuts the log. Other snapshots cut it anyway. */
+static bool is_freeing_for_backup(const struct node *node) {
+    return node->snapshots->requested[SNAPSHOT_FOR_BACKUP] > covered(node->snapshots) && !cleanup_has_measured(node);
+}
+
 /* Collects all facts but `state_bytes`. */
 static struct snapshot_facts collect_facts(const struct node *node) {
     const struct snapshots *snapshots = node->snapshots;
@@ -131,7 +136,7 @@ static struct snapshot_facts collect_facts(const struct node *node) {
         .undo_log_bytes = retention->undo.log_bytes,
         .backup_bytes = retention->backup.file.length,
         .is_backup_intact = retention_can_name_backup(retention),
-        .is_retaining = retention_takes_space(node),
+        .is_retaining = retention_takes_space(node) || is_freeing_for_backup(node),
         .free_bytes = node->disk_space->room.for_commands,
         .sampled_space = snapshots->sampled_space,
         .is_space_awaited = disk_space_is_awaited(node),
@@ -241,7 +246,7 @@ static void on_idle(struct node *node) {
 }
 
 void snapshots_record_error(struct node *node, const struct storage_message *error) {
-    if (failure_lacks_room(error) && snapshots_are_settled(node)) {
+    if (failure_lacks_room(error) && !node->disk_space->room.lacks_inodes && snapshots_are_settled(node)) {
         retention_give_way(node);
     }
 }
@@ -384,13 +389,18 @@ bool snapshots_blocks_applier(const struct node *node) {
 
 /* -- Cutting the log -- */
 
+/* A disk that lacks only inodes is full too, but a cut would free few of those. */
+static bool is_out_of_bytes(const struct node *node) {
+    return node->disk_space->room.for_commands == 0;
+}
+
 /* How far the log may be cut once a snapshot covers `index`. */
 static raft_index cut_goal(const struct node *node, raft_index index) {
     raft_index tail = entries_max(node) / SNAPSHOTS_TAIL_DIVISOR;
     if (node->snapshots->pressed && tail > SNAPSHOTS_EARLY_TAIL) {
         tail = SNAPSHOTS_EARLY_TAIL;
     }
-    if (disk_space_is_full(node)) {
+    if (is_out_of_bytes(node)) {
         tail = 0;
     }
     /* Such an early snapshot may be a backup (keeps_whole_log), and a cut would free less than a step. */
@@ -406,7 +416,7 @@ static raft_index cut_now(const struct node *node, raft_index kept) {
     raft_index most = SNAPSHOTS_HOLD_FACTOR * entries_max(node);
     raft_index least = index > most ? index - most : 0;
     raft_index through = kept < goal ? kept : goal;
-    if (disk_space_is_full(node)) {
+    if (is_out_of_bytes(node)) {
         return through; /* Who is behind needs a snapshot then. */
     }
     struct raft_status status;

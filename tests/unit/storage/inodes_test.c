@@ -35,7 +35,7 @@ START_TEST(disk_with_few_inodes_is_full_until_it_has_some_to_spare) {
         reported.f_favail = steps[i].count;
         space_look(&space, &room);
         ck_assert_int_eq(room.lacks_inodes, steps[i].is_full);
-        ck_assert_int_eq(room.for_commands == 0, steps[i].is_full);
+        ck_assert_uint_gt(room.for_commands, 0);
         ck_assert_int_eq(room.for_entries == 0, steps[i].is_full);
         ck_assert_int_eq(space_has_slack(space.directory, space_measure_directory), steps[i].has_slack);
         ck_assert_int_eq(faccessat(space.directory, INODES_RESERVE_NAME, F_OK, 0) == 0, i > 0);

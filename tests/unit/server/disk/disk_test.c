@@ -612,6 +612,11 @@ START_TEST(a_disk_that_others_fill_wakes_the_reactor_though_nothing_is_written) 
     set_room(&fixture.storage, 0);
     turn(&fixture);
     ck_assert_uint_eq(fixture.room.for_commands, 0);
+    pthread_mutex_lock(&fixture.storage.mutex);
+    fixture.storage.room.lacks_inodes = true;
+    pthread_mutex_unlock(&fixture.storage.mutex);
+    turn(&fixture);
+    ck_assert(fixture.room.lacks_inodes);
     close_fixture(&fixture);
 }
 END_TEST

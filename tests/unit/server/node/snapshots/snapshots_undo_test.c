@@ -1,8 +1,11 @@
 /* Idleness, restarts and backups leave the log that `raftd replay` needs to undo a delete. */
+#include "server/node/disk_space.h"
 #include "server/node/snapshots/snapshot_delay.h"
 #include "storage/snapshot/snapshot_directory.h"
 #include "tests/unit/server/cluster_versions.h"
 #include "tests/support/check_main.h"
+
+#include <errno.h>
 
 enum {
     NODES = SNAPSHOTS_SHIFTS, /* Each has other thresholds. */
@@ -258,6 +261,48 @@ START_TEST(verified_backup_replaces_the_log_only_if_that_is_still_needed) {
 }
 END_TEST
 
+/* In run 1 the space does not return. */
+START_TEST(backup_waits_for_the_space_of_a_replaced_snapshot) {
+    struct cluster *cluster = form_cluster(HASHMAP, 1, LOG_BYTES);
+    put_values(cluster, KEYS);
+    cause_event(cluster, IDLENESS);
+    put_values(cluster, 1);
+    set_space(cluster, MIB);
+    take_snapshots(cluster);
+    const raft_index index = delete_keys(cluster, false);
+    struct client *client = cluster_snapshot_with(cluster, 0, true, 0);
+    cluster_run(cluster, HEARTBEAT_MS);
+    set_space(cluster, _i == 0 ? 100 * MIB : MIB);
+    assert_problem(client_await(client), PROBLEM_NONE, false);
+    ck_assert_int_eq(get_snapshot_index(cluster) < index, _i == 0);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(lack_of_inodes_rejects_commands_and_keeps_the_undo) {
+    struct cluster *cluster = form_cluster(HASHMAP, 1, LOG_BYTES);
+    struct node *node = cluster_node(cluster, 0);
+    put_values(cluster, KEYS);
+    take_snapshots(cluster);
+    const raft_index index = delete_keys(cluster, true);
+    cause_event(cluster, IDLENESS);
+    const raft_index base = raft_base(node->core).index;
+    node_room(node, &(struct storage_room){.for_commands = UINT64_C(100) * MIB, .lacks_inodes = true});
+    struct client *client = client_await(cluster_propose(cluster, 0, PUT("a", "1")));
+    ck_assert_int_eq(client->lines[0].problem.code, PROBLEM_STORAGE_FULL);
+    ck_assert(disk_space_stays_unwritable(node));
+
+    struct storage_message error;
+    snprintf(error.text, sizeof error.text, "%s", strerror(ENOSPC));
+    cause_event(cluster, IDLENESS);
+    snapshots_record_error(node, &error);
+    cause_event(cluster, IDLENESS);
+    expect_undo(cluster, index);
+    ck_assert_uint_eq(raft_base(node->core).index, base);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, delete_at_the_end_of_a_job_can_be_undone_for_an_hour_on_every_node, 0,
                         2 * KIND_COUNT * EVENT_COUNT);
@@ -266,6 +311,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, backup_of_a_new_cluster_does_not_let_idleness_cut_the_log, 0, 2);
     tcase_add_test(tcase, space_of_a_backup_does_not_end_the_delay_of_a_snapshot);
     tcase_add_loop_test(tcase, verified_backup_replaces_the_log_only_if_that_is_still_needed, 0, 2);
+    tcase_add_loop_test(tcase, backup_waits_for_the_space_of_a_replaced_snapshot, 0, 2);
+    tcase_add_test(tcase, lack_of_inodes_rejects_commands_and_keeps_the_undo);
 }
 
 CHECK_MAIN(add_tests)
