@@ -44,11 +44,16 @@ export function classifyException(url, thrown) {
   if (thrown instanceof Failure) return thrown;
   if (thrown?.digest === "DYNAMIC_SERVER_USAGE") throw thrown;
   if (thrown instanceof SyntaxError) return new Failure(new Unavailable("bad_response", `${url} sent an invalid response`), true);
-  const cause = thrown?.cause?.errors?.[0] ?? thrown?.cause ?? thrown; // A name with several addresses has several errors.
+  const cause = findCause(thrown);
   const detail = `${url}: ${cause?.name === "AbortError" ? "no response in time" : cause?.message}${suggestCause(url, thrown, cause)}`;
   if (/CERT|UNABLE_TO_VERIFY/.test(cause?.code)) return new Failure(new Unavailable("bad_certificate", detail), false);
   const neverConnected = ["connect", "getaddrinfo"].includes(cause?.syscall) || cause?.code === "UND_ERR_CONNECT_TIMEOUT";
   return new Failure(new Unavailable("unreachable", detail), !neverConnected);
+}
+
+/** @param {any} thrown An exception of `fetch`. */
+export function findCause(thrown) {
+  return thrown?.cause?.errors?.[0] ?? thrown?.cause ?? thrown; // A name with several addresses has several errors.
 }
 
 /** @param {string} url @param {unknown} thrown @param {any} cause */

@@ -1,9 +1,12 @@
 // Moves streams off a frozen node. By itself, a stream takes 20 s to distinguish that from an idle one.
+import { findCause } from "./failure.js";
 import { Scope, sleepInBackground } from "./scope.js";
 
 const PROBE_AFTER_MS = 3000; // Without a byte on any stream of a node.
 const PROBE_TIMEOUT_MS = 1000;
 const PAUSE_AFTER_ERROR_MS = 60_000; // A proxy may reject and log every probe.
+// These errors of a probe count as silence. Others do not: a full node closes a new connection, but still serves its streams.
+const CONNECT_ERRORS = ["ECONNREFUSED", "EHOSTUNREACH", "EHOSTDOWN", "ENETUNREACH"];
 
 /** The streams of one client. While there are any, it probes their nodes. */
 export class Monitor {
@@ -83,7 +86,7 @@ export class Monitor {
   }
 
   /**
-   * Never throws. An error is no reason to move: a node that has no connection to spare still serves its streams.
+   * Never throws.
    * @param {string} url @param {AbortSignal} signal @returns {Promise<"alive" | "silent" | "error">}
    */
   async #probe(url, signal) {
@@ -93,7 +96,8 @@ export class Monitor {
       const response = await this.#fetchHealth(url, attempt.signal);
       await response.text(); // Frees the connection for the next request.
       return response.ok ? "alive" : "error";
-    } catch {
+    } catch (thrown) {
+      if (CONNECT_ERRORS.includes(findCause(thrown)?.code)) return "silent";
       return attempt.signal.aborted && !signal.aborted ? "silent" : "error";
     } finally {
       attempt.abort();

@@ -2,6 +2,7 @@
 import { Unavailable } from "./errors.js";
 import { decode, encode } from "./json.js";
 import { startStopwatch, yieldToEventLoop } from "./platform.js";
+import { Queues } from "./queue.js";
 import { Scope, sleep } from "./scope.js";
 import { Stream } from "./stream.js";
 import { makeQueryTopic } from "./topics.js";
@@ -92,9 +93,9 @@ async function* followResult(transport, query, seen, leftMs, signal) {
 
   async function readLast() {
     await sleep(leftMs - leadMs, signal);
-    const { index, term, result } = await transport.read(query, { timeoutMs: leadMs, signal });
+    const { index, term, result } = await readShared(transport, query, leadMs, signal);
     if (index < seen.index || encode(result) === encode(seen.result)) return;
-    missed = { index, term, result };
+    missed = { index, term, result: decode(encode(result)) }; // Each caller may modify its result.
     streaming.abort();
   }
   if (leadMs >= LAST_READ_LEAD_MIN_MS) readLast().catch(() => {}); // The stream stays open meanwhile, and reports any persistent error.
@@ -105,6 +106,26 @@ async function* followResult(transport, query, seen, leftMs, signal) {
     if (!missed) throw error;
     yield missed;
     yield* new Stream(transport, makeQueryTopic(query), { timeoutMs: Infinity, signal });
+  }
+}
+
+/**
+ * Many waits may have the same query and deadline, and a request for each would delay all other reads.
+ * So equal reads that overlap take turns until one has the response for all.
+ * @param {Transport} transport @param {unknown} query @param {number} timeoutMs @param {AbortSignal} signal
+ */
+async function readShared(transport, query, timeoutMs, signal) {
+  const elapsedMs = startStopwatch();
+  const ticket = { name: encode(query) };
+  const read = transport.lastReads.get(ticket.name) ?? { turns: new Queues(() => 1) };
+  transport.lastReads.set(ticket.name, read);
+  try {
+    await read.turns.wait(ticket, Infinity, signal);
+    read.response ??= await transport.read(query, { timeoutMs: timeoutMs - elapsedMs(), signal });
+    return read.response;
+  } finally {
+    read.turns.leave(ticket);
+    if (transport.lastReads.get(ticket.name) === read) transport.lastReads.delete(ticket.name);
   }
 }
 

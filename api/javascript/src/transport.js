@@ -51,6 +51,8 @@ export class Transport {
   #reconnects = new Queues(() => RECONNECTS_MAX);
   /** Locks and updates that have met a conflict, by their keys. */
   contenders = new Queues(() => 1);
+  /** @type {Map<string, {turns: Queues, response?: Success}>} The last reads of `waitFor` that are in progress, by their queries. */
+  lastReads = new Map();
 
   /** @param {import("../raftd.js").ClientOptions} options @param {AbortSignal} closed Aborts when the client closes. */
   constructor(options, closed) {
@@ -150,15 +152,23 @@ export class Transport {
   /** @param {Call} call @param {Retry} retry */
   async #repeat(call, retry) {
     const { signal } = call.race.retries;
+    /** @type {Set<string>} A query may just be slow, so the streams of these URLs move only once another has served it. */
+    const suspects = new Set();
     for (;;) {
       signal.throwIfAborted();
       try {
-        return await this.#postOnce(call, retry);
+        const success = await this.#postOnce(call, retry);
+        suspects.delete(retry.url);
+        for (const url of suspects) this.monitor.abortStreams(url);
+        return success;
       } catch (thrown) {
         const failure = classifyException(retry.url, thrown);
         if (failure.isRecorded || (call.isQuery && !(failure.error instanceof Unavailable))) return failure.error;
         call.isUnknown ||= failure.isUnknown;
-        if (failure.error.code === "unreachable" && !signal.aborted) this.#abortStreams(call, retry.url);
+        if (failure.error.code === "unreachable" && !signal.aborted) {
+          if (call.isQuery && this.monitor.hasChoice) suspects.add(retry.url);
+          else this.monitor.abortStreams(retry.url);
+        }
         retry.throwIfFinal(failure);
         await retry.advance(failure, signal);
       }
@@ -187,19 +197,11 @@ export class Transport {
         this.nodes.preferred = this.nodes.urls.indexOf(retry.url);
         retireConnections(silentUrl);
       }
-      this.#abortStreams(call, silentUrl);
+      this.monitor.abortStreams(silentUrl);
       return outcome;
     } finally {
       this.#calls.leave(ticket);
     }
-  }
-
-  /**
-   * Moves the streams of a node that has failed a call. A query may just be slow, so it leaves that to the probes, if there are any.
-   * @param {Call} call @param {string} failedUrl
-   */
-  #abortStreams(call, failedUrl) {
-    if (!(call.isQuery && this.monitor.hasChoice)) this.monitor.abortStreams(failedUrl);
   }
 
   /** @param {Call} call @param {Retry} retry */

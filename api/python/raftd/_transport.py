@@ -1,5 +1,6 @@
 """Sends a request until it succeeds, and decides the outcome of a write."""
 
+import errno
 import json
 import math
 import os
@@ -41,6 +42,9 @@ MAX_OVERFLOW = 384
 MAX_RECONNECTS = 4
 RECONNECT_TURN = 0.005  # Seconds.
 
+# These errors of a probe count as silence. Others do not: a full node closes a new connection, but still serves its streams.
+CONNECT_ERRORS = errno.ECONNREFUSED, errno.EHOSTUNREACH, errno.EHOSTDOWN, errno.ENETUNREACH
+
 
 @dataclass
 class Cluster:
@@ -79,6 +83,14 @@ class Call:
     unknown: bool = False  # True if an attempt may have applied a write. Only a success or a recorded rejection settles that.
 
 
+@dataclass
+class SharedRead:
+    """Equal reads that overlap. They take turns until one has the response for all."""
+
+    turns: Queues
+    response: Response | None = None
+
+
 class Transport:
     """The state of one client in one process. All threads or tasks share it."""
 
@@ -91,6 +103,7 @@ class Transport:
         self.monitor = Monitor(runtime, nodes, self._probe)
         self.pool = Pool(runtime, nodes)
         self.contenders = Queues(runtime, 1)  # Locks and updates that have met a conflict, by their keys.
+        self.last_reads: dict[bytes, SharedRead] = {}  # Those of `wait_for`, by their queries.
         self._calls = Queues(runtime, MAX_CALLS)
         self._overflow = Queues(runtime, MAX_OVERFLOW)
         self._reconnects = Queues(runtime, MAX_RECONNECTS)
@@ -179,13 +192,17 @@ class Transport:
             return call.race.start_hedge(lambda: self._hedge(call, retry.left))
 
         scope = call.race.retries
+        suspects: set[Node] = set()  # A query may just be slow, so their streams move only once another node has served it.
         while True:
             scope.raise_if_cancelled()
             attempt = retry.begin_attempt()
             # A slow query and a dead node look alike. So the first attempt that is overdue stays open, and the hedge does the retries.
             extended = call.request.is_query and not call.overdue and attempt.extended_ms > attempt.timeout_ms
             try:
-                return await self._exchange(call, attempt, on_overdue if extended else None)
+                response = await self._exchange(call, attempt, on_overdue if extended else None)
+                for node in suspects - {attempt.node}:
+                    self.monitor.abort_streams(node)
+                return response
             except Failure as error:
                 failure = error
             if failure.recorded:
@@ -198,7 +215,10 @@ class Transport:
             if call.request.is_query and not failure.transient:
                 return FinalRejection(failure.build_error())
             if failure.code == "unreachable":
-                self._abort_streams(call, attempt.node)
+                if call.request.is_query and self.monitor.has_choice:
+                    suspects.add(attempt.node)
+                else:
+                    self.monitor.abort_streams(attempt.node)
             retry.raise_if_final(failure)
             await self.back_off(retry, attempt.node, failure, scope)
 
@@ -215,16 +235,11 @@ class Transport:
         if retry.node != silent:
             self.rotation.position = self.rotation.nodes.index(retry.node)
             self.pool.retire(silent)
-        self._abort_streams(call, silent)
+        self.monitor.abort_streams(silent)
         return outcome
 
-    def _abort_streams(self, call: Call, failed: Node) -> None:
-        """Moves the streams of a node that has failed a call. A query may just be slow, so it leaves that to the probes, if there are any."""
-        if not (call.request.is_query and self.monitor.has_choice):
-            self.monitor.abort_streams(failed)
-
     async def _probe(self, node: Node, scope: Scope) -> Health:
-        """Needs no permission or leader. An error is no reason to move: a node that has no connection to spare still serves its streams."""
+        """Needs no permission or leader."""
         attempt = Attempt(node, timeout_ms=0, extended_ms=0, silence=PROBE_TIMEOUT, deadline=math.inf)
         try:
             with self.pool.borrow(node, scope) as connection:
@@ -232,7 +247,8 @@ class Transport:
                 await response.read_body()
             return "alive"
         except (Failure, OSError) as error:
-            return "silent" if isinstance(error.__cause__ or error, TimeoutError) else "error"
+            cause = error.__cause__ or error
+            return "silent" if isinstance(cause, TimeoutError) or getattr(cause, "errno", None) in CONNECT_ERRORS else "error"
 
     async def _exchange(self, call: Call, attempt: Attempt, on_overdue: Callable[[], bool] | None) -> Response:
         cluster = call.cluster

@@ -5,15 +5,17 @@ import math
 import time
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from copy import deepcopy
 from typing import Any
 
 from ._arguments import encode_json
 from ._errors import Rejected, Unavailable
+from ._queue import Queues, Ticket
 from ._runtime import Job
 from ._scope import Scope
 from ._stream import Stream
 from ._topics import QueryTopic
-from ._transport import Transport
+from ._transport import SharedRead, Transport
 from ._types import Response
 
 Accept = Callable[[Any], Awaitable[object]]
@@ -74,7 +76,21 @@ class Wait:
         # The stream stays open meanwhile, and reports any persistent error.
         with self._transport.scope.on_cancel(self._scope.cancel), suppress(Rejected):
             await self._transport.runtime.wait(self._deadline - lead - time.monotonic(), self._scope)
-            response = await self._transport.query(self._query, lead, scope=self._scope)
+            response = await self._read_shared()
             if response.index >= self._seen.index and repr(response.result) != repr(self._seen.result):  # 1 equals True.
-                self._missed = response
+                self._missed = deepcopy(response)  # Each caller may modify its result.
                 self._stream.close()
+
+    async def _read_shared(self) -> Response:
+        """Many waits may have the same query and deadline. A request for each would delay all other reads."""
+        reads, key = self._transport.last_reads, encode_json(self._query)
+        read = reads.setdefault(key, SharedRead(Queues(self._transport.runtime, 1)))
+        try:
+            with Ticket(read.turns, key) as ticket:
+                await ticket.wait(math.inf, self._scope)
+                if read.response is None:
+                    read.response = await self._transport.query(self._query, self._deadline - time.monotonic(), scope=self._scope)
+                return read.response
+        finally:
+            if reads.get(key) is read:
+                reads.pop(key, None)

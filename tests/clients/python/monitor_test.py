@@ -6,7 +6,10 @@ from typing import Any
 from unittest import mock
 
 import raftd
-from harness import wait_for
+from harness import free_ports, wait_for
+from proxy import Fault, Proxy, shut_down
+from raftd._queue import Ticket
+from raftd._wait import Wait
 from support import ClientTest, dead_url, only_for_threads, start, until_synced
 
 GET = {"op": "get", "key": "k"}
@@ -73,14 +76,25 @@ class ReconnectTest(StreamsCase):
         self.assertTrue(all(wait() for wait in waits))
         self.assertEqual(self.list_nodes("watch"), [0] * 6 + [1] * 6)
 
+    def test_read_that_another_node_serves_moves_the_streams(self) -> None:
+        for fault in {"stall_after": 0}, {"cut_after": 0}:
+            with self.subTest(fault):
+                db = self.client(self.rig.proxied)
+                db.mirror("")
+                streams = db._core.transport.monitor.streams
+                [connection] = streams
+                self.rig.fault(0, match="POST /v1/query", **fault)
+                with mock.patch("raftd._retry.FIRST_TIMEOUT", 0.5):
+                    db.get("k")
+                self.assertNotIn(connection, streams)
+
     def test_slow_query_moves_streams_only_at_a_single_url(self) -> None:
+        self.rig.fault(match="POST /v1/query", **STALLED)
         for db, is_moved in (self.db, False), (self.client(self.rig.proxied[0]), True):
             db.mirror("")
             streams = db._core.transport.monitor.streams
             [connection] = streams
-            self.rig.fault(0, match="POST /v1/query", stall_after=0)
-            with mock.patch("raftd._retry.FIRST_TIMEOUT", 0.2):
-                db.get("k")
+            self.assertRaises(raftd.Unavailable, db.get, "k", timeout=0.2)
             self.assertEqual(connection not in streams, is_moved)
 
     def test_slow_watch_moves_no_calls(self) -> None:
@@ -124,6 +138,22 @@ class ProbeTest(StreamsCase):
         self.assertTrue(all(wait() for wait in waits))
         self.assertEqual(self.list_nodes("watch"), [1] * 6)
         self.assertLess(self.list_nodes("healthz").count(0), 6)
+
+    def test_streams_leave_a_node_that_refuses_connections(self) -> None:
+        proxy = Proxy(free_ports(1)[0], self.rig.nodes[0].port)
+        self.addCleanup(proxy.close)
+        proxy.add(Fault("healthz", status=200, forward=False, times=None))  # Leaves no idle connection.
+        self.client([proxy.url, self.rig.proxied[1]]).mirror("")
+        wait_for(lambda: len(proxy.requests) > 1, "a probe")
+        shut_down(proxy.listener)
+        self.wait_requests("watch")
+
+    def test_streams_stay_at_a_node_that_closes_new_connections(self) -> None:
+        self.set_constant("_monitor.PAUSE_AFTER_ERROR", 0.1)
+        self.rig.fault(0, match="healthz", forward=False, times=None)
+        self.db.mirror("")
+        self.wait_requests("healthz", 4)
+        self.assertEqual(self.list_nodes("watch"), [0])
 
     def test_streams_stay_unless_another_node_responds_instead(self) -> None:
         self.db.mirror("")
@@ -175,6 +205,42 @@ class LastReadTest(StreamsCase):
         wait_for(lambda: 1 in values, "the last read")
         self.direct.put("k", 2)
         self.assertEqual(response().result["value"], 2)
+
+    def hold_last_reads(self, keys: str, **fault: Any) -> list[Callable[[], Any]]:
+        """Starts a wait for each key, and writes it behind a dead stream. Returns when all have begun their last read."""
+        due, read_last = threading.Event(), Wait._read_last
+
+        async def read_when_due(wait: Wait, lead: float) -> None:
+            while not (due.is_set() or wait._scope.cancelled):
+                await self.transport.runtime.wait(0.02)
+            await read_last(wait, 600)
+
+        with mock.patch.object(Wait, "_read_last", read_when_due):
+            waits = [start(self.db.wait_for, {**GET, "key": key}, lambda result: result.pop("found"), 600) for key in keys]
+            self.wait_streams(len(keys))
+            self.rig.silence()
+            self.rig.forget_requests()
+            self.rig.fault(match="POST /v1/query", hold=True, **fault)
+            for key in keys:
+                self.direct.put(key, key)
+            with mock.patch.object(Ticket, "wait", autospec=True, side_effect=Ticket.wait) as queued:
+                due.set()
+                wait_for(lambda: len({call.args[2] for call in queued.call_args_list}) == len(keys), "each wait has a ticket")
+        wait_for(lambda: len(self.rig.requests("/v1/query?")) >= len(set(keys)), "the reads")
+        return waits
+
+    def test_equal_waits_share_the_read(self) -> None:
+        waits = self.hold_last_reads("kkkj", times=None)
+        self.rig.clear()
+        self.assertEqual([wait().result["value"] for wait in waits], list("kkkj"))
+        self.assertEqual(self.list_nodes("/v1/query?"), [0, 0])
+        self.assertEqual(self.transport.last_reads, {})
+
+    def test_next_wait_repeats_a_shared_read_that_failed(self) -> None:
+        self.hold_last_reads("kkk", status=400)
+        self.rig.clear()
+        self.wait_streams(1)
+        self.assertEqual(self.list_nodes("/v1/query?"), [0, 0])
 
     def test_unchanged_result_keeps_the_stream(self) -> None:
         self.fails(raftd.Unavailable, "timeout", self.db.wait_for, GET, lambda _: False, 2)

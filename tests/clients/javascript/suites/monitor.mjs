@@ -7,6 +7,10 @@ const URLS = ["http://127.0.0.1:1", "http://127.0.0.1:2"];
 const KINDS = { "/healthz": "probe", "/v1/query": "read", "/v1/propose": "write", "/v1/query/watch": "stream" };
 const listNodes = (requests) => requests.map(({ node }) => node);
 
+function failFetch(code) {
+  throw new TypeError("fetch failed", { cause: { code } });
+}
+
 /** Nodes behind a `fetch`. `getStatus` returns the status for a request, or 0 for silence. A stream begins with `result`, if there is one. */
 class MockNodes {
   requests = { probe: [], read: [], write: [], stream: [] };
@@ -54,11 +58,39 @@ export const tests = {
     check((await beforeWrite) <= 100, `${await beforeWrite} streams came first`);
   },
 
+  async "a read that another node serves moves the streams"({ connect }) {
+    const read = async (fail) => {
+      const { db, requests } = await new MockNodes(connect, ({ kind, node }) => (kind === "read" && node === 0 ? fail() : 200)).watch();
+      await db.query(GET, { timeoutMs: 2000 });
+      return requests.stream[0].signal.aborted;
+    };
+    equal([await read(() => 0), await read(() => failFetch("ECONNRESET"))], [true, true]);
+  },
+
+  async "streams leave a node that refuses connections, but not one that closes them"({ connect }) {
+    const watchWith = (code) => new MockNodes(connect, ({ kind, node }) => (kind === "probe" && node === 0 ? failFetch(code) : 200)).watch();
+    const [full, gone] = [await watchWith("ECONNRESET"), await watchWith("ECONNREFUSED")];
+    await waitFor(() => gone.requests.stream.length === 2);
+    equal([full, gone].map(({ requests }) => listNodes(requests.probe)), [[0], [0, 1, 0]]);
+  },
+
+  async "equal waits share their last read, even if its sender leaves"({ connect }) {
+    const [nodes, sender] = [new MockNodes(connect), new AbortController()];
+    nodes.getStatus = ({ kind }) => {
+      if (kind !== "read" || nodes.requests.read.length !== 4) return 200;
+      nodes.result = [1];
+      setTimeout(() => sender.abort(), 500); // The timers of the other waits precede this one.
+      return 0;
+    };
+    nodes.db.waitFor(GET, { signal: sender.signal, timeoutMs: 4000 }).catch(() => {});
+    const [first, second] = await repeat(2, () => nodes.db.waitFor(GET, { timeoutMs: 4200 }));
+    equal([first.result.pop(), second.result.pop(), nodes.requests.read.length], [1, 1, 5]);
+  },
+
   async "a slow query moves no calls, and streams only at a single URL"({ connect }) {
     const read = async (urls) => {
-      let reads = 0;
-      const { db, requests } = await new MockNodes(connect, ({ kind }) => (kind === "read" && ++reads === 1 ? 0 : 200), urls).watch();
-      await db.query(GET);
+      const { db, requests } = await new MockNodes(connect, ({ kind }) => (kind === "read" ? 0 : 200), urls).watch();
+      await rejects(db.query(GET, { timeoutMs: 200 }), Unavailable, "unreachable");
       return requests.stream[0].signal.aborted;
     };
     const slow = new MockNodes(connect);
