@@ -61,16 +61,17 @@ static struct spare_name format_spare_name(unsigned number) {
     return name;
 }
 
-void inodes_hold(int data_directory) {
+unsigned inodes_hold(int data_directory) {
     if (faccessat(data_directory, format_spare_name(INODES_RESERVE).text, F_OK, 0) == 0) {
-        return;
+        return INODES_RESERVE;
     }
     (void)mkdirat(data_directory, INODES_RESERVE_NAME, 0700);
     for (unsigned number = 1; number <= INODES_RESERVE; number++) {
         if (!create_empty_file(data_directory, format_spare_name(number).text)) {
-            return;
+            return number - 1;
         }
     }
+    return INODES_RESERVE;
 }
 
 void inodes_release_all(int data_directory) {

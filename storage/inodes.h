@@ -18,8 +18,8 @@ enum {
 /* Returns the number of free inodes, or UINT64_MAX if the file system does not count them. */
 uint64_t inodes_count_free(int directory);
 
-/* Completes the reserve, as far as inodes are free. */
-void inodes_hold(int data_directory);
+/* Completes the reserve, as far as inodes are free. Returns the number of its files. */
+unsigned inodes_hold(int data_directory);
 /* Frees the whole reserve, for the log. */
 void inodes_release_all(int data_directory);
 /* Call this after the creation of another file has failed. Returns true if it has freed an inode for a further attempt.

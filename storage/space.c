@@ -87,10 +87,11 @@ bool space_measure_directory(int directory, uint64_t *out_free_bytes, uint64_t *
     return told;
 }
 
-/* Returns the lower count if the log has a volume of its own. */
-static uint64_t count_free_inodes(int directory) {
+/* Returns the lower count if the log has a volume of its own. `reserved` inodes of the directory count as free. */
+static uint64_t count_free_inodes(int directory, unsigned reserved) {
     const int volume = open_volume(directory);
-    const uint64_t count = MIN(inodes_count_free(directory), volume >= 0 ? inodes_count_free(volume) : UINT64_MAX);
+    const uint64_t own = MIN(inodes_count_free(directory), UINT64_MAX - reserved) + reserved;
+    const uint64_t count = MIN(own, volume >= 0 ? inodes_count_free(volume) : UINT64_MAX);
     file_close(volume);
     return count;
 }
@@ -153,9 +154,9 @@ static bool is_transient(int error) {
 
 /* Returns true if too few inodes are free for commands. Holds the reserve if they are scarce. */
 static bool check_inode_shortage(const struct space *space) {
-    const uint64_t count = count_free_inodes(space->directory);
+    uint64_t count = count_free_inodes(space->directory, 0);
     if (count < INODES_SCARCE) {
-        inodes_hold(space->directory);
+        count = count_free_inodes(space->directory, inodes_hold(space->directory));
     }
     return count < INODES_KEPT + (space->room.lacks_inodes ? INODES_SLACK : 0U);
 }
@@ -244,5 +245,5 @@ bool space_has_slack(int directory, space_measure measure) {
     uint64_t free_bytes = 0;
     uint64_t total_bytes = 0;
     return !measure(directory, &free_bytes, &total_bytes) ||
-           (free_bytes >= limits_of(total_bytes).slack && count_free_inodes(directory) >= INODES_SLACK);
+           (free_bytes >= limits_of(total_bytes).slack && count_free_inodes(directory, 0) >= INODES_SLACK);
 }

@@ -22,11 +22,12 @@ int statvfs(const char *restrict path, struct statvfs *restrict status) {
 }
 
 START_TEST(disk_with_few_inodes_is_full_until_it_has_some_to_spare) {
+    enum { LIMIT = INODES_KEPT - INODES_RESERVE }; /* The reserve counts as free. */
     const struct {
         unsigned count;
         bool is_full, has_slack;
-    } steps[] = {{INODES_SCARCE, false, true},    {INODES_KEPT, false, true}, {INODES_KEPT - 1, true, true},
-                 {INODES_SLACK - 1, true, false}, {INODES_KEPT, true, true},  {INODES_KEPT + INODES_SLACK, false, true}};
+    } steps[] = {{INODES_SCARCE, false, true},    {LIMIT, false, true}, {LIMIT - 1, true, true},
+                 {INODES_SLACK - 1, true, false}, {LIMIT, true, true},  {LIMIT + INODES_SLACK, false, true}};
     struct fixture fixture = fixture_create();
     struct space space;
     space_open(&space, open(fixture.base, O_RDONLY | O_DIRECTORY), space_measure_directory);
