@@ -160,6 +160,7 @@ function waiting(status, selfId) {
 
 function diskWords({ id, status }) {
     if (status?.disk?.error) return `node ${id}: cannot write to its data directory (${status.disk.error})`;
+    if (status?.disk?.lacks_inodes) return `node ${id}: its disk is full (too few free inodes)`;
     if (status?.disk?.full) return `node ${id}: its disk is full (${bytes(status.disk.free_bytes)} free)`;
     return status?.disk?.stalled ? `node ${id}: its disk is stalled (a write has taken ${wholeMilliseconds(status.disk.oldest_write_ms)} so far)` : "";
 }

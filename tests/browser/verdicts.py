@@ -19,6 +19,10 @@ import(`${location.origin}/verdict.js`).then(({ judge, conclude }) => {
         .map(({ tone, headline, figures }) => [tone, headline, figures]));
 }).catch((error) => done(String(error)));
 """
+NOTES = """
+const [picture, done] = arguments;
+import(`${location.origin}/verdict.js`).then(({ judge }) => judge(picture, 1, 0, null, 0).notes.join()).catch(String).then(done);
+"""
 # Takes one update a second, in which each node has a sample or null. Returns a field's steps, and the current values.
 TAKE_SAMPLES = """
 const [updates, field, span, done] = arguments;
@@ -61,6 +65,12 @@ class Verdicts(PageCase):
     def judge(self, *pictures, causes=()):
         self.browser.go(f"{self.url}/format.js")
         return self.browser.run_async(JUDGE, pictures, causes)
+
+    def test_full_disk_names_its_cause(self) -> None:
+        for lacks_inodes, words in (False, "free)"), (True, "too few free inodes)"):
+            picture = make_picture(None, disk={"full": True, "free_bytes": 10**9, "lacks_inodes": lacks_inodes})
+            self.browser.go(f"{self.url}/format.js")
+            self.assertIn(words, self.browser.run_async(NOTES, picture))
 
     def test_the_verdict_has_both_halves(self):
         mixed = make_picture(make_clients(100))
