@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -75,6 +76,11 @@ bool file_can_write(const char *path) {
     if (stat(path, &status) == 0) {
         errno = EISDIR;
         return !S_ISDIR(status.st_mode) && faccessat(AT_FDCWD, path, W_OK, AT_EACCESS) == 0;
+    }
+    const char *slash = strrchr(path, '/');
+    if (slash != NULL && slash[1] == '\0') {
+        errno = EISDIR;
+        return false;
     }
     snprintf(copy, sizeof copy, "%s", path);
     /* The target of a dangling link is created in another directory, which is not checked. */

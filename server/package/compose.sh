@@ -136,8 +136,6 @@ check_start() { # SERVICE VARIABLE=VALUE [empty]
     output=$("${compose[@]}" run --rm --no-deps -T -e "$2" ${dry_run:+-e RAFTD_DRY_RUN=true} ${directory:+-e "RAFTD_DATA_DIR=$directory"} "$1" \
         2>&1 </dev/null) || grep -q "storage.*/dev/null/data" <<<"$output" || { echo "$output" >&2 && return 1; }
     grep 'are not checked' <<<"$output" >&2 || true
-    # Damage beside a running node is only a warning. The caller sets `keeps_running` if it will not stop this node.
-    [ -n "${keeps_running:-}" ] || ! grep 'a restart will fail' <<<"$output" >&2
 }
 
 move_data() { # OLD_DATA SERVICE...: empties the data directories of stopped nodes into a directory of the volume `backups`.

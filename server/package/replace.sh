@@ -67,15 +67,17 @@ is_dispensable() {
 }
 
 # The new node gets the data of the others. After `docker compose build`, the image may have code that rejects that data.
+# One node's data may be damaged, so any that passes is enough.
 check_cluster_data() {
-    local id
+    local id status=0
     for id in 1 2 3 4 5; do
         [ $id != "$target" ] || continue
         if shares_log "${reports[id]}" "$cluster" || { [ -z "$cluster" ] && is_ready "${containers[id]}"; }; then
-            keeps_running=true check_start "node$id" RAFTD_RESTORE=
-            return
+            ! check_start "node$id" RAFTD_RESTORE= || return 0
+            status=1
         fi
     done
+    return $status
 }
 
 reject() {

@@ -16,15 +16,31 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Returns true, and logs a warning, if the message is about damage to the data of a running node. That node repairs lost
- * files before it stops, and its next snapshot replaces a damaged one. compose.sh matches the warning's first words. */
+/* Returns true if the message is about a lost file that a node replaces before it stops. Whether it can replace a file of
+ * the log depends on the tables that it has in memory. */
+static bool is_repaired_at_stop(const struct storage_message *message) {
+    return strstr(message->text, ".snapshot " FAILURE_MISSING) != NULL ||
+           strstr(message->text, "lacks the file identity") != NULL;
+}
+
+/* Returns true, and logs a warning, if the message is about damage that the running node repairs. For other damage to a
+ * running node, it replaces the message's advice. */
 static bool tolerate_damage(const struct dry_run *run, struct storage_message *message) {
-    if (!run->is_in_use || strstr(message->text, FAILURE_DAMAGED) == NULL) {
+    char *advice = strstr(message->text, "; " FAILURE_DAMAGED);
+    if (!run->is_in_use || advice == NULL) {
+        return false;
+    }
+    *advice = '\0';
+    if (!is_repaired_at_stop(message)) {
+        text_append(message->text, sizeof message->text,
+                    "; " FAILURE_DAMAGED ": do not stop the running node; take a backup, and try again. "
+                    "A write and then POST /v1/snapshot replace a damaged snapshot");
         return false;
     }
     dry_run_name_original(run, message->text, sizeof message->text);
     diagnostics_write(run->diagnostics, DIAGNOSTICS_WARNING, "storage",
-                      "a restart will fail unless the running node repairs this: %s", message->text);
+                      "the log and the snapshot are not checked until the running node has replaced a file: %s",
+                      message->text);
     return true;
 }
 

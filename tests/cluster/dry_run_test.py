@@ -90,6 +90,7 @@ class DryRunTest(ClusterTest):
         self.check(1, "--backup-dir: .*Not a directory", "--backup-dir", file)
         self.check(2, "--audit-log: .*No such file", "--audit-log", new / "audit")
         self.check(2, "--audit-log: .*Is a directory", "--audit-log", self.folder)
+        self.check(2, "--audit-log: .*Is a directory", "--audit-log", f"{new}/")
         self.check(2, "--token-file", "--token-file", new)
         self.check(2, "often", RAFTD_IDLE_TIMEOUT="often")
 
@@ -138,11 +139,25 @@ class DryRunTest(ClusterTest):
     def test_damage_is_a_warning_while_the_node_can_repair_it(self) -> None:
         data = self.start_with_snapshot()
         self.node.freeze()
-        for pattern in "snapshots/*.snapshot", "log.db/CURRENT", "identity":
+        for pattern in "snapshots/*.snapshot", "identity":
             lost, = data.glob(pattern)
             lost.unlink()
-            self.assertRegex(self.check(0, "hashmap", "--log-level", "error"), f"a restart will fail.*{data}.*{lost.name}")
+            self.assertRegex(self.check(0, "hashmap", "--log-level", "error"), f"are not checked.*{data}.*{lost.name}")
         self.node.thaw()
+        self.node.stop()
+        self.assertTrue(self.can_start())
+
+    def test_other_damage_fails_with_advice_for_a_running_node(self) -> None:
+        data = self.start_with_snapshot()
+        self.node.freeze()
+        snapshot, = data.glob("snapshots/*.snapshot")
+        snapshot.write_bytes(snapshot.read_bytes().replace(b"voters", b"Voters"))
+        self.assertNotIn("restore", self.check(1, f"{data}.*snapshot.*do not stop.*damaged snapshot"))
+        moved = (data / "log.db").rename(self.folder / "moved")
+        self.check(1, "log.db.* is missing.*do not stop")
+        moved.rename(data / "log.db")
+        self.node.thaw()
+        self.assertEqual(self.node.ask("POST", "/v1/snapshot").status, 200)
         self.node.stop()
         self.assertTrue(self.can_start())
 

@@ -75,7 +75,7 @@ for script in replace recover restore; do
     OLD_IMAGE=1 BAD_OPTION='not a duration' rejects "$states" $script node1 'not a duration'
     RAFTD_MACHINE=etcd rejects "$states" $script node1 'belongs to hashmap'
 done
-DAMAGED=1 rejects 'waiting lost lost' recover node1 'a restart will fail'
+DAMAGED=1 rejects 'waiting lost lost' recover node1 'is damaged'
 DAMAGED=1 replaces 'ready ready ready' node2
 LOCKED=1 RAFTD_MACHINE=etcd rejects 'ready ready ready' replace node2 'belongs to hashmap'
 OLD_IMAGE=1 RAFTD_MACHINE=etcd rejects 'ready ready ready' replace node2 'set RAFTD_MACHINE=hashmap'
