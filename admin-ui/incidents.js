@@ -43,9 +43,10 @@ function describeFailure(names) {
 export function addFailingOperations(banner, operations) {
     if (!operations) return banner;
     const failure = describeFailure(operations.names);
-    const sentence = `The last error was ${duration(operations.agoMs / 1000)} ago.`;
+    const lastError = `The last error was ${duration(operations.agoMs / 1000)} ago.`;
     const hasAlarm = !["fine", "checking"].includes(banner.state);
-    if (hasAlarm) return { ...banner, notes: [`The ${failure}. ${sentence}`, ...banner.notes] };
+    if (hasAlarm) return { ...banner, notes: [`The ${failure}. ${lastError}`, ...banner.notes] };
     const headline = `Nodes are up, but the ${failure}`;
-    return { ...banner, tone: "warn", mark: "!", state: "operation-fails", headline, sentence: `${sentence} ${banner.sentence}` };
+    const sentence = `${lastError} ${banner.sentence}`;
+    return { ...banner, tone: "warn", mark: "!", state: "operation-fails", headline, sentence };
 }
