@@ -8,7 +8,11 @@
 #include <errno.h>
 #include <sys/statvfs.h>
 
-static struct statvfs reported = {.f_frsize = 4096, .f_blocks = 4096, .f_bavail = 4096, .f_files = 1000000};
+static struct statvfs reported;
+
+static void set_up(void) {
+    reported = (struct statvfs){.f_frsize = 4096, .f_blocks = 4096, .f_bavail = 4096, .f_files = 1000000};
+}
 
 int fstatvfs(int descriptor, struct statvfs *status) {
     (void)descriptor;
@@ -96,6 +100,7 @@ START_TEST(message_names_inodes_once_if_they_are_the_cause) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
+    tcase_add_checked_fixture(tcase, set_up, NULL);
     tcase_add_test(tcase, disk_with_few_inodes_is_full_until_it_has_some_to_spare);
     tcase_add_loop_test(tcase, meaningless_count_is_ignored, 0, 3);
     tcase_add_test(tcase, other_files_leave_the_log_its_part_of_the_reserve);
