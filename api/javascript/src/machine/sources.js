@@ -91,7 +91,7 @@ function readCompiledSources() {
 }
 
 /**
- * Tells `make cluster RELOAD=1`, which sets the variable, what to watch.
+ * Lists the files for `make cluster RELOAD=1`, which sets the variable.
  * @param {string[]} files
  */
 function reportImports(files) {

@@ -37,7 +37,7 @@ class Sources:
         return sha256("".join([*sorted(files), options]).encode()).hexdigest()[:16]
 
     def report_imports(self) -> None:
-        """Tells `make cluster RELOAD=1`, which sets the variable, what to watch."""
+        """Lists the files for `make cluster RELOAD=1`, which sets the variable."""
         if destination := os.environ.get("RELOAD_IMPORTS_FILE"):
             with open(destination, "ab") as file:
                 file.write(b"".join(os.fsencode(os.path.abspath(path)) + b"\0" for _, path, _ in self._list_modules()))
