@@ -59,13 +59,14 @@ class LimitHits(ClusterTest):
 
     def check_manual(self, known):
         listed = {"sqlite": set()}  # All limits of SQLite share this name, so their table has no column for it.
-        for page in ("limits", "http-api", "architecture", "machine-interface", "etcd-reference"):
+        of_peers = manual.page("docs/limits.md", "Between nodes")
+        for page in ("limits", "http-api", "machine-interface", "etcd-reference"):
             tables = re.findall(r"^\| limit \|.* name \|\n.*\n((?:\|.*\n)+)", manual.page(f"docs/{page}.md"), re.MULTILINE)
             for line in re.findall(r"^\| (.*)\|$", "".join(tables), re.MULTILINE):
                 *cells, beyond, names = line.split("|")
                 for name in re.findall(r"`(\w+)`", names):
                     listed.setdefault(name, set()).update(re.findall(r"--max-[a-z-]+", " ".join(cells)))
-                if TURNS_AWAY.search(beyond) and page != "architecture" and not line.startswith(WITHOUT_A_NAME):
+                if TURNS_AWAY.search(beyond) and line not in of_peers and not line.startswith(WITHOUT_A_NAME):
                     self.assertTrue(names.strip(), f"this limit has no name: {line}")
         self.assertEqual(listed, {name: set(options) for name, (_, options, _) in known.items()})
 
