@@ -29,6 +29,8 @@ def kill_programs(node: Node) -> None:
 
 
 class Operations(MachineTest):
+    late_imports: dict[str, str]  # The text to append to each file.
+
     def start_faulty(self) -> Node:
         return self.make_cluster(1, program="faulty").start().nodes[0]
 
@@ -112,17 +114,32 @@ class Operations(MachineTest):
         self.assertRegex(hint["evidence"], r"credit.*, line \d+")
         self.assertIn("credit", node.log())
 
-    def test_hash_covers_own_modules_but_not_the_folder(self) -> None:
-        def read_hash() -> str:
-            pipe = Pipe(self.get_command("faulty"), self.folder / "log", {})
-            self.addCleanup(pipe.close)
-            return str(pipe.call("hello", version=1)["sources"])
+    def read_hash(self) -> str:
+        pipe = Pipe(self.get_command("faulty"), self.folder / "log", {})
+        self.addCleanup(pipe.close)
+        return str(pipe.call("hello", version=1)["sources"])
 
-        first = read_hash()
+    def test_hash_covers_own_modules_but_not_the_folder(self) -> None:
+        first = self.read_hash()
         self.folder = self.copy_programs()
-        self.assertEqual(read_hash(), first)
+        self.assertEqual(self.read_hash(), first)
         self.change_helper()
-        self.assertNotEqual(read_hash(), first)
+        self.assertNotEqual(self.read_hash(), first)
+
+    def test_hash_covers_modules_that_only_a_function_imports(self) -> None:
+        def append(name: str, text: str) -> None:
+            (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
+            with (self.folder / name).open("a") as file:
+                file.write(text)
+
+        for name, text in self.late_imports.items():
+            append(name, text)
+        previous = self.read_hash()
+        for name in self.late_imports:
+            append(name, "\n")
+            current = self.read_hash()
+            self.assertEqual(current == previous, "unused" in name, name)
+            previous = current
 
     def change_helper(self) -> None:
         with self.get_path("helper").open("a") as helper:
@@ -147,6 +164,9 @@ class Operations(MachineTest):
 
 class Python(Operations):
     language = PYTHON
+    late_imports = {"helper.py": "def late():\n    from . import nothing\n    import absent.part, smtplib, money.rates.daily\n",
+                    "money/__init__.py": "from .units import *\nraise SystemExit\n", "money/units.py": "import money\n",
+                    "money/rates/daily.py": "from .. import broken\n", "money/broken.py": "(", "money/unused.py": ""}
 
     def test_dropped_coroutine_has_the_line_of_its_handler_and_a_returned_one_has_none(self) -> None:
         node = self.start_faulty()
@@ -160,6 +180,9 @@ class Python(Operations):
 
 class JavaScript(Operations):
     language = JAVASCRIPT
+    late_imports = {"helper.mjs": 'export const late = () => [require("./absent"), require("./money")];\n',
+                    "money/index.js": "require('./units.json'); require('.'); process.exit(1);\n", "money/units.json": "100",
+                    "money/unused.js": ""}
 
     def test_late_use_of_the_state_is_named_with_a_later_response_and_the_name_is_escaped(self) -> None:
         node = self.start_faulty()

@@ -49,10 +49,8 @@ export function parseStack(error) {
   });
 }
 
-/** Returns a hash of the program's loaded files. It does not depend on the program's directory, or on line endings. */
-export function hashSources(sources = readCompiledSources()) {
-  // V8 does not know JSON files, and may already have freed the script of a CommonJS file.
-  for (const file of Object.keys(requireHere.cache).filter(isOwnFile)) sources.set(file, readFileSync(file, "utf8"));
+/** Returns a hash of the program's files. It does not depend on the program's directory, or on line endings. */
+export function hashSources(sources = addRequiredSources(readCompiledSources())) {
   reportImports([...sources.keys()]);
   const hashes = Array.from(sources, ([file, source]) => {
     const text = source.replace(/^\uFEFF/, "").replaceAll("\r\n", "\n");
@@ -63,7 +61,32 @@ export function hashSources(sources = readCompiledSources()) {
 
 /** Returns the hash for a service, which also runs without one. Bun has no debugger, but its `require.cache` lists ES modules, too. */
 export function tryHashSources() {
-  return tryDiagnostic(() => ("Bun" in globalThis ? hashSources(new Map()) : hashSources()));
+  return tryDiagnostic(() => hashSources(addLateSources(addRequiredSources("Bun" in globalThis ? new Map() : readCompiledSources()))));
+}
+
+/**
+ * Adds the files that `require` has loaded. V8 does not know JSON files, and may already have freed the script of a CommonJS file.
+ * @param {Map<string, string>} sources
+ */
+function addRequiredSources(sources) {
+  for (const file of Object.keys(requireHere.cache).filter(isOwnFile)) sources.set(file, readFileSync(file, "utf8"));
+  return sources;
+}
+
+/**
+ * Adds the files that a handler may load later, with `require` and a relative path. The loop also visits those that it adds.
+ * @param {Map<string, string>} sources
+ */
+function addLateSources(sources) {
+  for (const [file, source] of sources) {
+    for (const [, path] of source.matchAll(/\brequire\(\s*["'](\.[^"'\n]*)["']\s*\)/g)) {
+      tryDiagnostic(() => {
+        const late = createRequire(file).resolve(path);
+        if (isOwnFile(late) && !sources.has(late)) sources.set(late, readFileSync(late, "utf8"));
+      });
+    }
+  }
+  return sources;
 }
 
 /**
