@@ -344,6 +344,7 @@ static bool start_api(struct reactor *reactor, uint64_t now_ms, struct storage_m
         .listener_count = options->ports.count,
         .has_etcd_options = options_follow_etcd(options),
         .supports_users = options_support_users(options),
+        .joins = options->join_url[0] != '\0',
         .initial_cluster = options->member.initial_cluster,
         .certificates_name_users = options->ports.client_tls.client_cert_auth,
         .allows_any_host = options->ports.open,

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { NEW_MEMBER_WAIT_MS = 1000 };
+enum { REVISION_WAIT_MS = 600 /* Well within the second that probes usually allow. */ };
 
 /* -- Life cycle -- */
 
@@ -308,17 +308,20 @@ static void on_wait_ended(void *context, const struct node_query_answer *respons
     }
 }
 
-void gateway_await_state(struct gateway_call *call, void (*respond)(struct gateway_call *call)) {
+void gateway_await_state(struct gateway_call *call, uint32_t limit_ms, void (*respond)(struct gateway_call *call)) {
     if (node_is_new(call->api->node)) {
-        call->pending.wait.timeout_ms = NEW_MEMBER_WAIT_MS; /* A shorter deadline of the client fails the call. */
+        call->pending.wait.timeout_ms = limit_ms; /* A shorter deadline of the client fails the call. */
     }
     call->on_readable = respond;
     gateway_query(call, (struct api_read){.query.consistency = NODE_STALE, .done = on_wait_ended});
 }
 
 void gateway_await_revision(struct gateway_call *call, void (*respond)(struct gateway_call *call)) {
-    if (node_is_new(call->api->node)) {
-        gateway_await_state(call, respond);
+    struct node_brief brief;
+    node_brief(call->api->node, &brief);
+    const bool cluster_exists = call->api->options.joins || brief.cluster_id[0] != '\0';
+    if (node_is_new(call->api->node) && cluster_exists) {
+        gateway_await_state(call, REVISION_WAIT_MS, respond);
     } else {
         respond(call);
     }

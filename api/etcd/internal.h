@@ -206,9 +206,9 @@ void gateway_propose(struct gateway_call *call, struct api_write write);
 void gateway_query(struct gateway_call *call, struct api_read read);
 /* Calls `on_readable` once this node's state is as recent as `read` requires. Fails the call on any problem. */
 void gateway_read(struct gateway_call *call, struct api_read read, void (*on_readable)(struct gateway_call *call));
-/* Calls `respond` once this node can serve a stale read, or after a second. A node that is cut off still responds. */
-void gateway_await_state(struct gateway_call *call, void (*respond)(struct gateway_call *call));
-/* As gateway_await_state, but only a new member waits, because it has no revision for the header yet. */
+/* Calls `respond` once this node can serve a stale read, or the wait has failed. A new member waits at most `limit_ms`. */
+void gateway_await_state(struct gateway_call *call, uint32_t limit_ms, void (*respond)(struct gateway_call *call));
+/* As gateway_await_state, but only a new member of an existing cluster waits, briefly, for the revision of the header. */
 void gateway_await_revision(struct gateway_call *call, void (*respond)(struct gateway_call *call));
 
 /* -- error.c -- */

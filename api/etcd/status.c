@@ -18,7 +18,7 @@ void gateway_reject(struct gateway_call *call, const void *message) {
 
 /* -- Status -- */
 
-enum { EMPTY_DATABASE_BYTES = 4096 };
+enum { EMPTY_DATABASE_BYTES = 4096, NEW_MEMBER_WAIT_MS = 1000 };
 
 struct status_errors {
     struct json_span list[1 + RAFT_MEMBERS_MAX];
@@ -71,8 +71,10 @@ static void send_status(struct gateway_call *call) {
 
 void gateway_status(struct gateway_call *call, const void *message) {
     (void)message;
-    if (node_is_behind(call->api->node)) {
-        gateway_await_state(call, send_status);
+    struct node_brief brief;
+    node_brief(call->api->node, &brief);
+    if (node_is_behind(call->api->node) || (node_is_new(call->api->node) && brief.leader != 0)) {
+        gateway_await_state(call, NEW_MEMBER_WAIT_MS, send_status);
     } else {
         gateway_await_revision(call, send_status);
     }

@@ -126,6 +126,7 @@ START_TEST(new_member_reports_no_old_revision) {
         ck_assert_uint_eq(reply.status, 200);
         ck_assert_ptr_null(strstr(reply.body, "\"revision\""));
         ck_assert_msg(i > 0 || strstr(reply.body, "catching up") != NULL, "%s", reply.body);
+        ck_assert_uint_eq(fake_node_last(harness->node)->timeout_ms, i == 0 ? 1000 : 600);
         reply_free(&reply);
     }
     gateway_end(harness);
@@ -154,8 +155,25 @@ START_TEST(new_member_without_a_leader_waits_for_its_revision) {
     harness->node->called_context = harness->node;
     struct reply reply = post(harness, local_calls[_i][0], local_calls[_i][1]);
     ck_assert_msg(strstr(reply.body, HEADER("1")) != NULL, "%s", reply.body);
-    ck_assert_uint_eq(fake_node_last(harness->node)->timeout_ms, 1000);
+    ck_assert_uint_eq(fake_node_last(harness->node)->timeout_ms, 600);
     reply_free(&reply);
+    gateway_end(harness);
+}
+END_TEST
+
+START_TEST(node_outside_a_cluster_waits_only_if_it_joins_one) {
+    struct harness *harness = gateway_begin();
+    harness->node->is_new = true;
+    harness->node->leader = 0;
+    harness->node->status.cluster_id[0] = '\0';
+    for (size_t waits = 0; waits < 2; waits++) {
+        const size_t calls = harness->node->call_count;
+        harness->api->options.joins = waits > 0;
+        struct reply reply = post(harness, local_calls[_i][0], local_calls[_i][1]);
+        ck_assert_uint_eq(reply.status, 200);
+        ck_assert_uint_eq(harness->node->call_count, calls + waits);
+        reply_free(&reply);
+    }
     gateway_end(harness);
 }
 END_TEST
@@ -184,6 +202,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, new_member_does_not_deny_users_that_arrive_during_the_wait, 0,
                         (int)(sizeof local_calls / sizeof local_calls[0]));
     tcase_add_loop_test(tcase, new_member_without_a_leader_waits_for_its_revision, 0,
+                        (int)(sizeof local_calls / sizeof local_calls[0]));
+    tcase_add_loop_test(tcase, node_outside_a_cluster_waits_only_if_it_joins_one, 0,
                         (int)(sizeof local_calls / sizeof local_calls[0]));
     tcase_add_test(tcase, new_member_reports_no_old_revision);
     tcase_add_test(tcase, member_list_of_a_new_member_waits_for_a_read);
