@@ -544,11 +544,13 @@ static const struct {
 } kinds[TOKEN_WARNING_KINDS] = {
     {&finding_short_token, "a token shorter than 16 characters, which can be guessed",
      "replace it with the output of: openssl rand -hex 16"},
-    {&finding_token_name_restriction, "a name that looks like a restriction, but restricts nothing, or such a token",
-     "change it; to limit a token, write prefixes or operations as its role: write:app/,read:shared/ or command:a,query:b"},
+    {&finding_token_name_restriction, "a name that looks like a restriction, but restricts nothing",
+     "change the name; to limit a token to prefixes, write them in its role: write:app/,read:shared/"},
     {&finding_token_prefix_literal, "a prefix with a wildcard, quote, variable or separator, which is taken literally",
      "write plain prefixes with commas between them: write:app/,read:shared/; if the keys do contain that character, "
      "percent-encode it"},
+    {&finding_token_like_operation, "a token or name that looks like a list of operations, but restricts nothing",
+     "change it; to limit a token to operations, write them as its role: command:a,query:b"},
 };
 
 const struct finding_kind *token_warning_finding(enum token_warning_kind kind) {
@@ -565,8 +567,7 @@ const char *token_warning_remedy(enum token_warning_kind kind) {
 
 /* Returns true for an option (prefix=x/, --prefix, read:x), a path (/x, x/) or a pattern (x*). */
 static bool looks_like_key_range(const char *word, size_t size) {
-    static const char *const labels[] = {
-        "read:", "write:", "command:", "query:", "prefix:", "key:", "keys:", "path:", "scope:", "--"};
+    static const char *const labels[] = {"read:", "write:", "prefix:", "key:", "keys:", "path:", "scope:", "--"};
     for (size_t i = 0; i < sizeof labels / sizeof labels[0]; i++) {
         if (strncasecmp(word, labels[i], strlen(labels[i])) == 0) {
             return true;
@@ -593,6 +594,15 @@ static bool looks_like_restriction(const char *name, enum tokens_role role) {
     return false;
 }
 
+static bool mentions_operations(struct json_span text) {
+    for (struct json_span word = take_word(&text); word.size > 0; word = take_word(&text)) {
+        if (resembles_operations(word)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_doubtful(const struct token *token, bool is_certificate, enum token_warning_kind kind) {
     if (kind == TOKEN_WARNING_SHORT) {
         return !is_certificate && token->size < TOKEN_WARNING_SHORT_BELOW;
@@ -600,8 +610,8 @@ static bool is_doubtful(const struct token *token, bool is_certificate, enum tok
     if (kind == TOKEN_WARNING_PREFIX) {
         return token->has_doubtful_prefix;
     }
-    if (resembles_operations(json_span_of(token->text))) {
-        return true;
+    if (kind == TOKEN_WARNING_OPERATION) {
+        return mentions_operations(json_span_of(token->text)) || mentions_operations(json_span_of(token->name));
     }
     /* A certificate's name may begin with a URI or a wildcard, which resembles a key range. */
     return looks_like_restriction(is_certificate ? token->text + strcspn(token->text, " \t") : token->name, token->role);

@@ -9,7 +9,13 @@
 
 struct token_lines;
 
-enum token_warning_kind { TOKEN_WARNING_SHORT, TOKEN_WARNING_RESTRICTION, TOKEN_WARNING_PREFIX, TOKEN_WARNING_KINDS };
+enum token_warning_kind {
+    TOKEN_WARNING_SHORT,
+    TOKEN_WARNING_RESTRICTION,
+    TOKEN_WARNING_PREFIX,
+    TOKEN_WARNING_OPERATION,
+    TOKEN_WARNING_KINDS
+};
 
 enum {
     TOKEN_WARNING_SHORT_BELOW = 16, /* A token with fewer characters counts as short. */

@@ -150,7 +150,9 @@ static const struct finding_kind finding_divergence_alarm = {"divergence_alarm",
 static const struct finding_kind finding_certificate_expires = {"certificate_expires", CHECKUP_WARNING};
 /* A [token](tokens.md) has fewer than 16 characters. */
 static const struct finding_kind finding_short_token = {"short_token", CHECKUP_WARNING};
-/* A token or its name, such as `query:a` or `prefix=x/`, resembles a restriction, but is none. */
+/* A token or its name, such as `query:a`, resembles a list of operations, but restricts nothing. */
+static const struct finding_kind finding_token_like_operation = {"token_like_operation", CHECKUP_HINT};
+/* A token's name, such as `prefix=x/`, resembles a restriction, but is none. */
 static const struct finding_kind finding_token_name_restriction = {"token_name_restriction", CHECKUP_WARNING};
 /* A token's prefix, such as `write:a*`, resembles a pattern, but is taken literally. */
 static const struct finding_kind finding_token_prefix_literal = {"token_prefix_literal", CHECKUP_WARNING};

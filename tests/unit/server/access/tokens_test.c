@@ -405,8 +405,12 @@ START_TEST(invalid_list_of_operations_is_rejected) {
 END_TEST
 
 START_TEST(operation_in_a_file_of_an_older_version_gets_warning) {
-    check_warning("write command:a t\nread:a/ query:b t\nwrite t query:b\nwrite:command:a u\n", TOKEN_WARNING_RESTRICTION,
-                  "lines 1, 2, 3");
+    static const char text[] = "write command:a t\nread:a/ query:b t\nwrite t my query:b\nwrite:command:a u\n"
+                               "certificate read shop query:b\n";
+    check_warning(text, TOKEN_WARNING_OPERATION, "lines 1, 2, 3, 5");
+    /* The doctor of 0.8.0 has no finding for these words, and only a hint keeps its exit code. */
+    check_warning(text, TOKEN_WARNING_RESTRICTION, "");
+    ck_assert_int_eq(token_warning_finding(TOKEN_WARNING_OPERATION)->severity, CHECKUP_HINT);
 }
 END_TEST
 
