@@ -17,7 +17,6 @@
 enum {
     CHECK_MS = 500,         /* Interval at which connections are checked during an outage. */
     FINGERPRINT_BYTES = 48, /* Bytes at each end of a request that its fingerprint covers. */
-    RETURN_MS = 500,        /* Time within which a client that was turned away connects again. */
     REPEAT_MS = 2000        /* Time within which a client reconnects to repeat a refused call. */
 };
 
@@ -166,25 +165,6 @@ bool grpc_stream_try_refuse(struct grpc_stream *stream) {
         .fingerprint = stream->fingerprint, .at_ms = grpc->api->now_ms, .deadline_ms = stream->deadline_ms};
     delay_reconnections(grpc);
     grpc_stream_refuse(stream, GRPC_CANNOT_SERVE);
-    return true;
-}
-
-/* -- A node that is full of streams -- */
-
-void grpc_stream_turn_away(struct grpc_stream *stream) {
-    struct grpc *grpc = stream->connection->grpc;
-    if (stream->connection->drain.wanted == GRPC_DRAIN_NONE) {
-        grpc->turned_away = grpc->api->now_ms < grpc->turned_away_until_ms ? grpc->turned_away + 1 : 1;
-        grpc->turned_away_until_ms = grpc->api->now_ms + RETURN_MS;
-    }
-    grpc_stream_refuse(stream, GRPC_TOO_MANY_CONNECTIONS);
-}
-
-bool grpc_take_turned_away(struct grpc *grpc) {
-    if (grpc->turned_away == 0 || grpc->api->now_ms >= grpc->turned_away_until_ms) {
-        return false;
-    }
-    grpc->turned_away--;
     return true;
 }
 

@@ -70,7 +70,6 @@ static void destroy_connection(struct grpc_connection *connection) {
     account_remove_client(connection->anonymous);
     nghttp2_session_del(connection->session);
     LIST_UNLINK(grpc->connections, connection);
-    grpc->api->grpc_reserve_connections -= connection->in_reserve ? 1 : 0;
     grpc->api->grpc_connections--;
     certificate_identity_clear(&connection->certified);
     /* Closing leaves the socket in the epoll set while it has another descriptor: a lingering one, or that of a child. */
@@ -407,48 +406,10 @@ static struct grpc_connection *find_longest_idle(const struct grpc *grpc, bool e
     return found;
 }
 
-static void set_in_reserve(struct grpc_connection *connection, bool in_reserve) {
-    struct api *api = connection->grpc->api;
-    api->grpc_reserve_connections -= connection->in_reserve ? 1 : 0;
-    api->grpc_reserve_connections += in_reserve ? 1 : 0;
-    connection->in_reserve = in_reserve;
-    connection->grpc->may_have_idle_place |= grpc_connection_has_idle_place(connection);
-}
-
-static bool has_lasting_space(const struct api *api) {
-    const struct connections *connections = http_connections(api->http);
-    return api->grpc_connections - api->grpc_reserve_connections < connections->capacity.http2 &&
-           capacity_admits_lasting(connections);
-}
-
-bool grpc_connection_admit_lasting(struct grpc_connection *connection) {
-    if (!connection->in_reserve || has_lasting_space(connection->grpc->api)) {
-        set_in_reserve(connection, false);
-        return true;
-    }
-    if (!connection->grpc->may_have_idle_place) {
-        return false;
-    }
-    for (struct grpc_connection *other = connection->grpc->connections; other != NULL; other = other->next) {
-        if (grpc_connection_has_idle_place(other)) {
-            set_in_reserve(other, true);
-            set_in_reserve(connection, false);
-            return true;
-        }
-    }
-    connection->grpc->may_have_idle_place = false;
-    return false;
-}
-
-/* Finds a place for a new connection, if necessary that of an idle one. Returns false if there is none. */
-static bool make_space(struct grpc *grpc, bool *out_in_reserve) {
-    const struct api *api = grpc->api;
-    *out_in_reserve = !has_lasting_space(api);
-    if (*out_in_reserve && grpc_take_turned_away(grpc)) {
-        api_record_limit(grpc->api, LIMIT_CONNECTIONS);
-        return false;
-    }
-    if (!*out_in_reserve || api->grpc_reserve_connections < http_connections(api->http)->capacity.reserve / 2) {
+/* Closes an idle connection if the limit is reached. Returns false if the limit is reached and none is idle. */
+static bool make_space(struct grpc *grpc) {
+    const struct connections *connections = http_connections(grpc->api->http);
+    if (grpc->api->grpc_connections < connections->capacity.http2 && capacity_admits_lasting(connections)) {
         return true;
     }
     struct grpc_connection *victim = find_longest_idle(grpc, false);
@@ -456,25 +417,25 @@ static bool make_space(struct grpc *grpc, bool *out_in_reserve) {
     api_record_limit(grpc->api, victim != NULL ? LIMIT_IDLE_CONNECTIONS : LIMIT_CONNECTIONS);
     if (victim != NULL) {
         if (!victim->channel.handshaking) {
-            grpc_connection_drain(victim, GRPC_DRAIN_FINAL, GRPC_TOO_MANY_CONNECTIONS);
+            grpc_connection_drain(victim, GRPC_DRAIN_FINAL, "grpc: too many connections");
             (void)write_output(victim);
         }
-        *out_in_reserve = victim->in_reserve;
         destroy_connection(victim);
     }
     return victim != NULL;
 }
 
 void grpc_add_connection(struct grpc *grpc, const struct accepted_connection *accepted, bool secured) {
-    bool in_reserve;
-    if (!make_space(grpc, &in_reserve)) {
+    if (!make_space(grpc)) {
         close(accepted->descriptor);
         return;
     }
     struct grpc_connection *connection =
         create_connection(grpc, accepted->descriptor, grpc->api->listeners[accepted->listener].kind, secured);
-    set_in_reserve(connection, in_reserve);
-    connections_make_room(http_connections(grpc->api->http), accepted->descriptor);
+    struct connections *connections = http_connections(grpc->api->http);
+    if (capacity_exceeds_total(connections)) {
+        connections_make_room(connections, accepted->descriptor);
+    }
     struct epoll_event event = {.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET, .data.ptr = connection};
     if (epoll_ctl(grpc->events, EPOLL_CTL_ADD, accepted->descriptor, &event) != 0) {
         destroy_connection(connection);

@@ -3,9 +3,9 @@
  * exhausting the node.
  *
  * Once its first frame has arrived, a connection has no idle timeout: clients keep dozens that are silent for hours. The
- * server sends a PING to detect a dead client. At --max-connections, a new connection comes from the reserve for requests
- * (api/http/capacity.h). After that, it replaces the longest silent one that has no authenticated call, preferably one that
- * has sent no frame. If there is none, the new connection is closed.
+ * server sends a PING to detect a dead client. At --max-connections, a new connection replaces the longest silent one that
+ * has no authenticated call, preferably one that has sent no frame. If there is none, the new connection is closed, so that
+ * its client tries another node. Admitting it only for requests would not do: a refused stream can end a watch for good.
  *
  * Threads: only the reactor's thread may call these functions. */
 #ifndef RAFTD_API_GRPC_H

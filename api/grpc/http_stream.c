@@ -132,8 +132,7 @@ static void on_resume(void *context) {
 static bool admit_lasting(void *context) {
     const struct grpc_stream *stream = context;
     const struct grpc *grpc = stream->connection->grpc;
-    return grpc->authenticated_streams <= grpc_calls_limit(grpc->api, true) &&
-           grpc_connection_admit_lasting(stream->connection);
+    return grpc->authenticated_streams <= grpc_calls_limit(grpc->api, true);
 }
 
 static void on_reset(void *context) {

@@ -212,7 +212,6 @@ struct grpc_connection {
     enum listener_kind listener;
     struct certificate_identity certified;
     bool authenticated;        /* The connection has had a call that was not anonymous. */
-    bool in_reserve;           /* It was admitted only for requests (api/http/capacity.h). */
     bool established;          /* The client's first frame has arrived. */
     bool too_many_pings;       /* The client has sent too many PINGs, and gets GOAWAY. */
     bool closing;              /* Everything is sent; the server waits for the client to close. */
@@ -253,31 +252,22 @@ struct grpc {
     uint64_t certificate_delay_until_ms; /* Until then, new connections with an invalid certificate are delayed. */
     struct grpc_refusal refusals[GRPC_REFUSALS_MAX]; /* A ring buffer. */
     size_t refusal_count;
-    size_t turned_away; /* Clients that are expected back until `turned_away_until_ms`. */
-    uint64_t turned_away_until_ms;
     struct grpc_counters counters;
-    bool may_have_idle_place; /* False: a search with grpc_connection_has_idle_place would find nothing. */
-    bool draining;            /* grpc_drain was called. */
-    bool stopping;            /* grpc_stop was called. */
+    bool draining; /* grpc_drain was called. */
+    bool stopping; /* grpc_stop was called. */
     char input[GRPC_INPUT_BYTES];
     char output[GRPC_OUTPUT_BYTES + GRPC_FRAME_BYTES]; /* Shared: holds the output of one connection at a time. */
     size_t output_size;
 };
 
-#define GRPC_TOO_MANY_REQUESTS    "etcdserver: too many requests"
-#define GRPC_TOO_MANY_CONNECTIONS "grpc: too many connections"
-#define GRPC_TOO_MANY_ANONYMOUS   "etcdserver: too many requests without a token"
+#define GRPC_TOO_MANY_REQUESTS  "etcdserver: too many requests"
+#define GRPC_TOO_MANY_ANONYMOUS "etcdserver: too many requests without a token"
 
 #define GRPC_CERTIFICATE_LAPSED "etcdserver: the certificate of this connection is no longer valid; connect again"
 
 /* Returns true if a call of the method has no end of its own. */
 static inline bool grpc_method_is_stream(const struct grpc_method *method) {
     return method->streams || method->endless;
-}
-
-/* Returns true if the connection could move to the reserve, and leave its place to one with a stream. */
-static inline bool grpc_connection_has_idle_place(const struct grpc_connection *connection) {
-    return !connection->in_reserve && connection->authenticated_streams == 0;
 }
 
 /* Returns the limit on open calls that applies to a new one. Only requests can use the reserve above grpc_calls_max. */
@@ -291,16 +281,12 @@ static inline enum grpc_code grpc_code_for_retry(const struct grpc_method *metho
     return method != NULL && (method->streams || method->logs_in) ? GRPC_UNAVAILABLE : code;
 }
 
-/* -- grpc.c: the run queue, and admission -- */
+/* -- grpc.c: the run queue -- */
 
 /* Adds the connection to the run queue. It gets its turn in this run of the loop, or in the next. */
 void grpc_connection_wake(struct grpc_connection *connection);
 /* Schedules a sweep, which checks all deadlines, for `at_ms` unless an earlier one is scheduled. */
 void grpc_schedule_sweep(struct grpc *grpc, uint64_t at_ms);
-
-/* Returns true if the connection may carry streams and locks. One of the reserve first needs a place outside it, which is
- * free or that of an idle connection. */
-bool grpc_connection_admit_lasting(struct grpc_connection *connection);
 
 /* -- failover.c: GOAWAY, refused calls and outages -- */
 
@@ -318,11 +304,6 @@ uint64_t grpc_connection_sweep_drain(struct grpc_connection *connection, uint64_
 void grpc_stream_refuse(struct grpc_stream *stream, const char *reason);
 /* Sends clients away during an outage. Call it in every run. */
 void grpc_failover_turn(struct grpc *grpc);
-/* Refuses a stream or lock for which the node has no place. Many libraries try their next address only if a connection
- * fails, so the node also closes the next one that needs the reserve. */
-void grpc_stream_turn_away(struct grpc_stream *stream);
-/* Returns true once for each client that has just been turned away. */
-bool grpc_take_turned_away(struct grpc *grpc);
 /* Returns how long a new connection is held back. */
 uint64_t grpc_failover_delay_ms(const struct grpc *grpc);
 /* Returns true if this node has an outage because it knows no leader. */

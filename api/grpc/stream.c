@@ -82,7 +82,6 @@ void grpc_stream_destroy(struct grpc_stream *stream) {
     LIST_UNLINK(connection->streams, stream);
     connection->authenticated_streams -= stream->anonymous ? 0 : 1;
     connection->grpc->authenticated_streams -= stream->anonymous ? 0 : 1;
-    connection->grpc->may_have_idle_place |= grpc_connection_has_idle_place(connection);
     free(stream->text);
     free(stream);
 }
@@ -184,9 +183,6 @@ static bool check_preconditions(struct grpc_stream *stream, const struct grpc_me
         grpc_stream_refuse(stream, NULL);
     } else if (stream->connection->too_many_pings) { /* GOAWAY reports this stream as not processed. */
         grpc_stream_fail(stream, GRPC_UNAVAILABLE, "grpc: the connection is closing");
-    } else if (is_lasting && !grpc_connection_admit_lasting(stream->connection)) {
-        api_record_limit(grpc->api, LIMIT_WATCHES);
-        grpc_stream_turn_away(stream);
     } else if (!stream->anonymous && grpc->authenticated_streams > grpc_calls_limit(grpc->api, is_lasting)) {
         api_record_limit(grpc->api, LIMIT_OPEN_CALLS);
         grpc_stream_fail(stream, grpc_code_for_retry(method, GRPC_RESOURCE_EXHAUSTED), GRPC_TOO_MANY_REQUESTS);

@@ -32,7 +32,7 @@ static size_t get_lasting_max(const struct connections *connections) {
 /* Counts the lasting connections that are never closed to admit others: all except locks. */
 static size_t count_admitted(const struct connections *connections) {
     const struct api *api = connections->api;
-    return api->grpc_connections - api->grpc_reserve_connections + api->http_streams;
+    return api->grpc_connections + api->http_streams;
 }
 
 /* Counts the connections that take no space from requests. */
@@ -52,9 +52,8 @@ size_t capacity_used(const struct connections *connections) {
 size_t capacity_limit(const struct connections *connections) {
     const struct capacity *capacity = &connections->capacity;
     const size_t exempt = count_exempt(connections);
-    const size_t usual = MIN(exempt + connections->api->options.limits.connections_max, get_lasting_max(connections));
     const size_t with_reserve = MIN(exempt + capacity->reserve, capacity->sockets - 1 - (capacity->reserve / 2));
-    return MAX(usual, with_reserve);
+    return MAX(connections->api->options.limits.connections_max, with_reserve);
 }
 
 bool capacity_admits_lasting(const struct connections *connections) {
@@ -67,6 +66,10 @@ bool capacity_admits_lasting(const struct connections *connections) {
 
 bool capacity_has_excess_locks(const struct connections *connections) {
     return count_admitted(connections) + connections->locks.count > get_lasting_max(connections);
+}
+
+bool capacity_exceeds_total(const struct connections *connections) {
+    return capacity_used(connections) > get_lasting_max(connections);
 }
 
 bool capacity_exceeds_reserve(const struct connections *connections) {

@@ -140,7 +140,7 @@ void connections_close(struct connections *connections);
 
 /* Records the kind of listener for connections_add, which libmicrohttpd calls later and with only the descriptor. */
 void connections_expect(struct connections *connections, int descriptor, enum listener_kind listener);
-/* Call it for each new connection, whose socket is `descriptor`. Beyond capacity_limit, closes the connection that has been
+/* Makes room for a new connection, whose socket is `descriptor`. Beyond capacity_limit, closes the connection that has been
  * idle longest, or the one with the oldest request if far too many are busy. Never closes a peer's, or a stream. */
 void connections_make_room(struct connections *connections, int descriptor);
 /* Adds a connection that was accepted. */

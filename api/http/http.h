@@ -68,7 +68,7 @@ void http_stream(struct request *request, ssize_t (*read)(struct request *reques
 /* A place for one more stream: there are as many as --max-connections. */
 bool http_reserve_stream(struct request *request);
 void http_release_stream(struct http *http);
-/* Lets the request wait for a lock or an election. Returns false if its HTTP/2 connection has no space for that. */
+/* Lets the request wait for a lock or an election. Returns false if it came by HTTP/2, and too many calls are open. */
 bool http_admit_lock(struct request *request);
 /* request_due is called after so many milliseconds. */
 void http_set_due(struct request *request, uint64_t milliseconds);

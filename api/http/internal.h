@@ -86,8 +86,7 @@ struct api {
     uint64_t started_wall_ms; /* Start time by the wall clock, which may have been set since. */
     unsigned downloads;       /* Snapshot downloads in progress: each holds a file open. */
 
-    size_t http_streams;             /* Responses by HTTP that have no end, such as watches. */
-    size_t grpc_reserve_connections; /* The share of `grpc_connections` that may carry no streams (capacity.h). */
+    size_t http_streams; /* Responses by HTTP that have no end, such as watches. */
 
     uint64_t tokens_generation;          /* Version of the token file against which open requests were last checked. */
     uint64_t users_version;              /* The same for etcd's users; 0: Auth is disabled. */

@@ -35,7 +35,7 @@ HTTP_STREAMS += [("GET", path, {"if-none-match": "*"}, b"") for path in ("/v1/kv
 HTTP_STREAMS += [encode_call(*item, False) for item in WATCHES.items()]
 HTTP_LOCKS = [encode_call(*item, False) for item in LOCKS.items()]
 GRPC_STREAMS = [encode_call(*item, True) for item in {**WATCHES, **LOCKS, "Lease/LeaseKeepAlive": {"ID": 1}}.items()]
-HTTP_WATCH, GRPC_WATCH, GRPC_LOCK = HTTP_STREAMS[0], GRPC_STREAMS[0], GRPC_STREAMS[len(WATCHES)]
+HTTP_WATCH, GRPC_WATCH = HTTP_STREAMS[0], GRPC_STREAMS[0]
 HEALTH = ("GET", "/healthz", {}, b"")
 # These keep the revision, so that no long poll ends.
 HTTP_WRITE, GRPC_WRITE = (encode_call("KV/DeleteRange", {"key": b"absent"}, is_grpc) for is_grpc in (False, True))
@@ -63,26 +63,26 @@ class CapacityTest(ClusterTest):
         self.streams += [call for call in calls if not call.ended]
         return sum(not call.ended for call in calls)
 
-    def check_turned_away(self, connection: Grpc, request: Request) -> None:
-        """Also connects again, as a library would. The node may close that connection."""
-        self.assertEqual(self.fill(1, lambda: connection.start(*request)), 0)
-        call = Grpc(self.client).start(*GRPC_WRITE)
-        self.client.wait(lambda: call.ended)
+    def check_closes_http2(self) -> None:
+        """The node sends no frame, so that a library regards the connection as failed, and tries another node."""
+        with socket.create_connection(("127.0.0.1", self.subject.node.port), DEADLINE) as late, contextlib.suppress(ConnectionResetError):
+            late.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
+            self.assertEqual(late.recv(1), b"")
 
     def check_served(self, call: Call) -> None:
         self.client.wait(lambda: call.ended)
         self.assertFalse(call.has_failed(), call)
 
-    def check_requests(self, count: int) -> None:
-        """So many clients at once get their responses and keep their connections, two of them by HTTP/2. No stream ends for them."""
+    def check_requests(self, count: int, by_http2: int = 2) -> None:
+        """So many clients at once get their responses and keep their connections, some of them by HTTP/2. No stream ends for them."""
         connections = []
         for index in range(count):
-            connection = Grpc(self.client) if index < 2 else Http1(self.client)
-            self.check_served(connection.start_http(*HEALTH) if index < 2 else connection.start(*HEALTH))
+            connection = Grpc(self.client) if index < by_http2 else Http1(self.client)
+            self.check_served(connection.start_http(*HEALTH) if index < by_http2 else connection.start(*HEALTH))
             connections.append(connection)
         for index, connection in enumerate(connections):
             self.assertTrue(connection.is_open, index)
-            self.check_served(connection.start(*(GRPC_WRITE if index < 2 else HTTP_WRITE)))
+            self.check_served(connection.start(*(GRPC_WRITE if index < by_http2 else HTTP_WRITE)))
         self.assertEqual([str(call) for call in self.streams if call.ended], [])
 
     def test_streams_and_long_polls(self) -> None:
@@ -90,10 +90,10 @@ class CapacityTest(ClusterTest):
         for request in HTTP_STREAMS:
             with self.subTest(request[1], version=1), self.connect() as client:
                 self.assertEqual(self.fill(MAXIMUM + 1, lambda: Http1(client).start(*request)), MAXIMUM)
-                self.check_requests(MAXIMUM)
+                self.check_requests(RESERVE + 2)
             with self.subTest(request[1], version=2), self.connect() as client:
                 self.assertEqual(self.fill(MAXIMUM + 1, lambda: client.connect(Grpc).start_http(*request)), MAXIMUM)
-                self.check_requests(MAXIMUM - 1)
+                self.check_requests(RESERVE + 2)
 
     def test_locks_yield_only_the_reserve(self) -> None:
         self.start()
@@ -109,24 +109,38 @@ class CapacityTest(ClusterTest):
         for request in GRPC_STREAMS:
             with self.subTest(request[0]), self.connect() as client:
                 self.assertEqual(self.fill(MAXIMUM, lambda: Grpc(client).start(*request)), MAXIMUM)
-                self.check_turned_away(Grpc(client), request)
-                for other in (HTTP_WATCH, *HTTP_LOCKS):
-                    self.assertEqual(self.fill(1, lambda: Grpc(client).start_http(*other)), 0)
+                self.check_closes_http2()
                 self.assertEqual(self.fill(MAXIMUM + 1, lambda: Http1(client).start(*HTTP_WATCH)), MAXIMUM)
-                self.check_requests(RESERVE)
+                self.check_served(self.streams[0].connection.start(*GRPC_WRITE))
+                self.check_requests(RESERVE, by_http2=0)
 
-    def test_connection_of_the_reserve_takes_a_free_or_idle_place_for_a_stream(self) -> None:
+    def test_new_connection_takes_a_free_or_idle_place(self) -> None:
         self.start()
         with self.connect() as client:
             self.fill(MAXIMUM, lambda: Grpc(client).start(*GRPC_WATCH))
             for free_place in (self.streams[0].connection.close, lambda: self.streams[1].connection.cancel(self.streams[1])):
-                self.check_turned_away(Grpc(client), GRPC_WATCH)
-                late = Grpc(client)
-                self.check_served(late.start(*GRPC_WRITE))
+                self.check_closes_http2()
                 free_place()
                 self.subject.settle(client)
-                self.assertEqual(self.fill(1, lambda: late.start(*GRPC_WATCH)), 1)
-            self.assertEqual(self.fill(1, lambda: self.streams[1].connection.start(*GRPC_WATCH)), 0)
+                self.assertEqual(self.fill(1, lambda: Grpc(client).start(*GRPC_WATCH)), 1)
+
+    def test_idle_connections_keep_only_the_reserve(self) -> None:
+        self.start()
+        with self.connect() as client:
+            self.fill(MAXIMUM, lambda: Http1(client).start(*HTTP_WATCH))
+            calls = []
+            for _ in range(MAXIMUM):
+                calls.append(Http1(client).start(*HEALTH))
+                self.check_served(calls[-1])
+            self.subject.settle(client)
+            self.assertLessEqual(sum(call.connection.is_open for call in calls), RESERVE)
+
+    def test_grpc_clients_spare_idle_connections_within_the_total(self) -> None:
+        self.start()
+        with self.connect() as client:
+            self.check_requests(2 * RESERVE, by_http2=0)
+            self.assertEqual(self.fill(MAXIMUM, lambda: Grpc(client).start(*GRPC_WATCH)), MAXIMUM)
+            self.assertEqual(sum(connection.is_open for connection in client.connections), MAXIMUM + 2 * RESERVE)
 
     def test_streams_leave_open_calls_for_requests(self) -> None:
         self.start()
@@ -135,7 +149,8 @@ class CapacityTest(ClusterTest):
                 self.streams += [connection.start(*GRPC_WATCH) for _ in range(CALLS_MAX // 2)]
             client.wait(lambda: all(call.headers for call in self.streams))
             self.assertEqual(self.fill(1, lambda: connection.start(*GRPC_WATCH)), 0)
-            self.assertEqual(self.fill(1, lambda: connection.start_http(*HTTP_WATCH)), 0)
+            for request in (HTTP_WATCH, *HTTP_LOCKS):
+                self.assertEqual(self.fill(1, lambda: connection.start_http(*request)), 0)
             self.check_served(connection.start_http(*HTTP_WRITE))
             self.check_requests(RESERVE)
 
@@ -150,8 +165,8 @@ class CapacityTest(ClusterTest):
             for _ in range(56):  # These must yield their descriptors.
                 self.check_served(Http1(client).start(*HEALTH))
             self.assertEqual(self.fill(56, lambda: Grpc(client).start(*GRPC_WATCH)), 56)
-            self.check_turned_away(Grpc(client), GRPC_LOCK)
-            self.check_requests(10)
+            self.check_closes_http2()
+            self.check_requests(10, by_http2=0)
 
     def test_little_memory(self) -> None:
         self.start(2000, 64 * MIB)
@@ -164,7 +179,7 @@ class CapacityTest(ClusterTest):
                 self.streams.append(call)
             self.assertEqual(call.headers.get(":status"), "429")
             self.assertGreater(len(self.streams), 200)
-            self.check_requests(6)
+            self.check_requests(6, by_http2=0)
 
     def test_tls_beside_peers(self) -> None:
         cluster = self.cluster(3, tls=True, extra=["--max-connections", str(MAXIMUM)]).start()

@@ -351,19 +351,11 @@ START_TEST(with_few_descriptors_grpc_gets_three_quarters_and_leaves_space_for_ot
         callers[i] = caller_open(harness);
         caller_await_bytes(callers[i], caller_begin(callers[i], "/test.Echo/Stream", "a", 1, false, NULL, NULL), 6);
     }
-    struct caller *late = caller_open(harness);
-    check_call(late, "/test.Echo/One", "hello", "0", "hello");
-    caller_await(late, caller_begin(late, "/test.Echo/Stream", "a", 1, false, NULL, NULL));
-    ck_assert(late->got_goaway);
-    int returning = client_open(harness);
-    client_send(harness, returning, preface, sizeof preface - 1);
-    ck_assert(client_sees_end(harness, returning));
-    close(returning);
-    struct caller *other = caller_open(harness);
-    check_call(other, "/test.Echo/One", "hello", "0", "hello");
-    caller_close(other);
-    caller_close(late);
-    check_limit_hits(harness, LIMIT_WATCHES, 1);
+    int rejected = client_open(harness);
+    client_send(harness, rejected, preface, sizeof preface - 1);
+    ck_assert(client_sees_end(harness, rejected));
+    close(rejected);
+    check_limit_hits(harness, LIMIT_CONNECTIONS, 1);
     while (capacity_admits_lasting(http_connections(harness->api->http))) {
         harness->api->http_streams++;
     }
