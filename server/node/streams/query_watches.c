@@ -264,7 +264,7 @@ static struct query_watches_watch *find_open(const struct query_watches_topic *t
 static void begin_rest(struct node *node, struct query_watches_run run, uint64_t duration_ms) {
     struct query_watches *watches = node->query_watches;
     struct topic_pacing *pacing = run.topic != NULL ? &run.topic->pacing : NULL;
-    struct paced_run paced = {.duration_ms = duration_ms, .was_wanted = run.was_wanted};
+    struct paced_run paced = {.duration_ms = duration_ms, .was_wanted = run.was_wanted, .is_refresh = run.is_refresh};
     if (pacing != NULL && pacing->slow_ms > 0) {
         for (size_t i = 0; i < watches->count; i++) {
             paced.slow_turns_ms += watch_pacing_slow_turn_ms(&watches->list[i]->pacing, node->now_ms);
@@ -306,10 +306,10 @@ static void on_query_end(struct node *node, uint64_t ticket, const struct query_
     }
 }
 
-static void run_query(struct node *node, struct query_watches_topic *topic) {
+static void run_query(struct node *node, struct query_watches_topic *topic, bool is_refresh) {
     struct query_watches *watches = node->query_watches;
     const struct query_watches_run pending = watches->run; /* A query of a service's keys may overtake it. */
-    watches->run = (struct query_watches_run){topic, topic->wanted, watches->laps};
+    watches->run = (struct query_watches_run){topic, topic->wanted || is_refresh, is_refresh, watches->laps};
     watches->reads++;
     topic->wanted = false;
     watch_pacing_begin_run(&topic->pacing);
@@ -323,6 +323,16 @@ static void run_query(struct node *node, struct query_watches_topic *topic) {
 
 bool query_watches_go_first(const struct node *node) {
     return node->query_watches->is_blocked && !queries_was_watched(node);
+}
+
+/* Returns the time that a round has taken. A service's queries do not block the node, so a long round was a stall. */
+static uint64_t measure_round_us(const struct node *node, uint64_t begun_us) {
+    const uint64_t spent_us = node_metrics_now_us(node) - begun_us;
+    return node->is_service ? MIN(spent_us, OPERATION_SLOW_MS * UINT64_C(1000)) : spent_us;
+}
+
+static bool has_budget(uint64_t spent_us, uint64_t slice) {
+    return spent_us < APPLIER_TURN_US && !work_slice_is_over(slice);
 }
 
 /* -- Polling -- */
@@ -351,28 +361,58 @@ static void poll_topic(struct node *node, struct query_watches_topic *topic) {
     } else if (queries_must_wait(node, &topic->query)) {
         topic->wanted = true;
     } else {
-        run_query(node, topic);
+        run_query(node, topic, false);
     }
 }
 
-/* Requests the results whose refresh is due, or all of them for a new process, which may have other code. */
-static void request_refreshes(struct node *node) {
+/* -- Refreshes -- */
+
+/* Makes all refreshes due for a new process, which may have other code. */
+static void check_process(struct node *node) {
     struct query_watches *watches = node->query_watches;
     if (watches->starts != node->service_program->starts) {
         watches->starts = node->service_program->starts;
         for (size_t i = 0; i < watches->count; i++) {
             if (watches->list[i]->checked != 0) {
-                watch_pacing_force_refresh(&watches->pacing, &watches->list[i]->pacing, node->now_ms);
+                watch_pacing_set_refresh(&watches->pacing, &watches->list[i]->pacing, node->now_ms);
             }
         }
     }
-    if (watch_pacing_begin_refreshes(&watches->pacing, node->now_ms)) {
-        for (size_t i = 0; i < watches->count; i++) {
-            if (watch_pacing_take_refresh(&watches->pacing, &watches->list[i]->pacing, node->now_ms)) {
-                request_result(watches->list[i], watches);
-            }
+}
+
+static void refresh_topic(struct node *node, struct query_watches_topic *topic) {
+    struct query_watches *watches = node->query_watches;
+    if (queries_must_wait(node, &topic->query)) {
+        watch_pacing_set_refresh(&watches->pacing, &topic->pacing, node->now_ms + NODE_QUERY_WATCH_PAUSE_MS);
+        return;
+    }
+    watch_pacing_record_poll(&topic->pacing, node->now_ms);
+    run_query(node, topic, true);
+    if (topic->wanted) {
+        request_result(topic, watches);
+    }
+}
+
+/* Continues the sweep for due refreshes, until a query is pending or the turn's time budget is spent. */
+static void refresh_topics(struct node *node) {
+    struct query_watches *watches = node->query_watches;
+    struct watch_pacing *pacing = &watches->pacing;
+    if (node->now_ms < watch_pacing_next_refresh_ms(pacing)) {
+        return;
+    }
+    const uint64_t begun_us = node_metrics_now_us(node);
+    const uint64_t slice = work_done;
+    uint64_t spent_us = 0;
+    watches->is_blocked |= queries_is_pending(node);
+    watch_pacing_begin_refreshes(pacing, watches->count);
+    while (pacing->unswept > 0 && !watches->is_blocked && has_budget(spent_us, slice)) {
+        struct query_watches_topic *topic = watches->list[--pacing->unswept];
+        if (watch_pacing_take_refresh(pacing, &topic->pacing, node->now_ms)) {
+            refresh_topic(node, topic);
+            spent_us = measure_round_us(node, begun_us);
         }
     }
+    watch_pacing_end_refreshes(pacing, spent_us, node->now_ms);
 }
 
 /* -- The turn -- */
@@ -421,12 +461,13 @@ static void poll_topics(struct node *node) {
     uint64_t begun_us = node_metrics_now_us(node);
     uint64_t spent_us = 0;
     uint64_t slice = work_done;
+    const bool overtakes_rest = node->now_ms < watches->pacing.rest_ms;
     const bool has_new_entries = watches->polled_index != node->applier.applied.index;
     size_t begin = watch_pacing_begin_round(&watches->pacing, has_new_entries, node->now_ms);
     size_t count = watches->count - begin; /* Topics that callbacks add wait for the next round. */
     size_t first = *get_cursor(node) < count ? *get_cursor(node) : 0;
     watches->polled_index = node->applier.applied.index;
-    for (size_t i = 0; i < count && spent_us < APPLIER_TURN_US && !work_slice_is_over(slice); i++) {
+    for (size_t i = 0; i < count && has_budget(spent_us, slice); i++) {
         struct query_watches_topic *topic = watches->list[begin + ((first + i) % count)];
         if (!is_due(topic, watches->polled_index) || node->now_ms < next_poll_ms(node, topic)) {
             continue;
@@ -438,9 +479,11 @@ static void poll_topics(struct node *node) {
         size_t *cursor = get_cursor(node);
         poll_topic(node, topic);
         move_cursor(watches, cursor, (first + i + 1) % count);
-        spent_us = node_metrics_now_us(node) - begun_us;
+        spent_us = measure_round_us(node, begun_us);
     }
-    watch_pacing_end_round(&watches->pacing, spent_us, node->now_ms);
+    if (!overtakes_rest) {
+        watch_pacing_end_round(&watches->pacing, spent_us, node->now_ms);
+    }
     plan_round(node);
 }
 
@@ -518,25 +561,40 @@ static bool is_round_due(const struct node *node) {
     return watches->pacing.is_behind || watches->polled_index != node->applier.applied.index;
 }
 
+/* Polls and refreshes take turns at going first, so that neither starves while the program is always busy. */
+static void run_due_queries(struct node *node) {
+    struct query_watches *watches = node->query_watches;
+    const bool polls_first = watches->run.is_refresh;
+    if (!polls_first) {
+        refresh_topics(node);
+    }
+    if (is_round_due(node) && node->now_ms >= watches->pacing.next_ms) {
+        poll_topics(node);
+    }
+    if (polls_first) {
+        refresh_topics(node);
+    }
+    if (is_round_due(node)) {
+        node_wake(node, watches->pacing.next_ms);
+    }
+    if (!watches->is_blocked) {
+        node_wake(node, watch_pacing_next_refresh_ms(&watches->pacing));
+    }
+}
+
 void query_watches_turn(struct node *node) {
     struct query_watches *watches = node->query_watches;
     if (watches->count == 0) {
         return;
     }
     bool readable = check_state(node) && !own_membership_is_removed(node);
-    request_refreshes(node);
+    check_process(node);
     if (watches->is_blocked && !queries_is_pending(node)) {
         watches->is_blocked = false;
         watch_pacing_request_round(&watches->pacing, node->now_ms);
     }
-    if (readable && is_round_due(node) && node_is_due(node, watches->pacing.next_ms)) {
-        poll_topics(node);
-        if (is_round_due(node)) {
-            node_wake(node, watches->pacing.next_ms); /* The round left topics that are still due. */
-        }
-    }
-    if (watches->pacing.refresh_ms != 0) {
-        node_wake(node, watches->pacing.refresh_ms);
+    if (readable) {
+        run_due_queries(node);
     }
     end_unservable_watches(node);
     free_gone(watches);

@@ -64,7 +64,8 @@ struct query_watches_topic {
 
 struct query_watches_run {
     struct query_watches_topic *topic; /* NULL if no query runs, or if its topic has lost all watches. */
-    bool was_wanted;
+    bool was_wanted;                   /* A refresh counts as wanted. */
+    bool is_refresh;
     uint64_t lap;
 };
 

@@ -28,6 +28,7 @@ void watch_pacing_request_round(struct watch_pacing *pacing, uint64_t now_ms) {
 void watch_pacing_remove(struct watch_pacing *pacing, size_t at, size_t count) {
     /* The topic that has moved may be due, unless all were settled. */
     pacing->settled = pacing->settled > count ? count : MIN(at, pacing->settled);
+    pacing->unswept = MIN(pacing->unswept, count);
 }
 
 size_t watch_pacing_begin_round(struct watch_pacing *pacing, bool has_new_entries, uint64_t now_ms) {
@@ -74,6 +75,9 @@ void watch_pacing_end_run(struct watch_pacing *pacing, struct topic_pacing *topi
     if (!is_slow && !run.was_wanted) {
         pacing->rest_ms = MAX(pacing->rest_ms, end_ms);
     }
+    if (run.is_refresh) {
+        pacing->refresh_rest_ms = MAX(pacing->refresh_rest_ms, end_ms);
+    }
     if (topic == NULL) {
         return;
     }
@@ -91,38 +95,41 @@ uint64_t watch_pacing_slow_turn_ms(const struct topic_pacing *topic, uint64_t no
 
 /* -- Refreshes -- */
 
-static void set_refresh(struct watch_pacing *pacing, struct topic_pacing *topic, uint64_t refresh_ms) {
+void watch_pacing_set_refresh(struct watch_pacing *pacing, struct topic_pacing *topic, uint64_t refresh_ms) {
     topic->refresh_ms = refresh_ms;
     pacing->refresh_ms = pacing->refresh_ms != 0 ? MIN(pacing->refresh_ms, refresh_ms) : refresh_ms;
 }
 
-/* Clears a time that has come, and returns true if it did. */
-static bool take_if_due(uint64_t *refresh_ms, uint64_t now_ms) {
-    if (*refresh_ms == 0 || now_ms < *refresh_ms) {
-        return false;
-    }
-    *refresh_ms = 0;
-    return true;
-}
-
 void watch_pacing_plan_refresh(struct watch_pacing *pacing, struct topic_pacing *topic, size_t at, uint64_t now_ms) {
     if (topic->refresh_ms == 0) {
-        set_refresh(pacing, topic, now_ms + REFRESH_MS_MIN + (at * REFRESH_STRIDE_MS % REFRESH_SPREAD_MS));
+        watch_pacing_set_refresh(pacing, topic, now_ms + REFRESH_MS_MIN + (at * REFRESH_STRIDE_MS % REFRESH_SPREAD_MS));
     }
 }
 
-void watch_pacing_force_refresh(struct watch_pacing *pacing, struct topic_pacing *topic, uint64_t now_ms) {
-    set_refresh(pacing, topic, now_ms);
+uint64_t watch_pacing_next_refresh_ms(const struct watch_pacing *pacing) {
+    if (pacing->unswept > 0) {
+        return pacing->refresh_rest_ms;
+    }
+    return pacing->refresh_ms != 0 ? MAX(pacing->refresh_ms, pacing->refresh_rest_ms) : UINT64_MAX;
 }
 
-bool watch_pacing_begin_refreshes(struct watch_pacing *pacing, uint64_t now_ms) {
-    return take_if_due(&pacing->refresh_ms, now_ms);
+void watch_pacing_begin_refreshes(struct watch_pacing *pacing, size_t count) {
+    if (pacing->unswept == 0) {
+        pacing->unswept = count;
+        pacing->refresh_ms = 0;
+    }
+}
+
+void watch_pacing_end_refreshes(struct watch_pacing *pacing, uint64_t spent_us, uint64_t now_ms) {
+    pacing->refresh_rest_ms = now_ms + (REST_FACTOR * spent_us / 1000);
 }
 
 bool watch_pacing_take_refresh(struct watch_pacing *pacing, struct topic_pacing *topic, uint64_t now_ms) {
-    const bool is_due = take_if_due(&topic->refresh_ms, now_ms);
-    if (topic->refresh_ms != 0) {
-        set_refresh(pacing, topic, topic->refresh_ms);
+    if (topic->refresh_ms > now_ms) {
+        watch_pacing_set_refresh(pacing, topic, topic->refresh_ms);
+        return false;
     }
+    const bool is_due = topic->refresh_ms != 0;
+    topic->refresh_ms = 0;
     return is_due;
 }

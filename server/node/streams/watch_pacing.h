@@ -2,9 +2,11 @@
  *
  * A round polls the topics that are due. Then all topics rest for three times as long, as they do after a quick query that
  * has lasted across turns. A slow query rests alone, so a quick one waits only while a slow one runs. A wanted topic, whose
- * result a watcher waits for, skips every rest.
+ * result a watcher waits for, skips every rest. A round during a rest does not extend it, or it might never end.
  *
- * A query may have read a clock or a file. So it is refreshed within 30 s of a change that does not seem to concern it. */
+ * A query may have read a clock or a file. So a refresh is due within 30 s of a change that does not seem to concern it.
+ * A sweep runs the due refreshes, from the last topic to the first, so that a removal hides none. Refreshes have a rest of
+ * their own, which does not hold changed topics back. */
 #ifndef RAFTD_WATCH_PACING_H
 #define RAFTD_WATCH_PACING_H
 
@@ -20,18 +22,21 @@ struct topic_pacing {
 };
 
 struct watch_pacing {
-    bool is_behind;      /* Some topic is due and has not been polled yet. */
-    size_t settled;      /* The number of first topics that rounds skip, until `settled_ms` or the next entry. */
-    uint64_t settled_ms; /* The earliest time for a poll of a settled topic that is due. */
-    uint64_t next_ms;    /* The earliest time for the next round. */
-    uint64_t rest_ms;    /* The end of the rest of all topics. */
-    uint64_t refresh_ms; /* No topic has an earlier refresh; 0 if none has one. */
+    bool is_behind;           /* Some topic is due and has not been polled yet. */
+    size_t settled;           /* The number of first topics that rounds skip, until `settled_ms` or the next entry. */
+    uint64_t settled_ms;      /* The earliest time for a poll of a settled topic that is due. */
+    uint64_t next_ms;         /* The earliest time for the next round. */
+    uint64_t rest_ms;         /* The end of the rest of all topics. */
+    uint64_t refresh_ms;      /* No topic has an earlier refresh; 0 if none has one. It omits unswept topics. */
+    uint64_t refresh_rest_ms; /* The end of the rest between refreshes. */
+    size_t unswept;           /* The number of first topics that the sweep has yet to visit. */
 };
 
 /* A run of a query that has ended. */
 struct paced_run {
     uint64_t duration_ms;   /* Its time across turns. */
-    bool was_wanted;        /* It has not waited for a rest, so it earns none. Refreshes would hold changed topics back. */
+    bool was_wanted;        /* It has not waited for a rest, so it earns none. */
+    bool is_refresh;        /* It delays the next refresh, even if it was wanted. */
     uint64_t slow_turns_ms; /* The sum of watch_pacing_slow_turn_ms, if the topic's previous run was slow; otherwise 0. */
 };
 
@@ -69,10 +74,14 @@ uint64_t watch_pacing_slow_turn_ms(const struct topic_pacing *topic, uint64_t no
 
 /* Plans a refresh of the topic at position `at`, unless it has one. */
 void watch_pacing_plan_refresh(struct watch_pacing *pacing, struct topic_pacing *topic, size_t at, uint64_t now_ms);
-/* Moves the topic's refresh to now. */
-void watch_pacing_force_refresh(struct watch_pacing *pacing, struct topic_pacing *topic, uint64_t now_ms);
-/* Returns true if a refresh may be due. The caller must then call watch_pacing_take_refresh for each topic. */
-bool watch_pacing_begin_refreshes(struct watch_pacing *pacing, uint64_t now_ms);
+/* Moves the topic's refresh to the given time. */
+void watch_pacing_set_refresh(struct watch_pacing *pacing, struct topic_pacing *topic, uint64_t refresh_ms);
+/* Returns the earliest time for a round of refreshes, or UINT64_MAX if none is planned. */
+uint64_t watch_pacing_next_refresh_ms(const struct watch_pacing *pacing);
+/* Begins a sweep unless one is unfinished. The caller counts `unswept` down, and takes the refresh of each topic. */
+void watch_pacing_begin_refreshes(struct watch_pacing *pacing, size_t count);
+/* Begins the rest after a round of refreshes. */
+void watch_pacing_end_refreshes(struct watch_pacing *pacing, uint64_t spent_us, uint64_t now_ms);
 /* Returns true, once, if the topic's refresh is due. */
 bool watch_pacing_take_refresh(struct watch_pacing *pacing, struct topic_pacing *topic, uint64_t now_ms);
 

@@ -126,7 +126,7 @@ START_TEST(any_change_reruns_a_query_within_30_s) {
 }
 END_TEST
 
-START_TEST(a_slow_refresh_is_followed_by_no_rest) {
+START_TEST(a_changed_query_does_not_wait_for_the_rest_after_a_refresh) {
     add_watch(&first, WATCH("{}"), NULL);
     add_watch(&second, "{\"get\":[\"a\"],\"reads\":{\"keys\":[\"a\"]}}", NULL);
     change(STORE("a", "1"));
@@ -493,6 +493,123 @@ START_TEST(a_query_of_a_client_goes_before_the_next_watch) {
 }
 END_TEST
 
+static void restart_program(void) {
+    runner_clear(&cluster_node(cluster, follower)->service_program->runner);
+}
+
+/* In run 0 the refreshes follow a new process, in run 1 an unrelated change. */
+START_TEST(a_refresh_delays_the_next_one) {
+    watch_ranks(RANKS);
+    if (_i == 0) {
+        restart_program();
+    } else {
+        change(STORE("b", "1"));
+        cluster_run(cluster, 9000);
+    }
+    for (size_t i = 1; i <= RANKS; i++) {
+        finish_run(2000);
+        cluster_run(cluster, 5900);
+        ck_assert_uint_eq(count_runs(), RANKS + i);
+    }
+}
+END_TEST
+
+START_TEST(watches_that_end_during_a_sweep_hide_no_refresh) {
+    watch_ranks(RANKS);
+    restart_program();
+    finish_run(100);
+    node_cancel(cluster_node(cluster, follower), ranks[1].ticket);
+    node_cancel(cluster_node(cluster, follower), ranks[2].ticket);
+    cluster_settle(cluster);
+    ck_assert_uint_eq(cluster_node(cluster, follower)->query_watches->pacing.unswept, RANKS - 2);
+    echo.holds_queries = false;
+    cluster_run(cluster, 310);
+    ck_assert_uint_eq(count_runs(), RANKS + RANKS - 2);
+}
+END_TEST
+
+START_TEST(a_refresh_is_repeated_until_its_result_is_sent) {
+    struct account account = {.size = 1 << 20};
+    struct account_client *client = account_add_client(&account, NULL, NULL);
+    struct charge unread = charge_open(client, CHARGE_RESPONSE);
+    add_watch(&first, WATCH("{}"), client);
+    change(expand_text(STORE("a", "\"*\""), ACCOUNT_TINY_BYTES));
+    charge_set(&unread, account.size);
+    cluster_run(cluster, 11000);
+    ck_assert_str_eq(first.result, MISSING);
+    charge_close(&unread);
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert_str_ne(first.result, MISSING);
+    node_cancel(cluster_node(cluster, follower), first.ticket);
+    account_remove_client(client);
+}
+END_TEST
+
+/* Each query of a client outlasts both rests. */
+START_TEST(refreshes_and_changed_queries_take_turns_in_a_busy_program) {
+    add_watch(&first, WATCH("{\"keys\":[\"b\"]}"), NULL);
+    watch_ranks(RANKS);
+    restart_program();
+    await_run();
+    for (size_t i = 0; i < RANKS; i++) {
+        ck_assert(cluster_node(cluster, follower)->query_watches->run.is_refresh == (i % 2 == 0));
+        struct client *query = QUERY(cluster, follower, .text = HELD_READ);
+        finish_run(HEARTBEAT_MS);
+        change(i % 2 == 0 ? STORE("b", "1") : STORE("b", "2"));
+        finish_run(4 * HEARTBEAT_MS);
+        ck_assert_uint_eq(query->answers, 1);
+    }
+}
+END_TEST
+
+static uint32_t handler_ms;
+
+static void spend_time(void) {
+    echo.now_ms += handler_ms;
+}
+
+/* Lets the next handler take this long within a turn. */
+static void delay_next_handler(uint32_t duration_ms) {
+    handler_ms = duration_ms;
+    echo.in_handler = spend_time;
+}
+
+START_TEST(a_refresh_within_a_turn_delays_the_next_one) {
+    watch_ranks(RANKS);
+    restart_program();
+    finish_run(100);
+    echo.holds_queries = false;
+    delay_next_handler(100);
+    cluster_run(cluster, 590);
+    ck_assert_uint_eq(count_runs(), RANKS + 2);
+    cluster_run(cluster, 20);
+    ck_assert_uint_eq(count_runs(), RANKS + RANKS);
+}
+END_TEST
+
+START_TEST(new_watches_do_not_extend_a_rest) {
+    add_watch(&first, WATCH_A, NULL);
+    for (size_t i = 0; i < 10; i++) {
+        delay_next_handler(HEARTBEAT_MS);
+        open_and_close_watch();
+        if (i == 0) {
+            change(STORE("a", "1"));
+            ck_assert_str_eq(first.result, MISSING);
+        }
+    }
+    ck_assert_str_eq(first.result, FOUND("1"));
+}
+END_TEST
+
+START_TEST(a_stall_within_a_round_earns_only_a_short_rest) {
+    delay_next_handler(3000);
+    add_watch(&first, WATCH_A, NULL);
+    change(STORE("a", "1"));
+    cluster_run(cluster, 1000);
+    ck_assert_str_eq(first.result, FOUND("1"));
+}
+END_TEST
+
 /* Declares the operation, and returns its delays of watches. */
 static const struct operation_incidents *declare_rank(void) {
     struct operation_stats *stats = node_get_operation_stats(cluster_node(cluster, follower));
@@ -558,7 +675,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, a_change_during_the_query_counts_if_it_was_read, 0, 2);
     tcase_add_loop_test(tcase, an_overflow_of_the_journal_hides_no_change, 0, 2);
     tcase_add_test(tcase, any_change_reruns_a_query_within_30_s);
-    tcase_add_test(tcase, a_slow_refresh_is_followed_by_no_rest);
+    tcase_add_test(tcase, a_changed_query_does_not_wait_for_the_rest_after_a_refresh);
     tcase_add_test(tcase, a_quick_query_does_not_wait_for_the_rest_of_a_slow_one);
     tcase_add_loop_test(tcase, a_query_waits_for_other_slow_ones_only_if_it_is_slow_twice, 0, 2);
     tcase_add_loop_test(tcase, a_watch_ends_only_at_the_second_timeout_in_a_row, 0, 2);
@@ -580,6 +697,13 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_large_result_waits_until_the_client_has_read_its_responses);
     tcase_add_loop_test(tcase, a_watch_that_overtakes_others_does_not_cost_them_their_turn, 0, 2);
     tcase_add_test(tcase, a_query_of_a_client_goes_before_the_next_watch);
+    tcase_add_loop_test(tcase, a_refresh_delays_the_next_one, 0, 2);
+    tcase_add_test(tcase, watches_that_end_during_a_sweep_hide_no_refresh);
+    tcase_add_test(tcase, a_refresh_is_repeated_until_its_result_is_sent);
+    tcase_add_test(tcase, refreshes_and_changed_queries_take_turns_in_a_busy_program);
+    tcase_add_test(tcase, a_refresh_within_a_turn_delays_the_next_one);
+    tcase_add_test(tcase, new_watches_do_not_extend_a_rest);
+    tcase_add_test(tcase, a_stall_within_a_round_earns_only_a_short_rest);
     tcase_add_loop_test(tcase, quick_queries_that_take_long_in_one_lap_are_an_incident, 0, sizeof laps / sizeof *laps);
     tcase_add_test(tcase, new_watches_hide_no_incident);
     tcase_add_test(tcase, first_results_are_no_incident);

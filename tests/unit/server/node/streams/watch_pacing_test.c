@@ -107,14 +107,16 @@ START_TEST(each_refresh_comes_once_at_its_own_time_unless_the_query_has_run) {
         watch_pacing_plan_refresh(&pacing, &topics[i], i, NOW + 1);
     }
     watch_pacing_begin_run(&topics[3]);
-    watch_pacing_force_refresh(&pacing, &topics[4], NOW + 1);
+    watch_pacing_set_refresh(&pacing, &topics[4], NOW + 1);
     size_t scans = 0;
     for (uint64_t now_ms = NOW + 1; now_ms < NOW + 60000; now_ms++) {
-        if (!watch_pacing_begin_refreshes(&pacing, now_ms)) {
+        if (now_ms < watch_pacing_next_refresh_ms(&pacing)) {
             continue;
         }
         scans++;
-        for (size_t i = 0; i < TOPICS; i++) {
+        watch_pacing_begin_refreshes(&pacing, TOPICS);
+        while (pacing.unswept > 0) {
+            const size_t i = --pacing.unswept;
             ck_assert(watch_pacing_take_refresh(&pacing, &topics[i], now_ms) == (now_ms == expected_ms[i]));
         }
     }
