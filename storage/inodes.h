@@ -10,6 +10,7 @@
 
 enum {
     INODES_SCARCE = 100000, /* With fewer free inodes, the node holds its reserve. */
+    INODES_FEW = 128,       /* With fewer, it counts the files of its log. */
     INODES_KEPT = 64,       /* With fewer, it stores no commands. LevelDB writes new tables before it removes old ones. */
     INODES_SLACK = 16,      /* With fewer, LevelDB might not open again. */
     INODES_RESERVE = 32     /* INODES_SLACK of these are only for the log. */

@@ -10,11 +10,15 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-enum { UNIT_BYTES = 512 /* Of st_blocks. */ };
+enum {
+    UNIT_BYTES = 512, /* Of st_blocks. */
+    BRIEF_SHORTAGE_US = 60000000
+};
 
 bool ballast_is_whole(int directory, uint64_t size) {
     struct stat status;
@@ -108,7 +112,8 @@ void space_let_go(struct space *space) {
 
 void space_open(struct space *space, int directory, space_measure measure) {
     int volume = open_volume(directory);
-    *space = (struct space){.directory = directory, .measure = measure, .loose = volume >= 0};
+    *space =
+        (struct space){.directory = directory, .measure = measure, .loose = volume >= 0, .fewest_log_files = UINT64_MAX};
     file_close(volume);
     uint64_t free_bytes = 0;
     uint64_t total_bytes = 0;
@@ -152,13 +157,43 @@ static bool is_transient(int error) {
     return error == EMFILE || error == ENFILE || error == ENOMEM || error == EINTR;
 }
 
-/* Returns true if too few inodes are free for commands. Holds the reserve if they are scarce. */
-static bool check_inode_shortage(const struct space *space) {
+static void add_log_file(void *context, int directory, const char *name) {
+    uint64_t *count = context;
+    (void)directory;
+    if (fnmatch("*.ldb", name, 0) == 0 || fnmatch("*.log", name, 0) == 0) {
+        (*count)++;
+    }
+}
+
+/* Records in `room` whether too few inodes are free for commands. Holds the reserve if they are scarce.
+ *
+ * If a cut of the log would end the shortage, it counts as a lack of space, so that the node makes that cut. But the cut
+ * also ends an undo. So unless the log has itself taken some of the last inodes, other programs get time to free theirs. */
+static void check_inodes(struct space *space, struct storage_room *room) {
     uint64_t count = count_free_inodes(space->directory, 0);
     if (count < INODES_SCARCE) {
         count = count_free_inodes(space->directory, inodes_hold(space->directory));
     }
-    return count < INODES_KEPT + (space->room.lacks_inodes ? INODES_SLACK : 0U);
+    if (count >= INODES_FEW) {
+        space->fewest_log_files = UINT64_MAX;
+        return;
+    }
+    uint64_t log_files = 0;
+    (void)file_each_name(space->directory, DIRECTORY_DATABASE, add_log_file, &log_files);
+    space->fewest_log_files = MIN(space->fewest_log_files, log_files);
+
+    const uint64_t time_us = now_us(CLOCK_MONOTONIC_COARSE);
+    if (!space->room.lacks_inodes) {
+        space->spare_log_until_us = log_files > space->fewest_log_files ? 0 : time_us + BRIEF_SHORTAGE_US;
+    }
+    const bool spares_log = time_us < space->spare_log_until_us;
+    room->lacks_inodes = count < INODES_KEPT + (space->room.lacks_inodes && spares_log ? INODES_SLACK : 0U);
+    if (room->lacks_inodes) {
+        room->for_entries = 0;
+        if (!spares_log && count + log_files > INODES_KEPT) { /* One file always stays. */
+            room->for_commands = 0;
+        }
+    }
 }
 
 void space_look(struct space *space, struct storage_room *out_room) {
@@ -179,7 +214,6 @@ void space_look(struct space *space, struct storage_room *out_room) {
         error = hold_ballast(space, &limits, free_bytes);
         space->measure(space->directory, &free_bytes, &total_bytes);
     }
-    const bool lacks_inodes = check_inode_shortage(space);
     bool is_loose = space->loose || error != 0;
     uint64_t wanted = limits.kept + limits.slack + (is_loose ? limits.ballast : 0);
     /* Once full, a little more, so that the answer does not change with every file that LevelDB makes and removes. */
@@ -191,10 +225,7 @@ void space_look(struct space *space, struct storage_room *out_room) {
         .for_entries = free_bytes > limits.kept ? free_bytes - limits.kept : 0,
         .error = is_transient(error) ? 0 : error,
     };
-    if (lacks_inodes) {
-        out_room->lacks_inodes = true;
-        out_room->for_entries = 0;
-    }
+    check_inodes(space, out_room);
     space->room = *out_room;
     space->ample_until_us =
         out_room->for_commands >= SPACE_AMPLE_BYTES ? now_us(CLOCK_MONOTONIC_COARSE) + UINT64_C(1000) * SPACE_AMPLE_MS : 0;

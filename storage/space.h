@@ -32,6 +32,9 @@ struct space {
     struct storage_room room; /* At the last look. */
     uint64_t ample_until_us;  /* Until then there is plenty of it, by the monotonic clock. */
     bool loose; /* No space can be set aside for the log (ZFS, NFS, a volume of its own): as much is left free instead. */
+
+    uint64_t fewest_log_files;   /* The lowest number since inodes have nearly run out; UINT64_MAX if they have not. */
+    uint64_t spare_log_until_us; /* Until then, a lack of inodes does not cost the node its log. */
 };
 
 /* Lets the ballast go when the start, which writes too, might not fit otherwise. Before LevelDB is opened. */

@@ -1,11 +1,13 @@
 /* tests/cluster/full_disk_test.py has the file systems that really run out of inodes. */
 #include "storage/inodes.h"
 
+#include "storage/directory.h"
 #include "storage/space.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/storage/fixture.h"
 
 #include <errno.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 
 static struct statvfs reported;
@@ -45,6 +47,35 @@ START_TEST(disk_with_few_inodes_is_full_until_it_has_some_to_spare) {
         ck_assert_int_eq(space_has_slack(space.directory, space_measure_directory), steps[i].has_slack);
         ck_assert_int_eq(faccessat(space.directory, INODES_RESERVE_NAME, F_OK, 0) == 0, i > 0);
     }
+    close(space.directory);
+    fixture_destroy(&fixture);
+}
+END_TEST
+
+static struct storage_room measure_with_inodes(struct space *space, unsigned count) {
+    struct storage_room room;
+    reported.f_favail = count - INODES_RESERVE;
+    space_look(space, &room);
+    return room;
+}
+
+/* In run 0 the log takes the last inodes. In run 1 it has grown earlier, and another program takes them. */
+START_TEST(shortage_that_a_cut_would_end_counts_as_a_lack_of_space) {
+    struct fixture fixture = fixture_create();
+    struct space space;
+    space_open(&space, open(fixture.base, O_RDONLY | O_DIRECTORY), space_measure_directory);
+    ck_assert_int_eq(mkdirat(space.directory, DIRECTORY_DATABASE, 0700), 0);
+    ck_assert(!measure_with_inodes(&space, INODES_KEPT).lacks_inodes);
+    close(openat(space.directory, DIRECTORY_DATABASE "/000001.ldb", O_WRONLY | O_CREAT, 0600));
+    close(openat(space.directory, DIRECTORY_DATABASE "/000002.log", O_WRONLY | O_CREAT, 0600));
+    if (_i == 1) {
+        ck_assert(!measure_with_inodes(&space, INODES_FEW).lacks_inodes);
+        ck_assert_uint_gt(measure_with_inodes(&space, INODES_KEPT - 1).for_commands, 0);
+        space.spare_log_until_us = 1; /* The shortage lasts. */
+    }
+    ck_assert_uint_eq(measure_with_inodes(&space, INODES_KEPT - 1).for_commands, 0);
+    ck_assert_uint_gt(measure_with_inodes(&space, INODES_KEPT - 2).for_commands, 0);
+    ck_assert(!measure_with_inodes(&space, INODES_KEPT).lacks_inodes);
     close(space.directory);
     fixture_destroy(&fixture);
 }
@@ -102,6 +133,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up, NULL);
     tcase_add_test(tcase, disk_with_few_inodes_is_full_until_it_has_some_to_spare);
+    tcase_add_loop_test(tcase, shortage_that_a_cut_would_end_counts_as_a_lack_of_space, 0, 2);
     tcase_add_loop_test(tcase, meaningless_count_is_ignored, 0, 3);
     tcase_add_test(tcase, other_files_leave_the_log_its_part_of_the_reserve);
     tcase_add_loop_test(tcase, message_names_inodes_once_if_they_are_the_cause, 0, 3);
