@@ -103,10 +103,6 @@ uint64_t snapshot_policy_estimate_peak(const struct snapshot_facts *facts) {
 
 /* -- Idleness -- */
 
-bool snapshot_policy_is_large_delete(struct snapshot_options options, uint64_t before_bytes, uint64_t after_bytes) {
-    return before_bytes > after_bytes + MIN(after_bytes, snapshot_policy_get_step(options));
-}
-
 static uint64_t measure_shrinkage(const struct snapshot_facts *facts) {
     return MAX(facts->saved_state_bytes, facts->state_bytes) - facts->state_bytes;
 }

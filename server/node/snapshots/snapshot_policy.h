@@ -2,7 +2,7 @@
  *
  * `raftd replay` needs the log to undo a mistake. So two rules hold for every size of state, and on every node:
  *
- * - Idleness and restarts never cut the log in the hour after a large delete, unless the disk is short.
+ * - Idleness and restarts never cut the log in the hour after a delete, unless the disk is short.
  * - A backup cuts it only if writes would otherwise lack space. Retained files count as free for that decision.
  *
  * The functions are pure. snapshots.c collects the facts again for each decision, and acts on the result.
@@ -83,7 +83,7 @@ struct snapshot_facts {
     uint64_t state_bytes;       /* See snapshot_policy_needs_state_size. */
     uint64_t saved_state_bytes; /* At the newest snapshot. */
     uint64_t peak_bytes;        /* The largest since the last snapshot that compacted the log. */
-    bool may_have_deleted;      /* The log has a large delete that a replay can undo, or the node cannot know. */
+    bool may_have_deleted;      /* The log has a delete that a replay can undo, or the node cannot know. */
 
     /* The newest snapshot, and the log. */
     uint64_t file_bytes;
@@ -127,8 +127,6 @@ static inline uint64_t snapshot_policy_stagger(struct snapshot_options options, 
 /* Returns true if the caller repeats such a request in each turn, so that the request need not schedule one. */
 bool snapshot_policy_is_renewed(enum snapshot_reason reason);
 
-/* Returns true if data that shrinks from one size to the other has had a large delete. */
-bool snapshot_policy_is_large_delete(struct snapshot_options options, uint64_t before_bytes, uint64_t after_bytes);
 /* Returns the space that commands would have without the retained files. Never admit a write with it. */
 uint64_t snapshot_policy_count_space(const struct snapshot_facts *facts);
 

@@ -60,21 +60,10 @@ static uint64_t entries_max(const struct node *node) {
     return MIN(node->snapshots->fitting, node->options.snapshot_entries);
 }
 
-/* Returns the size of the state without the history of its keys, which a delete does not shrink. */
-static uint64_t measure_data(const struct node *node) {
-    return node->options.machine->size == NULL ? node->snapshots->current.length : applier_state_bytes(node);
-}
-
-/* Returns the expected size of a snapshot, and records any large delete since the last call. */
+/* Returns the expected size of a snapshot. */
 static uint64_t measure_state(const struct node *node) {
-    struct snapshots *snapshots = node->snapshots;
-    const uint64_t bytes = measure_data(node);
-    if (snapshot_policy_is_large_delete(get_options(node), snapshots->peak_data_bytes, bytes)) {
-        snapshots->deleted_at = node->applier.applied.index;
-        snapshots->peak_data_bytes = 0;
-        snapshots->requested[SNAPSHOT_FOR_IDLE_LOG] = 0;
-    }
-    snapshots->peak_data_bytes = MAX(snapshots->peak_data_bytes, bytes);
+    const uint64_t bytes =
+        node->options.machine->size == NULL ? node->snapshots->current.length : applier_state_bytes(node);
     return bytes + machine_history_bytes(node->options.machine, node->applier.state);
 }
 
@@ -144,9 +133,8 @@ static struct snapshot_facts collect_facts(const struct node *node) {
 }
 
 static struct snapshot_facts collect_all_facts(const struct node *node) {
-    const uint64_t state_bytes = measure_state(node);
     struct snapshot_facts facts = collect_facts(node);
-    facts.state_bytes = state_bytes;
+    facts.state_bytes = measure_state(node);
     return facts;
 }
 
@@ -197,12 +185,24 @@ static void postpone_idle(struct node *node) {
     node_wake(node, node->snapshots->idle_ms);
 }
 
+/* Runs for each entry, because the next one may add more than this one has deleted. */
+static void detect_delete(struct node *node, raft_index index) {
+    struct snapshots *snapshots = node->snapshots;
+    const uint64_t bytes = applier_state_bytes(node);
+    if (bytes < snapshots->data_bytes) {
+        snapshots->deleted_at = index;
+        snapshots->requested[SNAPSHOT_FOR_IDLE_LOG] = 0;
+    }
+    snapshots->data_bytes = bytes;
+}
+
 void snapshots_applied(struct node *node, const struct raft_entry *entry) {
     struct snapshots *snapshots = node->snapshots;
     uint64_t bytes = SNAPSHOTS_ENTRY_BYTES + entry->size;
     start_progress_advance(entry->id.index);
     if (entry->id.index > snapshots->current.id.index) {
         snapshots->bytes += bytes;
+        detect_delete(node, entry->id.index);
         if (entry->id.index == snapshots->checkpoint.id.index && node->applier.pause_at == 0) {
             estimate_earlier_sizes(node, &snapshots->checkpoint);
         } else if (snapshots->bytes % SNAPSHOTS_SAMPLE_BYTES < bytes) {
@@ -227,7 +227,7 @@ void snapshots_applied(struct node *node, const struct raft_entry *entry) {
 }
 
 void snapshots_record_state_size(struct node *node) {
-    node->snapshots->peak_data_bytes = 0;
+    node->snapshots->data_bytes = applier_state_bytes(node);
     node->snapshots->state_bytes = node->snapshots->peak_bytes = measure_state(node);
 }
 
@@ -363,7 +363,6 @@ static void begin(struct node *node, enum snapshot_purpose purpose, bool is_pres
     snapshots->taking_state_bytes = measure_state(node);
     if (snapshots->purpose == SNAPSHOT_TO_COMPACT) {
         snapshots->pressed = is_pressed;
-        snapshots->peak_data_bytes = measure_data(node);
         snapshots->peak_bytes = snapshots->taking_state_bytes;
     }
     snapshots->taking_bytes = snapshots->bytes;
@@ -389,7 +388,7 @@ bool snapshots_blocks_applier(const struct node *node) {
 
 /* -- Cutting the log -- */
 
-/* A disk that lacks only inodes is full too, but a cut would free few of those. */
+/* A disk that lacks only inodes is full too, but counts here only if a cut is the cure (storage/space.c). */
 static bool is_out_of_bytes(const struct node *node) {
     return node->disk_space->room.for_commands == 0;
 }

@@ -178,7 +178,7 @@ static void check_quiet_node(struct snapshot_facts quiet) {
 
 static void check_delete(struct snapshot_facts after, uint64_t state_bytes) {
     const struct snapshot_facts *facts = &after;
-    after.may_have_deleted = snapshot_policy_is_large_delete(after.options, after.state_bytes, state_bytes);
+    after.may_have_deleted = true;
     after.state_bytes = state_bytes;
     check_quiet_node(after);
     if (!has_space_for_file(facts)) {
@@ -215,7 +215,7 @@ START_TEST(idleness_restarts_and_backups_keep_the_log_at_every_size) {
         if (keeps_log(&facts)) { /* Otherwise the writes before the delete have caused a snapshot. */
             check_backup(facts);
             check_delete(facts, 0);
-            check_delete(facts, facts.state_bytes - MIN(facts.state_bytes / 2, 16 * MIB) - 1);
+            check_delete(facts, facts.state_bytes - 1);
             checked++;
         }
     }
@@ -223,9 +223,8 @@ START_TEST(idleness_restarts_and_backups_keep_the_log_at_every_size) {
 }
 END_TEST
 
-START_TEST(idleness_cuts_a_long_log_after_a_small_delete) {
+START_TEST(idleness_cuts_a_long_log_without_a_delete) {
     struct snapshot_facts facts = make_facts(100, 165, AMPLE);
-    facts.may_have_deleted = snapshot_policy_is_large_delete(facts.options, 100 * MIB, 84 * MIB);
     ck_assert(snapshot_policy_cuts_idle_log(&facts));
     facts.log_bytes -= MIB;
     ck_assert(!snapshot_policy_cuts_idle_log(&facts));
@@ -313,7 +312,7 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, all_flags_keep_the_invariants, 0, 3);
     tcase_add_loop_test(tcase, idleness_restarts_and_backups_keep_the_log_at_every_size, 1, SNAPSHOTS_SHIFTS + 1);
-    tcase_add_test(tcase, idleness_cuts_a_long_log_after_a_small_delete);
+    tcase_add_test(tcase, idleness_cuts_a_long_log_without_a_delete);
     tcase_add_test(tcase, start_assumes_a_large_state_during_an_undo);
     tcase_add_test(tcase, regular_snapshot_follows_the_log_and_the_disk);
     tcase_add_loop_test(tcase, option_for_a_short_log_ends_the_delay_and_the_gathering, 0, 2);

@@ -162,6 +162,21 @@ START_TEST(delete_before_a_job_can_be_undone_after_it) {
 }
 END_TEST
 
+/* In run 1 the nodes find the delete in their logs. */
+START_TEST(small_delete_between_larger_writes_can_be_undone) {
+    struct cluster *cluster = form_cluster(HASHMAP, NODES, LOG_BYTES);
+    put_values(cluster, KEYS);
+    take_snapshots(cluster);
+    put_values(cluster, JOB_WRITES);
+    commit(cluster, PUT("a", "1"));
+    const raft_index index = commit(cluster, "{\"op\":\"delete\",\"key\":\"a\"}");
+    commit(cluster, PUT("b", "1000"));
+    cause_event(cluster, _i == 0 ? IDLENESS : CRASH);
+    expect_undo(cluster, index);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(delete_withdraws_the_idle_snapshot_that_awaits_a_retry) {
     struct cluster *cluster = form_cluster(HASHMAP, NODES, LOG_BYTES);
     put_values(cluster, KEYS);
@@ -307,6 +322,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, delete_at_the_end_of_a_job_can_be_undone_for_an_hour_on_every_node, 0,
                         2 * KIND_COUNT * EVENT_COUNT);
     tcase_add_loop_test(tcase, delete_before_a_job_can_be_undone_after_it, 0, 2);
+    tcase_add_loop_test(tcase, small_delete_between_larger_writes_can_be_undone, 0, 2);
     tcase_add_test(tcase, delete_withdraws_the_idle_snapshot_that_awaits_a_retry);
     tcase_add_loop_test(tcase, backup_of_a_new_cluster_does_not_let_idleness_cut_the_log, 0, 2);
     tcase_add_test(tcase, space_of_a_backup_does_not_end_the_delay_of_a_snapshot);
