@@ -1,6 +1,7 @@
 #include "server/subcommands/dry_run.h"
 
 #include "server/base/fail.h"
+#include "server/base/now.h"
 #include "server/base/text.h"
 #include "server/bootstrap/marks.h"
 #include "server/node/turn/startup.h"
@@ -16,31 +17,22 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Returns true if the message is about a lost file that a node replaces before it stops. Whether it can replace a file of
- * the log depends on the tables that it has in memory. */
-static bool is_repaired_at_stop(const struct storage_message *message) {
-    return strstr(message->text, ".snapshot " FAILURE_MISSING) != NULL ||
-           strstr(message->text, "lacks the file identity") != NULL;
-}
+enum { REPAIR_WAIT_US = 8000000 }; /* A node checks its files every 5 s (start_files.c), and then needs time to write. */
 
-/* Returns true, and logs a warning, if the message is about damage that the running node repairs. For other damage to a
- * running node, it replaces the message's advice. */
-static bool tolerate_damage(const struct dry_run *run, struct storage_message *message) {
-    char *advice = strstr(message->text, "; " FAILURE_DAMAGED);
-    if (!run->is_in_use || advice == NULL) {
+/* Call this after a failed check. Pauses and returns true if a running node may still repair the damage. Once that time
+ * has passed, it adds advice to the message. */
+static bool wait_for_repair(struct dry_run *run, struct storage_message *message) {
+    if (!run->is_in_use || strstr(message->text, FAILURE_DAMAGED) == NULL) {
         return false;
     }
-    *advice = '\0';
-    if (!is_repaired_at_stop(message)) {
-        text_append(message->text, sizeof message->text,
-                    "; " FAILURE_DAMAGED ": do not stop the running node; take a backup, and try again. "
-                    "A write and then POST /v1/snapshot replace a damaged snapshot");
+    if (run->deadline_us == 0) {
+        run->deadline_us = now_us(CLOCK_MONOTONIC_COARSE) + REPAIR_WAIT_US;
+    }
+    if (now_us(CLOCK_MONOTONIC_COARSE) >= run->deadline_us) {
+        text_append(message->text, sizeof message->text, "; the node is still running, so take a backup first");
         return false;
     }
-    dry_run_name_original(run, message->text, sizeof message->text);
-    diagnostics_write(run->diagnostics, DIAGNOSTICS_WARNING, "storage",
-                      "the log and the snapshot are not checked until the running node has replaced a file: %s",
-                      message->text);
+    nanosleep(&(struct timespec){.tv_sec = 1}, NULL);
     return true;
 }
 
@@ -48,7 +40,11 @@ static bool tolerate_damage(const struct dry_run *run, struct storage_message *m
 static bool open_copy(struct dry_run *run, struct storage_message *out_message) {
     const char *const marks[] = {marks_get_name(MARK_MACHINE), marks_get_name(MARK_SERVICE),
                                  marks_get_name(MARK_CHECKPOINT), NULL};
-    run->has_scratch = scratch_make(&run->scratch);
+    if (run->has_scratch) {
+        store_copy_close(&run->copy);
+    } else {
+        run->has_scratch = scratch_make(&run->scratch);
+    }
     if (run->has_scratch) {
         const bool is_open = store_copy_open(run->data_dir, run->scratch.path, marks, &run->copy, out_message);
         dry_run_name_original(run, out_message->text, sizeof out_message->text);
@@ -88,8 +84,9 @@ enum storage_error dry_run_open(const char *data_dir, raft_node_id id, const str
     enum storage_error error = directory_open_dry(data_dir, &directory, out_message);
     if (error == STORAGE_OK && directory->descriptor >= 0) {
         run->is_in_use = directory_is_in_use(directory);
-        error = open_store(run, directory, id, out_message) || tolerate_damage(run, out_message) ? STORAGE_OK
-                                                                                                 : STORAGE_UNUSABLE;
+        do {
+            error = open_store(run, directory, id, out_message) ? STORAGE_OK : STORAGE_UNUSABLE;
+        } while (error != STORAGE_OK && wait_for_repair(run, out_message));
     }
     directory_close(directory);
     return error;
@@ -138,7 +135,7 @@ bool dry_run_would_create_parent(const struct dry_run *run, const char *path) {
     return strncmp(resolved_parent, data_dir, strlen(resolved_parent)) == 0;
 }
 
-bool dry_run_verify(const struct dry_run *run, const struct machine *machine, struct storage_message *out_message) {
+static bool verify_copy(const struct dry_run *run, const struct machine *machine, struct storage_message *out_message) {
     struct storage *storage = run->copy.storage;
     struct node_checkpoint checkpoint;
     const bool is_valid = storage == NULL || (marks_read_checkpoint(storage, &checkpoint, out_message) &&
@@ -146,7 +143,17 @@ bool dry_run_verify(const struct dry_run *run, const struct machine *machine, st
     if (!is_valid) {
         failure_name(out_message, run->scratch.path);
     }
-    return is_valid || tolerate_damage(run, out_message);
+    return is_valid;
+}
+
+bool dry_run_verify(struct dry_run *run, const struct machine *machine, struct storage_message *out_message) {
+    bool is_valid = verify_copy(run, machine, out_message);
+    while (!is_valid && wait_for_repair(run, out_message)) {
+        struct storage_message ignored; /* Without a new copy, the known damage stands. */
+        (void)open_copy(run, &ignored);
+        is_valid = run->copy.storage != NULL && verify_copy(run, machine, out_message);
+    }
+    return is_valid;
 }
 
 void dry_run_name_original(const struct dry_run *run, char *message, size_t capacity) {

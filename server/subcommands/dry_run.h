@@ -18,6 +18,7 @@ struct dry_run {
     struct store_copy copy;                /* Its `storage` is NULL if there is no store yet, or if it cannot be copied. */
     bool has_log;                          /* According to the file `floor`; for use without a copy. */
     bool is_in_use;                        /* A node runs in the directory. */
+    uint64_t deadline_us;                  /* When the wait for that node to repair its files ends; 0 before any damage. */
     bool has_scratch;
     struct scratch scratch;
 };
@@ -31,7 +32,7 @@ void dry_run_close(struct dry_run *run);
 /* Returns true if the parent of `path` is missing, and a start would create it with the data directory. */
 bool dry_run_would_create_parent(const struct dry_run *run, const char *path);
 /* Verifies the copy's snapshot and log. Returns false with a message. */
-bool dry_run_verify(const struct dry_run *run, const struct machine *machine, struct storage_message *out_message);
+bool dry_run_verify(struct dry_run *run, const struct machine *machine, struct storage_message *out_message);
 /* Replaces the copy's path in a message with that of the data directory. */
 void dry_run_name_original(const struct dry_run *run, char *message, size_t capacity);
 

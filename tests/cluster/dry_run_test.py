@@ -136,37 +136,36 @@ class DryRunTest(ClusterTest):
                 shutil.rmtree(copy)
         self.assertEqual(outcomes, {0, 1})
 
-    def test_damage_is_a_warning_while_the_node_can_repair_it(self) -> None:
-        data = self.start_with_snapshot()
-        self.node.freeze()
-        for pattern in "snapshots/*.snapshot", "identity":
-            lost, = data.glob(pattern)
-            lost.unlink()
-            self.assertRegex(self.check(0, "hashmap", "--log-level", "error"), f"are not checked.*{data}.*{lost.name}")
-        self.node.thaw()
-        self.node.stop()
-        self.assertTrue(self.can_start())
+    def test_waits_until_the_node_has_repaired_its_files(self) -> None:
+        dry_runs = []
+        with ThreadPoolExecutor() as pool:
+            for pattern in "snapshots/*.snapshot", "identity":
+                lost, = self.start_with_snapshot().glob(pattern)
+                lost.unlink()
+                dry_runs.append(pool.submit(run, *self.node.arguments, "--dry-run"))
+        for dry_run in dry_runs:
+            self.assertEqual(dry_run.result().returncode, 0, dry_run.result().stderr)
+            self.assertNotIn("not checked", dry_run.result().stderr)
 
-    def test_other_damage_fails_with_advice_for_a_running_node(self) -> None:
+    def test_lasting_damage_fails_with_advice_for_a_running_node(self) -> None:
         data = self.start_with_snapshot()
         self.node.freeze()
         snapshot, = data.glob("snapshots/*.snapshot")
         snapshot.write_bytes(snapshot.read_bytes().replace(b"voters", b"Voters"))
-        self.assertNotIn("restore", self.check(1, f"{data}.*snapshot.*do not stop.*damaged snapshot"))
-        moved = (data / "log.db").rename(self.folder / "moved")
-        self.check(1, "log.db.* is missing.*do not stop")
-        moved.rename(data / "log.db")
+        advice, clock = "--replace.*take a backup first", {"LD_PRELOAD": f"{LIBRARIES}/leaping_clock.so"}
+        self.assertNotIn("POST", self.check(1, f"{data}.*snapshot.*{advice}", **clock))
+        for lost in snapshot, data / "log.db", data / "identity":
+            moved = lost.rename(self.folder / "moved")
+            self.check(1, f"{lost.name}.*{advice}", **clock)
+            moved.rename(lost)
         self.node.thaw()
-        self.assertEqual(self.node.ask("POST", "/v1/snapshot").status, 200)
-        self.node.stop()
-        self.assertTrue(self.can_start())
 
     def test_damaged_snapshot_of_a_stopped_node(self) -> None:
         data = self.start_with_snapshot()
         self.node.stop()
         snapshot, = data.glob("snapshots/*.snapshot")
         snapshot.write_bytes(snapshot.read_bytes().replace(b"voters", b"Voters"))
-        self.check(1, f"{data}.*snapshot.*data is damaged")
+        self.assertNotIn("still running", self.check(1, f"{data}.*snapshot.*data is damaged"))
         moved = snapshot.rename(self.folder / "moved")
         self.check(1, f"{data}.*snapshot is missing")
         snapshot.symlink_to(moved)
