@@ -9,8 +9,9 @@ export const OVERFLOW_MAX = 384;
 
 // If hundreds of streams reconnect at once, the event loop is so busy that they and all calls time out, and begin again. So they take turns.
 // A turn is a pause, which grows with the load of the loop. It does not include the attempt, so a slow query or node blocks no other.
-export const RECONNECTS_MAX = 4;
-export const RECONNECT_TURN_MS = 5;
+// It takes at least one iteration of the loop, so with few streams in a turn, a busy application would wait long for the last.
+export const RECONNECTS_MAX = 16;
+export const RECONNECT_TURN_MS = 20;
 
 const CALLS_MAX = 32;
 const BROWSER_CONNECTIONS = 6; // A browser opens no more to one node.

@@ -39,8 +39,9 @@ MAX_OVERFLOW = 384
 
 # If hundreds of streams reconnect at once, the process is so busy that they and all calls time out, and begin again. So they take turns.
 # A turn is a pause, which grows with the load of the process. It does not include the attempt, so a slow query or node blocks no other.
-MAX_RECONNECTS = 4
-RECONNECT_TURN = 0.005  # Seconds.
+# It takes several iterations of an event loop, so with few streams in a turn, a busy application would wait long for the last.
+MAX_RECONNECTS = 48
+RECONNECT_TURN = 0.06  # Seconds.
 
 # These errors of a probe count as silence. Others do not: a full node closes a new connection, but still serves its streams.
 CONNECT_ERRORS = errno.ECONNREFUSED, errno.EHOSTUNREACH, errno.EHOSTDOWN, errno.ENETUNREACH

@@ -1,5 +1,6 @@
 """Many streams of one client: their reconnects, the probes of their node, and the last read of `wait_for`."""
 
+import asyncio
 import threading
 from collections.abc import Callable
 from typing import Any
@@ -58,6 +59,9 @@ class StreamsCase(ClientTest):
 class ReconnectTest(StreamsCase):
     def test_streams_take_turns_and_calls_do_not(self) -> None:
         self.set_constant("_transport.RECONNECT_TURN", 600)
+        self.set_constant("_transport.MAX_RECONNECTS", 4)
+        self.db = self.client()
+        self.transport = self.db._core.transport
         self.follow_key()
         self.rig.disconnect()
         queues = self.transport._reconnects._queues
@@ -65,6 +69,17 @@ class ReconnectTest(StreamsCase):
         self.assertEqual((self.db.add("n"), len(self.rig.requests("watch"))), (1, 6))
         self.db.close()
         wait_for(lambda: not queues, "the streams have left the queue")
+
+    def test_turns_take_few_iterations_of_a_busy_event_loop(self) -> None:
+        async def count_iterations() -> int:
+            transport, iterations = raftd.AsyncClient(dead_url())._core.transport, 0
+            turns = asyncio.gather(*(transport.wait_to_reconnect(600, transport.scope) for _ in range(400)))
+            while not turns.done():
+                iterations += 1
+                await asyncio.sleep(0)
+            return iterations
+        self.set_constant("_transport.RECONNECT_TURN", 0)  # In a busy loop, it has passed by the next iteration.
+        self.assertLess(asyncio.run(count_iterations()), 50)
 
     def test_stalled_streams_block_no_other(self) -> None:
         waits = self.follow_key()
