@@ -1,28 +1,42 @@
 """The relays of the manual, as printed."""
 
 import unittest
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
+from http.client import HTTPConnection
 
 import rig  # noqa: F401 (puts tests/cluster on the path)
 
-from harness import ClusterTest, wait_for
+from harness import DEADLINE, ClusterTest, wait_for
 from relays import BANK, Relay
 
-BALANCE = """    if account == "refused" and state.get(account) == 1:
+BALANCE = """    if account.startswith("refused") and state.get(account) == 1:
         raise Refused("the account is blocked")
     if account == "rich":
         return 2**60 + 1
     return str(state.get(account, 0)) + " " * 500_000 * (account == "large")
 """
+COMPRESSION = """
+from fastapi.middleware.gzip import GZipMiddleware
+app.add_middleware(GZipMiddleware)
+"""
+# Widens the gap between the end of a watch and the `close` of its tab. The balance 999 marks its start.
+LINGERING_TAB = r"""
+app.get("/balance/:account/linger", ({ params }, tab) => {
+  tab.destroy = () => tab.write("data: 999\n\n");
+  relay({ op: "balance", account: params.account }, tab);
+});
+"""
 
 
 class PythonTest(ClusterTest):
     language = "Python"
+    addition = COMPRESSION
     relay: Relay
 
     @classmethod
     def setUpClass(cls) -> None:
-        cls.relay = Relay(cls.enterClassContext(ExitStack()), cls.language, BANK.replace("    return state.get(account, 0)\n", BALANCE))
+        bank = BANK.replace("    return state.get(account, 0)\n", BALANCE)
+        cls.relay = Relay(cls.enterClassContext(ExitStack()), cls.language, bank, cls.addition)
 
     def tearDown(self) -> None:
         for key in list(self.relay.selector.get_map().values()):
@@ -81,6 +95,13 @@ class PythonTest(ClusterTest):
         self.relay.wait_for_balance([tab], 0)
         self.assertEqual(tab.arrivals[0][0], 2**60 + 1)
 
+    def test_events_are_not_compressed(self) -> None:
+        with closing(HTTPConnection("127.0.0.1", self.relay.port, timeout=DEADLINE)) as connection:
+            connection.request("GET", "/balance/plain", headers={"Accept-Encoding": "gzip"})
+            response = connection.getresponse()
+            self.assertEqual(response.read(1), b":")
+            self.assertIn("no-transform", response.headers["Cache-Control"])  # Express's middleware obeys this.
+
     def test_bad_names_are_rejected(self) -> None:
         for name in ("a" * 41, "ann%0A", "payment%2F1", "a%22,%22op%22:%22other", "__proto__"):
             self.assertEqual([self.relay.ask("GET", f"/balance/{name}").status, self.relay.ask("POST", f"/deposit/{name}").status], [404, 404])
@@ -94,6 +115,20 @@ class PythonTest(ClusterTest):
 
 class JavaScriptTest(PythonTest):
     language = "JavaScript"
+    addition = LINGERING_TAB
+
+    def test_new_tab_does_not_join_a_watch_that_has_ended(self) -> None:
+        relay = self.relay
+        relay.deposit("refused2")
+        old = relay.open_tab("refused2/linger")
+        relay.wait_for_balance([old], 999)
+        balance = relay.deposit("refused2")
+        new = relay.open_tab("refused2")
+        relay.wait_for_balance([new], balance)
+        relay.close_tab(old)
+        relay.wait_for_balance([new], relay.deposit("refused2"))
+        relay.wait_for_balance([relay.open_tab("refused2")], balance)
+        self.wait_for_watches(1)
 
 
 if __name__ == "__main__":

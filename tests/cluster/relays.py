@@ -57,7 +57,7 @@ class Tab:
 class Relay:
     """A bank of three nodes, and a relay whose client starts at the leader. They end with the stack."""
 
-    def __init__(self, stack: ExitStack, language: str, bank: str = BANK) -> None:
+    def __init__(self, stack: ExitStack, language: str, bank: str = BANK, addition: str = "") -> None:
         self.stack = stack
         self.local = threading.local()
         self.selector = stack.enter_context(selectors.DefaultSelector())
@@ -69,13 +69,13 @@ class Relay:
         self.nodes = [self.cluster.start().leader(), *self.cluster.followers()]
         [self.port] = free_ports(1)
         environment |= {"RAFTD_URLS": ",".join(f"http://127.0.0.1:{node.port}" for node in self.nodes), "PORT": str(self.port)}
-        self.process = stack.enter_context(subprocess.Popen(self.install(language), cwd=self.folder, env=os.environ | environment))
+        self.process = stack.enter_context(subprocess.Popen(self.install(language, addition), cwd=self.folder, env=os.environ | environment))
         stack.callback(self.process.kill)
         wait_for(lambda: self.ask("GET", "/"), "the relay listens")
 
-    def install(self, language: str) -> list[str]:
-        """Returns the command that starts the relay."""
-        code = extract_code("docs/relay.md", language)
+    def install(self, language: str, addition: str) -> list[str]:
+        """Returns the command that starts the relay. `addition` is further code of the application."""
+        code = extract_code("docs/relay.md", language) + addition
         if language == "Python":
             (self.folder / "relay.py").write_text(code)
             return [PYTHON, "-m", "uvicorn", "relay:app", "--port", str(self.port), "--log-level", "warning"]
