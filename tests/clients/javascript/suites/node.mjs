@@ -38,6 +38,21 @@ function listOtherHolders(url) {
 }
 
 export const tests = {
+  async "a limited token notices another cluster, even if fetch loses the 421"({ connect, rig }) {
+    const fetchLikeOldNode = async (url, init) => {
+      // A token that is limited to operations may use only these paths.
+      if (!/^\/v1\/(propose|query|whoami)/.test(new URL(url).pathname)) return new Response("{}", { status: 403 });
+      const response = await fetch(url, init);
+      if (response.status !== 421 || !init.body) return response;
+      throw new TypeError("fetch failed", { cause: { code: "UND_ERR_REQ_CONTENT_LENGTH_MISMATCH" } });
+    };
+    const db = connect({ fetch: fetchLikeOldNode });
+    await db.get("k");
+    await rig("replace_cluster");
+    await rejects(db.get("k"), Rejected, "wrong_cluster");
+    equal(await db.get("k"), undefined);
+  },
+
   async "the locks of JavaScript, Python and raftctl exclude each other"({ db, urls }) {
     const others = listOtherHolders(urls[0]);
     const checkAllExcluded = async () => {
