@@ -1,10 +1,13 @@
 // Moves streams off a frozen node. By itself, a stream takes 20 s to distinguish that from an idle one.
 import { findCause } from "./failure.js";
+import { IS_BROWSER } from "./platform.js";
 import { Scope, sleepInBackground } from "./scope.js";
 
 const PROBE_AFTER_MS = 3000; // Without a byte on any stream of a node.
 const PROBE_TIMEOUT_MS = 1000;
 const PAUSE_AFTER_ERROR_MS = 60_000; // A proxy may reject and log every probe.
+// A probe's TLS handshake costs a node 2 to 5 ms, so 1,000 clients would take a whole core. Only a few can each have this many streams.
+const TLS_STREAMS_MIN = 64;
 // These errors of a probe count as silence. Others do not: a full node closes a new connection, but still serves its streams.
 const CONNECT_ERRORS = ["ECONNREFUSED", "EHOSTUNREACH", "EHOSTDOWN", "ENETUNREACH"];
 
@@ -35,6 +38,7 @@ export class Monitor {
       this.#streams.delete(connection);
       if (this.#streams.size === 0) this.#running.abort();
     });
+    if (IS_BROWSER) return; // A page cannot close the connection of a probe.
     if (this.hasChoice && this.#streams.size === 1) {
       this.#running = new Scope();
       this.#run(this.#running.signal);
@@ -62,6 +66,7 @@ export class Monitor {
       const [url] = [...new Set(this.#streams.values())].sort((first, second) => this.#dueMs[first] - this.#dueMs[second]);
       const leftMs = this.#dueMs[url] - performance.now();
       if (leftMs > 0) await sleepInBackground(Math.min(leftMs, PROBE_AFTER_MS), signal);
+      else if (url.startsWith("https:") && this.#streams.size < TLS_STREAMS_MIN) this.#dueMs[url] = performance.now() + PROBE_AFTER_MS;
       else await this.#checkNode(url, signal);
     }
   }
@@ -94,7 +99,7 @@ export class Monitor {
     attempt.abortAfter(PROBE_TIMEOUT_MS);
     try {
       const response = await this.#fetchHealth(url, attempt.signal);
-      await response.text(); // Frees the connection for the next request.
+      await response.text();
       return response.ok ? "alive" : "error";
     } catch (thrown) {
       if (CONNECT_ERRORS.includes(findCause(thrown)?.code)) return "silent";

@@ -61,8 +61,7 @@ export class Transport {
     this.nodes = { urls: parseUrls(options.urls ?? readEnvironment("RAFTD_URLS") ?? DEFAULT_URLS), preferred: 0 };
     this.timeoutMs = options.timeoutMs ?? DEFAULT_TIMEOUT_MS;
     this.closed = closed;
-    // This path needs no permission or leader.
-    this.monitor = new Monitor(this.nodes.urls, (url, signal) => this.#send(url, "/healthz", makeInit(new Headers(this.#headers), signal)));
+    this.monitor = new Monitor(this.nodes.urls, (url, signal) => this.#fetchHealth(url, signal));
     trackConnections(this.nodes.urls);
   }
 
@@ -266,6 +265,16 @@ export class Transport {
       cluster.replaced.abort(failure.error);
     }
     throw failure;
+  }
+
+  /**
+   * Needs no permission or leader. Keeps no connection open, because a proxy may allow only one per client.
+   * @param {string} url @param {AbortSignal} signal
+   */
+  #fetchHealth(url, signal) {
+    const headers = new Headers(this.#headers);
+    headers.set("Connection", "close");
+    return this.#send(url, "/healthz", makeInit(headers, signal));
   }
 
   /** @param {string} url @param {string} target @param {RequestInit} init */

@@ -163,16 +163,19 @@ class Pool:
         self._closed = False
 
     @contextmanager
-    def borrow(self, node: Node, scope: Scope) -> Iterator[Connection]:
-        """Provides an idle connection, or a new one for the caller to connect. Aborts it if the scope is cancelled."""
-        connection = self._take_idle(node) or Connection(self._runtime, node)
+    def borrow(self, node: Node, scope: Scope, *, once: bool = False) -> Iterator[Connection]:
+        """Provides an idle connection, or a new one for the caller to connect. Aborts it if the scope is cancelled.
+
+        With `once`, it is always a new one, and is closed afterwards.
+        """
+        connection = (None if once else self._take_idle(node)) or Connection(self._runtime, node)
         self._open.add(connection)
         self._unretired[node].add(connection)
         try:
             with scope.on_cancel(connection.abort):
                 yield connection
         finally:
-            if connection.idle and not connection.retired and len(self._idle[node]) < MAX_IDLE:
+            if connection.idle and not (once or connection.retired) and len(self._idle[node]) < MAX_IDLE:
                 self._idle[node].append(connection)
             else:
                 self._discard(connection)

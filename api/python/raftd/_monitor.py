@@ -16,6 +16,8 @@ Health: TypeAlias = Literal["alive", "silent", "error"]
 PROBE_AFTER = 3.0  # Seconds without a byte on any stream of a node.
 PROBE_TIMEOUT = 1.0
 PAUSE_AFTER_ERROR = 60.0  # A proxy may reject and log every probe.
+# A probe's TLS handshake costs a node 2 to 5 ms, so 1,000 clients would take a whole core. Only a few can each have this many streams.
+MIN_TLS_STREAMS = 64
 
 
 class Monitor:
@@ -70,6 +72,8 @@ class Monitor:
                     await self._runtime.wait(PROBE_AFTER, scope)
                 elif (left := self._due[node] - time.monotonic()) > 0:
                     await self._runtime.wait(min(left, PROBE_AFTER), scope)
+                elif node.tls and len(self.streams) < MIN_TLS_STREAMS:
+                    self._due[node] = time.monotonic() + PROBE_AFTER
                 else:
                     await self._check_node(node, scope)
         finally:

@@ -240,10 +240,10 @@ class Transport:
         return outcome
 
     async def _probe(self, node: Node, scope: Scope) -> Health:
-        """Needs no permission or leader."""
+        """Needs no permission or leader. Keeps no connection open, because a proxy may allow only one per client."""
         attempt = Attempt(node, timeout_ms=0, extended_ms=0, silence=PROBE_TIMEOUT, deadline=math.inf)
         try:
-            with self.pool.borrow(node, scope) as connection:
+            with self.pool.borrow(node, scope, once=True) as connection:
                 response = await self.send(Request("/healthz", takes_timeout=False), Cluster(), attempt, connection)
                 await response.read_body()
             return "alive"

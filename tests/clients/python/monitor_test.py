@@ -8,8 +8,10 @@ from unittest import mock
 
 import raftd
 from harness import free_ports, wait_for
-from proxy import Fault, Proxy, shut_down
+from proxy import Proxy, shut_down
+from raftd._monitor import MIN_TLS_STREAMS, Monitor
 from raftd._queue import Ticket
+from raftd._runtime import ThreadRuntime, run_blocking
 from raftd._wait import Wait
 from support import ClientTest, dead_url, only_for_threads, start, until_synced
 
@@ -157,7 +159,6 @@ class ProbeTest(StreamsCase):
     def test_streams_leave_a_node_that_refuses_connections(self) -> None:
         proxy = Proxy(free_ports(1)[0], self.rig.nodes[0].port)
         self.addCleanup(proxy.close)
-        proxy.add(Fault("healthz", status=200, forward=False, times=None))  # Leaves no idle connection.
         self.client([proxy.url, self.rig.proxied[1]]).mirror("")
         wait_for(lambda: len(proxy.requests) > 1, "a probe")
         shut_down(proxy.listener)
@@ -193,6 +194,27 @@ class ProbeTest(StreamsCase):
         self.client([self.rig.proxied[1], dead_url()]).mirror("")  # Its probes measure the time.
         self.wait_requests("healthz", 6)
         self.assertEqual((self.list_nodes("healthz").count(0), self.list_nodes("watch")), (1, [0, 0, 1]))
+
+    def test_probes_neither_keep_a_connection_nor_take_that_of_calls(self) -> None:
+        self.db.mirror("")
+        self.db.get("k")
+        self.wait_requests("healthz", len(self.rig.requests("healthz")) + 3)
+        self.db.get("k")
+        first, second = (request["port"] for request in self.rig.requests("/v1/query?"))
+        self.assertEqual(first, second)
+        self.assertNotIn(first, [request["port"] for request in self.rig.requests("healthz")])
+        wait_for(lambda: self.rig.connections() == 2, "only the stream and the calls have a connection")
+
+    def test_tls_gets_probes_only_for_many_streams(self) -> None:
+        secure, plain, probe = mock.Mock(tls=True), mock.Mock(tls=False), mock.AsyncMock(return_value="alive")
+        monitor = Monitor(ThreadRuntime(), [secure, plain], probe)
+        self.addCleanup(lambda: run_blocking(monitor.close()))
+        for node in [secure] * (MIN_TLS_STREAMS - 2) + [plain]:
+            monitor.add(mock.Mock(node=node))
+        wait_for(lambda: probe.call_count >= 3, "probes without TLS")
+        self.assertNotIn(mock.call(secure, mock.ANY), probe.call_args_list)
+        monitor.add(mock.Mock(node=secure))
+        wait_for(lambda: mock.call(secure, mock.ANY) in probe.call_args_list, "a probe with TLS")
 
     def test_last_close_ends_a_probe(self) -> None:
         self.set_constant("_transport.PROBE_TIMEOUT", 600)
