@@ -51,20 +51,26 @@ static struct history find_history(const struct quarantine *quarantine, struct j
     return history;
 }
 
+struct quarantined *quarantine_add_operation(struct quarantine *quarantine, struct json_span request, uint64_t now_ms,
+                                             uint64_t cost_ms) {
+    struct quarantined *slot = &quarantine->requests[quarantine->next++ % QUARANTINE_REQUESTS];
+    *slot = (struct quarantined){
+        .operation_hash = quarantine_hash_operation(request),
+        .until_ms = now_ms + (DURATION_FACTOR * cost_ms),
+    };
+    quarantine->until_ms = MAX(quarantine->until_ms, slot->until_ms);
+    quarantine->delay_until_ms = now_ms + MIN(DELAY_FACTOR * cost_ms, DELAY_MS_MAX);
+    return slot;
+}
+
 void quarantine_add(struct quarantine *quarantine, struct json_span request, const char *error, uint64_t now_ms,
                     uint64_t cost_ms) {
     const struct history history = find_history(quarantine, request, now_ms);
-    struct quarantined *slot = &quarantine->requests[quarantine->next++ % QUARANTINE_REQUESTS];
-    *slot = (struct quarantined){
-        .request_hash = hash_text(request),
-        .operation_hash = quarantine_hash_operation(request),
-        .until_ms = now_ms + (DURATION_FACTOR * cost_ms),
-        .rejects_request = history.has_request,
-    };
+    struct quarantined *slot = quarantine_add_operation(quarantine, request, now_ms, cost_ms);
+    slot->request_hash = hash_text(request);
+    slot->rejects_request = history.has_request;
     const size_t size = text_without_partial_character(error, strnlen(error, sizeof slot->error - sizeof ERROR_PREFIX));
     snprintf(slot->error, sizeof slot->error, ERROR_PREFIX "%.*s", (int)size, error);
-    quarantine->until_ms = MAX(quarantine->until_ms, slot->until_ms);
-    quarantine->delay_until_ms = now_ms + MIN(DELAY_FACTOR * cost_ms, DELAY_MS_MAX);
 }
 
 const char *quarantine_find_error(const struct quarantine *quarantine, struct json_span request, uint64_t now_ms) {

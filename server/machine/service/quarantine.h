@@ -32,6 +32,9 @@ uint64_t quarantine_hash_operation(struct json_span request);
 /* Records a request that has just failed, and has kept the program from other work for `cost_ms`. */
 void quarantine_add(struct quarantine *quarantine, struct json_span request, const char *error, uint64_t now_ms,
                     uint64_t cost_ms);
+/* Like quarantine_add, but records only the "op", so that it leads to no rejection. Returns the record. */
+struct quarantined *quarantine_add_operation(struct quarantine *quarantine, struct json_span request, uint64_t now_ms,
+                                             uint64_t cost_ms);
 /* Returns the error for a request that must not run, or NULL. */
 const char *quarantine_find_error(const struct quarantine *quarantine, struct json_span request, uint64_t now_ms);
 /* Returns true if a request with the same "op" is in quarantine. */

@@ -266,6 +266,21 @@ static void deliver_error(const struct runner *runner, struct runner_exchange *e
     json_writer_discard(&text);
 }
 
+/* If the program starts slowly, suspects time out before their second run, and new requests may end it again. So at a
+ * further failure, the next commands run alone in their place, and one that fails alone puts its "op" in quarantine. */
+static void add_suspects(struct runner *runner, const struct runner_exchange *exchange, const struct json_span *requests,
+                         size_t count) {
+    const uint64_t now_ms = read_clock_ms(runner);
+    if (suspects_exist(&runner->suspects, now_ms)) {
+        if (count == 1) {
+            quarantine_add_operation(&runner->quarantine, *requests, now_ms, exchange->elapsed_ms + runner->start_ms);
+        } else {
+            runner->single_runs = count;
+        }
+    }
+    suspects_add(&runner->suspects, requests, count, now_ms);
+}
+
 /* Ends the process. Its unfinished requests become suspects, unless one of them is the known cause. */
 static void fail_exchange(struct runner *runner, struct runner_exchange *exchange) {
     /* A program that has not read the request was stuck for another reason, as in a callback of its own. */
@@ -281,7 +296,7 @@ static void fail_exchange(struct runner *runner, struct runner_exchange *exchang
     const struct json_span *unfinished = exchange->requests.list + exchange->done;
     const size_t count = exchange->requests.count - exchange->done;
     if (count != 1 || !(exchange->is_suspect || is_timeout)) {
-        suspects_add(&runner->suspects, unfinished, count, read_clock_ms(runner));
+        add_suspects(runner, exchange, unfinished, count);
         return;
     }
     char error[sizeof "the program " + PROGRAM_MESSAGE_SIZE];
@@ -362,7 +377,8 @@ static size_t write_prepare(struct runner *runner, const struct runner_commands 
     json_write_member_bool(writer, "may_schedule", commands->may_schedule);
     json_write_member_uint64(writer, "index", commands->index);
     json_write_member_array_begin(writer, "commands");
-    const bool is_alone = is_suspect || must_run_alone(runner, commands->list[0], now_ms);
+    const bool is_alone = is_suspect || runner->single_runs > 0 || must_run_alone(runner, commands->list[0], now_ms);
+    runner->single_runs -= MIN(runner->single_runs, 1);
     size_t written = 0;
     do {
         json_write_value(writer, commands->list[written++]);

@@ -71,6 +71,7 @@ struct runner {
     struct program_message failure;  /* The last one. */
     bool was_ended_by_query;         /* At the last failure, the process had begun a query. */
     struct suspects suspects;
+    size_t single_runs; /* The number of further commands that run alone, even if they are no suspects. */
     struct quarantine quarantine;
 
     struct json_writer request;

@@ -197,6 +197,27 @@ START_TEST(a_query_fails_at_its_second_exit_also_after_a_slow_start) {
 }
 END_TEST
 
+START_TEST(an_operation_is_delayed_if_its_suspects_never_run_again) {
+    const struct json_span commands[] = {
+        json_span_of("{\"op\":\"bad\",\"exit\":true,\"id\":1}"), json_span_of("{\"op\":\"good\",\"result\":1}"),
+        json_span_of("{\"op\":\"bad\",\"exit\":true,\"id\":2}"), json_span_of("{\"op\":\"good\",\"result\":2}"),
+        json_span_of("{\"op\":\"bad\",\"exit\":true,\"id\":3}"), json_span_of("{\"op\":\"good\",\"result\":3}")};
+    echo.start_ms = 6000;
+    ck_assert(runner_start(&tested));
+    for (size_t i = 0; i < 3; i++) {
+        prepare(commands + (2 * i), 2);
+        ck_assert(runner_start(&tested));
+        ck_assert(quarantine_delays(&tested.quarantine, commands[0], echo.now_ms) == (i == 2));
+    }
+    ck_assert_uint_eq(outcomes.size, 0);
+    ck_assert(!quarantine_has_operation(&tested.quarantine, commands[1], echo.now_ms));
+    run_commands("[" DONE "," DONE "," DONE "]");
+    assert_contains(echo.request, "[" DONE "," DONE "]");
+    prepare(&commands[4], 1); /* Only this failure counts against the request. */
+    ck_assert_ptr_null(quarantine_find_error(&tested.quarantine, commands[4], echo.now_ms));
+}
+END_TEST
+
 START_TEST(an_abandoned_suspect_leaves_no_suspicion_on_other_commands) {
     const struct json_span abandoned = json_span_of(_i == 0 ? EXIT : DONE);
     ck_assert(runner_start(&tested));
@@ -352,6 +373,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, the_cache_for_queries_ends_with_a_change_or_the_process, 0, 2);
     tcase_add_test(tcase, only_the_command_that_ends_the_process_fails);
     tcase_add_test(tcase, a_kill_from_outside_fails_no_request);
+    tcase_add_test(tcase, an_operation_is_delayed_if_its_suspects_never_run_again);
     tcase_add_test(tcase, a_suspect_in_quarantine_leaves_no_suspicion_on_later_commands);
     tcase_add_test(tcase, a_slow_start_does_not_use_up_the_delay_of_a_suspect_operation);
     tcase_add_test(tcase, a_query_fails_at_its_second_exit_also_after_a_slow_start);
