@@ -130,6 +130,7 @@ struct message_request {
     struct state_hash_report leader_hash;
     uint64_t lineage;        /* APPEND_ENTRIES: the leader's (server/node/versions/lineage.h); 0: none. */
     uint64_t last_lineage;   /* APPEND_ENTRIES: the last lineage that a suspended leader knows; 0: none. */
+    uint64_t utc_ms;         /* APPEND_ENTRIES: the time of day of a service's leader, unless it is outvoted; or 0. */
     raft_index replay_floor; /* APPEND_ENTRIES: a replay of the entries up to this index would give other results. */
     bool is_sealed; /* APPEND_ENTRIES: the leader is handing its state over, and `leader_hash` covers its last command. */
     bool majority_full; /* APPEND_ENTRIES: no majority of the voters has room for commands. */

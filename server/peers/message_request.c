@@ -10,7 +10,7 @@
 
 enum {
     HEAD_FIELDS = 6,
-    FIELDS_MAX = HEAD_FIELDS + 22 /* Of AppendEntries. */
+    FIELDS_MAX = HEAD_FIELDS + 23 /* Of AppendEntries. */
 };
 
 /* What all requests begin with, and the table that is being made for one object. */
@@ -230,6 +230,7 @@ static void write_append_entries(const struct message_request *request, struct m
     json_write_optional_bool(writer, "state_full", request->state_full);
     json_write_optional_bool(writer, "survey", request->survey);
     json_write_optional_bool(writer, "has_users", request->has_users);
+    json_write_optional_uint64(writer, "utc_ms", request->utc_ms);
     message_ids_write("full_members", request->full_members, request->full_count, writer);
     json_write_optional_uint64(writer, "disk_error", request->disk_error.number);
     json_write_optional_uint64(writer, "disk_error_member", request->disk_error.member);
@@ -444,6 +445,7 @@ static bool read_append_entries(struct json_span value, struct head *head, struc
     add_field(head, "state_full", MESSAGE_FIELD_BOOL, true, &request->state_full);
     add_field(head, "survey", MESSAGE_FIELD_BOOL, true, &request->survey);
     add_field(head, "has_users", MESSAGE_FIELD_BOOL, true, &request->has_users);
+    add_field(head, "utc_ms", MESSAGE_FIELD_NUMBER, true, &request->utc_ms);
     struct json_span awaiting = {0};
     add_field(head, "awaiting", MESSAGE_FIELD_STRING, true, &awaiting);
     if (!read_fields(value, head, out_problem) || !check_sender(head, leader, "leader_id", out_problem) ||
@@ -613,6 +615,7 @@ bool message_request_read(enum message_kind kind, struct json_span value, struct
     request.last_lineage = request.replay_floor = 0;
     request.majority_full = request.is_sealed = false;
     request.full_count = 0;
+    request.utc_ms = 0;
     request.disk_error = (struct message_disk_error){0};
     request.state_full = request.survey = request.has_users = request.is_anonymous = false;
     request.awaiting[0] = '\0';

@@ -11,6 +11,7 @@
 enum {
     STEP_MS = 10000,    /* A smaller change of the offset may be only the length of a turn. */
     WAIT_ELECTIONS = 3, /* The wait for all voters' responses, if the first ones disagree with the leader. */
+    DELAY_TICKS = 3,    /* Commands wait for two searches for a successor. */
     /* A transfer that fails blocks commands for one election timeout, so the pause doubles with each attempt. */
     PAUSE_ELECTIONS_MIN = 4,
     PAUSE_ELECTIONS_MAX = 256
@@ -20,19 +21,19 @@ static uint64_t read_utc_ms(const struct node *node) {
     return node->io.utc_ms(node->io.clock_context);
 }
 
-/* Starts over in a new term, and detects a step of this node's clock. Returns the offset of that clock. */
+/* Detects a new term, and a step of this node's clock. Returns the offset of that clock. */
 static int64_t observe_own_clock(struct node *node, uint64_t utc_ms) {
     struct clock_check *check = node->clock_check;
     const int64_t offset_ms = (int64_t)(utc_ms - node->now_ms);
     const bool is_new_term = check->term != raft_current_term(node->core);
-    if (is_new_term) {
-        check->term = raft_current_term(node->core);
-        memset(check->samples, 0, sizeof check->samples);
-    }
     if (is_new_term || llabs(offset_ms - check->offset_ms) > STEP_MS) {
+        check->term = raft_current_term(node->core);
         check->offset_ms = offset_ms;
         check->stepped_ms = node->now_ms;
         check->fresh_token = node->next_number;
+        if (check->outvoted_token == 0) { /* A wrong clock that keeps stepping delays commands only once. */
+            check->delay_until_ms = 0;
+        }
     }
     return offset_ms;
 }
@@ -51,10 +52,30 @@ static struct clock_sample *find_slot(struct clock_check *check, raft_node_id id
     return oldest;
 }
 
-/* Returns the member's sample, which is empty if it has not responded. */
+/* Returns the member's sample, which is empty if there is none. */
 static struct clock_sample get_sample(struct clock_check *check, raft_node_id id) {
     const struct clock_sample *slot = find_slot(check, id);
     return slot->id == id ? *slot : (struct clock_sample){0};
+}
+
+uint64_t clock_check_announce(const struct node *node) {
+    return node->clock_check->outvoted_token == 0 ? read_utc_ms(node) : 0;
+}
+
+void clock_check_on_append(struct node *node, const struct message_request *request) {
+    struct clock_check *check = node->clock_check;
+    if (request->raft.term != raft_current_term(node->core)) {
+        return;
+    }
+    if (request->utc_ms == 0) {
+        memset(check->samples, 0, sizeof check->samples);
+        return;
+    }
+    const struct clock_sample sample = {.id = request->address.from,
+                                        .token = node_new_number(node),
+                                        .has_time = true,
+                                        .offset_ms = (int64_t)(request->utc_ms - node->now_ms)};
+    *find_slot(check, sample.id) = sample;
 }
 
 void clock_check_complete_response(const struct node *node, struct message_answer *response) {
@@ -107,6 +128,26 @@ bool clock_check_accepts(struct node *node, uint64_t utc_ms) {
 
 bool clock_check_still_accepts(struct node *node) {
     return clock_check_accepts(node, read_utc_ms(node));
+}
+
+/* Reads the clock, and returns true if this node leads and is outvoted. */
+static bool poll_voters(struct node *node, struct clock_votes *out_votes) {
+    const struct raft_configuration *configuration = raft_current_configuration(node->core, NULL);
+    const int64_t offset_ms = observe_own_clock(node, read_utc_ms(node));
+    collect_votes(node, offset_ms, configuration->voters, node_is_leader(node) ? configuration->voter_count : 0, out_votes);
+    return clock_votes_decide(out_votes) == CLOCK_OUTVOTED;
+}
+
+bool clock_check_delays_commands(struct node *node) {
+    struct clock_check *check = node->clock_check;
+    struct clock_votes votes;
+    if (!poll_voters(node, &votes)) {
+        return false;
+    }
+    if (check->delay_until_ms == 0) {
+        check->delay_until_ms = node->now_ms + (DELAY_TICKS * links_tick_ms(node));
+    }
+    return !node_is_due(node, check->delay_until_ms);
 }
 
 /* -- The transfer -- */
@@ -164,13 +205,10 @@ static void review_leadership(struct node *node, const struct clock_votes *votes
 
 void clock_check_turn(struct node *node, bool may_lead) {
     struct clock_check *check = node->clock_check;
-    const struct raft_configuration *configuration = raft_current_configuration(node->core, NULL);
-    const int64_t offset_ms = observe_own_clock(node, read_utc_ms(node));
     check->is_unfit = !may_lead || node->fitness.service.is_down || node->shutting_down;
 
     struct clock_votes votes;
-    collect_votes(node, offset_ms, configuration->voters, node_is_leader(node) ? configuration->voter_count : 0, &votes);
-    const bool is_outvoted = clock_votes_decide(&votes) == CLOCK_OUTVOTED;
+    const bool is_outvoted = poll_voters(node, &votes);
     links_request_survey(node, is_outvoted);
     if (!is_outvoted) {
         check->outvoted_token = 0;

@@ -1,21 +1,26 @@
 /* Keeps a service's leader from running timers by a wrong time of day.
  *
- * Responses to RequestVote and AppendEntries carry their sender's time. The leader keeps each as an offset from its own
- * monotonic clock. So it stays valid if the leader's time of day steps, and a voter that falls silent keeps its vote for
- * the rest of the term. clock_votes.h has the rule; in a joint configuration, both sets of voters must accept the clock.
+ * AppendEntries, and the responses to it and to RequestVote, carry their sender's time. The receiver keeps each as an
+ * offset from its own monotonic clock. So it stays valid if the receiver's time of day steps, and a voter that falls silent
+ * keeps its vote, as does a leader that has died. clock_votes.h has the rule; in a joint configuration, both sets of voters
+ * must accept the clock.
  *
  * A leader that is outvoted holds its timers, and transfers the leadership to a voter of that majority. The successor must
- * be fit, up to date, and linked as well as the leader, so that no other rule moves the leadership back. Without one, the
- * leader stays, and serves commands. A wrong clock never keeps a node from campaigning. */
+ * be fit, up to date, and linked as well as the leader, so that no other rule moves the leadership back. Commands wait
+ * briefly for it. Without one, the leader stays, and serves them. A wrong clock never keeps a node from campaigning.
+ *
+ * A silent voter's sample may be outdated. Such samples alone outvote no leader, since every majority has a voter that
+ * responds. But two nodes with different samples of a third could pass the leadership back and forth. So an outvoted
+ * leader sends no time, and its followers then drop their samples. */
 #ifndef RAFTD_CLOCK_CHECK_H
 #define RAFTD_CLOCK_CHECK_H
 
 #include "server/node/requests_in_flight.h"
 
-/* A member's response to the latest request. */
+/* A member's response to the latest request, or its latest AppendEntries. */
 struct clock_sample {
     raft_node_id id;
-    uint64_t token;    /* The request's token; 0 if the slot is free. */
+    uint64_t token;    /* The request's token, or a new one for an AppendEntries; 0 if the slot is free. */
     bool has_time;     /* False for a release before 0.9.0. */
     int64_t offset_ms; /* The member's time of day minus this node's monotonic time. */
     bool is_unfit;
@@ -24,13 +29,14 @@ struct clock_sample {
 struct clock_check {
     bool is_unfit; /* This node should not be given the leadership. */
 
-    raft_term term; /* The term of the samples. */
     struct clock_sample samples[RAFT_MEMBERS_MAX];
+    raft_term term;       /* The term at `stepped_ms`. */
     int64_t offset_ms;    /* This node's time of day minus its monotonic time, at `stepped_ms`. */
     uint64_t stepped_ms;  /* The time of the last step of this node's clock, or else of the term's start. */
     uint64_t fresh_token; /* The first token since then. */
 
     uint64_t outvoted_token; /* The first token since this leader was outvoted; 0 if it is not. */
+    uint64_t delay_until_ms; /* The end of the commands' wait for a successor; 0 if they have not waited. */
     uint64_t review_ms;      /* The time of the next search for a successor. */
     raft_index review_index; /* The commit index at the last one, which a successor must have reached. */
 
@@ -39,6 +45,10 @@ struct clock_check {
     uint64_t pause_ms;  /* The least time from there to the next one. */
 };
 
+/* Returns the time of day for an AppendEntries, or 0 if this leader is outvoted. */
+uint64_t clock_check_announce(const struct node *node);
+/* Records the time in an AppendEntries that the core has received. */
+void clock_check_on_append(struct node *node, const struct message_request *request);
 /* Adds this node's time of day and fitness to a response. */
 void clock_check_complete_response(const struct node *node, struct message_answer *response);
 /* Records the time in a response to one of the core's requests. */
@@ -49,5 +59,7 @@ void clock_check_turn(struct node *node, bool may_lead);
 bool clock_check_accepts(struct node *node, uint64_t utc_ms);
 /* Reads the clock again after the timers' handlers. Returns false if they may have scheduled timers by a wrong time. */
 bool clock_check_still_accepts(struct node *node);
+/* Returns true while commands wait for an outvoted leader's successor. Call it before and after their handlers. */
+bool clock_check_delays_commands(struct node *node);
 
 #endif

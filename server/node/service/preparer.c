@@ -141,7 +141,7 @@ static void end_batch(struct node *node, struct service_batch *batch, bool is_ap
 /* Appends the prepared entries. Returns false if it drops them, with a problem if their commands must be rejected. */
 static bool append_batch(struct node *node, const struct service_batch *batch, struct problem *out_problem) {
     if (!is_draft_valid(node) || raft_last_index(node->core) + 1 != batch->first_index ||
-        disk_space_defer(node, batch->prepared, batch->text.size)) {
+        clock_check_delays_commands(node) || disk_space_defer(node, batch->prepared, batch->text.size)) {
         return false;
     }
     node->preparer->unapplied_bytes += batch->text.size;
@@ -314,7 +314,8 @@ static void run_commands(struct node *node, bool has_skipped_timers) {
 }
 
 void preparer_turn(struct node *node) {
-    if (!update_draft(node) || !proposals_may_append(node) || admission_delays_commands(node)) {
+    if (!update_draft(node) || !proposals_may_append(node) || admission_delays_commands(node) ||
+        clock_check_delays_commands(node)) {
         return;
     }
     arrivals_turn(node);

@@ -103,6 +103,7 @@ static void send_request(struct node *node, const struct raft_message *message, 
         request.state_full = state_quota_is_full(node);
         request.has_users = node_knows_users(node);
         request.survey = node->links->is_surveying;
+        request.utc_ms = node->is_service ? clock_check_announce(node) : 0;
         admission_announce(node, &request);
         state_repair_complete_request(node, message->to, &request);
         lineage_complete_request(node, &request);

@@ -146,6 +146,9 @@ static void receive_raft(struct node *node, const struct message_request *reques
         state_quota_receive(node, request);
         admission_receive(node, request);
         lineage_receive(node, request);
+        if (node->is_service) {
+            clock_check_on_append(node, request);
+        }
         if (state_differs_told(node, request)) {
             snapshots_distrust(node);
         }

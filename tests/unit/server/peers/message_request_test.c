@@ -99,6 +99,7 @@ START_TEST(what_a_leader_says_of_the_receivers_state_is_read_and_written) {
         {",\"diverged\":false", STATE_VOTES_AGREES, 0},
         {",\"diverged\":true,\"diverged_since\":64", STATE_VOTES_DIFFERS, 64},
         {",\"full_members\":[3,1]", STATE_VOTES_UNKNOWN, 0},
+        {",\"utc_ms\":1700000000000", STATE_VOTES_UNKNOWN, 0},
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         char text[1024];

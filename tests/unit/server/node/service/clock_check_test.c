@@ -138,11 +138,44 @@ START_TEST(a_wrong_node_may_be_elected_but_waits_for_a_late_voter) {
 }
 END_TEST
 
-START_TEST(the_votes_of_an_earlier_term_do_not_count) {
+/* Stops the leader, and lets `follower` win the election. */
+static void fail_over(void) {
+    cluster->members[leader].paused = true;
+    cluster->blocked[third][follower] = true;
+    for (unsigned ms = 0; !node_is_leader(cluster_node(cluster, follower)); ms++) {
+        ck_assert_uint_lt(ms, LONG_MS);
+        cluster_run(cluster, 1);
+    }
+    cluster->blocked[third][follower] = false;
+}
+
+START_TEST(a_dead_leader_keeps_its_vote) {
+    schedule(2 * LONG_MS);
+    set_clock(follower, WRONG_MS);
+    fail_over();
+    const struct message_request late = {.address.from = leader + 1, .raft.term = first_term};
+    clock_check_on_append(cluster_node(cluster, follower), &late);
+    assert_after(LONG_MS, 0, 2);
+    cluster_transfer(cluster, third, follower);
+    assert_after(LONG_MS, 1, 4);
+}
+END_TEST
+
+START_TEST(a_dead_leader_does_not_outvote_clocks_that_were_corrected) {
+    fail_over();
+    set_clock(follower, WRONG_MS);
+    set_clock(third, WRONG_MS);
+    assert_after(LONG_MS, 1, 1);
+}
+END_TEST
+
+/* Each of the two has last seen the third with the other's time. */
+START_TEST(different_samples_of_a_silent_voter_move_the_leadership_once) {
     client_await(cluster_transfer(cluster, leader, follower));
+    set_clock(third, WRONG_MS);
+    cluster_run(cluster, ELECTION_MS);
     cluster->members[third].paused = true;
     set_clock(leader, WRONG_MS);
-    client_await(cluster_transfer(cluster, follower, leader));
     assert_after(LONG_MS, 1, 2);
 }
 END_TEST
@@ -219,9 +252,11 @@ static void step_leader(void) {
 
 /* The handler has read the wrong clock, so a recurring timer would pause for two hours. */
 START_TEST(a_timer_runs_again_if_the_clock_steps_during_its_handler) {
+    const bool is_outvoted = _i == 0;
+    set_clock(follower, is_outvoted ? 0 : -WRONG_MS);
     schedule(HEARTBEAT_MS);
     echo.in_handler = step_leader;
-    assert_after(LONG_MS, 2, 1);
+    assert_after(LONG_MS, 2, is_outvoted ? 1 : 0);
 }
 END_TEST
 
@@ -265,6 +300,47 @@ START_TEST(outgoing_voters_count_until_the_change_ends) {
     assert_after(3 * HEARTBEAT_MS, 0, 0);
     hold_commits(false);
     assert_after(LONG_MS, 1, 0);
+}
+END_TEST
+
+/* -- Commands -- */
+
+START_TEST(a_command_moves_to_the_successor) {
+    const bool steps_in_handler = _i >= 2;
+    if (steps_in_handler) {
+        echo.in_handler = step_leader;
+    } else {
+        set_clock(leader, -WRONG_MS);
+    }
+    assert_result(client_await(cluster_propose(cluster, _i % 2 == 0 ? leader : third, STORE("b", "1"))), "1");
+    assert_after(0, steps_in_handler ? 2 : 1, 1);
+}
+END_TEST
+
+/* Returns the time that a command takes. */
+static uint64_t time_command(size_t at) {
+    const uint64_t begun_ms = cluster->now_ms;
+    assert_result(client_await(cluster_propose(cluster, at, STORE("b", "1"))), "1");
+    return cluster->now_ms - begun_ms;
+}
+
+START_TEST(without_a_successor_commands_wait_once_for_each_fault) {
+    cluster->blocked[follower][third] = cluster->blocked[third][follower] = true;
+    for (unsigned i = 0; i < 2; i++) {
+        set_clock(leader, -WRONG_MS);
+        ck_assert_uint_eq(time_command(leader), 1500);
+        set_clock(leader, -HOUR_MS);
+        ck_assert_uint_eq(time_command(leader), 0);
+        set_clock(leader, 0);
+        ck_assert_uint_eq(time_command(leader), 0);
+    }
+}
+END_TEST
+
+START_TEST(a_tie_after_a_failover_delays_no_command) {
+    set_clock(third, WRONG_MS);
+    fail_over();
+    ck_assert_uint_eq(time_command(follower), 0);
 }
 END_TEST
 
@@ -329,15 +405,20 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, a_wrong_follower_changes_nothing, 0, 2);
     tcase_add_test(tcase, a_silent_voter_keeps_its_vote_and_the_successor_ends_the_tie);
     tcase_add_test(tcase, a_wrong_node_may_be_elected_but_waits_for_a_late_voter);
-    tcase_add_test(tcase, the_votes_of_an_earlier_term_do_not_count);
+    tcase_add_test(tcase, a_dead_leader_keeps_its_vote);
+    tcase_add_test(tcase, a_dead_leader_does_not_outvote_clocks_that_were_corrected);
+    tcase_add_test(tcase, different_samples_of_a_silent_voter_move_the_leadership_once);
     tcase_add_test(tcase, clocks_that_step_together_keep_the_leader);
     tcase_add_test(tcase, after_a_step_only_responses_to_later_requests_release_timers);
     tcase_add_loop_test(tcase, only_a_timely_response_to_the_latest_request_shows_a_clock, 0, 4);
     tcase_add_loop_test(tcase, a_step_between_any_two_readings_runs_no_timer_early, 0, 16);
-    tcase_add_test(tcase, a_timer_runs_again_if_the_clock_steps_during_its_handler);
+    tcase_add_loop_test(tcase, a_timer_runs_again_if_the_clock_steps_during_its_handler, 0, 2);
     tcase_add_test(tcase, a_step_during_a_handler_that_fails_does_not_delay_its_retry);
     tcase_add_loop_test(tcase, older_nodes_have_no_opinion, 0, 2);
     tcase_add_test(tcase, outgoing_voters_count_until_the_change_ends);
+    tcase_add_loop_test(tcase, a_command_moves_to_the_successor, 0, 4);
+    tcase_add_test(tcase, without_a_successor_commands_wait_once_for_each_fault);
+    tcase_add_test(tcase, a_tie_after_a_failover_delays_no_command);
     tcase_add_loop_test(tcase, without_a_fit_successor_the_leader_serves_commands_and_holds_timers, 0, DEFECTS);
     tcase_add_test(tcase, the_only_voter_that_all_can_call_keeps_the_leadership);
     tcase_add_test(tcase, failing_transfers_take_turns_and_become_rare);
