@@ -123,10 +123,11 @@ static void end_handlers(struct node *node) {
 }
 
 static void run_handlers(struct node *node, struct service_batch *batch) {
+    const uint64_t begun_us = node_metrics_now_us(node);
     begin_handlers(node);
     service_batch_prepare(batch, &node->service_program->runner);
     end_handlers(node);
-    timers_record_other_work(node);
+    timers_record_commands(node, begun_us);
 }
 
 /* Frees the batch, and removes what it has added to the draft, but not to the log. */
@@ -278,12 +279,14 @@ static void expire_keys(struct node *node) {
 
 /* -- Timers -- */
 
-static void run_timers(struct node *node) {
+/* Returns false if no timer could run. */
+static bool run_timers(struct node *node) {
     struct service_batch batch = begin_batch(node);
     struct timer_round *round = memory_zalloc(sizeof *round);
     round->batch = &batch;
     timers_collect(node, arrivals_find_longest_wait_ms(node), round);
-    if (round->count > 0) {
+    const bool has_timers = round->count > 0;
+    if (has_timers) {
         struct problem problem = {.code = PROBLEM_NONE};
         begin_handlers(node);
         timers_prepare(round, &node->service_program->runner);
@@ -295,6 +298,7 @@ static void run_timers(struct node *node) {
         node->work = true;
     }
     free(round);
+    return has_timers;
 }
 
 /* -- The turn -- */
@@ -320,9 +324,11 @@ void preparer_turn(struct node *node) {
     }
     arrivals_turn(node);
     expire_keys(node);
-    const bool skips_timers = node->timers->commands_go_next;
+    const bool skips_timers = node->timers->commands_go_next && !timers_have_time(node);
     if (!skips_timers && !node->cluster_time->paused && may_run_handlers(node) && timers_are_due(node)) {
-        run_timers(node);
+        if (run_timers(node) && timers_have_time(node)) {
+            return;
+        }
     }
     if (may_run_handlers(node)) {
         run_commands(node, skips_timers);

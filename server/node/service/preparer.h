@@ -9,7 +9,8 @@
  * - A key expires only after the commands that arrived before it fell due, since one of them may renew it. arrivals.h
  *   lists where they may wait.
  * - A timer waits for those commands, too, except for a client's batch.
- * - After each round of timers, commands go next, even if they must first wait for a new process or draft.
+ * - After a batch of commands, timers get a time slice, since one that catches up needs a round for each period. They get
+ *   at least one round. Then commands go next, even if they must first wait for a new process or draft.
  *
  * Safety does not rest on the first rule: an entry names its base, and does nothing on any other state. */
 #ifndef RAFTD_PREPARER_H

@@ -6,7 +6,7 @@
 enum {
     FAILURES_TO_PASS = 3,
     SHARE_DIVISOR = 10,
-    REST_MS_MAX = 60000 /* The cost of a round may include a standstill of the node. */
+    PERIOD_MS_MAX = 1000 /* From the start of a round to the end of its rest. */
 };
 
 /* Returns the lane that was last assigned to the operation, or TIMER_LANE_NEW. */
@@ -41,7 +41,7 @@ unsigned timer_backoff_find_lane(const struct timer_backoff *backoff, struct jso
 }
 
 uint32_t timer_backoff_find_passable(const struct timer_backoff *backoff) {
-    uint32_t lanes = 1U << TIMER_LANE_FAILED;
+    uint32_t lanes = 1U << TIMER_LANE_FAILED | 1U << TIMER_LANE_DELAYED;
     for (uint32_t rest = backoff->failing; rest != 0; rest &= rest - 1) {
         const int lane = __builtin_ctz(rest);
         lanes |= backoff->lanes[lane].failures == FAILURES_TO_PASS ? 1U << lane : 0;
@@ -49,14 +49,16 @@ uint32_t timer_backoff_find_passable(const struct timer_backoff *backoff) {
     return lanes;
 }
 
-void timer_backoff_record_failure(struct timer_backoff *backoff, struct json_span command, uint32_t occupied) {
+void timer_backoff_record_failure(struct timer_backoff *backoff, struct json_span command, bool was_quarantined,
+                                  uint32_t occupied) {
     const uint64_t operation_hash = quarantine_hash_operation(command);
     unsigned lane = find_assigned_lane(backoff, operation_hash);
     if (lane == TIMER_LANE_NEW) {
         lane = assign_lane(backoff, operation_hash, occupied);
     }
     if (lane != TIMER_LANE_NEW) {
-        backoff->lanes[lane].failures = MIN(backoff->lanes[lane].failures + 1, (unsigned)FAILURES_TO_PASS);
+        const unsigned weight = was_quarantined ? FAILURES_TO_PASS : 1;
+        backoff->lanes[lane].failures = MIN(backoff->lanes[lane].failures + weight, (unsigned)FAILURES_TO_PASS);
         backoff->failing |= 1U << lane;
     }
 }
@@ -71,7 +73,7 @@ void timer_backoff_begin_rest(struct timer_backoff *backoff, uint32_t lanes, uin
                               uint64_t cost_us) {
     const uint32_t passable = timer_backoff_find_passable(backoff);
     const uint64_t sharers = (uint64_t)__builtin_popcount(passable & (lanes | occupied));
-    const uint64_t period_ms = MIN(1 + (SHARE_DIVISOR * sharers * cost_us / 1000), REST_MS_MAX);
+    const uint64_t period_ms = MIN(1 + (SHARE_DIVISOR * sharers * cost_us / 1000), PERIOD_MS_MAX);
     for (uint32_t rest = lanes & passable; rest != 0; rest &= rest - 1) {
         backoff->lanes[__builtin_ctz(rest)].rest_until_ms = begun_ms + period_ms;
     }

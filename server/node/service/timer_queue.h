@@ -11,6 +11,7 @@ enum {
     TIMER_LANE_NEW,
     TIMER_LANE_TAKEN,     /* Timers that are running, or that an unapplied entry ends or replaces. */
     TIMER_LANE_FAILED,    /* Timers that have failed, by the time of their next attempt. */
+    TIMER_LANE_DELAYED,   /* Failed timers that the quarantine has delayed, so that other retries can pass them. */
     TIMER_LANE_OPERATIONS /* The first of the lanes for failing operations (timer_backoff.h). */
 };
 

@@ -88,8 +88,10 @@ static uint64_t scan_lane(const struct hashmap_expiry *lane) {
 static uint64_t find_oldest_ms(struct timer_reports *reports, const struct hashmap_timers *timers, uint64_t now_ms) {
     if (now_ms >= reports->next_scan_ms) {
         const struct hashmap_expiry *failed = &timers->lanes[TIMER_LANE_FAILED];
-        reports->oldest_failed_ms = MIN(scan_lane(failed), scan_lane(&timers->lanes[TIMER_LANE_TAKEN]));
-        reports->next_scan_ms = now_ms + (failed->count / SCANNED_PER_MS);
+        const struct hashmap_expiry *delayed = &timers->lanes[TIMER_LANE_DELAYED];
+        reports->oldest_failed_ms =
+            MIN(MIN(scan_lane(failed), scan_lane(delayed)), scan_lane(&timers->lanes[TIMER_LANE_TAKEN]));
+        reports->next_scan_ms = now_ms + ((failed->count + delayed->count) / SCANNED_PER_MS);
     }
     struct timer_place first = {.item.expires_ms = UINT64_MAX};
     hashmap_timers_find_first(timers, UINT32_MAX, &first);

@@ -15,6 +15,7 @@ enum {
     CLOCK_CHECK_MS = 1000,            /* The time of day may jump. */
     HELD_CHECK_MS = 5,                /* The interval of checks while a timer waits for commands. */
     BUSY_MS = 5000,                   /* Other work counts for this long, since a client pauses between its commands. */
+    SLICE_US_MAX = 20000,             /* A library ends a single round after the same time. */
     TAKEN_MAX = 2 * TIMERS_ROUND_MAX, /* Limits the entries of timers behind which a command waits for its commit. */
     MOVES_MAX = 2 * TIMERS_ROUND_MAX  /* Limits the search for a round. */
 };
@@ -30,6 +31,7 @@ void timers_clear(struct timers *timers) {
 
 void timers_begin_draft(struct node *node) {
     timer_queue_begin(&node->timers->queue, node->applier.state);
+    node->timers->slice_end_us = 0; /* A command at the quota may have waited for the log to be applied. */
 }
 
 void timers_update(struct node *node, struct draft *draft) {
@@ -45,8 +47,18 @@ void timers_update(struct node *node, struct draft *draft) {
     }
 }
 
-void timers_record_other_work(struct node *node) {
+static void record_other_work(struct node *node) {
     node->timers->busy_until_ms = node->now_ms + BUSY_MS;
+}
+
+void timers_record_commands(struct node *node, uint64_t begun_us) {
+    const uint64_t now_us = node_metrics_now_us(node);
+    node->timers->slice_end_us = now_us + MIN(now_us - begun_us, SLICE_US_MAX);
+    record_other_work(node);
+}
+
+bool timers_have_time(const struct node *node) {
+    return node_metrics_now_us(node) < node->timers->slice_end_us;
 }
 
 /* -- Choosing -- */
@@ -82,10 +94,13 @@ bool timers_are_due(struct node *node) {
     return true;
 }
 
+static bool is_retry(const struct timer_place *place) {
+    return place->lane == TIMER_LANE_FAILED || place->lane == TIMER_LANE_DELAYED;
+}
+
 /* Returns the lane in which a timer belongs. It moves to its operation's lane only once it is first. */
 static unsigned find_lane(const struct timers *timers, const struct timer_place *place) {
-    return place->lane == TIMER_LANE_FAILED ? TIMER_LANE_FAILED
-                                            : timer_backoff_find_lane(&timers->backoff, pair_value(place->item.pair));
+    return is_retry(place) ? place->lane : timer_backoff_find_lane(&timers->backoff, pair_value(place->item.pair));
 }
 
 static void change_lane(struct timer_queue *queue, const struct timer_place *place, unsigned lane) {
@@ -123,8 +138,10 @@ static bool fill_round(struct node *node, struct timer_round *round, uint64_t un
             if (is_delayed) {
                 return false;
             }
-            timers_record_other_work(node);
+            record_other_work(node);
             take_timer(round, &first);
+        } else if (is_delayed && lane == TIMER_LANE_FAILED) {
+            change_lane(round->queue, &first, TIMER_LANE_DELAYED);
         } else if (is_delayed || (skipped >> lane & 1) != 0) {
             skipped |= 1U << lane;
             change_lane(round->queue, &first, lane);
@@ -151,7 +168,10 @@ void timers_collect(struct node *node, uint64_t waited_ms, struct timer_round *r
     }
     if (round->count == 0) {
         node_wake(node, node->now_ms + HELD_CHECK_MS);
+        return;
     }
+    round->was_quarantined =
+        quarantine_has_operation(&node->service_program->runner.quarantine, round->commands[0], node->now_ms);
 }
 
 /* -- Running -- */
@@ -274,16 +294,18 @@ void timers_prepare(struct timer_round *round, struct runner *runner) {
 /* -- The end of a round -- */
 
 /* Postpones a timer that has failed, for as long as it is late. */
-static void record_failure(struct node *node, const struct timer_place *place, const struct problem *problem,
-                           uint64_t utc_ms) {
+static void record_failure(struct node *node, const struct timer_round *round, const struct timer_place *place,
+                           const struct problem *problem) {
     struct timers *timers = node->timers;
     const struct pair *pair = place->item.pair;
+    const uint64_t utc_ms = round->utc_ms + (node->now_ms - round->begun_ms); /* The clock may have jumped since. */
     const uint64_t late_ms = utc_ms - MIN(hashmap_timer_ms(pair), utc_ms);
     timer_queue_move(&timers->queue, pair, TIMER_LANE_FAILED, utc_ms + MIN(MAX(late_ms, RETRY_MS_MIN), RETRY_MS_MAX));
-    if (place->lane != TIMER_LANE_FAILED) {
-        timer_backoff_record_failure(&timers->backoff, pair_value(pair), timer_queue_get_occupied(&timers->queue));
+    if (!is_retry(place)) {
+        timer_backoff_record_failure(&timers->backoff, pair_value(pair), round->was_quarantined,
+                                     timer_queue_get_occupied(&timers->queue));
     }
-    timer_reports_add(&timers->reports, node, pair, problem, place->lane == TIMER_LANE_FAILED);
+    timer_reports_add(&timers->reports, node, pair, problem, is_retry(place));
 }
 
 static void record_success(struct node *node, const struct pair *pair, const struct problem *refusal) {
@@ -308,7 +330,6 @@ void timers_finish(struct node *node, struct timer_round *round, bool is_appende
     struct timers *timers = node->timers;
     const struct runner *runner = &node->service_program->runner;
     const bool has_crashed = runner->process == NULL;
-    const uint64_t utc_ms = round->utc_ms + (node->now_ms - round->begun_ms); /* The clock may have jumped since. */
     uint32_t failed_lanes = 0;
     for (size_t i = round->done; i < round->count; i++) {
         change_lane(round->queue, &round->places[i], round->places[i].lane);
@@ -319,7 +340,7 @@ void timers_finish(struct node *node, struct timer_round *round, bool is_appende
         struct problem *own = round->problems[i];
         const struct problem *failure = own != NULL && !own->is_deliberate ? own : problem;
         if (failure->code != PROBLEM_NONE) {
-            record_failure(node, place, failure, utc_ms);
+            record_failure(node, round, place, failure);
             failed_lanes |= 1U << find_lane(timers, place);
         } else if (is_appended) {
             record_success(node, place->item.pair, own);

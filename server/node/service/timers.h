@@ -24,6 +24,7 @@ struct timers {
     struct timer_reports reports;
     size_t round_limit;     /* The most timers for the next round. */
     uint64_t busy_until_ms; /* Up to this time, the leader counts as having other work than timers that may be passed. */
+    uint64_t slice_end_us;  /* Up to this time, by the clock of the metrics, further rounds go before commands. */
     bool commands_go_next;  /* Commands have had no chance since the last round. */
 };
 
@@ -40,6 +41,7 @@ struct timer_round {
     struct json_span commands[TIMERS_ROUND_MAX];
     struct problem *problems[TIMERS_ROUND_MAX]; /* Owned; a timer's failure or refusal, or NULL. */
     size_t count;
+    bool was_quarantined; /* The first timer's operation was in quarantine at the start, so that timer runs alone. */
 
     size_t received;    /* The number of outcomes. */
     size_t done;        /* The number of those that count. */
@@ -53,8 +55,10 @@ void timers_clear(struct timers *timers);
 void timers_begin_draft(struct node *node);
 /* Follows the changes of the draft and the state. Call it in each turn, with NULL if the node has no valid draft. */
 void timers_update(struct node *node, struct draft *draft);
-/* Records that the leader has other work than timers that may be passed. */
-void timers_record_other_work(struct node *node);
+/* Records a batch of commands that has run since `begun_us`. Timers get a time slice of the same length, up to 20 ms. */
+void timers_record_commands(struct node *node, uint64_t begun_us);
+/* Returns true during that time slice. */
+bool timers_have_time(const struct node *node);
 /* Returns true if a timer is due. Otherwise schedules a turn for the next one. */
 bool timers_are_due(struct node *node);
 /* Collects the due timers that the batch's draft still has, in the order of their times. A timer waits for the commands

@@ -57,6 +57,7 @@ struct timer_run {
 struct waiting_command {
     raft_term term; /* 0 if there was none, or if commands have run since. */
     uint64_t ticket;
+    uint64_t since_ms; /* The time of the first round for which it has waited. */
 };
 
 /* The last run of a watched query that has begun. */
@@ -248,7 +249,7 @@ void timers_step(struct service *service);
 /* Sets all clocks to this long after the latest time that one has shown. */
 void timers_advance_clocks(struct service *service, uint64_t ms);
 /* Checks that no command waits for two rounds of timers. Call it for each `prepare`. */
-void timers_check_alternation(struct service *service, const struct member *member, bool has_timers);
+void timers_check_alternation(struct service *service, struct member *member, bool has_timers);
 /* Returns the circumstances of the `prepare` that the member sends now, without a key and its time. */
 struct timer_run timers_describe_round(const struct service *service, struct member *member);
 

@@ -6,7 +6,7 @@
 #include "server/node/service/timers.h"
 #include "server/node/program/service_program.h"
 
-enum { HOUR_MS = 3600000, FAILURES_TO_PASS = 3 };
+enum { HOUR_MS = 3600000, FAILURES_TO_PASS = 3, SLICE_MS_MAX = 20 };
 
 /* -- Clocks -- */
 
@@ -127,14 +127,18 @@ static bool is_runnable(const struct node *node, const struct proposal *proposal
            !quarantine_has_operation(&node->service_program->runner.quarantine, proposal->commands[0], node->now_ms);
 }
 
-void timers_check_alternation(struct service *service, const struct member *member, bool has_timers) {
+void timers_check_alternation(struct service *service, struct member *member, bool has_timers) {
     const struct proposal *first = member->node->proposals->queued.head;
-    const struct waiting_command previous = service->waiting[member->at];
-    struct waiting_command current = {0};
-    if (has_timers && is_runnable(member->node, first)) {
-        current = (struct waiting_command){raft_current_term(member->node->core), first->ticket};
-        ck_assert_msg(current.term != previous.term || current.ticket != previous.ticket,
-                      "node %zu runs a second round of timers while a command waits", member->at + 1);
+    const raft_term term = raft_current_term(member->node->core);
+    struct waiting_command *waiting = &service->waiting[member->at];
+    if (!has_timers || !is_runnable(member->node, first)) {
+        *waiting = (struct waiting_command){0};
+    } else if (waiting->term != term || waiting->ticket != first->ticket) {
+        *waiting = (struct waiting_command){term, first->ticket, member_now_ms(member)};
+    } else {
+        const uint64_t call_ms = member_utc_ms(member) - service->simulation->call_utc_ms[member->at];
+        const uint64_t end_ms = MIN(waiting->since_ms + SLICE_MS_MAX, member->node->timers->slice_end_us / 1000);
+        ck_assert_msg(member_now_ms(member) < end_ms + call_ms,
+                      "node %zu begins a round of timers after their time slice, while a command waits", member->at + 1);
     }
-    service->waiting[member->at] = current;
 }

@@ -9,6 +9,7 @@
 #define FEE(key)  "{\"op\":\"fee\",\"result\":1,\"put\":{\"" key "\":1}}"
 #define BAD_FEE   "{\"op\":\"fee\",\"ms\":30,\"respond\":{\"outcomes\":[" BROKEN "]}}"
 #define FATAL_FEE "{\"op\":\"fee\",\"ms\":30,\"exit\":true}"
+#define HUNG_FEE  "{\"op\":\"fee\",\"ms\":3000,\"respond\":{\"outcomes\":[" BROKEN "]}}"
 #define LARGE_FEE "{\"op\":\"fee\",\"ms\":30,\"result\":1,\"put\":{\"w\":1,\"x\":2,\"y\":3,\"z\":4}}"
 
 enum { FEE_MS = 30 };
@@ -275,6 +276,37 @@ START_TEST(due_timers_hold_no_client_back) {
 }
 END_TEST
 
+static struct command slow_command;
+
+static void send_slow_command(void) {
+    cluster_propose(cluster, leader, slow_command.text);
+    echo.in_handler = send_later_command;
+}
+
+/* Each timer ends its round. The second command arrives while the first one runs. */
+START_TEST(timers_run_for_as_long_as_the_last_commands_but_at_most_20_ms) {
+    static const struct {
+        unsigned command_ms;
+        unsigned rounds;
+    } cases[] = {{0, 1}, {10, 2}, {200, 4}};
+    snprintf(slow_command.text, sizeof slow_command.text, "{\"ms\":%u,\"result\":1,\"put\":{\"a\":1}}",
+             cases[_i].command_ms);
+    schedule_many("t", 10, "{\"ms\":5,\"respond\":{\"outcomes\":[{\"result\":1}]}}", 100);
+    echo.in_handler = send_slow_command;
+    cluster_run(cluster, 200);
+    ck_assert_uint_eq(find_key("b") - find_key("a") - 1, cases[_i].rounds);
+}
+END_TEST
+
+START_TEST(a_timer_that_cannot_run_leaves_its_time_to_commands) {
+    schedule("bad", HUNG_FEE, 10);
+    schedule("good", FEE("a"), 11);
+    cluster_run(cluster, 20);
+    send_commands(SLOW, NULL);
+    assert_result(send_commands(DELETE, NULL), "1");
+}
+END_TEST
+
 static void reach_quota(void) {
     cluster_node(cluster, leader)->options.limits.state_bytes_max = 1;
 }
@@ -299,7 +331,7 @@ START_TEST(a_waiting_command_goes_next_after_a_round_that_fails) {
 END_TEST
 
 static void send_write_and_cancellation(void) {
-    send_later_command();
+    pending = cluster_propose(cluster, leader, "{\"ms\":10,\"result\":1,\"put\":{\"b\":1}}");
     cluster_propose(cluster, leader, CANCEL("last"));
 }
 
@@ -367,6 +399,52 @@ START_TEST(one_timer_that_ends_the_process_reorders_no_others) {
     cluster_run(cluster, FEE_MS);
     ck_assert_uint_eq(find_key("a"), 0); /* The quarantine leaves this time to clients. */
     cluster_run(cluster, 900);
+    assert_order("a", "b");
+}
+END_TEST
+
+START_TEST(an_operation_is_passed_after_its_second_hang_or_exit_despite_successes) {
+    for (size_t i = 0; i < 6; i++) {
+        const char key[] = {'t', (char)('0' + i), '\0'};
+        char bad[256];
+        snprintf(bad, sizeof bad, "{\"n\":%zu,%s", i, &(_i == 0 ? HUNG_FEE : FATAL_FEE)[1]);
+        schedule(key, i % 2 == 0 ? bad : FEE("a"), 10);
+    }
+    schedule("other", STORE("b", "1"), 11);
+    cluster_run(cluster, 20000);
+    ck_assert_uint_eq(find_key("a"), find_key("b") + 2); /* It has passed two of the three good fees. */
+}
+END_TEST
+
+/* Each hang takes 3 s, and the quarantine's delay 1 s. */
+START_TEST(beside_clients_timers_that_hang_rest_no_longer_than_the_quarantine) {
+    schedule_many("bad", 6, HUNG_FEE, 10);
+    schedule("good", FEE("b"), 11);
+    for (size_t i = 0; i <= 6 * 4; i++) {
+        assert_result(send_commands(DELETE, NULL), "1");
+        cluster_run(cluster, 1000);
+    }
+    ck_assert_uint_gt(find_key("b"), 0);
+}
+END_TEST
+
+START_TEST(a_retry_passes_those_that_the_quarantine_delays) {
+    schedule_many("bad", 6, HUNG_FEE, 10);
+    schedule("other", BROKEN, 6500);
+    echo.handlers = 0;
+    cluster_run(cluster, 7500);
+    ck_assert_uint_eq(echo.handlers - get_fee_row()->calls, 2);
+}
+END_TEST
+
+START_TEST(a_retry_that_the_quarantine_delays_is_still_late_and_no_first_attempt) {
+    schedule("bad", HUNG_FEE, 10);
+    schedule("good", FEE("a"), 4100);
+    schedule("other", STORE("b", "1"), 4101);
+    cluster_run(cluster, 1210);
+    ck_assert_uint_eq(get_fee_row()->calls, 1);
+    ck_assert_uint_eq(cluster_status(cluster, leader).machine.timer_lateness_ms, 1200);
+    cluster_run(cluster, 8000);
     assert_order("a", "b");
 }
 END_TEST
@@ -493,7 +571,7 @@ START_TEST(thousands_of_timers_in_quarantine_let_another_pass) {
     schedule_many("bad", 3 * TIMERS_ROUND_MAX, FATAL_FEE, 10);
     schedule("t", STORE("a", "1"), 11);
     cluster_run(cluster, 500);
-    ck_assert_uint_eq(get_fee_row()->calls, 3);
+    ck_assert_uint_eq(get_fee_row()->calls, 2);
     ck_assert_uint_gt(find_key("a"), 0);
 }
 END_TEST
@@ -554,6 +632,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_batch_holds_no_timer_back);
     tcase_add_test(tcase, the_last_request_of_a_forward_may_cancel_a_timer);
     tcase_add_test(tcase, due_timers_hold_no_client_back);
+    tcase_add_loop_test(tcase, timers_run_for_as_long_as_the_last_commands_but_at_most_20_ms, 0, 3);
+    tcase_add_test(tcase, a_timer_that_cannot_run_leaves_its_time_to_commands);
     tcase_add_loop_test(tcase, a_waiting_command_goes_next_after_a_round_that_fails, 0, 2);
     tcase_add_test(tcase, at_the_quota_timers_that_succeed_delay_no_rejection);
     tcase_add_test(tcase, no_handler_runs_after_a_transfer_has_begun_during_a_round);
@@ -561,6 +641,10 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, retries_of_one_timer_do_not_count_against_its_operation);
     tcase_add_test(tcase, a_success_clears_an_operation);
     tcase_add_test(tcase, one_timer_that_ends_the_process_reorders_no_others);
+    tcase_add_loop_test(tcase, an_operation_is_passed_after_its_second_hang_or_exit_despite_successes, 0, 2);
+    tcase_add_test(tcase, beside_clients_timers_that_hang_rest_no_longer_than_the_quarantine);
+    tcase_add_test(tcase, a_retry_passes_those_that_the_quarantine_delays);
+    tcase_add_test(tcase, a_retry_that_the_quarantine_delays_is_still_late_and_no_first_attempt);
     tcase_add_test(tcase, a_client_that_ends_the_process_delays_no_timer);
     tcase_add_loop_test(tcase, beside_clients_failing_timers_get_a_tenth_of_the_time, 0, 3);
     tcase_add_test(tcase, without_other_work_failing_timers_do_not_rest);
