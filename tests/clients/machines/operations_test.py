@@ -166,7 +166,29 @@ class Python(Operations):
     language = PYTHON
     late_imports = {"helper.py": "def late():\n    from . import nothing\n    import absent.part, smtplib, money.rates.daily\n",
                     "money/__init__.py": "from .units import *\nraise SystemExit\n", "money/units.py": "import money\n",
-                    "money/rates/daily.py": "from .. import broken\n", "money/broken.py": "(", "money/unused.py": ""}
+                    "money/rates/daily.py": "from .. import (\n    units as unused,  # a, unused\n    broken)\n",
+                    "money/broken.py": "(", "money/unused.py": ""}
+
+    def test_hash_follows_a_limited_number_of_late_imports(self) -> None:
+        with self.get_path("helper").open("a") as helper:
+            helper.write("def late():\n    import part0\n")
+        for number in range(201):
+            self.get_path(f"part{number}").write_text(f"import part{number + 1}\n")
+        first = self.read_hash()
+        edit(self.get_path("part200"), "\n", "\n\n")
+        self.assertEqual(self.read_hash(), first)
+        edit(self.get_path("part199"), "\n", "\n\n")
+        self.assertNotEqual(self.read_hash(), first)
+
+    def test_large_late_import_takes_little_memory(self) -> None:
+        with self.get_path("helper").open("a") as helper:
+            helper.write("def late():\n    import table\n")
+        self.get_path("table").write_text(f"ROWS = {list(range(300000))}\n")
+        pipe = Pipe(self.get_command("faulty"), self.folder / "log", {})
+        self.addCleanup(pipe.close)
+        self.assertIn("sources", pipe.call("hello", version=1))
+        peak_kib = int(Path(f"/proc/{pipe.process.pid}/status").read_text().partition("VmHWM:")[2].split()[0])
+        self.assertLess(peak_kib, 100 * 1024)
 
     def test_dropped_coroutine_has_the_line_of_its_handler_and_a_returned_one_has_none(self) -> None:
         node = self.start_faulty()
@@ -181,8 +203,8 @@ class Python(Operations):
 class JavaScript(Operations):
     language = JAVASCRIPT
     late_imports = {"helper.mjs": 'export const late = () => [require("./absent"), require("./money")];\n',
-                    "money/index.js": "require('./units.json'); require('.'); process.exit(1);\n", "money/units.json": "100",
-                    "money/unused.js": ""}
+                    "money/index.js": "require('./units'); require('.'); require('./unused.json'); process.exit(1);\n",
+                    "money/units.js": "", "money/unused.js": "", "money/unused.json": "100"}
 
     def test_late_use_of_the_state_is_named_with_a_later_response_and_the_name_is_escaped(self) -> None:
         node = self.start_faulty()

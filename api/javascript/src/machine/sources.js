@@ -74,7 +74,7 @@ function addRequiredSources(sources) {
 }
 
 /**
- * Adds the files that a handler may load later, with `require` and a relative path. The loop also visits those that it adds.
+ * Adds the scripts that a handler may load later, with `require` and a relative path. The loop also visits those that it adds.
  * @param {Map<string, string>} sources
  */
 function addLateSources(sources) {
@@ -82,7 +82,7 @@ function addLateSources(sources) {
     for (const [, path] of source.matchAll(/\brequire\(\s*["'](\.[^"'\n]*)["']\s*\)/g)) {
       tryDiagnostic(() => {
         const late = createRequire(file).resolve(path);
-        if (isOwnFile(late) && !sources.has(late)) sources.set(late, readFileSync(late, "utf8"));
+        if (/\.[cm]?[jt]s$/.test(late) && isOwnFile(late) && !sources.has(late)) sources.set(late, readFileSync(late, "utf8"));
       });
     }
   }

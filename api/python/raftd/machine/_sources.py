@@ -27,7 +27,7 @@ class Sources:
 
     def add_late_imports(self) -> None:
         """Also covers the modules that only a function imports. A service may have those."""
-        self._late_imports = list(find_late_imports(self._list_modules(), self._is_own))
+        self._late_imports = find_late_imports(self._list_modules(), self._is_own)
 
     def compute_version(self) -> str:
         """Returns a hash of the imported files as they are now. Their directory does not affect it."""
