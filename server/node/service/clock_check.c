@@ -111,6 +111,7 @@ static void collect_votes(const struct node *node, int64_t offset_ms, const raft
         } else {
             const struct clock_sample sample = get_sample(check, voters[i]);
             out_votes->list[i] = (struct clock_vote){.is_fresh = sample.token >= check->fresh_token,
+                                                     .is_missing = sample.token == 0,
                                                      .ahead_ms = sample.has_time ? sample.offset_ms - offset_ms : 0};
         }
     }
@@ -130,18 +131,18 @@ bool clock_check_still_accepts(struct node *node) {
     return clock_check_accepts(node, read_utc_ms(node));
 }
 
-/* Reads the clock, and returns true if this node leads and is outvoted. */
-static bool poll_voters(struct node *node, struct clock_votes *out_votes) {
+/* Reads the clock, and collects the votes on it. Only a leader has any. */
+static void poll_voters(struct node *node, struct clock_votes *out_votes) {
     const struct raft_configuration *configuration = raft_current_configuration(node->core, NULL);
     const int64_t offset_ms = observe_own_clock(node, read_utc_ms(node));
     collect_votes(node, offset_ms, configuration->voters, node_is_leader(node) ? configuration->voter_count : 0, out_votes);
-    return clock_votes_decide(out_votes) == CLOCK_OUTVOTED;
 }
 
 bool clock_check_delays_commands(struct node *node) {
     struct clock_check *check = node->clock_check;
     struct clock_votes votes;
-    if (!poll_voters(node, &votes)) {
+    poll_voters(node, &votes);
+    if (!clock_votes_is_disputed(&votes)) {
         return false;
     }
     if (check->delay_until_ms == 0) {
@@ -208,7 +209,8 @@ void clock_check_turn(struct node *node, bool may_lead) {
     check->is_unfit = !may_lead || node->fitness.service.is_down || node->shutting_down;
 
     struct clock_votes votes;
-    const bool is_outvoted = poll_voters(node, &votes);
+    poll_voters(node, &votes);
+    const bool is_outvoted = clock_votes_decide(&votes) == CLOCK_OUTVOTED;
     links_request_survey(node, is_outvoted);
     if (!is_outvoted) {
         check->outvoted_token = 0;

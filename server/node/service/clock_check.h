@@ -59,7 +59,7 @@ void clock_check_turn(struct node *node, bool may_lead);
 bool clock_check_accepts(struct node *node, uint64_t utc_ms);
 /* Reads the clock again after the timers' handlers. Returns false if they may have scheduled timers by a wrong time. */
 bool clock_check_still_accepts(struct node *node);
-/* Returns true while commands wait for an outvoted leader's successor. Call it before and after their handlers. */
+/* Returns true while commands wait because the clock is disputed. Call it before and after their handlers. */
 bool clock_check_delays_commands(struct node *node);
 
 #endif

@@ -46,3 +46,13 @@ enum clock_verdict clock_votes_decide(const struct clock_votes *votes) {
     const bool is_complete = votes->has_waited ? is_majority(votes, fresh) : fresh == votes->count;
     return is_complete ? CLOCK_ACCEPTED : CLOCK_UNDECIDED;
 }
+
+bool clock_votes_is_disputed(const struct clock_votes *votes) {
+    size_t opponents = 0;
+    size_t missing = 0;
+    for (size_t i = 0; i < votes->count; i++) {
+        opponents += agrees_with(&votes->list[i], 0) ? 0 : 1;
+        missing += votes->list[i].is_missing ? 1 : 0;
+    }
+    return opponents > 0 && is_majority(votes, opponents + missing) && clock_votes_decide(votes) != CLOCK_ACCEPTED;
+}

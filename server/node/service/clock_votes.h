@@ -9,6 +9,7 @@ enum { CLOCK_TOLERANCE_MS = 60000 /* Clocks that differ by no more than this agr
 
 struct clock_vote {
     bool is_fresh;    /* The voter has responded since the leader's clock last stepped. */
+    bool is_missing;  /* The leader has no sample of it. */
     int64_t ahead_ms; /* Its time minus the leader's; 0 if it has sent none, like a release before 0.9.0. */
 };
 
@@ -29,5 +30,7 @@ enum clock_verdict {
  * leader, it would not be outvoted. */
 bool clock_votes_is_in_opposition(const struct clock_votes *votes, size_t position);
 enum clock_verdict clock_votes_decide(const struct clock_votes *votes);
+/* Returns true if the leader is outvoted, or if some voter disagrees and the missing ones may complete a majority. */
+bool clock_votes_is_disputed(const struct clock_votes *votes);
 
 #endif

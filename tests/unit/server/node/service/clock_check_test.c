@@ -337,6 +337,19 @@ START_TEST(without_a_successor_commands_wait_once_for_each_fault) {
 }
 END_TEST
 
+START_TEST(commands_wait_for_a_late_voter_only_if_another_disputes_the_clock) {
+    const bool is_wrong = _i == 1;
+    set_clock(follower, is_wrong ? -WRONG_MS : 0);
+    cluster->held[third][follower] = true;
+    client_await(cluster_transfer(cluster, leader, follower));
+    struct client *command = cluster_propose(cluster, follower, STORE("b", "1"));
+    assert_after(2 * HEARTBEAT_MS, is_wrong ? 0 : 1, 1);
+    cluster->held[third][follower] = false;
+    assert_result(client_await(command), "1");
+    assert_after(0, 1, is_wrong ? 2 : 1);
+}
+END_TEST
+
 START_TEST(a_tie_after_a_failover_delays_no_command) {
     set_clock(third, WRONG_MS);
     fail_over();
@@ -418,6 +431,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, outgoing_voters_count_until_the_change_ends);
     tcase_add_loop_test(tcase, a_command_moves_to_the_successor, 0, 4);
     tcase_add_test(tcase, without_a_successor_commands_wait_once_for_each_fault);
+    tcase_add_loop_test(tcase, commands_wait_for_a_late_voter_only_if_another_disputes_the_clock, 0, 2);
     tcase_add_test(tcase, a_tie_after_a_failover_delays_no_command);
     tcase_add_loop_test(tcase, without_a_fit_successor_the_leader_serves_commands_and_holds_timers, 0, DEFECTS);
     tcase_add_test(tcase, the_only_voter_that_all_can_call_keeps_the_leadership);
