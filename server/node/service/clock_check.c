@@ -11,7 +11,7 @@
 enum {
     STEP_MS = 10000,    /* A smaller change of the offset may be only the length of a turn. */
     WAIT_ELECTIONS = 3, /* The wait for all voters' responses, if the first ones disagree with the leader. */
-    DELAY_TICKS = 3,    /* Commands wait for two searches for a successor. */
+    DELAY_TICKS = 3,    /* Commands wait for up to two searches for a successor. */
     /* A transfer that fails blocks commands for one election timeout, so the pause doubles with each attempt. */
     PAUSE_ELECTIONS_MIN = 4,
     PAUSE_ELECTIONS_MAX = 256
@@ -70,6 +70,9 @@ void clock_check_on_append(struct node *node, const struct message_request *requ
     if (request->utc_ms == 0) {
         memset(check->samples, 0, sizeof check->samples);
         return;
+    }
+    if (request->address.from == check->tried) { /* The transfer has succeeded. */
+        check->pause_ms = 0;
     }
     const struct clock_sample sample = {.id = request->address.from,
                                         .token = node_new_number(node),

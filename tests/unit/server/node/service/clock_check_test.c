@@ -411,6 +411,16 @@ START_TEST(failing_transfers_take_turns_and_become_rare) {
 }
 END_TEST
 
+/* In a rolling restart, each leader that stops may choose the wrong node. */
+START_TEST(a_successful_transfer_does_not_delay_the_next) {
+    set_clock(follower, WRONG_MS);
+    for (raft_term round = 1; round <= 4; round++) {
+        cluster_transfer(cluster, cluster_leader(cluster), follower);
+        assert_after(2 * ELECTION_MS, 0, 2 * round);
+    }
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up_clocks, tear_down);
     tcase_add_test(tcase, the_verdict_follows_from_the_votes);
@@ -436,6 +446,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, without_a_fit_successor_the_leader_serves_commands_and_holds_timers, 0, DEFECTS);
     tcase_add_test(tcase, the_only_voter_that_all_can_call_keeps_the_leadership);
     tcase_add_test(tcase, failing_transfers_take_turns_and_become_rare);
+    tcase_add_test(tcase, a_successful_transfer_does_not_delay_the_next);
 }
 
 CHECK_MAIN(add_tests)
