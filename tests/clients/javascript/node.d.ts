@@ -53,7 +53,7 @@ declare module "node:crypto" {
 declare module "node:fs" {
   function existsSync(path: string): boolean;
   function fstatSync(fd: number): { dev: number; ino: number; isFIFO(): boolean };
-  function statSync(path: string): { dev: number; ino: number };
+  function statSync(path: string): { dev: number; ino: number; size: number };
   function readFileSync(path: string, encoding: "utf8"): string;
   function appendFileSync(path: string, data: string): void;
   function readSync(fd: number, buffer: Buffer, offset: number, length: number, position: null): number;

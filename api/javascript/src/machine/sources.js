@@ -1,6 +1,6 @@
 // Finds the program's own source files, for its version and for the place of an exception.
 import { createHash } from "node:crypto";
-import { appendFileSync, readFileSync } from "node:fs";
+import { appendFileSync, readFileSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, relative } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -14,6 +14,8 @@ const MAIN_FILE = findMainFile();
 /** The paths of this library, for a copy outside node_modules. */
 const LIBRARY = ["./", "../json.js", "../platform.js", "../../machine.js"].map((path) => fileURLToPath(new URL(path, HERE)));
 const IS_BUNDLED = !HERE.endsWith("/src/machine/sources.js");
+/** A program may load a large table late in order to start quickly. */
+const LATE_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
  * Returns false for the files of Node, of this library and of the program's dependencies.
@@ -74,7 +76,7 @@ function addRequiredSources(sources) {
 }
 
 /**
- * Adds the scripts that a handler may load later, with `require` and a relative path. The loop also visits those that it adds.
+ * Adds the files that a handler may load later, with `require` and a relative path. The loop also visits those that it adds.
  * @param {Map<string, string>} sources
  */
 function addLateSources(sources) {
@@ -82,7 +84,7 @@ function addLateSources(sources) {
     for (const [, path] of source.matchAll(/\brequire\(\s*["'](\.[^"'\n]*)["']\s*\)/g)) {
       tryDiagnostic(() => {
         const late = createRequire(file).resolve(path);
-        if (/\.[cm]?[jt]s$/.test(late) && isOwnFile(late) && !sources.has(late)) sources.set(late, readFileSync(late, "utf8"));
+        if (isOwnFile(late) && !sources.has(late) && statSync(late).size <= LATE_BYTES_MAX) sources.set(late, readFileSync(late, "utf8"));
       });
     }
   }
