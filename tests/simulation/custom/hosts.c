@@ -3,6 +3,8 @@
 
 #include "server/base/min_max.h"
 
+#include <assert.h>
+
 enum { POLL_MS = 20, STOP_MS_MAX = 2 * HANDOVER_TIMEOUT_MS };
 
 static bool fault_begins(struct custom *run, enum fault fault, uint64_t odds) {
@@ -93,6 +95,7 @@ static void begin_stop(struct custom *run, size_t at) {
 static void continue_stop(struct custom *run, size_t at) {
     struct member *member = &run->cluster->members[at];
     struct host *host = &run->hosts[at];
+    assert(member->node != NULL);
     if (run->cluster->now_ms > host->stop_ms + STOP_MS_MAX) {
         CLUSTER_STUCK("node %zu does not stop", at + 1);
     }
