@@ -183,7 +183,7 @@ static enum snapshot_purpose find_purpose(const struct snapshot_facts *facts) {
     if (is_disk_short(facts, SNAPSHOT_TO_BACK_UP) || facts->is_file_lost) {
         return SNAPSHOT_TO_COMPACT;
     }
-    /* A backup may follow a large delete before the node has been idle. */
+    /* A backup may follow a delete before the node has been idle. */
     const bool has_shrunk = facts->state_bytes < facts->peak_bytes / 2 && snapshot_policy_is_worth_taking(facts);
     return is_requested(facts, SNAPSHOT_FOR_SHRUNK_STATE) || has_shrunk ? SNAPSHOT_TO_SHRINK : SNAPSHOT_TO_BACK_UP;
 }
