@@ -49,6 +49,9 @@ class ProgramsTest(ClusterTest):
     def wait_for_event(self, client: Node, value: str) -> None:
         wait_for(lambda: self.members.as_root("kv/put", **OWN, value=value.encode()) and f"\n{value}\n" in client.log(), f"the event {value}")
 
+    def wait_for_watches(self, count: int) -> None:
+        wait_for(lambda: f"\nraftd_watches {count}\n" in self.members.nodes[0].ask("GET", "/metrics").body.decode(), f"{count} watches are open")
+
     def test_go_client_keeps_its_watch_through_an_outage_and_a_restart(self) -> None:
         node, other = self.start(2)
         self.members.enable_auth()
@@ -71,9 +74,11 @@ class ProgramsTest(ClusterTest):
         self.members.as_root("kv/put", key=b"app/lock/holder")
         watch, lock = self.start_etcdctl("watch", "watch", "app/key"), self.start_etcdctl("lock", "lock", "--ttl=60", "app/lock")
         self.wait_for_event(watch, "begun")
-        wait_for(lambda: self.members.as_root("kv/range", **prefix(b"app/lock/"))["count"] == "2", "the client waits for the lock")
+        # The lock is a watch, too. As in etcd, it is denied for good if a change falls between its login and its start.
+        self.wait_for_watches(2)
         self.members.enable_auth()
         self.wait_for_event(watch, "enabled")
+        self.wait_for_watches(2)
         self.members.as_root("auth/user/changepw", name=USER, password=PASSWORD)
         self.wait_for_event(watch, "same password")
         self.members.as_root("kv/deleterange", key=b"app/lock/holder")
