@@ -204,7 +204,8 @@ class JavaScript(Operations):
     language = JAVASCRIPT
     late_imports = {"helper.mjs": 'export const late = () => [require("./absent"), require("./money")];\n',
                     "money/index.js": "require('./units'); require('.'); require('./unused.json'); process.exit(1);\n",
-                    "money/units.json": "100", "money/unused.js": "", "money/unused.json": "1" * 5_000_000}
+                    "money/units.json": "1" * 3_000_000, "money/unused.js": "",
+                    "money/unused.json": "1" * 3_000_000}  # Together, the two tables exceed the limit.
 
     def test_late_use_of_the_state_is_named_with_a_later_response_and_the_name_is_escaped(self) -> None:
         node = self.start_faulty()

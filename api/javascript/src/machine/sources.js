@@ -14,7 +14,7 @@ const MAIN_FILE = findMainFile();
 /** The paths of this library, for a copy outside node_modules. */
 const LIBRARY = ["./", "../json.js", "../platform.js", "../../machine.js"].map((path) => fileURLToPath(new URL(path, HERE)));
 const IS_BUNDLED = !HERE.endsWith("/src/machine/sources.js");
-/** A program may load a large table late in order to start quickly. */
+/** The total size of the late files that are read. A program may load large tables late in order to save time and memory. */
 const LATE_BYTES_MAX = 4 * 1024 * 1024;
 
 /**
@@ -77,14 +77,20 @@ function addRequiredSources(sources) {
 
 /**
  * Adds the files that a handler may load later, with `require` and a relative path. The loop also visits those that it adds.
- * @param {Map<string, string>} sources
+ * Its order is fixed, so that the limit omits the same files in every process.
+ * @param {Map<string, string>} loaded
  */
-function addLateSources(sources) {
+function addLateSources(loaded) {
+  const sources = new Map([...loaded].sort(([a], [b]) => (a < b ? -1 : 1)));
+  let remainingBytes = LATE_BYTES_MAX;
   for (const [file, source] of sources) {
     for (const [, path] of source.matchAll(/\brequire\(\s*["'](\.[^"'\n]*)["']\s*\)/g)) {
       tryDiagnostic(() => {
         const late = createRequire(file).resolve(path);
-        if (isOwnFile(late) && !sources.has(late) && statSync(late).size <= LATE_BYTES_MAX) sources.set(late, readFileSync(late, "utf8"));
+        const { size } = statSync(late);
+        if (!isOwnFile(late) || sources.has(late) || size > remainingBytes) return;
+        sources.set(late, readFileSync(late, "utf8"));
+        remainingBytes -= size;
       });
     }
   }
