@@ -174,6 +174,19 @@ static inline int fake_peer_listen(const char *address, unsigned port, int backl
     return listener;
 }
 
+/* Returns a socket that reserves a port at all addresses, and accepts no connections. Until it is closed, the kernel
+ * assigns that port to no other socket, but fake peers can listen on it. */
+static inline int fake_peer_reserve_port(unsigned *out_port) {
+    const int reservation = socket(AF_INET, SOCK_STREAM, 0);
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_ANY)};
+    socklen_t size = sizeof address;
+    ck_assert_int_eq(setsockopt(reservation, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)), 0);
+    ck_assert_int_eq(bind(reservation, (struct sockaddr *)&address, size), 0);
+    ck_assert_int_eq(getsockname(reservation, (struct sockaddr *)&address, &size), 0);
+    *out_port = ntohs(address.sin_port);
+    return reservation;
+}
+
 static inline unsigned fake_peer_port(const char *url) {
     return (unsigned)strtoul(strrchr(url, ':') + 1, NULL, 10);
 }

@@ -242,17 +242,21 @@ END_TEST
 static struct fake_peer *peer;
 static struct side *sender;
 static char peer_url[64];
+static int port_reservation; /* Tests reuse the peer's port at other addresses, and after the peer has stopped. */
 
 static void start_peer(const char *addresses, int error, enum fake_peer_manner manner, const char *response) {
     set_moving_name(addresses, error);
-    peer = fake_peer_start(manner, response);
+    unsigned port;
+    port_reservation = fake_peer_reserve_port(&port);
+    peer = fake_peer_start_at("127.0.0.1", port, manner, response);
     sender = side_start();
-    snprintf(peer_url, sizeof peer_url, "http://moving.test:%u", fake_peer_port(peer->url));
+    snprintf(peer_url, sizeof peer_url, "http://moving.test:%u", port);
 }
 
 static void stop_peer(void) {
     side_stop(sender);
     fake_peer_stop(peer);
+    close(port_reservation);
 }
 
 static const struct end *call_peer(enum message_kind kind) {
@@ -299,6 +303,7 @@ START_TEST(last_address_is_used_until_both_name_and_host_are_gone) {
     assert_end(call_peer(MESSAGE_READ_INDEX), TRANSPORT_NOT_SENT,
                error == EAI_NONAME ? "name not resolved" : "connection refused");
     side_stop(sender);
+    close(port_reservation);
 }
 END_TEST
 
