@@ -38,8 +38,13 @@ static void reset_change(struct node *node) {
 }
 
 static void end_change(struct node *node, const struct problem *problem) {
+    struct member_change_leader *lead = node->member_change_leader;
+    const bool is_aborted = problem != NULL && (problem->code == PROBLEM_CATCH_UP_FAILED || lead->given_up_on != 0);
+    if (is_aborted && !lead->found) {
+        failed_joins_record(&lead->failed_joins, &lead->change, problem, node->now_ms);
+    }
     reset_change(node);
-    node->member_change_leader->ended(node, problem);
+    lead->ended(node, problem);
 }
 
 __attribute__((format(printf, 3, 4))) static void fail_change(struct node *node, enum problem_code code, const char *format,
@@ -568,6 +573,9 @@ bool member_change_leader_take(struct node *node, const struct change *change, s
     }
     if (!change_needs_profiles(change) && members_same_list(&target, node_members(node))) {
         return true;
+    }
+    if (!failed_joins_check(&lead->failed_joins, change, node->now_ms, out_problem)) {
+        return false;
     }
     reset_change(node);
     lead->change = *change;

@@ -9,6 +9,7 @@
 #ifndef RAFTD_MEMBER_CHANGE_LEADER_H
 #define RAFTD_MEMBER_CHANGE_LEADER_H
 
+#include "server/node/membership/failed_joins.h"
 #include "server/node/membership/rules.h"
 #include "server/node/node.h"
 
@@ -63,6 +64,8 @@ struct member_change_leader {
     bool gives_up;            /* `due_configuration` reverts the change. */
     raft_node_id given_up_on; /* 0: nobody. */
     bool cannot_write;        /* The change is reverted because `given_up_on` cannot write. */
+
+    struct failed_joins failed_joins;
 };
 
 /* Takes a change when nothing is under way. True: it is under way now, or `out_problem` has code PROBLEM_NONE and it is

@@ -174,7 +174,7 @@ static inline int fake_peer_listen(const char *address, unsigned port, int backl
     return listener;
 }
 
-/* Returns a socket that reserves a port at all addresses, and accepts no connections. Until it is closed, the kernel
+/* Returns a socket that reserves a port at all IPv4 addresses, and accepts no connections. Until it is closed, the kernel
  * assigns that port to no other socket, but fake peers can listen on it. */
 static inline int fake_peer_reserve_port(unsigned *out_port) {
     const int reservation = socket(AF_INET, SOCK_STREAM, 0);

@@ -1,0 +1,48 @@
+#include "server/node/membership/failed_joins.h"
+
+#include <string.h>
+
+enum { NOT_FOUND = RAFT_MEMBERS_MAX };
+
+static bool is_own_join(const struct change *change) {
+    return change->own && (change->kind == CHANGE_ADD || change->kind == CHANGE_REPLACE || change->kind == CHANGE_CLAIM);
+}
+
+static size_t find_place(const struct failed_joins *joins, const char *url) {
+    for (size_t i = 0; i < RAFT_MEMBERS_MAX; i++) {
+        if (joins->list[i].url[0] != '\0' && strcmp(joins->list[i].url, url) == 0) {
+            return i;
+        }
+    }
+    return NOT_FOUND;
+}
+
+void failed_joins_record(struct failed_joins *joins, const struct change *change, const struct problem *problem,
+                         uint64_t now_ms) {
+    if (!is_own_join(change)) {
+        return;
+    }
+    const char *url = change_subject(change)->url;
+    const size_t place = find_place(joins, url);
+    if (place == NOT_FOUND) {
+        joins->list[joins->next] = (struct failed_join){.problem = *problem};
+        memcpy(joins->list[joins->next].url, url, MEMBERS_URL_SIZE);
+        joins->next = (joins->next + 1) % RAFT_MEMBERS_MAX;
+        return;
+    }
+    for (size_t i = 0; i < RAFT_MEMBERS_MAX; i++) {
+        joins->list[i].retry_ms = now_ms + FAILED_JOINS_PAUSE_MS;
+    }
+    joins->list[place].retry_ms += FAILED_JOINS_PAUSE_MS;
+    joins->list[place].problem = *problem;
+}
+
+bool failed_joins_check(const struct failed_joins *joins, const struct change *change, uint64_t now_ms,
+                        struct problem *out_problem) {
+    const size_t place = is_own_join(change) ? find_place(joins, change_subject(change)->url) : NOT_FOUND;
+    if (place == NOT_FOUND || now_ms >= joins->list[place].retry_ms) {
+        return true;
+    }
+    *out_problem = joins->list[place].problem;
+    return false;
+}
