@@ -1,9 +1,9 @@
 /* Paces the nodes whose own requests to join keep failing.
  *
  * A join blocks all other membership changes until the leader aborts it, and the node then retries by itself. Without a
- * pause, it could keep a lost voter from being replaced. The first retry is not delayed, because it often succeeds
- * (§4.2.1). After a later failure, all nodes that have failed pause. The last one pauses twice as long, so that they take
- * turns. */
+ * pause, it could keep a lost voter from being replaced. So each failure pauses all nodes that have failed before. The node
+ * that has just failed again pauses twice as long, so that the others go first. A node's first failure does not pause that
+ * node, because a retry often succeeds (§4.2.1). */
 #ifndef RAFTD_FAILED_JOINS_H
 #define RAFTD_FAILED_JOINS_H
 
@@ -26,6 +26,8 @@ struct failed_joins {
 /* Records that the leader has aborted `change`. Ignores a change that is not a node's own join. */
 void failed_joins_record(struct failed_joins *joins, const struct change *change, const struct problem *problem,
                          uint64_t now_ms);
+/* Forgets the failures of a node whose own join has succeeded. Ignores other changes. */
+void failed_joins_forget(struct failed_joins *joins, const struct change *change);
 /* Returns false with the last failure if `change` is the join of a node that must pause. */
 bool failed_joins_check(const struct failed_joins *joins, const struct change *change, uint64_t now_ms,
                         struct problem *out_problem);

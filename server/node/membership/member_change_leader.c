@@ -42,6 +42,8 @@ static void end_change(struct node *node, const struct problem *problem) {
     const bool is_aborted = problem != NULL && (problem->code == PROBLEM_CATCH_UP_FAILED || lead->given_up_on != 0);
     if (is_aborted && !lead->found) {
         failed_joins_record(&lead->failed_joins, &lead->change, problem, node->now_ms);
+    } else if (problem == NULL && !lead->found) {
+        failed_joins_forget(&lead->failed_joins, &lead->change);
     }
     reset_change(node);
     lead->ended(node, problem);

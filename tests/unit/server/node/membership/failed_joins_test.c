@@ -68,7 +68,12 @@ START_TEST(repaired_node_joins_beside_one_that_keeps_failing) {
     struct cluster *cluster = start_cluster(2, (enum fault)_i);
     set_firewall(cluster, false);
     installing_set_small_disk(cluster, FOUNDERS + 1, false);
-    members_await(cluster, cluster_leader(cluster), "1,2,3,5");
+    const size_t leader = cluster_leader(cluster);
+    members_await(cluster, leader, "1,2,3,5");
+    const struct failed_joins *joins = &cluster_node(cluster, leader)->member_change_leader->failed_joins;
+    for (size_t i = 0; i < RAFT_MEMBERS_MAX; i++) {
+        ck_assert_str_ne(joins->list[i].url, cluster->members[FOUNDERS + 1].url);
+    }
     cluster_destroy(cluster);
 }
 END_TEST
@@ -87,7 +92,7 @@ START_TEST(only_repeated_own_joins_at_the_same_url_pause) {
 
     failed_joins_record(&joins, &change, &failure, 0);
     ck_assert(!failed_joins_check(&joins, &change, 9999, &problem));
-    ck_assert_str_eq(problem.detail, "no progress");
+    ck_assert_str_eq(problem.detail, "paused after a failed attempt: no progress");
     ck_assert(failed_joins_check(&joins, &change, 10000, &problem));
 
     change.own = false;
