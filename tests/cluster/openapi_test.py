@@ -1,11 +1,13 @@
-"""The schemas for `hashmap` in /openapi.json, against what a node accepts and returns."""
+"""The schemas in /openapi.json: that they are complete, and that those for `hashmap` match what a node accepts and returns."""
 
 import json
 import unittest
 import urllib.parse
 
 import effects_service
-from harness import ClusterTest
+from harness import ClusterTest, wait_for
+from openapi_check import load_document, resolve
+from raftctl import url
 
 TYPES = {"object": dict, "array": list, "string": str, "integer": int, "boolean": bool}
 HOUR = 3600000
@@ -33,6 +35,42 @@ QUERIES = [
     ("Count", {"op": "count", "prefix": "c/"}),
 ]
 CASES = [("propose", "Command", *case) for case in COMMANDS + TRANSACTIONS] + [("query", "Query", *case) for case in QUERIES]
+
+# These objects have further members, which a service, the protocol between nodes or the OpenAPI Specification defines.
+OPEN_OBJECTS = [
+    "/components/schemas/PeerAnswer", "/components/schemas/PeerProblem/allOf/1", "/components/schemas/PeerRequest",
+    "/components/schemas/Problem/properties/refusal", "/paths//openapi.json/get/responses/200/content/application/json/schema",
+]
+
+
+def find_objects(part, place=""):
+    """Yields the place and the schema of each object in a part of the document."""
+    if isinstance(part, dict):
+        types = part.get("type")
+        if "properties" in part or types == "object" or (isinstance(types, list) and "object" in types):
+            yield place, part
+    for name, child in part.items() if isinstance(part, dict) else enumerate(part) if isinstance(part, list) else ():
+        if name not in ("example", "examples"):
+            yield from find_objects(child, f"{place}/{name}")
+
+
+class DocumentTest(unittest.TestCase):
+    maxDiff = None
+
+    def setUp(self):
+        self.objects = dict(find_objects(load_document()))
+
+    def test_every_object_lists_its_members(self):
+        """A generated client drops the others. A map has the schema of its values instead."""
+        unlisted = [place for place, schema in self.objects.items()
+                    if not schema.get("properties") and not isinstance(schema.get("additionalProperties"), dict)]
+        self.assertEqual(unlisted, [])
+        self.assertCountEqual([place for place, schema in self.objects.items() if schema.get("additionalProperties") in (True, {})], OPEN_OBJECTS)
+
+    def test_every_member_has_a_description(self):
+        members = {f"{place}: {name}": member for place, schema in self.objects.items() for name, member in schema.get("properties", {}).items()}
+        self.assertIn("/components/schemas/Status/properties/peers/items: match_index", members)
+        self.assertEqual([name for name, member in members.items() if not (member.get("description") or resolve(member).get("description"))], [])
 
 
 class OpenapiTest(ClusterTest):
@@ -94,6 +132,16 @@ class OpenapiTest(ClusterTest):
                             self.node.propose({"op": "delete", "prefix": ""})
                         response = getattr(self.node, method)(variant)
                         self.assertEqual(response.status, 200 if self.is_a(f"Hashmap{union}", variant) else 422, response)
+
+    def test_log_has_the_described_configurations(self):
+        """The harness compares the responses with the document."""
+        cluster = self.cluster(1).start()
+        first = cluster.nodes[0]
+        cluster.add_node(2, "--join", url(first)).start()
+        wait_for(lambda: len(first.status()["configuration"]["voters"]) == 2, "node 2 votes")
+        wait_for(lambda: first.ask("DELETE", "/v1/members/2").status == 200, "node 2 is removed")
+        entries = first.ask("GET", "/v1/log?from=1").json()["entries"]
+        self.assertEqual({name for entry in entries for name in entry.get("configuration", ())}, set(self.schemas["LogConfiguration"]["properties"]))
 
     def test_key_as_a_parameter_is_described_like_the_key_in_the_path(self):
         for method, by_path in self.document["paths"]["/v1/kv/{key}"].items():
