@@ -12,6 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 enum { POLL_MAX_MS = 1000, CONNECTION_AGE_MAX_S = 45, CONNECTIONS_KEPT = 16, DIGITS_MAX = 16 };
 
@@ -88,6 +90,17 @@ static int record_socket(void *context, curl_socket_t descriptor, curlsocktype p
     return CURL_SOCKOPT_OK;
 }
 
+/* Resets the connection of an abandoned request. The kernel would keep sending it, and a write that arrives after its
+ * idempotency key has expired is applied again. */
+static int close_socket(void *context, curl_socket_t descriptor) {
+    const struct exchange_setting *setting = context;
+    if (setting->awaits_response) {
+        const struct linger reset = {.l_onoff = 1, .l_linger = 0};
+        (void)setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+    }
+    return close(descriptor);
+}
+
 static size_t read_body(char *bytes, size_t one, size_t count, void *context) {
     struct course *course = context;
     size_t left = course->request->body_size - course->read;
@@ -141,6 +154,7 @@ static size_t read_header(char *line, size_t one, size_t count, void *context) {
     size_t size = one * count;
     course->heard_ms = clock_ms();
     if (size >= 5 && strncmp(line, "HTTP/", 5) == 0) { /* A new head, after an interim one. */
+        course->setting->awaits_response = false;
         answer->status = 0;
         answer->node = answer->leader = answer->index = answer->total = answer->etag = 0;
         answer->has_leader = answer->is_json = false;
@@ -255,6 +269,8 @@ static void prepare(struct course *course, struct curl_slist *lines, char *error
     curl_easy_setopt(easy, CURLOPT_DNS_CACHE_TIMEOUT, 0L);
     curl_easy_setopt(easy, CURLOPT_SOCKOPTFUNCTION, record_socket);
     curl_easy_setopt(easy, CURLOPT_SOCKOPTDATA, course);
+    curl_easy_setopt(easy, CURLOPT_CLOSESOCKETFUNCTION, close_socket);
+    curl_easy_setopt(easy, CURLOPT_CLOSESOCKETDATA, course->setting);
     curl_easy_setopt(easy, CURLOPT_HEADERFUNCTION, read_header);
     curl_easy_setopt(easy, CURLOPT_HEADERDATA, course);
     curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, write_body);
@@ -370,10 +386,15 @@ void exchange_run(struct exchange_setting *setting, const struct exchange_reques
     struct curl_slist *lines = header_lines(setting, request);
     prepare(&course, lines, error);
     CURLcode code = CURLE_OK;
+    setting->awaits_response = true;
     curl_multi_add_handle(setting->multi, setting->easy);
     bool ended = drive(&course, &code);
     conclude(&course, ended, code, error);
+    if (!ended && setting->awaits_response) {
+        curl_easy_setopt(setting->easy, CURLOPT_FORBID_REUSE, 1L); /* With HTTP/2, libcurl would end only the stream. */
+    }
     curl_multi_remove_handle(setting->multi, setting->easy);
+    setting->awaits_response = false;
     clear_handle(setting, answer->end == EXCHANGE_ANSWERED);
     curl_slist_free_all(lines);
     answer->body = memory_grow(answer->body, &answer->body_capacity, answer->body_size + 1, 1);

@@ -1,15 +1,19 @@
 // Keeps a retry off the connections from before a failure. Behind a load balancer, they may all lead to the failed node.
+// Also resets the connection of an abandoned request.
 //
-// `fetch` has no option for that. In Node, undici's diagnostics channels report its sockets, whichever dispatcher the application
+// `fetch` has no options for that. In Node, undici's diagnostics channels report its sockets, whichever dispatcher the application
 // has set. On other platforms, this module does nothing.
 import { loadNodeModule } from "./platform.js";
 
-/** @typedef {{socket: {destroy(): void}, requests: number, isRetired: boolean}} Connection `requests` counts those in progress. */
+/** @typedef {{destroy(): void, resetAndDestroy(): void, destroyed: boolean, encrypted?: boolean}} Socket */
+/** @typedef {{socket: Socket, requests: number, isRetired: boolean}} Connection `requests` counts those in progress. */
 
 /** @type {Map<string, Map<object, Connection>>} The connections to each origin that a client uses, by socket. */
 const origins = new Map();
 /** @type {WeakMap<object, Connection>} */
 const connectionsByRequest = new WeakMap();
+/** @type {WeakMap<object, Socket>} The sockets of the requests whose response has not begun. */
+const awaitingResponse = new WeakMap();
 /** @type {Map<string, unknown>} The subscribed channels. Node may collect one that has no other reference. */
 const channels = new Map();
 
@@ -17,7 +21,13 @@ const channels = new Map();
 export function trackConnections(urls) {
   const diagnostics = loadNodeModule("node:diagnostics_channel");
   if (!diagnostics) return;
-  const listeners = { "undici:client:connected": onConnected, "undici:client:sendHeaders": onRequest, "undici:request:trailers": onResponseEnd };
+  const listeners = {
+    "undici:client:connected": onConnected,
+    "undici:client:sendHeaders": onRequest,
+    "undici:request:headers": onResponseBegin,
+    "undici:request:trailers": onResponseEnd,
+    "undici:request:error": onRequestError,
+  };
   for (const [name, listener] of Object.entries(listeners)) {
     if (channels.has(name)) continue;
     channels.set(name, diagnostics.channel(name));
@@ -79,6 +89,22 @@ function onRequest({ request, socket }) {
   if (!connection) return;
   connection.requests++;
   connectionsByRequest.set(request, connection);
+  awaitingResponse.set(request, socket);
+}
+
+/** @param {any} message */
+function onResponseBegin({ request }) {
+  awaitingResponse.delete(request);
+}
+
+/**
+ * Resets the connection, which undici is about to close. The kernel would keep sending the request, and a write that arrives
+ * after its idempotency key has expired is applied again. Node cannot reset a connection with TLS.
+ * @param {any} message
+ */
+function onRequestError({ request }) {
+  const socket = awaitingResponse.get(request);
+  if (socket && !socket.destroyed && !socket.encrypted) socket.resetAndDestroy();
 }
 
 /** @param {any} message */

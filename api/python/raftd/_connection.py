@@ -3,6 +3,8 @@
 import os
 import socket
 import ssl
+import struct
+import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -17,6 +19,7 @@ T = TypeVar("T")
 
 MAX_IDLE = 32  # Idle connections that the pool keeps for each node.
 READ_SIZE = 65536
+LINGER = struct.Struct("HH" if sys.platform == "win32" else "ii")  # The value of SO_LINGER: enabled, and seconds.
 
 
 class Connection:
@@ -58,6 +61,12 @@ class Connection:
             return await self._run_tls(lambda: read(READ_SIZE), deadline)
         except ssl.SSLEOFError:
             return b""
+
+    def set_reset_on_close(self, enabled: bool) -> None:
+        """Chooses whether closing discards the unsent bytes. Otherwise the kernel keeps sending them, even after the process has ended."""
+        assert self._socket is not None
+        with suppress(OSError):  # macOS rejects options once the peer has reset the connection.
+            self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, LINGER.pack(enabled, 0))
 
     def is_alive(self) -> bool:
         """Returns False if the node has closed this idle connection. A write on it would have an unknown outcome."""

@@ -35,6 +35,8 @@ class Exchange:
         head = f"{'GET' if body is None else 'POST'} {node.path}{target} HTTP/1.1\r\n"
         head += "".join(f"{name}: {value}\r\n" for name, value in fields.items())
         self._connection.idle = False
+        # If an abandoned write arrived after its idempotency key had expired, it would be applied again.
+        self._connection.set_reset_on_close(True)
         # A node or proxy may reject a large body and close the connection without reading it. Its response has the reason.
         with suppress(ConnectionError):
             await self._connection.send(head.encode("latin-1") + b"\r\n" + (body or b""), deadline)
@@ -58,6 +60,7 @@ class Exchange:
             raise ConnectionError(f"the connection was closed without a response{hint}")
         while self.status < 200:
             await self._read_head()
+        self._connection.set_reset_on_close(False)
 
     async def read_chunk(self) -> bytes:
         """Returns the next bytes of the body, or none at its end."""

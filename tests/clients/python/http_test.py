@@ -8,6 +8,7 @@ from contextlib import suppress
 from types import SimpleNamespace
 
 import raftd
+from harness import DEADLINE
 from raftd._http import Exchange
 from raftd._runtime import run_blocking
 from support import ClientTest, only_for_threads, problem, start
@@ -40,6 +41,40 @@ class HttpTest(ClientTest):
                          OK + b"A: " + b"b" * 200_000 + b"\r\n\r\n" + BODY):
             self.assertRaises(raftd.UnknownOutcome, self.propose_with_response, response)
 
+    def check_write_never_arrives(self, server: socket.socket, abandon) -> None:
+        """The server's small buffer keeps most of the request in the client's kernel, as a link that is down would."""
+        server.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1)
+        server.settimeout(DEADLINE)
+        db = self.client([f"http://127.0.0.1:{server.getsockname()[1]}"])
+        call = start(db.propose, "x" * 10_000, timeout=DEADLINE if abandon else 1)
+        with server.accept()[0] as peer:
+            peer.settimeout(DEADLINE)
+            peer.recv(1)
+            if abandon:
+                abandon(db)
+            self.assertRaises(raftd.UnknownOutcome, call)
+            with self.assertRaises(ConnectionResetError), peer.makefile("rb") as reader:
+                reader.read()
+
+    def test_attempt_that_times_out_is_not_delivered_later(self) -> None:
+        with socket.create_server(("127.0.0.1", 0)) as server:
+            self.check_write_never_arrives(server, None)
+
+    def test_attempt_of_a_closed_client_is_not_delivered_later(self) -> None:
+        with socket.create_server(("127.0.0.1", 0)) as server:
+            self.check_write_never_arrives(server, lambda db: db.close())
+
+    def test_connection_with_a_response_is_closed_without_a_reset(self) -> None:
+        with socket.create_server(("127.0.0.1", 0)) as server:
+            db = self.client([f"http://127.0.0.1:{server.getsockname()[1]}"])
+            call = start(db.propose, 1)
+            with server.accept()[0] as peer:
+                peer.recv(65536)
+                peer.sendall(CHUNKED)
+                call()
+                db.close()
+                self.assertEqual(peer.recv(1), b"")
+
     def test_name_of_a_header_cannot_add_a_line(self) -> None:
         self.assertRaises(ValueError, self.client, headers={"A: b\r\nC": "d"})
 
@@ -51,6 +86,9 @@ class ScriptedConnection:
 
     def __init__(self, response: bytes, generator: random.Random) -> None:
         self.rest, self.generator, self.ended = response, generator, False
+
+    def set_reset_on_close(self, enabled: bool) -> None:
+        pass
 
     async def send(self, data: bytes, deadline: float) -> None:
         pass

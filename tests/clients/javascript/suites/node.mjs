@@ -1,11 +1,13 @@
 // Processes, the environment and TLS.
 import { execFile } from "node:child_process";
 import { getEventListeners, once } from "node:events";
+import { createServer } from "node:net";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { inspect, promisify } from "node:util";
 import { startRig } from "../rig.mjs";
-import { check, collect, Conflict, equal, hold, mustNotRun, problem, Rejected, rejects, repeat, TOKEN, Unavailable, waitFor } from "../support.mjs";
+import { Conflict, Rejected, Unavailable, UnknownOutcome } from "../support.mjs";
+import { check, collect, equal, hold, mustNotRun, problem, rejects, repeat, TOKEN, waitFor } from "../support.mjs";
 
 export const rigOptions = { count: 1, tokens: [`write ${TOKEN}`] };
 
@@ -219,6 +221,22 @@ export const tests = {
 
 // Before Node 20.16, the client has no access to the connections.
 if (process.getBuiltinModule) {
+  // The server does not read, so most of the request stays in the client's kernel, as it would on a link that is down.
+  tests["an attempt that has timed out is not delivered later"] = async ({ connect }) => {
+    const server = createServer({ pauseOnConnect: true }).listen(0, "127.0.0.1");
+    await once(server, "listening");
+    try {
+      const accepted = once(server, "connection");
+      const command = "x".repeat(500_000);
+      await rejects(connect({ urls: [`http://127.0.0.1:${server.address().port}`] }).propose(command, { timeoutMs: 1000 }), UnknownOutcome);
+      const [socket] = await accepted;
+      await new Promise((resolve) => socket.on("error", () => {}).on("close", resolve).resume());
+      check(socket.bytesRead < command.length, "the whole request has arrived");
+    } finally {
+      server.close();
+    }
+  };
+
   tests["no connection from before a failure is used again"] = async ({ db, rig, requests }) => {
     const startHeld = async (key, count) => {
       await rig("fault", { match: key, hold: true, times: null });
