@@ -51,9 +51,9 @@ export class Client {
    * Yields the present state of a key, and then its changes. The timeout covers the first connection; after it, the watch resumes
    * for as long as the token is valid. A web page can have four streams at once: watches, mirrors, and waits for a result or a lock.
    */
-  watch<T = any>(key: string, options?: ReadOptions): AsyncGenerator<WatchEvent<T>, void, void>;
+  watch<T = any>(key: string, options?: ReadOptions): Watch<WatchEvent<T>>;
   /** Watches all keys with a prefix. */
-  watchPrefix<T = any>(prefix: string, options?: ReadOptions): AsyncGenerator<WatchEvent<T>, void, void>;
+  watchPrefix<T = any>(prefix: string, options?: ReadOptions): Watch<WatchEvent<T>>;
   /** Loads all keys with a prefix, and keeps that copy up to date. The options apply only to the loading. */
   mirror<T = any>(prefix: string, options?: CallOptions): Promise<Mirror<T>>;
 
@@ -77,7 +77,7 @@ export class Client {
    * Yields what `query` returns: now, and whenever the result changes. It may skip results, but never the last, and never goes back.
    * A slow loop gets the newest result. It resumes as `watch` does, and throws `Rejected` as soon as the state machine rejects the query.
    */
-  watchQuery<T = any>(query: unknown, options?: ReadOptions): AsyncGenerator<Result<T>, void, void>;
+  watchQuery<T = any>(query: unknown, options?: ReadOptions): Watch<Result<T>>;
   /** Returns what `query` returns, as soon as the result is truthy, or `until` accepts it. Starts from a linearizable read. */
   waitFor<T = any>(query: unknown, options?: WaitOptions<T>): Promise<Result<T>>;
 
@@ -182,6 +182,16 @@ export type WatchEvent<T = any> =
   | ({ type: "put" } & Entry<T>)
   | { type: "delete"; key: string }
   | { type: "synced"; index: number };
+
+/** The events or results of a watch. It connects at the first `next`. */
+export interface Watch<E> extends AsyncGenerator<E, void, void> {
+  /**
+   * True from the first result or `synced` of a connection until the watch notices its end.
+   * A watch of keys notices that only while it is being read. A client always sets it; it is optional so that a plain generator
+   * can replace a watch, as in a mock.
+   */
+  readonly connected?: boolean;
+}
 
 /** A live copy of a prefix. It may lag, but never shows part of a transaction. Once its token is revoked, reading it throws. */
 export interface Mirror<T = any> extends ReadonlyMap<string, T> {

@@ -7,13 +7,15 @@ import { Lock } from "./lock.js";
 import { Mirror } from "./mirror.js";
 import { waitForResult, watchNewest } from "./queries.js";
 import { Registration } from "./registration.js";
-import { Stream } from "./stream.js";
+import { makeWatch, Stream } from "./stream.js";
 import { makeKeyTopic } from "./topics.js";
 import { requireResult, Transport } from "./transport.js";
 import { Update } from "./update.js";
 
 /** @typedef {import("../raftd.js").Condition} Condition */
 /** @typedef {import("../raftd.js").Expiry} Expiry */
+/** @typedef {import("../raftd.js").Watch<import("../raftd.js").WatchEvent>} KeyWatch */
+/** @typedef {import("../raftd.js").Watch<import("../raftd.js").Result>} QueryWatch */
 /** @typedef {import("../raftd.js").ReadOptions} ReadOptions */
 /** @typedef {import("../raftd.js").WriteOptions} WriteOptions */
 
@@ -110,16 +112,20 @@ export class Client {
     return new Update(this.#transport, key, options).run(change);
   }
 
-  /** @param {string} key @param {ReadOptions} options */
-  async *watch(key, options = {}) {
-    checkOptions(options, READ_OPTIONS);
-    yield* new Stream(this.#transport, makeKeyTopic({ key: checkKey(key) }), options);
+  /** @param {string} key @param {ReadOptions} options @returns {KeyWatch} */
+  watch(key, options = {}) {
+    return makeWatch((track) => {
+      checkOptions(options, READ_OPTIONS);
+      return track(new Stream(this.#transport, makeKeyTopic({ key: checkKey(key) }), options));
+    });
   }
 
-  /** @param {string} prefix @param {ReadOptions} options */
-  async *watchPrefix(prefix, options = {}) {
-    checkOptions(options, READ_OPTIONS);
-    yield* new Stream(this.#transport, makeKeyTopic({ key: checkPrefix(prefix), prefix: "true" }), options);
+  /** @param {string} prefix @param {ReadOptions} options @returns {KeyWatch} */
+  watchPrefix(prefix, options = {}) {
+    return makeWatch((track) => {
+      checkOptions(options, READ_OPTIONS);
+      return track(new Stream(this.#transport, makeKeyTopic({ key: checkPrefix(prefix), prefix: "true" }), options));
+    });
   }
 
   /** @param {string} prefix @param {import("../raftd.js").CallOptions} options */
@@ -178,10 +184,12 @@ export class Client {
     return { index, term, result };
   }
 
-  /** @param {unknown} query @param {ReadOptions} options */
-  async *watchQuery(query, options = {}) {
-    checkOptions(options, READ_OPTIONS);
-    yield* watchNewest(this.#transport, query, options);
+  /** @param {unknown} query @param {ReadOptions} options @returns {QueryWatch} */
+  watchQuery(query, options = {}) {
+    return makeWatch((track) => {
+      checkOptions(options, READ_OPTIONS);
+      return watchNewest(this.#transport, query, options, track);
+    });
   }
 
   /** @param {unknown} query @param {import("../raftd.js").WaitOptions<any>} options */

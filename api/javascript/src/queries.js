@@ -17,9 +17,9 @@ const LAST_READ_LEAD_MIN_MS = 500; // In a shorter wait, the first read is recen
  * Reads the results ahead of the caller, and yields only the newest, so that a slow loop has no backlog.
  * That result may equal the one before, as after 1, 0, 1. The caller still gets it, since it may be waiting for the second 1.
  * @param {Transport} transport @param {unknown} query @param {import("../raftd.js").ReadOptions} options
- * @returns {AsyncGenerator<Result, void, void>}
+ * @param {import("./stream.js").Track} track @returns {AsyncGenerator<Result, void, void>}
  */
-export async function* watchNewest(transport, query, options) {
+export async function* watchNewest(transport, query, options, track) {
   const topic = makeQueryTopic(query);
   transport.closed.throwIfAborted();
   const scope = new Scope(options.signal, transport.closed);
@@ -29,7 +29,7 @@ export async function* watchNewest(transport, query, options) {
   let wake = () => {};
 
   async function readAhead() {
-    for await (const response of new Stream(transport, topic, { ...options, signal: scope.signal })) {
+    for await (const response of track(new Stream(transport, topic, { ...options, signal: scope.signal }))) {
       unread = response;
       wake();
     }

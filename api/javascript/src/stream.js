@@ -2,6 +2,7 @@
 import { reserveStream } from "./capacity.js";
 import { classifyException, classifyProblem } from "./failure.js";
 import { decode } from "./json.js";
+import { startStopwatch } from "./platform.js";
 import { Retry } from "./retry.js";
 import { Scope } from "./scope.js";
 import { EventParser } from "./sse.js";
@@ -11,7 +12,24 @@ const RECONNECT = new Error("the owner of the stream needs a new connection");
 // A node has opened a stream, but sent no event in time. The query may just be slow, so other calls stay at that node.
 const LATE_EVENT = Object.assign(new Error("the first event is late"), { name: "AbortError" });
 
-/** @template {import("../raftd.js").WatchEvent | import("../raftd.js").Result} E */
+/** @typedef {import("../raftd.js").WatchEvent | import("../raftd.js").Result} Event */
+/** @typedef {<E extends Event>(stream: Stream<E>) => Stream<E>} Track Returns its argument. */
+
+/**
+ * Returns a generator with the member `connected`, which is that of the stream that the generator passes to `track`.
+ * @template {Event} E @param {(track: Track) => AsyncIterable<E>} open Runs at the first `next`.
+ */
+export function makeWatch(open) {
+  /** @type {{connected: boolean} | undefined} */
+  let tracked;
+  async function* iterate() {
+    yield* open((stream) => (tracked = stream));
+  }
+  const watch = Object.defineProperty(iterate(), "connected", { get: () => tracked?.connected ?? false });
+  return /** @type {import("../raftd.js").Watch<E>} */ (watch);
+}
+
+/** @template {Event} E */
 export class Stream {
   #transport;
   #topic;
@@ -20,6 +38,10 @@ export class Stream {
   #connection = new Scope();
   #lastId = "";
   #isEstablished = false;
+  /** The present connection has delivered a `synced` or a result. */
+  #isUpToDate = false;
+  /** @type {{elapsedMs: () => number, hasWarned: boolean} | undefined} Begins with the first 429 since the last event. */
+  #overload;
   /** The number of the current connection, from 1. */
   generation = 0;
   /** @type {import("./errors.js").Rejected | undefined} The last failure, until the next `synced`. */
@@ -35,6 +57,10 @@ export class Stream {
     this.#topic = topic;
     this.#options = options;
     this.#retry = new Retry(transport.nodes, options.timeoutMs ?? transport.timeoutMs);
+  }
+
+  get connected() {
+    return this.#isUpToDate && !this.#connection.signal.aborted;
   }
 
   /** Resumes on a new connection to the same node. */
@@ -77,8 +103,22 @@ export class Stream {
     if (status !== undefined && this.#topic.finalStatuses.includes(status)) throw failure.error;
     if (code === "wrong_cluster") this.#lastId = "";
     else if (!this.#isEstablished) this.#retry.throwIfFinal(failure);
+    if (status === 429) this.#warnIfOverdue(failure.error);
     await this.#retry.advance(failure, signal, this.#connection.signal.reason !== LATE_EVENT);
     await this.#transport.waitToReconnect(this.#retry.leftMs, signal);
+  }
+
+  /**
+   * Warns once if nodes have had no capacity for the client's timeout. Other failures may come between, as from a dead node.
+   * @param {import("./errors.js").Rejected} error
+   */
+  #warnIfOverdue({ code, detail }) {
+    const { timeoutMs } = this.#transport;
+    this.#overload ??= { elapsedMs: startStopwatch(), hasWarned: false };
+    if (this.#overload.hasWarned || this.#overload.elapsedMs() < timeoutMs) return;
+    this.#overload.hasWarned = true;
+    const cause = `${this.#retry.url} responds with 429 ${code}: ${detail}`;
+    console.warn(`raftd: no node has accepted a watch for ${timeoutMs / 1000} s; it gets no changes, and keeps retrying. ${cause}`);
   }
 
   /**
@@ -88,6 +128,7 @@ export class Stream {
   async *#readConnection(signal) {
     const connection = new Scope(signal, this.#transport.sameCluster);
     this.#connection = connection;
+    this.#isUpToDate = false;
     this.generation++;
     this.#retry.beginAttempt();
     try {
@@ -140,9 +181,13 @@ export class Stream {
     this.#lastId = id ?? this.#lastId;
     if (!event) return undefined;
     this.#isEstablished = true;
+    this.#overload = undefined;
     this.#retry.restart();
     if (type === "synced") this.error = undefined;
-    if ("index" in event) this.#transport.recordIndex(event.index);
+    if ("index" in event) {
+      this.#isUpToDate = true;
+      this.#transport.recordIndex(event.index);
+    }
     return event;
   }
 }

@@ -59,7 +59,7 @@ class Core:
         if ssl is not None and not isinstance(ssl, SSLContext):
             raise TypeError("ssl must be an SSLContext, such as ssl.create_default_context(cafile=...)")
         self._timeout = check_seconds("timeout", timeout)
-        self._transport = Transport(runtime, parse_nodes(urls), build_headers(token, headers or {}), Trust(ssl))
+        self._transport = Transport(runtime, parse_nodes(urls), build_headers(token, headers or {}), Trust(ssl), self._timeout)
         self.urls = [node.url for node in self._transport.rotation.nodes]
         _cores.add(self)
 

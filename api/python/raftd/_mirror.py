@@ -41,7 +41,7 @@ class Replica:
 
     @property
     def connected(self) -> bool:
-        return self._stream.connected and not self._ended and not self._transport.inherited
+        return self._stream.connected and not self._ended
 
     @contextmanager
     def read_entries(self) -> Iterator[dict[str, Put]]:

@@ -26,6 +26,10 @@ class NewestResult:
         self._running = False
         self._join: Job | None = None
 
+    @property
+    def connected(self) -> bool:
+        return self._stream.connected
+
     async def read_event(self) -> Response | None:
         """Returns the newest unread result, or None once closed. Raises the stream's error after its last result."""
         self._transport.raise_if_inherited()

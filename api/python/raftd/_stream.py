@@ -1,5 +1,6 @@
 """A stream of events, which resumes on the next node after any failure."""
 
+import logging
 import math
 import threading
 import time
@@ -18,6 +19,8 @@ from ._types import Consistency, Response, Synced
 
 MAX_SILENCE = 20.0  # Seconds. A node sends at least a comment every 15 s.
 
+_logger = logging.getLogger("raftd")
+
 
 class Stream(Generic[E]):
     """One thread or task reads the events at a time. Any other may call `reconnect` and `close`.
@@ -29,20 +32,25 @@ class Stream(Generic[E]):
                  timeout: float = math.inf, deadline: float = math.inf) -> None:
         transport.scope.raise_if_cancelled()
         self.transport = transport
-        self.connected = False  # True if the present connection has delivered a `Synced`.
-        self.failure: Failure | None = None  # The reason for the last reconnect, until the next `Synced`.
+        self.failure: Failure | None = None  # The reason for the last reconnect, until the stream is up to date again.
         self._topic = topic
         self._consistency = consistency
         self._timeout = timeout
         self._deadline = deadline
         self._retry: Retry | None = None
         self._established = False
+        self._up_to_date = False  # True if the present connection has delivered a `Synced` or a result.
+        self._warn_at: float | None = None  # Set by the first 429 since the last event. Infinite after the warning.
         self._last_id: str | None = None
         self._scope = Scope()
         self._connection = (0, Scope())  # The number and the scope of the present connection.
         self._reader: _Reader[E] | None = None
         self._reading = threading.Lock()  # Guards `_reader`.
         transport.scope.add(self.close)
+
+    @property
+    def connected(self) -> bool:
+        return self._up_to_date and not self._scope.cancelled and not self.transport.inherited
 
     @property
     def connection_number(self) -> int:
@@ -91,10 +99,10 @@ class Stream(Generic[E]):
                     raise
                 await self._recover(retry, reader.attempt, error)
                 continue
-            self._established = True
+            self._established, self._warn_at = True, None
             retry.renew(self._deadline - time.monotonic())
-            if isinstance(event, Synced):
-                self.connected, self.failure = True, None
+            if isinstance(event, (Synced, Response)):
+                self._up_to_date, self.failure = True, None
             if self._topic.accept_event(reader.last_id):
                 return event
         return None
@@ -109,7 +117,7 @@ class Stream(Generic[E]):
         return _Reader(self.transport, self._topic, request, attempt, scope, self._deadline)
 
     def _disconnect(self) -> None:
-        self.connected = False
+        self._up_to_date = False
         if self._reader is not None:
             self._scope.remove(self._connection[1].cancel)
             self._last_id = self._reader.last_id
@@ -125,8 +133,19 @@ class Stream(Generic[E]):
             self._last_id = None
         elif not self._established or failure.status in self._topic.final_statuses:
             retry.raise_if_final(failure)
+        if failure.status == 429:
+            self._warn_if_overdue(attempt, failure)
         await self.transport.back_off(retry, attempt.node, failure, self._scope)
         await self.transport.wait_to_reconnect(retry.left, self._scope)
+
+    def _warn_if_overdue(self, attempt: Attempt, failure: Failure) -> None:
+        """Warns once if nodes have had no capacity for the client's timeout. Other failures may come between, as from a dead node."""
+        if self._warn_at is None:
+            self._warn_at = time.monotonic() + self.transport.timeout
+        elif time.monotonic() >= self._warn_at:
+            self._warn_at = math.inf
+            _logger.warning("raftd: no node has accepted a watch for %g s; it gets no changes, and keeps retrying. %s responds with 429 %s",
+                            self.transport.timeout, attempt.node.url, failure)
 
 
 class _Reader(Generic[E]):

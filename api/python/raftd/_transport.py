@@ -95,8 +95,9 @@ class SharedRead:
 class Transport:
     """The state of one client in one process. All threads or tasks share it."""
 
-    def __init__(self, runtime: Runtime, nodes: list[Node], headers: Mapping[str, str], trust: Trust) -> None:
+    def __init__(self, runtime: Runtime, nodes: list[Node], headers: Mapping[str, str], trust: Trust, timeout: float) -> None:
         self.runtime = runtime
+        self.timeout = timeout  # The default of the client's calls.
         self.rotation = Rotation(nodes)
         self.cluster = Cluster()
         self.scope = Scope()
@@ -135,7 +136,7 @@ class Transport:
     def replace_in_child(self) -> "Transport":
         """Closes the inherited descriptors, and returns a transport for this process."""
         self.pool.disown()
-        successor = Transport(self.runtime, self.rotation.nodes, self._headers, self._trust)
+        successor = Transport(self.runtime, self.rotation.nodes, self._headers, self._trust, self.timeout)
         successor.rotation = self.rotation
         successor.cluster = Cluster(index=self.cluster.index, parent_id=self.cluster.id or self.cluster.parent_id)
         if self.scope.cancelled:

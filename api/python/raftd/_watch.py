@@ -4,7 +4,7 @@ import asyncio
 import threading
 import weakref
 from collections.abc import AsyncIterator, Iterator
-from typing import Any, Protocol, TypeVar
+from typing import Any, Generic, Protocol, TypeVar
 
 from ._newest import NewestResult
 from ._runtime import run_blocking
@@ -17,6 +17,10 @@ AsyncSelf = TypeVar("AsyncSelf", bound="_AsyncWatch[Any]")
 
 
 class _Source(Protocol[E]):
+    @property
+    def connected(self) -> bool:
+        """True if the present connection has caught up."""
+
     async def read_event(self) -> E | None:
         """Returns the next event, or None once closed."""
 
@@ -24,11 +28,23 @@ class _Source(Protocol[E]):
         """Ends the events without waiting."""
 
 
-class _Watch(Iterator[E]):
+class _Handle(Generic[E]):
+    """The members of a watch that never wait."""
+
     def __init__(self, stream: _Source[E]) -> None:
         self._stream = stream
         weakref.finalize(self, stream.close).atexit = False
 
+    @property
+    def connected(self) -> bool:
+        """True from the first result or `synced` of a connection until the watch notices its end.
+
+        A watch of keys notices that only while it is being read.
+        """
+        return self._stream.connected
+
+
+class _Watch(_Handle[E], Iterator[E]):
     def __next__(self) -> E:
         if event := run_blocking(self._stream.read_event()):
             return event
@@ -66,11 +82,10 @@ class QueryWatch(_Watch[Response]):
             return super().__next__()
 
 
-class _AsyncWatch(AsyncIterator[E]):
+class _AsyncWatch(_Handle[E], AsyncIterator[E]):
     def __init__(self, stream: _Source[E]) -> None:
-        self._stream = stream
+        super().__init__(stream)
         self._reading = asyncio.Lock()
-        weakref.finalize(self, stream.close).atexit = False
 
     async def __anext__(self) -> E:
         async with self._reading:

@@ -30,7 +30,8 @@ export class Subclass extends declared.Client {
     return super.update(key, change);
   }
 }
-export const mock: Pick<declared.Client, "add"> = { add: async () => 1 };
+export const mock: Pick<declared.Client, "add" | "watch"> = { add: async () => 1, async *watch() {} };
+export const isConnected: boolean | undefined = db.watchQuery({}).connected;
 
 for await (const event of db.watch<string>("key")) {
   if (event.type === "put") event.value.toUpperCase();

@@ -81,6 +81,46 @@ class WatchTest(ClientTest):
         self.wait_disconnected()
 
 
+@mock.patch("raftd._retry.MAX_PAUSE", 0.05)
+class FullNodeTest(ClientTest):
+    def check_overload(self, watch, read_change):
+        """Lets the node reject a watch twice, with a change in each period."""
+        self.assertFalse(watch.connected)
+        self.direct.put("k", 0)
+        read_change(watch, 0)
+        for value in 1, 2:
+            self.assertTrue(watch.connected)
+            with self.assertLogs("raftd", "WARNING") as logs:
+                self.rig.fault(**problem(429, "overloaded", match="GET /v1/", times=None))
+                self.rig.disconnect()
+                self.direct.put("k", value)
+                changed = start(read_change, watch, value)
+                wait_for(lambda: logs.records, "a warning")
+                self.wait_requests("watch", len(self.rig.requests("watch")) + 2)
+                self.assertFalse(watch.connected)
+                self.rig.clear()
+                changed()
+            self.assertEqual(len(logs.records), 1)
+            self.assertRegex(logs.output[0], f"for 0.2 s.*{self.rig.proxied[0]} responds with 429 overloaded: injected")
+        watch.close()
+        self.assertFalse(watch.connected)
+
+    def test_watch_of_a_key_warns_once_and_resumes(self):
+        def read_change(watch, value):
+            self.assertEqual(until_synced(watch)[-1].value, value)
+        self.check_overload(self.client([*self.rig.proxied, dead_url()], timeout=0.2).watch("k", timeout=DEADLINE), read_change)
+
+    def test_watch_of_a_query_warns_once_and_resumes(self):
+        def read_change(watch, value):
+            self.assertEqual(next(watch).result["value"], value)
+        self.check_overload(self.client(timeout=0.2).watch_query({"op": "get", "key": "k"}, timeout=DEADLINE), read_change)
+
+    def test_overload_within_the_timeout_logs_nothing(self):
+        self.rig.fault(**problem(429, "overloaded", times=3))
+        with self.assertNoLogs("raftd"):
+            self.assertEqual(until_synced(self.client(timeout=10 * DEADLINE).watch("k")), [Reset()])
+
+
 class MirrorTest(ClientTest):
     def test_is_a_read_only_map(self):
         self.direct.put("p/a", None)

@@ -27,7 +27,45 @@ function cutFirstResponse(limit) {
   return Object.assign(cut, { requests: 0 });
 }
 
+/** Lets the nodes reject a watch twice, with a change in each period. `readValue` returns the next value of the key `k`. */
+async function checkOverload({ direct, rig, requests }, watch, readValue) {
+  const { warn } = console;
+  const warnings = [];
+  console.warn = (text) => warnings.push(text);
+  try {
+    equal(watch.connected, false);
+    await direct.put("k", 0);
+    equal(await readValue(), 0);
+    for (const value of [1, 2]) {
+      equal(watch.connected, true);
+      await rig("fault", problem(429, "overloaded", { match: "GET /v1/", times: null }));
+      await rig("disconnect");
+      await direct.put("k", value);
+      const changed = readValue();
+      await waitFor(() => warnings.length === value);
+      await rig("forget_requests");
+      await waitFor(async () => (await requests("watch")).length >= 2);
+      equal(watch.connected, false);
+      await rig("clear");
+      equal([await changed, warnings.length], [value, value]);
+    }
+    check(/for 0.2 s.*http:.* responds with 429 overloaded: injected/.test(warnings[0]), warnings[0]);
+    await watch.return();
+    equal(watch.connected, false);
+  } finally {
+    console.warn = warn;
+  }
+}
+
 export const tests = {
+  async "a watch that full nodes reject warns once, and resumes"(fixture) {
+    const db = fixture.connect({ urls: [fixture.proxied[0], "http://127.0.0.1:1"], timeoutMs: 200 });
+    const keys = db.watch("k", { timeoutMs: 40_000 });
+    await checkOverload(fixture, keys, async () => Number((await readChanges(keys)).at(-1).split(" ")[2]));
+    const results = db.watchQuery({ op: "get", key: "k" }, { timeoutMs: 40_000 });
+    await checkOverload(fixture, results, async () => (await results.next()).value.result.value);
+  },
+
   async "a watch reports that an empty prefix is loaded, and then each change"({ db }) {
     const watch = db.watchPrefix("app/");
     equal(await readChanges(watch), ["reset"]);
