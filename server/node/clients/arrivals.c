@@ -12,12 +12,7 @@ void arrivals_on_elected(struct node *node) {
 
 void arrivals_on_tick(struct node *node) {
     struct arrivals *arrivals = node->arrivals;
-    const uint64_t time_ms = cluster_clock_now(&node->clock);
-    arrivals->turn_ms = node_is_leader(node) && node->now_ms >= arrivals->settled_ms ? time_ms : 0;
-    if (arrivals->lost_ms != node->clock.since_ms - time_ms) {
-        arrivals->lost_ms = node->clock.since_ms - time_ms;
-        arrivals->gap_ms = time_ms;
-    }
+    arrivals->turn_ms = node_is_leader(node) && node->now_ms >= arrivals->settled_ms ? node->now_ms : 0;
 }
 
 /* Returns the arrival of a request that this node receives now, from a node that has kept it for `waited_ms`. A wait
@@ -219,21 +214,22 @@ static uint64_t find_first_arrival_ms(const struct proposal_list *list, bool ski
     return arrived_ms;
 }
 
-static uint64_t find_prepared_until_ms(const struct node *node, bool skips_batches) {
+/* Returns the longest wait of a command that is still to be prepared, or UINT64_MAX if that is unknown. */
+static uint64_t find_longest_wait_ms(const struct node *node, bool skips_batches) {
     const uint64_t queued_ms = find_first_arrival_ms(&node->proposals->queued, skips_batches);
     const uint64_t appended_ms = find_first_arrival_ms(&node->proposals->appended, skips_batches);
     const uint64_t blocked_ms = find_first_blocked_ms(node);
     const uint64_t kept_ms = find_first_place_ms(node->arrivals);
-    return MIN(MIN(MIN(queued_ms, appended_ms), MIN(blocked_ms, kept_ms)), node->arrivals->turn_ms);
+    const uint64_t first_ms = MIN(MIN(MIN(queued_ms, appended_ms), MIN(blocked_ms, kept_ms)), node->arrivals->turn_ms);
+    return first_ms != 0 ? node->now_ms - first_ms : UINT64_MAX;
 }
 
+/* Cluster time may pause, but never runs faster than the node's time. So no such command has arrived before the result. */
 uint64_t arrivals_find_prepared_until_ms(const struct node *node) {
-    return find_prepared_until_ms(node, false);
+    const uint64_t time_ms = cluster_clock_now(&node->clock);
+    return time_ms - MIN(time_ms, find_longest_wait_ms(node, false));
 }
 
-/* An arrival before a gap in cluster time does not show how long ago it was. */
 uint64_t arrivals_find_longest_wait_ms(const struct node *node) {
-    const uint64_t arrived_ms = find_prepared_until_ms(node, true);
-    const uint64_t time_ms = cluster_clock_now(&node->clock);
-    return arrived_ms > node->arrivals->gap_ms ? time_ms - MIN(arrived_ms, time_ms) : UINT64_MAX;
+    return find_longest_wait_ms(node, true);
 }

@@ -1,7 +1,7 @@
 /* The order of a service's requests: the place of each in the leader's queue, and the time before which all have run.
  *
- * An arrival is the earliest cluster time at which a request may have reached a node. Expiries and timers wait for the
- * requests that arrived before they fell due. Such a request may be in four places:
+ * An arrival is the earliest time at which a request may have reached a node, by the leader's monotonic clock. Expiries and
+ * timers wait for the requests that arrived before they fell due. Such a request may be in four places:
  *
  * - In the leader's queue, which is in the order of arrival. Only a client's own batch goes to the back after each chunk.
  * - At a blocked follower (forwards.h). It has then arrived no earlier than that follower's last forward.
@@ -32,9 +32,7 @@ struct arrivals_sender {
 
 struct arrivals {
     uint64_t settled_ms; /* The node's time one election timeout after it became the leader. */
-    uint64_t turn_ms;    /* The cluster time of the last turn; 0 before `settled_ms`, and on a follower. */
-    uint64_t lost_ms;    /* The node's time minus cluster time. */
-    uint64_t gap_ms;     /* The cluster time at which that difference last changed, as in a pause. */
+    uint64_t turn_ms;    /* The node's time of the last turn; 0 before `settled_ms`, and on a follower. */
 
     struct arrivals_sender senders[FORWARDS_SENDERS]; /* In the order of `senders` in struct forwards. */
     struct kept_place places[KEPT_PLACES_MAX];
@@ -44,7 +42,7 @@ struct arrivals {
 /* -- Events -- */
 
 void arrivals_on_elected(struct node *node);
-/* Call it in each turn, after a leader's clock has advanced. */
+/* Call it in each turn, after arrivals_on_elected. */
 void arrivals_on_tick(struct node *node);
 void arrivals_on_new_sender(struct node *node, size_t position);
 /* One of the sender's forwards is lost or still in transit, although a later one is here. */

@@ -5,6 +5,7 @@
 
 enum {
     FAILURES_TO_PASS = 3,
+    COST_US_TO_PASS = 3000000, /* That of one hang. */
     SHARE_DIVISOR = 10,
     PERIOD_MS_MAX = 1000 /* From the start of a round to the end of its rest. */
 };
@@ -44,21 +45,23 @@ uint32_t timer_backoff_find_passable(const struct timer_backoff *backoff) {
     uint32_t lanes = 1U << TIMER_LANE_FAILED | 1U << TIMER_LANE_DELAYED;
     for (uint32_t rest = backoff->failing; rest != 0; rest &= rest - 1) {
         const int lane = __builtin_ctz(rest);
-        lanes |= backoff->lanes[lane].failures == FAILURES_TO_PASS ? 1U << lane : 0;
+        const struct timer_lane *own = &backoff->lanes[lane];
+        lanes |= own->failures == FAILURES_TO_PASS && own->cost_us >= COST_US_TO_PASS ? 1U << lane : 0;
     }
     return lanes;
 }
 
-void timer_backoff_record_failure(struct timer_backoff *backoff, struct json_span command, bool was_quarantined,
-                                  uint32_t occupied) {
-    const uint64_t operation_hash = quarantine_hash_operation(command);
+void timer_backoff_record_failure(struct timer_backoff *backoff, const struct timer_failure *failure, uint32_t occupied) {
+    const uint64_t operation_hash = quarantine_hash_operation(failure->command);
     unsigned lane = find_assigned_lane(backoff, operation_hash);
     if (lane == TIMER_LANE_NEW) {
         lane = assign_lane(backoff, operation_hash, occupied);
     }
     if (lane != TIMER_LANE_NEW) {
-        const unsigned weight = was_quarantined ? FAILURES_TO_PASS : 1;
-        backoff->lanes[lane].failures = MIN(backoff->lanes[lane].failures + weight, (unsigned)FAILURES_TO_PASS);
+        struct timer_lane *own = &backoff->lanes[lane];
+        const unsigned weight = failure->was_quarantined ? FAILURES_TO_PASS : 1;
+        own->failures = MIN(own->failures + weight, (unsigned)FAILURES_TO_PASS);
+        own->cost_us += failure->was_quarantined || failure->has_ended_process ? COST_US_TO_PASS : failure->cost_us;
         backoff->failing |= 1U << lane;
     }
 }
@@ -66,6 +69,7 @@ void timer_backoff_record_failure(struct timer_backoff *backoff, struct json_spa
 void timer_backoff_record_success(struct timer_backoff *backoff, struct json_span command) {
     const unsigned lane = timer_backoff_find_lane(backoff, command);
     backoff->lanes[lane].failures = 0;
+    backoff->lanes[lane].cost_us = 0;
     backoff->failing &= ~(1U << lane);
 }
 

@@ -302,8 +302,11 @@ static void record_failure(struct node *node, const struct timer_round *round, c
     const uint64_t late_ms = utc_ms - MIN(hashmap_timer_ms(pair), utc_ms);
     timer_queue_move(&timers->queue, pair, TIMER_LANE_FAILED, utc_ms + MIN(MAX(late_ms, RETRY_MS_MIN), RETRY_MS_MAX));
     if (!is_retry(place)) {
-        timer_backoff_record_failure(&timers->backoff, pair_value(pair), round->was_quarantined,
-                                     timer_queue_get_occupied(&timers->queue));
+        const struct timer_failure failure = {.command = pair_value(pair),
+                                              .cost_us = (node_metrics_now_us(node) - round->begun_us) / round->done,
+                                              .has_ended_process = node->service_program->runner.process == NULL,
+                                              .was_quarantined = round->was_quarantined};
+        timer_backoff_record_failure(&timers->backoff, &failure, timer_queue_get_occupied(&timers->queue));
     }
     timer_reports_add(&timers->reports, node, pair, problem, is_retry(place));
 }

@@ -6,7 +6,7 @@
 #include "server/node/service/timers.h"
 #include "server/node/program/service_program.h"
 
-enum { HOUR_MS = 3600000, FAILURES_TO_PASS = 3, SLICE_MS_MAX = 20 };
+enum { HOUR_MS = 3600000, FAILURES_TO_PASS = 3, COST_US_TO_PASS = 3000000, SLICE_MS_MAX = 20 };
 
 /* -- Clocks -- */
 
@@ -89,12 +89,13 @@ void timers_step(struct service *service) {
 
 /* -- Rounds -- */
 
-/* Returns true if the node has postponed the timer, or has counted three failures of its operation. The program does not
- * see every failure, such as one at the quota. */
+/* Returns true if the node has postponed the timer, or has counted three costly failures of its operation. The program
+ * does not see every failure, such as one at the quota. */
 static bool may_be_passed(const struct node *node, const struct hashmap_expiry_item *item) {
     const struct timer_backoff *backoff = &node->timers->backoff;
+    const struct timer_lane *lane = &backoff->lanes[timer_backoff_find_lane(backoff, pair_value(item->pair))];
     return item->expires_ms != hashmap_timer_ms(item->pair) ||
-           backoff->lanes[timer_backoff_find_lane(backoff, pair_value(item->pair))].failures >= FAILURES_TO_PASS;
+           (lane->failures >= FAILURES_TO_PASS && lane->cost_us >= COST_US_TO_PASS);
 }
 
 static unsigned find_passable(const struct node *node, const struct hashmap_timers *timers) {

@@ -351,7 +351,8 @@ START_TEST(a_retry_that_times_out_before_it_has_taken_its_place_keeps_it) {
     cluster_run(cluster, KEPT_PLACES_MS - 1);
     report_timeout(1, 20);
     cluster_run(cluster, KEPT_PLACES_MS - 1);
-    ck_assert_uint_eq(arrivals_find_prepared_until_ms(cluster_node(cluster, leader)), 10);
+    const struct node *node = cluster_node(cluster, leader);
+    ck_assert_uint_eq(arrivals_find_longest_wait_ms(node), node->now_ms - 10);
 }
 END_TEST
 
@@ -362,7 +363,7 @@ START_TEST(a_command_loses_its_place_if_too_many_are_kept) {
     }
     report_timeout(KEPT_PLACES_MAX + 1, 10);
     ck_assert_uint_eq(node->arrivals->place_count, KEPT_PLACES_MAX);
-    ck_assert_uint_eq(arrivals_find_prepared_until_ms(node), 20);
+    ck_assert_uint_eq(arrivals_find_longest_wait_ms(node), node->now_ms - 20);
 }
 END_TEST
 
@@ -421,7 +422,7 @@ START_TEST(a_request_that_was_kept_since_the_leader_was_new_precedes_all_expirie
     arrivals_add(node, &list, &early, 201);
     arrivals_add(node, &list, &late, 200);
     ck_assert_uint_eq(early.arrived_ms, 0);
-    ck_assert_uint_eq(late.arrived_ms, cluster_clock_now(&node->clock) - 200);
+    ck_assert_uint_eq(late.arrived_ms, node->now_ms - 200);
 }
 END_TEST
 

@@ -6,11 +6,13 @@
 #define SLOW        "{\"ms\":30,\"respond\":{\"outcomes\":[{\"result\":1}]}}" /* Ends its batch. */
 #define BROKEN      "{\"refused\":\"KeyError\"}"
 /* Commands of one operation. */
-#define FEE(key)  "{\"op\":\"fee\",\"result\":1,\"put\":{\"" key "\":1}}"
-#define BAD_FEE   "{\"op\":\"fee\",\"ms\":30,\"respond\":{\"outcomes\":[" BROKEN "]}}"
-#define FATAL_FEE "{\"op\":\"fee\",\"ms\":30,\"exit\":true}"
-#define HUNG_FEE  "{\"op\":\"fee\",\"ms\":3000,\"respond\":{\"outcomes\":[" BROKEN "]}}"
-#define LARGE_FEE "{\"op\":\"fee\",\"ms\":30,\"result\":1,\"put\":{\"w\":1,\"x\":2,\"y\":3,\"z\":4}}"
+#define FEE(key)      "{\"op\":\"fee\",\"result\":1,\"put\":{\"" key "\":1}}"
+#define BAD_FEE       "{\"op\":\"fee\",\"ms\":30,\"respond\":{\"outcomes\":[" BROKEN "]}}"
+#define SLOW_BAD_FEE  "{\"op\":\"fee\",\"ms\":1500,\"respond\":{\"outcomes\":[" BROKEN "]}}"
+#define LONE_FEE(key) "{\"op\":\"fee\",\"respond\":{\"outcomes\":[" STORE(key, "1") "]}}" /* Ends its round. */
+#define FATAL_FEE     "{\"op\":\"fee\",\"ms\":30,\"exit\":true}"
+#define HUNG_FEE      "{\"op\":\"fee\",\"ms\":3000,\"respond\":{\"outcomes\":[" BROKEN "]}}"
+#define LARGE_FEE     "{\"op\":\"fee\",\"ms\":30,\"result\":1,\"put\":{\"w\":1,\"x\":2,\"y\":3,\"z\":4}}"
 
 enum { FEE_MS = 30 };
 
@@ -241,6 +243,24 @@ START_TEST(a_pause_of_cluster_time_lets_no_timer_overtake_a_command) {
 }
 END_TEST
 
+/* That is the case after each crash of a program that starts slowly. */
+START_TEST(a_pause_of_cluster_time_holds_no_timer_behind_a_later_command) {
+    schedule("t", STORE("a", "1"), 100);
+    struct node *node = cluster_node(cluster, leader);
+    node->applier.limit = node->applier.applied.index;
+    runner_clear(&node->service_program->runner);
+    echo.hangs_at_start = true;
+    cluster_run(cluster, 300);
+    cluster_propose(cluster, leader, STORE("b", "1"));
+    cluster_run(cluster, 200);
+    ck_assert(node->cluster_time->paused);
+    applier_update_limit(node);
+    echo.hangs_at_start = false;
+    cluster_run(cluster, 1000);
+    assert_order("a", "b");
+}
+END_TEST
+
 static void linger(void) {
     cluster_run(cluster, 200);
 }
@@ -362,18 +382,61 @@ END_TEST
 
 /* -- Failures -- */
 
-START_TEST(an_operation_is_passed_after_three_failures_in_a_row) {
-    schedule_many("bad", (size_t)_i, BAD_FEE, 100);
+/* A handler's time does not advance the cluster's clock, so many failures in a row would look like an idle loop. */
+static bool on_call_with_progress(void *context, struct member *member) {
+    cluster->moments++;
+    return on_call(context, member);
+}
+
+static const struct {
+    const char *command;
+    size_t count;
+    bool is_passed;
+} failures[] = {{SLOW_BAD_FEE, 2, false},
+                {SLOW_BAD_FEE, 3, true},
+                {BAD_FEE, (3000 / FEE_MS) - 1, false},
+                {BAD_FEE, 3000 / FEE_MS, true}};
+
+START_TEST(an_operation_is_passed_after_three_failures_in_a_row_that_cost_3_s) {
+    cluster->on_call = on_call_with_progress;
+    schedule_many("bad", failures[_i].count, failures[_i].command, 100);
+    schedule("good", LONE_FEE("a"), 101);
+    schedule("other", STORE("b", "1"), 102);
+    cluster_run(cluster, 2000);
+    assert_order(failures[_i].is_passed ? "b" : "a", failures[_i].is_passed ? "a" : "b");
+}
+END_TEST
+
+START_TEST(an_exit_costs_as_much_as_a_hang) {
+    schedule_many("bad", 2, BAD_FEE, 100);
+    schedule("fatal", FATAL_FEE, 100);
     schedule("good", FEE("a"), 101);
     schedule("other", STORE("b", "1"), 102);
     cluster_run(cluster, 2000);
-    assert_order(_i < 3 ? "a" : "b", _i < 3 ? "b" : "a");
+    assert_order("b", "a");
+}
+END_TEST
+
+START_TEST(old_failures_reorder_no_timers_after_a_restart) {
+    cluster->on_call = on_call_with_progress;
+    schedule_many("bad", 20, BAD_FEE, 10);
+    schedule("good", FEE("a"), 500);
+    schedule("other", STORE("b", "1"), 501);
+    cluster_run(cluster, 100);
+    const size_t stopped = leader;
+    for (size_t i = 0; i < cluster->count; i++) { /* Any node may lead next. */
+        cluster->members[i].utc_shift_ms = ((int64_t)stopped - (int64_t)i) * 3600000;
+        cluster_restart(cluster, i);
+    }
+    leader = cluster_await_leader(cluster);
+    cluster_run(cluster, 3 * ELECTION_MS);
+    assert_order("a", "b");
 }
 END_TEST
 
 START_TEST(retries_of_one_timer_do_not_count_against_its_operation) {
-    schedule("first", BAD_FEE, 10);
-    schedule("second", BAD_FEE, 4020);
+    schedule("first", SLOW_BAD_FEE, 10);
+    schedule("second", SLOW_BAD_FEE, 4020);
     schedule("good", FEE("a"), 4021);
     schedule("other", STORE("b", "1"), 4022);
     cluster_run(cluster, 5000);
@@ -381,13 +444,14 @@ START_TEST(retries_of_one_timer_do_not_count_against_its_operation) {
 }
 END_TEST
 
+/* The later failures are too few, or too cheap. */
 START_TEST(a_success_clears_an_operation) {
-    schedule_many("bad", 3, BAD_FEE, 10);
-    schedule("clears", FEE("c"), 11);
-    schedule("fourth", BAD_FEE, 900);
-    schedule("good", FEE("a"), 901);
-    schedule("other", STORE("b", "1"), 902);
-    cluster_run(cluster, 2000);
+    schedule_many("bad", 3, SLOW_BAD_FEE, 10);
+    schedule("clears", LONE_FEE("c"), 11);
+    schedule_many("later", _i == 0 ? 2 : 3, _i == 0 ? SLOW_BAD_FEE : BAD_FEE, 1900);
+    schedule("good", LONE_FEE("a"), 1901);
+    schedule("other", STORE("b", "1"), 1902);
+    cluster_run(cluster, 4000);
     assert_order("a", "b");
 }
 END_TEST
@@ -459,6 +523,7 @@ END_TEST
 
 START_TEST(beside_clients_failing_timers_get_a_tenth_of_the_time) {
     enum { WRITES = 30 };
+    cluster->on_call = on_call_with_progress;
     schedule_many("bad", 200, ((const char *[]){BAD_FEE, FATAL_FEE, LARGE_FEE})[_i], 10);
     if (_i == 2) {
         reach_quota();
@@ -476,7 +541,7 @@ END_TEST
 
 START_TEST(without_other_work_failing_timers_do_not_rest) {
     schedule_many("bad", 16, BAD_FEE, 10);
-    schedule("good", "{\"op\":\"fee\",\"respond\":{\"outcomes\":[" STORE("a", "1") "]}}", 11);
+    schedule("good", LONE_FEE("a"), 11);
     cluster_run(cluster, 6000);
     ck_assert_uint_gt(find_key("a"), 0);
 }
@@ -629,6 +694,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, only_two_full_rounds_wait_for_their_commit);
     tcase_add_test(tcase, a_command_that_was_queued_before_a_timer_fell_due_may_cancel_it);
     tcase_add_test(tcase, a_pause_of_cluster_time_lets_no_timer_overtake_a_command);
+    tcase_add_test(tcase, a_pause_of_cluster_time_holds_no_timer_behind_a_later_command);
     tcase_add_test(tcase, a_batch_holds_no_timer_back);
     tcase_add_test(tcase, the_last_request_of_a_forward_may_cancel_a_timer);
     tcase_add_test(tcase, due_timers_hold_no_client_back);
@@ -637,9 +703,12 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, a_waiting_command_goes_next_after_a_round_that_fails, 0, 2);
     tcase_add_test(tcase, at_the_quota_timers_that_succeed_delay_no_rejection);
     tcase_add_test(tcase, no_handler_runs_after_a_transfer_has_begun_during_a_round);
-    tcase_add_loop_test(tcase, an_operation_is_passed_after_three_failures_in_a_row, 2, 4);
+    tcase_add_loop_test(tcase, an_operation_is_passed_after_three_failures_in_a_row_that_cost_3_s, 0,
+                        sizeof failures / sizeof *failures);
+    tcase_add_test(tcase, an_exit_costs_as_much_as_a_hang);
+    tcase_add_test(tcase, old_failures_reorder_no_timers_after_a_restart);
     tcase_add_test(tcase, retries_of_one_timer_do_not_count_against_its_operation);
-    tcase_add_test(tcase, a_success_clears_an_operation);
+    tcase_add_loop_test(tcase, a_success_clears_an_operation, 0, 2);
     tcase_add_test(tcase, one_timer_that_ends_the_process_reorders_no_others);
     tcase_add_loop_test(tcase, an_operation_is_passed_after_its_second_hang_or_exit_despite_successes, 0, 2);
     tcase_add_test(tcase, beside_clients_timers_that_hang_rest_no_longer_than_the_quarantine);
