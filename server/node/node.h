@@ -249,6 +249,7 @@ struct node_proposal {
     const bool *starts;
     bool continues;                /* A later piece of a forwarded request. A full queue does not reject it. */
     uint64_t waited_ms;            /* The time for which a follower has kept it. */
+    raft_index keys_from;          /* That of a forward (clients/late_attempts.h); otherwise 0. */
     struct node_observer observer; /* May be zero. */
 };
 

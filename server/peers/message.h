@@ -60,8 +60,9 @@ struct message_propose {
     raft_term term; /* Of the leader meant: another term's leader refuses. */
     uint64_t run;   /* Drawn at the start of the process; may be left out: 0. */
     uint64_t sequence;
-    uint64_t timeout_ms; /* How long the sender's clients wait. */
-    uint64_t waited_ms;  /* The time for which the sender has kept the oldest command; optional. */
+    uint64_t timeout_ms;  /* How long the sender's clients wait. */
+    uint64_t waited_ms;   /* The time for which the sender has kept the oldest command; optional. */
+    raft_index keys_from; /* See server/node/clients/late_attempts.h; optional. */
     size_t count;
     struct json_span *commands; /* Owned array of spans into the body; of what opens or closes a session size 0. */
     struct origin *origins;     /* Owned array, as long; NULL: all are plain. Keys inside the body. */

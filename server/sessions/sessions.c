@@ -163,6 +163,16 @@ bool sessions_is_key_unused(const struct sessions *sessions, const struct sessio
     return sessions_keys_is_unused(&sessions->keys, origin->key, origin->key_size, first);
 }
 
+raft_index sessions_find_key_index(const struct sessions *sessions, const struct sessions_origin *origin) {
+    struct sessions_key record;
+    const bool is_found = sessions_keys_find(&sessions->keys, origin->key, origin->key_size, sessions->now_ms, &record);
+    return is_found ? record.id.index : 0;
+}
+
+bool sessions_has_lost_keys(const struct sessions *sessions, raft_index first) {
+    return sessions->keys.lost_index >= first;
+}
+
 /* Keys are dropped in the order of the log, so the table has all from its oldest one on. */
 void sessions_set_restored_index(struct sessions *sessions, raft_index index) {
     const struct pair *oldest = sessions_record_first(&sessions->keys.ages);

@@ -108,7 +108,10 @@ void drills_run(struct simulation *simulation) {
     size_t followers[CLUSTER_MAX] = {0};
     if (fault == FAULT_PAUSE && simulation->plan.has_budgets) {
         /* The idempotency key of freeze_leader would displace one that the model of retries.c expects. */
-        if (list_followers(simulation, followers) > 0) {
+        const size_t count = list_followers(simulation, followers);
+        if (count > 1 && draw(simulation, STREAM_CONFIGURATION, 2) == 0) {
+            retries_delay_forward(simulation, followers[0]);
+        } else if (count > 0) {
             retries_lose_response(simulation, followers[0]);
         }
     } else if (!simulation->options.without[fault]) {

@@ -3,7 +3,7 @@
 #include "service/service.h"
 
 /* The client repeats the keys below KEY_COUNT, and sends each of the others only once. */
-enum { KEY_COUNT = 24, KEY_SIZE = 6, SHORT_BYTES = 160, BUDGET_MAX = 12000, TINY_BUDGET_MAX = 600 };
+enum { KEY_COUNT = 24, KEY_SIZE = 6, SHORT_BYTES = 160, BUDGET_MAX = 12000, TINY_BUDGET_MAX = 600, DROP_ROUNDS_MAX = 10 };
 
 struct stored_key {
     uint64_t key;
@@ -87,15 +87,18 @@ void retries_step(struct simulation *simulation) {
     propose_with_key(simulation, member, number, key_number);
 }
 
+static void await_response(const struct simulation *simulation, const struct client *client) {
+    while (client->answers == 0) {
+        cluster_run(simulation->cluster, simulation->plan.heartbeat_ms);
+    }
+}
+
 void retries_lose_response(struct simulation *simulation, size_t follower) {
     struct cluster *cluster = simulation->cluster;
     const struct plan *plan = &simulation->plan;
     const struct member *leader = &cluster->members[cluster_leader(cluster)];
     const int number = (int)draw_below(simulation, KEY_COUNT);
-    const struct client *first = propose_with_key(simulation, &cluster->members[follower], number, (size_t)number);
-    while (first->answers == 0) {
-        cluster_run(cluster, plan->heartbeat_ms);
-    }
+    await_response(simulation, propose_with_key(simulation, &cluster->members[follower], number, (size_t)number));
     TELL(simulation, "drill: the leader drops all keys, but cannot commit, and node %zu loses a response", follower + 1);
     for (size_t i = 0; i < cluster->count; i++) {
         cluster->members[i].hold_writes = i != leader->at;
@@ -111,9 +114,46 @@ void retries_lose_response(struct simulation *simulation, size_t follower) {
         cluster->members[i].hold_writes = false;
     }
     leader->node->options.limits.retry_bytes = leader->options.limits.retry_bytes;
-    while (retry->answers == 0) {
-        cluster_run(cluster, plan->heartbeat_ms);
+    await_response(simulation, retry);
+}
+
+static bool knows_key(const struct member *member, size_t key_number) {
+    char key[24];
+    snprintf(key, sizeof key, "%0*zu", KEY_SIZE, key_number);
+    const struct sessions_origin origin = {.key = key, .key_size = strlen(key)};
+    return !sessions_would_apply(member->node->applier.sessions, &origin);
+}
+
+void retries_delay_forward(struct simulation *simulation, size_t follower) {
+    struct cluster *cluster = simulation->cluster;
+    const struct plan *plan = &simulation->plan;
+    const uint64_t round_ms = 2 * (plan->heartbeat_ms + plan->network_ms);
+    const struct member *leader = &cluster->members[cluster_leader(cluster)];
+    const size_t key_number = KEY_COUNT + cluster->client_count; /* The model accepts one application of such a key. */
+    const bool is_retry = draw_below(simulation, 2) == 0;
+    if (is_retry) {
+        await_response(simulation, propose_with_key(simulation, leader, 1, key_number));
+        cluster_run(cluster, round_ms);
+        if (!knows_key(&cluster->members[follower], key_number)) {
+            return;
+        }
     }
+    TELL(simulation, "drill: a forward of node %zu is delayed until its idempotency key is dropped", follower + 1);
+    cluster->held[follower][leader->at] = true;
+    struct client *late = propose_with_key(simulation, &cluster->members[follower], 1, key_number);
+    late->op = NULL; /* Its client has given up, and ignores the response. */
+    cluster_settle(cluster);
+    if (!is_retry) {
+        await_response(simulation, propose_with_key(simulation, leader, 1, key_number));
+    }
+    leader->node->options.limits.retry_bytes = 1;
+    for (int round = 0; round < DROP_ROUNDS_MAX && knows_key(leader, key_number); round++) {
+        cluster_run(cluster, round_ms);
+    }
+    leader->node->options.limits.retry_bytes = leader->options.limits.retry_bytes;
+    cluster->held[follower][leader->at] = false;
+    cluster_run(cluster, round_ms);
+    await_response(simulation, late);
 }
 
 bool retries_is_settled(const struct simulation *simulation, const struct node *leader, const struct members *members) {

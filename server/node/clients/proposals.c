@@ -7,6 +7,7 @@
 #include "server/base/work.h"
 #include "server/node/clients/arrivals.h"
 #include "server/node/clients/cluster_time.h"
+#include "server/node/clients/late_attempts.h"
 #include "server/node/clients/state_quota.h"
 #include "server/node/disk_space.h"
 #include "server/node/handover.h"
@@ -79,6 +80,7 @@ uint64_t node_propose(struct node *node, const struct node_proposal *content, st
                     node->options.id);
         problem.cause.limit = LIMIT_QUEUE;
     } else {
+        late_attempts_on_arrival(node, proposal);
         arrivals_add(node, is_held(node, proposal) ? &proposals->held : &proposals->queued, proposal, content->waited_ms);
         return ticket;
     }
@@ -331,6 +333,7 @@ static bool append_first(struct node *node, uint64_t time_ms, struct proposal_li
         finish_first(node);
         return true;
     }
+    decision.count = late_attempts_count_timely(node, proposal, proposal->resolved, decision.count);
     uint64_t bytes = proposal_next_bytes(proposal, decision.count);
     if (disk_space_defer(node, decision.count, bytes)) {
         return false;
@@ -360,6 +363,11 @@ static void append_all(struct node *node) {
             struct problem problem;
             admission_problem(node, &problem);
             proposals_fail(node, proposal_list_pop(&proposals->queued), &problem);
+        } else if (late_attempts_count_timely(node, proposal, proposal->resolved, 1) == 0) {
+            struct message_outcome outcome = {0};
+            late_attempts_set_problem(&outcome.problem);
+            proposals_resolve(proposals, proposal, &outcome);
+            finish_first(node);
         } else if (admission_delays_commands(node) || node->is_service) { /* preparer_turn appends for a service. */
             proposal_list_push(&waiting, proposal_list_pop(&proposals->queued));
         } else if (!append_first(node, time_ms, &waiting)) {

@@ -45,6 +45,7 @@ struct proposal {
     bool lost;                  /* Appended, and the term of leadership is over since. */
     raft_term doubt_term;       /* The latest term in which an earlier forwarding may have taken effect; 0 if none. */
     raft_index doubt_index;     /* The lowest index at which an earlier forwarding may have taken effect. */
+    raft_index keys_from;       /* See late_attempts.h; 0 if it is not set. */
     struct buffer *body;        /* One reference. */
     struct json_span *commands; /* Allocated with the proposal; spans into the body. */
     struct origin *origins;     /* Owned; NULL: all are plain. */

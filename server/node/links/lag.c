@@ -31,7 +31,7 @@ static void record_own_commit(struct node *node) {
     }
 }
 
-static raft_index get_known_commit(const struct node *node) {
+raft_index lag_get_known_commit(const struct node *node) {
     return MAX(node->leader_commit, raft_commit_index(node->core));
 }
 
@@ -41,7 +41,7 @@ static bool is_shared_delay(const struct node *node) {
         return node_is_leader(node);
     }
     /* A leader in a long command appends nothing. If it commits more, only this node is slow. */
-    const bool is_leader_waiting = node_is_leader(node) || get_known_commit(node) == node->lag->committed[0];
+    const bool is_leader_waiting = node_is_leader(node) || lag_get_known_commit(node) == node->lag->committed[0];
     return node_is_busy(node) && node->applier.running != 0 && is_leader_waiting;
 }
 
@@ -58,7 +58,7 @@ static void run_tick(struct node *node) {
             lag->recovery_ticks = LAG_TICKS;
         }
         memmove(lag->committed + 1, lag->committed, (LAG_TICKS - 1) * sizeof *lag->committed);
-        lag->committed[0] = get_known_commit(node);
+        lag->committed[0] = lag_get_known_commit(node);
     }
     lag->applied = applied;
 }

@@ -24,6 +24,8 @@ struct lag {
 
 /* Records the commit index of an AppendEntries request that the consensus core has received. */
 void lag_receive(struct node *node, raft_index leader_commit);
+/* Returns the highest index that this node knows to be committed. Its log may not reach it yet. */
+raft_index lag_get_known_commit(const struct node *node);
 /* Raises `ready_index`. Call it after the turn has applied entries. */
 void lag_turn(struct node *node);
 bool lag_is_behind(const struct node *node);

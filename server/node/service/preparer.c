@@ -4,6 +4,7 @@
 #include "server/base/min_max.h"
 #include "server/node/clients/arrivals.h"
 #include "server/node/clients/cluster_time.h"
+#include "server/node/clients/late_attempts.h"
 #include "server/node/clients/state_quota.h"
 #include "server/node/disk_space.h"
 #include "server/node/membership/admission.h"
@@ -98,7 +99,7 @@ static size_t collect_chunk(struct node *node, const struct proposal *proposal, 
     const struct origin plain = origin_plain();
     uint64_t bytes;
     const size_t first = proposal->resolved + proposal->in_log;
-    const size_t end = first + proposal_piece(node, proposal, &bytes);
+    const size_t end = first + late_attempts_count_timely(node, proposal, first, proposal_piece(node, proposal, &bytes));
     size_t line = first;
     for (; line < end; line++) {
         const struct origin *origin = proposal->origins != NULL ? &proposal->origins[line] : &plain;

@@ -80,7 +80,7 @@ START_TEST(outdated_record_of_an_earlier_term_is_no_result) {
     const size_t successor = (leader + 2) % 3;
     client_await(cluster_transfer(cluster, leader, successor));
     cluster_run(cluster, 2 * HEARTBEAT_MS);
-    /* The cluster drops the key, and applies it again, while the follower's table lags. */
+    /* The cluster drops the key while the follower's table lags. */
     cluster->lost[successor][follower] = true;
     cluster_node(cluster, successor)->options.limits.retry_bytes = 1;
     cluster_run(cluster, 2 * HEARTBEAT_MS);
@@ -92,7 +92,7 @@ START_TEST(outdated_record_of_an_earlier_term_is_no_result) {
     cluster->breaking[follower][successor] = false;
     cluster->lost[successor][follower] = false;
     assert_problem(client_await(client), PROBLEM_LEADERSHIP_LOST, true);
-    assert_result(client_await(cluster_propose(cluster, follower, ADD)), "{\"value\":3}");
+    assert_added_once();
     cluster_destroy(cluster);
 }
 END_TEST
@@ -101,7 +101,7 @@ START_TEST(follower_uses_its_table_only_after_it_has_caught_up) {
     form_cluster(0);
     client_await(propose_with_key(ADD));
     cluster_run(cluster, 2 * HEARTBEAT_MS);
-    /* In the same term, the cluster drops the key, and applies it again, while the follower's table lags. */
+    /* In the same term, the cluster drops the key while the follower's table lags. */
     cluster->lost[leader][follower] = true;
     cluster_node(cluster, leader)->options.limits.retry_bytes = 1;
     cluster_run(cluster, 2 * HEARTBEAT_MS);
@@ -114,7 +114,7 @@ START_TEST(follower_uses_its_table_only_after_it_has_caught_up) {
     cluster->breaking[follower][leader] = false;
     cluster->lost[leader][follower] = false;
     assert_problem(client_await(client), PROBLEM_LEADERSHIP_LOST, true);
-    assert_result(client_await(cluster_propose(cluster, follower, ADD)), "{\"value\":3}");
+    assert_added_once();
     cluster_destroy(cluster);
 }
 END_TEST

@@ -335,8 +335,28 @@ START_TEST(a_retry_whose_key_is_displaced_repeats_no_command_that_was_forwarded_
     cluster_settle(cluster);
     hold_commits(false);
     assert_line(client_await(other), 0, MISSING);
-    assert_result(client_await(retry), "1");
-    ck_assert_uint_eq(echo.handlers, 5);
+    assert_problem(client_await(retry), PROBLEM_TIMEOUT, true);
+    ck_assert_uint_eq(echo.handlers, 4);
+}
+END_TEST
+
+/* The attempt waits in the queue behind the other one. With `_i` 1, it follows another request of its forward. */
+START_TEST(an_attempt_whose_key_is_dropped_while_it_is_queued_reaches_no_handler) {
+    cluster_node(cluster, leader)->options.limits.retry_bytes = 1; /* No key. */
+    cluster_run(cluster, 10 * (uint64_t)ELECTION_MS);
+    hold_commits(true);
+    const struct client *first = send_commands(DELETE, "key");
+    cluster->held[follower][leader] = _i == 1;
+    if (_i == 1) {
+        cluster_propose(cluster, follower, READ);
+    }
+    struct client *late = cluster_propose_once(cluster, _i == 0 ? leader : follower, DELETE, "key", 0, 0);
+    cluster_settle(cluster);
+    hold_commits(false);
+    assert_result(first, "1");
+    cluster->held[follower][leader] = false;
+    assert_problem(client_await(late), PROBLEM_TIMEOUT, true);
+    ck_assert_uint_eq(echo.handlers, 1 + (unsigned)_i);
 }
 END_TEST
 
@@ -404,6 +424,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_node_whose_process_hangs_at_its_start_applies_entries_and_gives_way);
     tcase_add_test(tcase, a_command_that_ends_a_slowly_starting_program_goes_to_no_other_leader);
     tcase_add_test(tcase, the_quarantine_does_not_read_the_body_of_a_cancelled_query);
+    tcase_add_loop_test(tcase, an_attempt_whose_key_is_dropped_while_it_is_queued_reaches_no_handler, 0, 2);
     tcase_add_test(tcase, a_stale_read_waits_for_a_refusal_that_its_node_has_returned);
     tcase_add_test(tcase, a_refusal_or_an_exit_fails_only_its_line);
     tcase_add_test(tcase, a_full_state_rejects_only_growth_and_no_handler_sees_it);

@@ -1,0 +1,153 @@
+/* Tests attempts that reach the leader's log after the cluster has dropped their idempotency key. */
+#include "server/node/clients/late_attempts.h"
+#include "tests/support/check_main.h"
+#include "tests/unit/server/cluster_members.h"
+
+#define ADD "{\"op\":\"add\",\"key\":\"n\",\"by\":1}"
+
+static struct cluster *cluster;
+static size_t leader;
+static size_t follower;
+
+static void set_up(void) {
+    cluster = members_cluster(3, 3, 1);
+    leader = cluster_leader(cluster);
+    follower = cluster_other(cluster, leader);
+    cluster_run(cluster, 4 * HEARTBEAT_MS);
+}
+
+static void tear_down(void) {
+    cluster_destroy(cluster);
+}
+
+static struct client *propose_with_key(size_t at, const char *key) {
+    struct client *client = cluster_propose_once(cluster, at, ADD, key, 0, 0);
+    cluster_settle(cluster);
+    return client;
+}
+
+/* A budget of 1 holds no key. */
+static void drop_keys(void) {
+    struct node *node = cluster_node(cluster, leader);
+    node->options.limits.retry_bytes = 1;
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+    ck_assert_uint_eq(sessions_key_count(node->applier.sessions), 0);
+}
+
+static void assert_added_once(void) {
+    assert_result(client_await(cluster_propose(cluster, leader, ADD)), "{\"value\":2}");
+}
+
+/* The first two delay the forward itself, and the last one keeps the attempt in the follower's queue. */
+enum { ON_THE_LINK, REPEATED, AT_THE_FOLLOWER, DELAYS };
+
+static bool *get_fault(int delay) {
+    return delay == ON_THE_LINK ? &cluster->held[follower][leader]
+           : delay == REPEATED  ? &cluster->blocked[follower][leader]
+                                : &cluster->refused[follower][leader];
+}
+
+/* Breaks the connections of the follower's forwards, which it then repeats. */
+static void break_forwards(void) {
+    for (size_t i = 0; i < cluster->packet_count; i++) {
+        if (cluster->packets[i]->kind == MESSAGE_PROPOSE) {
+            packet_end(cluster, cluster->packets[i], TRANSPORT_BROKEN, "connection reset");
+        }
+    }
+}
+
+static void end_delay(int delay) {
+    *get_fault(delay) = false;
+    if (delay == REPEATED) {
+        break_forwards();
+    }
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+}
+
+START_TEST(attempt_is_not_applied_after_a_later_one_whose_key_was_dropped) {
+    *get_fault(_i) = true;
+    struct client *late = propose_with_key(follower, "key");
+    assert_result(client_await(propose_with_key(leader, "key")), "{\"value\":1}");
+    drop_keys();
+    end_delay(_i);
+    assert_problem(client_await(late), PROBLEM_TIMEOUT, true);
+    assert_added_once();
+}
+END_TEST
+
+START_TEST(retry_is_not_applied_after_an_earlier_attempt_whose_key_was_dropped) {
+    assert_result(client_await(propose_with_key(leader, "key")), "{\"value\":1}");
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+    *get_fault(_i) = true;
+    struct client *late = propose_with_key(follower, "key");
+    drop_keys();
+    end_delay(_i);
+    assert_problem(client_await(late), PROBLEM_TIMEOUT, true);
+    assert_added_once();
+}
+END_TEST
+
+/* The other request of the forward has no key, or a key that the leader has not lost. */
+START_TEST(late_attempt_leaves_the_other_requests_of_its_forward_alone) {
+    cluster->held[follower][leader] = true;
+    struct client *before = cluster_propose(cluster, follower, PUT("a", "1"));
+    struct client *late = cluster_propose_once(cluster, follower, ADD, "key", 0, 0);
+    struct client *known = cluster_propose_once(cluster, follower, PUT("b", "1"), "known", 0, 0);
+    struct client *after = cluster_propose(cluster, follower, PUT("c", "1"));
+    cluster_settle(cluster);
+    ck_assert_ptr_null(cluster_node(cluster, follower)->forwards->list->next);
+    client_await(propose_with_key(leader, "key"));
+    drop_keys();
+    cluster_node(cluster, leader)->options.limits.retry_bytes = 0;
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+    client_await(cluster_propose_once(cluster, leader, PUT("b", "1"), "known", 0, 0));
+    cluster->held[follower][leader] = false;
+    assert_problem(client_await(before), PROBLEM_NONE, false);
+    assert_problem(client_await(late), PROBLEM_TIMEOUT, true);
+    ck_assert(client_await(known)->lines[0].duplicate);
+    assert_problem(client_await(after), PROBLEM_NONE, false);
+    assert_added_once();
+}
+END_TEST
+
+START_TEST(keys_that_were_dropped_before_an_attempt_do_not_stop_it) {
+    client_await(propose_with_key(leader, "key"));
+    drop_keys();
+    assert_result(client_await(propose_with_key(_i == 0 ? leader : follower, "key")), "{\"value\":2}");
+}
+END_TEST
+
+START_TEST(restarted_follower_does_not_use_its_old_commit_index) {
+    cluster_kill(cluster, follower);
+    client_await(propose_with_key(leader, "other"));
+    drop_keys();
+    cluster_start(cluster, follower);
+    assert_result(client_await(propose_with_key(follower, "key")), "{\"value\":2}");
+}
+END_TEST
+
+START_TEST(follower_that_has_just_started_names_the_index_of_its_forward) {
+    cluster_restart(cluster, follower);
+    struct client *late = cluster_propose_once(cluster, follower, ADD, "key", 0, 0);
+    cluster->held[follower][leader] = true;
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+    ck_assert_ptr_nonnull(cluster_node(cluster, follower)->forwards->list);
+    client_await(propose_with_key(leader, "key"));
+    drop_keys();
+    cluster->held[follower][leader] = false;
+    assert_problem(client_await(late), PROBLEM_TIMEOUT, true);
+    assert_added_once();
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_checked_fixture(tcase, set_up, tear_down);
+    tcase_add_loop_test(tcase, attempt_is_not_applied_after_a_later_one_whose_key_was_dropped, 0, DELAYS);
+    tcase_add_loop_test(tcase, retry_is_not_applied_after_an_earlier_attempt_whose_key_was_dropped, 0, DELAYS);
+    tcase_add_test(tcase, late_attempt_leaves_the_other_requests_of_its_forward_alone);
+    tcase_add_loop_test(tcase, keys_that_were_dropped_before_an_attempt_do_not_stop_it, 0, 2);
+    tcase_add_test(tcase, restarted_follower_does_not_use_its_old_commit_index);
+    tcase_add_test(tcase, follower_that_has_just_started_names_the_index_of_its_forward);
+}
+
+CHECK_MAIN(add_tests)
