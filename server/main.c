@@ -65,7 +65,8 @@ static int run_health(const char *const *arguments, const char *const *environme
         if (!is_to_run(health_read(arguments, environment, &request, &message), help_health, &message, &code)) {
             return code;
         }
-        is_starting = request.own && local_node_is_starting(getenv("RAFTD_DATA_DIR"));
+        is_starting =
+            request.own && local_node_is_starting(command_line_setting(environment, "RAFTD_DATA_DIR", COMMAND_LINE_PATH));
         well = health_ask(&request, line, sizeof line);
     } while (!well && is_starting && sleep(1) == 0);
     fprintf(well ? stdout : stderr, "%s\n", line);

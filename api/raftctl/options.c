@@ -137,6 +137,8 @@ bool options_number(const char *text, uint64_t minimum, uint64_t maximum, uint64
 enum kind {
     TEXT,
     ANY_TEXT,
+    PATH,
+    LIST,
     DURATION,
     LIFETIME,
     TIMEOUT,
@@ -171,17 +173,17 @@ struct row {
 
 /* In the order of the help. */
 static const struct row table[] = {
-    {"endpoints", "URL,URL", ALL, TEXT, AT(endpoints), 0, 0,
+    {"endpoints", "URL,URL", ALL, LIST, AT(endpoints), 0, 0,
      "one node or more; raftctl learns the others from them (http://127.0.0.1:8001)"},
-    {"token-file", "FILE", ALL, TEXT, AT(token_file), 0, 0,
+    {"token-file", "FILE", ALL, PATH, AT(token_file), 0, 0,
      "a file that holds only the token, or NAME:PASSWORD; or set the variable RAFTCTL_TOKEN"},
     {"output", "FORMAT", ALL, OUTPUT, AT(json), 0, 0, "table (the default) or json"},
-    {"tls-ca", "FILE", ALL, TEXT, AT(tls_ca), 0, 0, "the certificate authority to trust, instead of the system's"},
-    {"tls-cert", "FILE", ALL, TEXT, AT(tls_cert), 0, 0, "the client certificate; requires --tls-key"},
-    {"tls-key", "FILE", ALL, TEXT, AT(tls_key), 0, 0, "the private key of the client certificate"},
+    {"tls-ca", "FILE", ALL, PATH, AT(tls_ca), 0, 0, "the certificate authority to trust, instead of the system's"},
+    {"tls-cert", "FILE", ALL, PATH, AT(tls_cert), 0, 0, "the client certificate; requires --tls-key"},
+    {"tls-key", "FILE", ALL, PATH, AT(tls_key), 0, 0, "the private key of the client certificate"},
     {"timeout", "DURATION", ALL, TIMEOUT, AT(timeout_ms), 0, OPTIONS_TIMEOUT_MAX_MS,
      "how long to try, retries included (30s; 60s for changes of members, transfer and snapshot)"},
-    {"file", "FILE", OF(PROPOSE), TEXT, AT(file), 0, 0, "a file of commands, one a line (NDJSON)"},
+    {"file", "FILE", OF(PROPOSE), PATH, AT(file), 0, 0, "a file of commands, one a line (NDJSON)"},
     {"key", "KEY", OF(PROPOSE), TEXT, AT(key), 0, 0,
      "an idempotency key; a retry with it within an hour applies nothing twice"},
     {"prefix", "", OF(GET) | OF(DEL), STRICT_SWITCH, AT(prefix), 0, 0, "all keys that begin with the argument"},
@@ -193,7 +195,7 @@ static const struct row table[] = {
     {"min-index", "N", OF(QUERY) | OF(GET) | OF(LS), NUMBER64, AT(min_index), 0, ID_MAX,
      "wait until the node has applied this log index"},
     {"watch", "", OF(QUERY), SWITCH, AT(watch), 0, 0, "print each new result, also while nodes fail"},
-    {"file", "FILE", OF(PUT), TEXT, AT(file), 0, 0, "the file with the value"},
+    {"file", "FILE", OF(PUT), PATH, AT(file), 0, 0, "the file with the value"},
     {"json", "", OF(PUT), STRICT_SWITCH, AT(is_json_value), 0, 0, "the value is JSON, not text"},
     {"ttl", "DURATION", OF(LOCK), DURATION, AT(ttl_ms), 0, OPTIONS_TIMEOUT_MAX_MS,
      "if this host dies, the lock expires after this long (10s)"},
@@ -205,14 +207,14 @@ static const struct row table[] = {
      "only if N is the key's last change, \"modified\" in get --output json"},
     {"all", "", OF(DEL), STRICT_SWITCH, AT(all), 0, 0, "with --prefix: allow the empty prefix, which deletes every key"},
     {"if-match", "N", OF(DEL), NUMBER64, AT(if_match), 1, INT64_MAX, "only if N is the key's last change"},
-    {"file", "FILE", OF(SQL), TEXT, AT(file), 0, 0, "the file with the script"},
+    {"file", "FILE", OF(SQL), PATH, AT(file), 0, 0, "the file with the script"},
     {"key", "KEY", OF(PUT) | OF(DEL) | OF(SQL), TEXT, AT(key), 0, 0, "an idempotency key, as for propose"},
     {"prefix", "PREFIX", OF(IMPORT), ANY_TEXT, AT(key_prefix), 0, 0, "put PREFIX before each key"},
     {"dry-run", "", OF(IMPORT), STRICT_SWITCH, AT(dry_run), 0, 0, "check the file, and write nothing"},
     {"empty-values", "", OF(IMPORT), STRICT_SWITCH, AT(empty_values), 0, 0,
      "accept a file of etcdctl in which no key has a value"},
     {"from", "INDEX", OF(WATCH), FROM, AT(from), 1, ID_MAX, "begin with this log index, or \"now\" (the default)"},
-    {"from", "FILE", OF(EXPORT), TEXT, AT(file), 0, 0, "read this backup or snapshot of etcd, instead of a cluster"},
+    {"from", "FILE", OF(EXPORT), PATH, AT(file), 0, 0, "read this backup or snapshot of etcd, instead of a cluster"},
     {"count", "N", OF(WATCH), NUMBER64, AT(count), 1, ID_MAX, "end after this many commands"},
     {"learner", "", OF(MEMBERS), SWITCH, AT(learner), 0, 0, "with add: the node receives the log, but does not vote"},
     {"evidence", "", OF(DOCTOR), STRICT_SWITCH, AT(evidence), 0, 0,
@@ -239,6 +241,24 @@ static int find_word(const char *value, const char *const *words) {
     return -1;
 }
 
+static enum command_line_form choose_form(enum kind kind) {
+    switch (kind) {
+    case TEXT:
+    case ANY_TEXT:
+        return COMMAND_LINE_LITERAL;
+    case PATH:
+        return COMMAND_LINE_PATH;
+    case LIST:
+        return COMMAND_LINE_LIST;
+    case OUTPUT:
+    case CONSISTENCY:
+    case FROM:
+        return COMMAND_LINE_KEYWORD;
+    default:
+        return COMMAND_LINE_WORD;
+    }
+}
+
 static bool set_number(char *at, const struct row *row, const char *value, char out_why[DESCRIPTION_MAX]) {
     uint64_t number = RAFTCLIENT_FROM_NOW;
     if (!(row->kind == FROM && strcmp(value, "now") == 0) && !options_number(value, row->minimum, row->maximum, &number)) {
@@ -261,6 +281,8 @@ static bool set(struct options *options, const struct row *row, const char *valu
     switch (row->kind) {
     case TEXT:
     case ANY_TEXT:
+    case PATH:
+    case LIST:
         memcpy(at, &value, sizeof value);
         return value[0] != '\0' || row->kind == ANY_TEXT || fail_text(out_why, DESCRIPTION_MAX, "it must not be empty");
     case LIFETIME:
@@ -290,8 +312,8 @@ static bool set(struct options *options, const struct row *row, const char *valu
                fail_text(out_why, DESCRIPTION_MAX, "it takes linearizable, lease or stale");
     case SWITCH:
     case STRICT_SWITCH:
-        *(bool *)at = strcmp(value, "true") == 0;
-        return row->kind == SWITCH || *(bool *)at || strcmp(value, "false") == 0 ||
+        *(bool *)at = false;
+        return command_line_switch(value, (bool *)at) || row->kind == SWITCH ||
                fail_text(out_why, DESCRIPTION_MAX, "it takes no value");
     }
     return false;
@@ -553,7 +575,7 @@ static enum options_end read_option(struct reading *reading, const char *const *
         return wrong(reading, "--%s needs a value", row->name);
     }
     reading->given[found] = true;
-    return read_value(reading, row, "--", row->name, value);
+    return read_value(reading, row, "--", row->name, command_line_value(value, choose_form(row->kind)));
 }
 
 static enum options_end read_word(struct reading *reading, const char *word) {
@@ -587,21 +609,28 @@ static enum options_end check(struct reading *reading) {
     return OPTIONS_RUN;
 }
 
+/* Returns the token in a variable, or NULL. A value with a colon may be NAME:PASSWORD, and a password may have any byte. */
+static const char *read_token(const char *const *environment, const char *name) {
+    const char *text = command_line_environment(environment, name);
+    return text != NULL && strchr(text, ':') != NULL ? text : command_line_setting(environment, name, COMMAND_LINE_WORD);
+}
+
 static enum options_end read_environment(struct reading *reading, const char *const *environment) {
     for (size_t i = 0; i < ROWS; i++) {
         char name[COMMAND_LINE_VARIABLE_SIZE];
         command_line_variable("RAFTCTL", table[i].name, name);
-        const char *value = table[i].of == ALL ? command_line_environment(environment, name) : NULL;
+        const char *value = table[i].of == ALL ? command_line_setting(environment, name, choose_form(table[i].kind)) : NULL;
         if (value != NULL && !reading->given[i] && read_value(reading, &table[i], "", name, value) != OPTIONS_RUN) {
             return OPTIONS_WRONG;
         }
     }
     if (reading->options.token_file == NULL) {
-        reading->options.token = command_line_environment(environment, "RAFTCTL_TOKEN");
+        reading->options.token = read_token(environment, "RAFTCTL_TOKEN");
         if (reading->options.token == NULL && reading->options.command == OPTIONS_DOCTOR) {
-            reading->options.token = command_line_environment(environment, "RAFTD_TOKEN");
-            const char *file =
-                reading->options.token == NULL ? command_line_environment(environment, "RAFTD_TOKEN_FILE") : NULL;
+            reading->options.token = read_token(environment, "RAFTD_TOKEN");
+            const char *file = reading->options.token == NULL
+                                   ? command_line_setting(environment, "RAFTD_TOKEN_FILE", COMMAND_LINE_PATH)
+                                   : NULL;
             reading->options.token_file = file != NULL && access(file, R_OK) == 0 ? file : NULL;
         }
     }

@@ -1,5 +1,6 @@
 #include "server/base/command_line.h"
 
+#include "server/base/memory.h"
 #include "server/base/min_max.h"
 
 #include <assert.h>
@@ -7,6 +8,101 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+
+/* -- Values -- */
+
+#define LINE_END    "\r\n"
+#define WHITE_SPACE " \t" LINE_END
+
+/* Returns the size of the text without the bytes of `set` at its end. */
+static size_t size_without(const char *text, size_t size, const char *set) {
+    while (size > 0 && strchr(set, text[size - 1]) != NULL) {
+        size--;
+    }
+    return size;
+}
+
+static char *copy_path(const char *text) {
+    const size_t size = size_without(text, strlen(text), LINE_END);
+    return memory_text(text, text[size] != '\0' && access(text, F_OK) == 0 ? strlen(text) : size);
+}
+
+static char *copy_word(const char *text) {
+    text += strspn(text, WHITE_SPACE);
+    return memory_text(text, size_without(text, strlen(text), WHITE_SPACE));
+}
+
+static char *copy_keyword(const char *text) {
+    char *word = copy_word(text);
+    for (char *at = word; *at != '\0'; at++) {
+        if (*at >= 'A' && *at <= 'Z') { /* tolower depends on the locale. */
+            *at = (char)(*at - 'A' + 'a');
+        }
+    }
+    return word;
+}
+
+static char *copy_list(const char *text) {
+    static const char gap[] = "," WHITE_SPACE;
+    char *list = copy_word(text);
+    size_t size = 0;
+    for (const char *item = text + strspn(text, gap); *item != '\0'; item += strspn(item, gap)) {
+        const size_t item_size = size_without(item, strcspn(item, ","), WHITE_SPACE);
+        if (size > 0) {
+            list[size++] = ',';
+        }
+        memcpy(list + size, item, item_size);
+        size += item_size;
+        list[size] = '\0';
+        item += item_size;
+    }
+    return list;
+}
+
+char *command_line_copy_value(const char *text, enum command_line_form form) {
+    switch (form) {
+    case COMMAND_LINE_PATH:
+        return copy_path(text);
+    case COMMAND_LINE_WORD:
+        return copy_word(text);
+    case COMMAND_LINE_KEYWORD:
+        return copy_keyword(text);
+    case COMMAND_LINE_LIST:
+        return copy_list(text);
+    case COMMAND_LINE_LITERAL:
+        break;
+    }
+    return memory_text(text, strlen(text));
+}
+
+const char *command_line_value(const char *text, enum command_line_form form) {
+    static char **copies; /* They stay reachable, so that a leak checker accepts them. */
+    static size_t count, capacity;
+    char *copy = command_line_copy_value(text, form);
+    if (strcmp(copy, text) == 0) {
+        free(copy);
+        return text;
+    }
+    copies = memory_grow(copies, &capacity, count + 1, sizeof *copies);
+    return copies[count++] = copy;
+}
+
+bool command_line_switch(const char *text, bool *out_on) {
+    static const char *const words[] = {"false", "true", "no", "yes", "off", "on", "0", "1"};
+    char *word = copy_keyword(text);
+    bool is_valid = false;
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
+        if (strcmp(word, words[i]) == 0) {
+            *out_on = i % 2 == 1;
+            is_valid = true;
+        }
+    }
+    free(word);
+    return is_valid;
+}
+
+/* -- Arguments and variables -- */
 
 size_t command_line_find(const char *argument, const void *table, size_t row_size, size_t count, const char **out_value) {
     size_t size = strcspn(argument, "=");
@@ -33,15 +129,15 @@ const char *command_line_read(const char *const *arguments, const struct command
             if (argument[0] == '-' || out_word == NULL || *out_word != NULL) {
                 return argument;
             }
-            *out_word = argument;
+            *out_word = command_line_value(argument, COMMAND_LINE_WORD);
         } else if (options[row].text == NULL) {
-            if (value != NULL) {
+            if (!command_line_switch(value != NULL ? value : "true", options[row].on)) {
                 return argument;
             }
-            *options[row].on = true;
         } else {
             value = value == NULL && at[1] != NULL ? *++at : value;
-            if (value == NULL || value[0] == '\0') {
+            value = command_line_value(value != NULL ? value : "", COMMAND_LINE_PATH);
+            if (value[0] == '\0') {
                 return argument;
             }
             *options[row].text = value;
@@ -67,6 +163,14 @@ const char *command_line_environment(const char *const *environment, const char 
     }
     return NULL;
 }
+
+const char *command_line_setting(const char *const *environment, const char *name, enum command_line_form form) {
+    const char *text = command_line_environment(environment, name);
+    const char *value = command_line_value(text != NULL ? text : "", form);
+    return value[0] != '\0' ? value : NULL;
+}
+
+/* -- Help and suggestions -- */
 
 static void print_wrapped_line(FILE *file, const char *line) {
     int indent = 0;

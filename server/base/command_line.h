@@ -1,5 +1,5 @@
 /* Parsing of command lines and environment variables, shared by raftd, its subcommands and raftctl. Each of them has its
- * own table of options. All strings are borrowed. */
+ * own table of options. Strings are borrowed, unless a comment names their owner. */
 #ifndef RAFTD_COMMAND_LINE_H
 #define RAFTD_COMMAND_LINE_H
 
@@ -15,11 +15,29 @@ enum { COMMAND_LINE_VARIABLE_SIZE = 64, COMMAND_LINE_COLUMNS = 80 };
  * `const char *`, the name without dashes. Sets `out_value` to NULL if there is no equals sign. */
 size_t command_line_find(const char *argument, const void *table, size_t row_size, size_t count, const char **out_value);
 
+/* The one rule for the values of all options and variables: white space is dropped wherever it cannot be a part of the
+ * value. The form of a value decides where that is. */
+enum command_line_form {
+    COMMAND_LINE_LITERAL, /* Data, such as a key or a password. Nothing is dropped. */
+    COMMAND_LINE_PATH,    /* A path or a command. A final line end is dropped, unless a file has exactly that name. */
+    COMMAND_LINE_WORD,    /* A number, an address or a token. White space around it is dropped. */
+    COMMAND_LINE_KEYWORD, /* A word from a fixed set. It is also converted to lower case. */
+    COMMAND_LINE_LIST     /* Words with commas between them. Empty ones are dropped, unless there are no others. */
+};
+
+/* Returns the value as that rule reads it. The caller frees it. */
+char *command_line_copy_value(const char *text, enum command_line_form form);
+/* Like command_line_copy_value, for a caller that only borrows its strings. Returns `text` if nothing is dropped or
+ * converted, and otherwise a copy that lasts until the process exits. Not thread-safe. */
+const char *command_line_value(const char *text, enum command_line_form form);
+/* Parses true, yes, on or 1, and false, no, off or 0, as a keyword. Returns false for any other text. */
+bool command_line_switch(const char *text, bool *out_on);
+
 /* An option of a command that has only a few. */
 struct command_line_option {
     const char *name;
-    const char **text; /* Receives the value; NULL: the option is a switch. */
-    bool *on;          /* Set to true if the switch is given. */
+    const char **text; /* Receives the value, read as a path; NULL: the option is a switch. */
+    bool *on;          /* Receives the value of a switch that is given. */
 };
 
 /* Parses `options` and, unless `out_word` is NULL, one positional argument. Returns NULL on success, or else the first
@@ -35,6 +53,8 @@ const char *command_line_nearest(const char *word, size_t size, const char *cons
 void command_line_variable(const char *prefix, const char *option, char out_name[COMMAND_LINE_VARIABLE_SIZE]);
 /* Returns the value of a variable, or NULL if it is unset or empty. */
 const char *command_line_environment(const char *const *environment, const char *name);
+/* Returns the value of a variable as command_line_value does, or NULL if it is unset or nothing is left of it. */
+const char *command_line_setting(const char *const *environment, const char *name, enum command_line_form form);
 
 /* Prints ASCII text and a line end, wrapped at COMMAND_LINE_COLUMNS. A wrapped line continues below the text that follows
  * its last two adjacent spaces, so indentation and columns are kept. No continuation begins with a dash, because scripts

@@ -24,13 +24,8 @@ bool option_value_size(const char *text, uint64_t maximum, uint64_t *out_bytes) 
     return false;
 }
 
-bool option_value_switch(const char *text, bool *out_on) {
-    bool on = strcmp(text, "true") == 0 || strcmp(text, "1") == 0;
-    if (!on && strcmp(text, "false") != 0 && strcmp(text, "0") != 0) {
-        return false;
-    }
-    *out_on = on;
-    return true;
+enum command_line_form option_value_machine_form(const char *text) {
+    return strpbrk(text, "/:") != NULL ? COMMAND_LINE_PATH : COMMAND_LINE_KEYWORD;
 }
 
 bool option_value_address(const char *text, struct options_address *out_address) {
@@ -71,26 +66,17 @@ bool option_value_wildcard(const char *host) {
 }
 
 char **option_value_list(const char *text) {
-    static const char white[] = " \t\r\n";
-    char **list = NULL;
+    char *items = command_line_copy_value(text, COMMAND_LINE_LIST);
     size_t capacity = 0;
     size_t count = 0;
-    for (const char *at = text;; at++) {
-        size_t size = strcspn(at, ",");
-        const char *item = at + strspn(at, white);
-        const char *end = at + size;
-        while (end > item && strchr(white, end[-1]) != NULL) {
-            end--;
-        }
+    char **list = memory_grow(NULL, &capacity, 1, sizeof *list);
+    for (const char *item = items + strspn(items, ", \t\r\n"); *item != '\0'; item += strspn(item, ",")) {
+        const size_t size = strcspn(item, ",");
         list = memory_grow(list, &capacity, count + 2, sizeof *list);
-        if (end > item) {
-            list[count++] = memory_text(item, (size_t)(end - item));
-        }
-        at += size;
-        if (*at == '\0') {
-            break;
-        }
+        list[count++] = memory_text(item, size);
+        item += size;
     }
+    free(items);
     list[count] = NULL;
     return list;
 }

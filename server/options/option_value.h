@@ -3,6 +3,7 @@
 #ifndef RAFTD_OPTION_VALUE_H
 #define RAFTD_OPTION_VALUE_H
 
+#include "server/base/command_line.h"
 #include "server/options/options.h"
 
 /* A whole number in decimal digits, at most `maximum`. */
@@ -11,8 +12,8 @@ bool option_value_number(const char *text, uint64_t maximum, uint64_t *out_numbe
 /* `1048576`, `64KiB`, `1MiB`, `2GiB`: in bytes. */
 bool option_value_size(const char *text, uint64_t maximum, uint64_t *out_bytes);
 
-/* `true`, `1`, `false` or `0`. */
-bool option_value_switch(const char *text, bool *out_on);
+/* Returns the form of this value of --machine, which is a name, a library's path or a command. */
+enum command_line_form option_value_machine_form(const char *text);
 
 /* `host:port` or `[address]:port`. */
 bool option_value_address(const char *text, struct options_address *out_address);

@@ -41,15 +41,6 @@ static bool fail_value(const struct option *option, const struct given *given, s
     return fail(out_message, "%s: '%.200s' is not %s", name, given->text, expected);
 }
 
-/* As in a script that was saved on Windows. Taken for part of the name, it would make another, empty data directory. */
-static bool has_no_line_end(const struct option *option, const struct given *given, struct options_message *out_message) {
-    char name[COMMAND_LINE_VARIABLE_SIZE];
-    size_t size = strlen(given->text);
-    name_option(option, given, name);
-    return size == 0 || strchr("\r\n", given->text[size - 1]) == NULL ||
-           fail(out_message, "%s: its value ends in a line break; save the file that sets it with Unix line endings", name);
-}
-
 static bool read_number(const struct option *option, const struct given *given, uint64_t *out_number,
                         struct options_message *out_message) {
     char expected[128];
@@ -94,6 +85,7 @@ static bool read_value(const struct option *option, const struct given *given, s
         return members_url_read(text, strlen(text), field) ||
                fail_value(option, given, out_message, "a URL like http://node1:8001 (no path)");
     case OPTION_PATH:
+    case OPTION_WORD:
         *(char **)field = memory_text(text, strlen(text));
         return true;
     case OPTION_CLUSTER:
@@ -119,7 +111,7 @@ static bool read_value(const struct option *option, const struct given *given, s
         options->log_json = strcmp(text, "json") == 0;
         return options->log_json || strcmp(text, "text") == 0 || fail_value(option, given, out_message, "text or json");
     case OPTION_SWITCH:
-        return option_value_switch(text, field) || fail_value(option, given, out_message, "true, 1, false or 0");
+        return command_line_switch(text, field) || fail_value(option, given, out_message, "true, 1, false or 0");
     case OPTION_LIST:
         *(char ***)field = option_value_list(text);
         return true;
@@ -417,17 +409,40 @@ static bool settle(const struct given *given, struct options *options, struct op
 
 /* -- Gathering -- */
 
-static void give(struct given *given, const struct option *option, const char *text, bool by_environment) {
+static enum command_line_form choose_form(enum option_kind kind, const char *text) {
+    switch (kind) {
+    case OPTION_PATH:
+        return COMMAND_LINE_PATH;
+    case OPTION_MACHINE:
+        return option_value_machine_form(text);
+    case OPTION_CLUSTER:
+    case OPTION_LIST:
+        return COMMAND_LINE_LIST;
+    case OPTION_LOG_LEVEL:
+    case OPTION_LOG_FORMAT:
+        return COMMAND_LINE_KEYWORD;
+    default:
+        return COMMAND_LINE_WORD;
+    }
+}
+
+/* Records a value; a list grows by it. Returns false if nothing is left of a value that is no list. */
+static bool give(struct given *given, const struct option *option, const char *text, bool by_environment) {
+    char *value = command_line_copy_value(text, choose_form(option->kind, text));
+    if (value[0] == '\0' && option->kind != OPTION_LIST) {
+        free(value);
+        return false;
+    }
     if (option->kind == OPTION_LIST && given->text != NULL && given->by_environment == by_environment) {
-        size_t size = strlen(given->text) + 1 + strlen(text) + 1;
+        size_t size = strlen(given->text) + 1 + strlen(value) + 1;
         char *joined = memory_alloc(size);
-        snprintf(joined, size, "%s,%s", given->text, text);
-        free(given->text);
-        given->text = joined;
-        return;
+        snprintf(joined, size, "%s,%s", given->text, value);
+        free(value);
+        value = joined;
     }
     free(given->text);
-    *given = (struct given){.text = memory_text(text, strlen(text)), .by_environment = by_environment};
+    *given = (struct given){.text = value, .by_environment = by_environment};
+    return true;
 }
 
 static enum options_end gather_arguments(const char *const *arguments, struct given *given,
@@ -452,11 +467,10 @@ static enum options_end gather_arguments(const char *const *arguments, struct gi
         if (value == NULL && at[1] != NULL && strncmp(at[1], "--", 2) != 0) {
             value = *++at;
         }
-        if (value == NULL || value[0] == '\0') {
+        if (value == NULL || value[0] == '\0' || !give(&given[row], &options_table[row], value, false)) {
             fail(out_message, "--%s needs a value", options_table[row].name);
             return OPTIONS_WRONG;
         }
-        give(&given[row], &options_table[row], value, false);
     }
     return OPTIONS_RUN;
 }
@@ -467,7 +481,7 @@ static void gather_environment(const char *const *environment, struct given *giv
         command_line_variable("RAFTD", options_table[i].name, name);
         const char *value = command_line_environment(environment, name);
         if (given[i].text == NULL && value != NULL) {
-            give(&given[i], &options_table[i], value, true);
+            (void)give(&given[i], &options_table[i], value, true); /* A blank variable counts as unset. */
         }
     }
 }
@@ -481,8 +495,7 @@ static bool read_all(const struct given *given, struct options *options, struct 
         if (value.text == NULL && options_table[i].kind == OPTION_LIST) {
             value.text = "";
         }
-        if (value.text != NULL && (!has_no_line_end(&options_table[i], &value, out_message) ||
-                                   !read_value(&options_table[i], &value, options, out_message))) {
+        if (value.text != NULL && !read_value(&options_table[i], &value, options, out_message)) {
             return false;
         }
         if (given[i].text != NULL) {
@@ -546,7 +559,7 @@ void options_clear(struct options *options) {
     option_value_free_list(options->warnings);
     for (size_t i = 0; i < options_count; i++) {
         void *field = (char *)options + options_table[i].offset;
-        if (options_table[i].kind == OPTION_PATH) {
+        if (options_table[i].kind == OPTION_PATH || options_table[i].kind == OPTION_WORD) {
             free(*(char **)field);
         } else if (options_table[i].kind == OPTION_LIST) {
             option_value_free_list(*(char ***)field);

@@ -27,7 +27,7 @@ const struct option options_table[] = {
      "all nodes that create the cluster, the same list on each (this node alone)"},
     {"join", "URL", NULL, "--initial-cluster-state=existing", true, OPTION_URL, FIELD(join_url), 0, 0,
      "with an empty data directory: join the cluster of the node at this URL"},
-    {"discover", "HOST:PORT", NULL, "", true, OPTION_PATH, FIELD(discover), 0, 0,
+    {"discover", "HOST:PORT", NULL, "", true, OPTION_WORD, FIELD(discover), 0, 0,
      "for identical nodes: create or join a cluster with the nodes behind this DNS name; needs no --id or --advertise"},
     {"expect", "N", NULL, "", true, OPTION_NUMBER, FIELD(expect), 1, RAFT_MEMBERS_MAX,
      "with --discover: how many nodes create the cluster, the same number on each"},

@@ -14,6 +14,7 @@ enum option_kind {
     OPTION_ADDRESS,
     OPTION_URL,
     OPTION_PATH, /* Any text. Its field is owned: options_clear frees it. */
+    OPTION_WORD, /* Text that is parsed later. Its field is owned, too. */
     OPTION_CLUSTER,
     OPTION_MACHINE,
     OPTION_LOG_LEVEL,

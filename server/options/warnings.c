@@ -50,6 +50,10 @@ static void check_list(struct options *options, char *const *list, const char *n
     }
 }
 
+static bool has_outer_space(const char *path) {
+    return path[0] != '\0' && (strchr(" \t", path[0]) != NULL || strchr(" \t", path[strlen(path) - 1]) != NULL);
+}
+
 void options_check_value(struct options *options, const struct option *option, const char *name) {
     const void *field = (const char *)options + option->offset;
     const char *path = option->kind == OPTION_PATH ? *(char *const *)field : "";
@@ -59,6 +63,11 @@ void options_check_value(struct options *options, const struct option *option, c
                     "%s: the path %.80s begins with a literal %c, so it is relative to the working directory; give an "
                     "absolute path without quotes, and move existing files there",
                     name, path, path[0]);
+    } else if (has_outer_space(path)) {
+        add_warning(options,
+                    "%s: the path '%.80s' begins or ends with white space, which is a part of its name; remove that, and "
+                    "move existing files",
+                    name, path);
     } else if (field == &options->backup_dir && path[0] != '/' && getcwd(root, sizeof root) != NULL) {
         add_warning(options, "%s: %.80s is relative to /; with compose, BACKUPS_MOUNT names a directory of the host", name,
                     path);

@@ -24,6 +24,10 @@ has_any_option() {
     return 1
 }
 
+is_dry_run() { # ARGUMENT; raftd ignores the case of a switch's value, and white space around it.
+    printf %s "$1" | tr -d '[:space:]' | grep -qixE -- '--dry-run(=(true|yes|on|1))?'
+}
+
 print_address() { # ARGUMENT...
     access="needs a token"
     has_any_option token-file -- "$@" || access="needs no token, since RAFTD_TOKEN_FILE is not set"
@@ -49,9 +53,11 @@ if has_any_option backup-every backup-keep -- "$@" && mountpoint -q /backups; th
     export RAFTD_BACKUP_DIR="${RAFTD_BACKUP_DIR:-/backups}"
 fi
 # A dry run must create no token, and claim no directory.
-case "${RAFTD_DRY_RUN:-}: $* " in
-true:* | 1:* | *" --dry-run "* | *" --dry-run=true "* | *" --dry-run=1 "*) exec raftd "$@" ;;
-esac
+for argument in "--dry-run=${RAFTD_DRY_RUN:-}" "$@"; do
+    case $argument in
+    --dry-run*) is_dry_run "$argument" && exec raftd "$@" ;;
+    esac
+done
 
 # The default address, loopback, is unreachable from outside the container, and any other address needs a token.
 # container-token.sh finds the token by its name, `container`.

@@ -11,7 +11,7 @@
 
 enum options_end inspect_read(const char *const *arguments, const char *const *environment,
                               struct inspect_request *out_request, struct options_message *out_message) {
-    const char *folder = command_line_environment(environment, "RAFTD_DATA_DIR");
+    const char *folder = command_line_setting(environment, "RAFTD_DATA_DIR", COMMAND_LINE_PATH);
     *out_request = (struct inspect_request){.data_dir = folder != NULL ? folder : "./raftd-data"};
     const struct command_line_option few[] = {{"data-dir", &out_request->data_dir, NULL},
                                               {"json", NULL, &out_request->json}};

@@ -121,13 +121,13 @@ static bool read_recorded_urls(const char *data_dir, struct local_node *local) {
 
 bool local_node_read(const char *name, const char *url, const char *const *environment, struct local_node *out_local,
                      struct options_message *out_message) {
-    const char *listen = command_line_environment(environment, "RAFTD_LISTEN");
-    const char *data_dir = command_line_environment(environment, "RAFTD_DATA_DIR");
+    const char *listen = command_line_setting(environment, "RAFTD_LISTEN", COMMAND_LINE_WORD);
+    const char *data_dir = command_line_setting(environment, "RAFTD_DATA_DIR", COMMAND_LINE_PATH);
     *out_local = (struct local_node){.own = url == NULL,
-                                     .tls_ca = command_line_environment(environment, "RAFTD_TLS_CA"),
-                                     .tls_cert = command_line_environment(environment, "RAFTD_TLS_CERT")};
+                                     .tls_ca = command_line_setting(environment, "RAFTD_TLS_CA", COMMAND_LINE_PATH),
+                                     .tls_cert = command_line_setting(environment, "RAFTD_TLS_CERT", COMMAND_LINE_PATH)};
     if (out_local->own && out_local->tls_ca == NULL) {
-        out_local->tls_ca = command_line_environment(environment, "RAFTD_TLS_CERT");
+        out_local->tls_ca = out_local->tls_cert;
     }
     if (url != NULL) {
         size_t size = strlen(url);
@@ -138,8 +138,7 @@ bool local_node_read(const char *name, const char *url, const char *const *envir
         }
     } else if (data_dir != NULL && read_recorded_urls(data_dir, out_local)) {
         return true;
-    } else if (!listen_to_url(listen == NULL ? "127.0.0.1:8001" : listen,
-                              command_line_environment(environment, "RAFTD_TLS_CERT") != NULL, out_local->base)) {
+    } else if (!listen_to_url(listen == NULL ? "127.0.0.1:8001" : listen, out_local->tls_cert != NULL, out_local->base)) {
         return fail(out_message, "RAFTD_LISTEN: '%.200s' is not HOST:PORT", listen);
     }
     memcpy(out_local->probe_base, out_local->base, sizeof out_local->probe_base);

@@ -22,7 +22,7 @@
 
 enum options_end recover_read(const char *const *arguments, const char *const *environment,
                               struct recover_request *out_request, struct options_message *out_message) {
-    const char *folder = command_line_environment(environment, "RAFTD_DATA_DIR");
+    const char *folder = command_line_setting(environment, "RAFTD_DATA_DIR", COMMAND_LINE_PATH);
     *out_request = (struct recover_request){.data_dir = folder != NULL ? folder : "./raftd-data"};
     const struct command_line_option few[] = {{"data-dir", &out_request->data_dir, NULL}, {"yes", NULL, &out_request->yes}};
     return options_read_few("recover [--data-dir FOLDER] [--yes]", arguments, few, 2, NULL, out_message);

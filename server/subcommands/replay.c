@@ -12,6 +12,7 @@
 #include "server/machine/service/service_state.h"
 #include "server/machine/service_name.h"
 #include "server/node/node_state.h"
+#include "server/options/option_value.h"
 #include "server/subcommands/inspect_copy.h"
 #include "server/subcommands/replay_output.h"
 #include "server/subcommands/replay_start.h"
@@ -42,8 +43,12 @@ static bool is_shipped(const char *machine) {
 }
 
 static bool parse_values(struct replay_request *request, const char *until, struct options_message *out_message) {
+    if (request->machine != NULL) {
+        request->machine = command_line_value(request->machine, option_value_machine_form(request->machine));
+    }
     const char *machine = request->machine;
-    if (until != NULL && !json_number_uint64(json_span_of(until), RAFT_NUMBER_MAX, &request->until)) {
+    if (until != NULL &&
+        !option_value_number(command_line_value(until, COMMAND_LINE_WORD), RAFT_NUMBER_MAX, &request->until)) {
         return fail(out_message, "--until: '%.100s' is not a log index", until);
     }
     if (machine != NULL && !is_shipped(machine) && !is_program(machine) && strchr(machine, '/') == NULL) {
@@ -57,10 +62,10 @@ static bool parse_values(struct replay_request *request, const char *until, stru
 
 enum options_end replay_read(const char *const *arguments, const char *const *environment,
                              struct replay_request *out_request, struct options_message *out_message) {
-    const char *folder = command_line_environment(environment, "RAFTD_DATA_DIR");
+    const char *folder = command_line_setting(environment, "RAFTD_DATA_DIR", COMMAND_LINE_PATH);
     const char *until = NULL;
     *out_request = (struct replay_request){.data_dir = folder != NULL ? folder : "./raftd-data",
-                                           .machine = command_line_environment(environment, "RAFTD_MACHINE"),
+                                           .machine = command_line_setting(environment, "RAFTD_MACHINE", COMMAND_LINE_PATH),
                                            .until = REPLAY_ALL};
     const struct command_line_option options[] = {{"data-dir", &out_request->data_dir, NULL},
                                                   {"machine", &out_request->machine, NULL},

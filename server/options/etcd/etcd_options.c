@@ -379,8 +379,8 @@ static bool translate_member(struct translation *translation) {
     if (!member->existing && strcmp(state, "new") != 0) {
         return etcd_settings_reject_value(settings, "initial-cluster-state", state, "new or existing");
     }
-    const char *keep = command_line_environment(translation->environment, "RAFTD_KEEP_INITIAL_CLUSTER");
-    if (keep != NULL && !option_value_switch(keep, &member->keeps_list)) {
+    const char *keep = command_line_setting(translation->environment, "RAFTD_KEEP_INITIAL_CLUSTER", COMMAND_LINE_WORD);
+    if (keep != NULL && !command_line_switch(keep, &member->keeps_list)) {
         return fail(&settings->error, "RAFTD_KEEP_INITIAL_CLUSTER: '%.100s' is not true or false", keep);
     }
     member->name = copy_or_null(etcd_settings_text(settings, "name"));
@@ -431,7 +431,7 @@ static bool translate_quota(struct translation *translation) {
     static const char name[] = "quota-backend-bytes";
     struct etcd_settings *settings = translation->settings;
     const int64_t given = etcd_settings_number(settings, name);
-    if (command_line_environment(translation->environment, "RAFTD_MAX_STATE_BYTES") != NULL) {
+    if (command_line_setting(translation->environment, "RAFTD_MAX_STATE_BYTES", COMMAND_LINE_WORD) != NULL) {
         if (given != 0) {
             etcd_settings_note(settings, DIAGNOSTICS_INFO, "%s is ignored: RAFTD_MAX_STATE_BYTES is set",
                                etcd_settings_label(settings, name).text);

@@ -7,7 +7,10 @@
 #include <stdio.h>
 
 enum etcd_flag_type {
-    ETCD_FLAG_TEXT,
+    ETCD_FLAG_TEXT, /* A path or a name. This type and the next three differ in their enum command_line_form. */
+    ETCD_FLAG_LITERAL,
+    ETCD_FLAG_WORD,
+    ETCD_FLAG_LIST,
     ETCD_FLAG_SWITCH,
     ETCD_FLAG_NUMBER,
     ETCD_FLAG_DURATION,

@@ -110,8 +110,22 @@ void etcd_settings_unset(struct etcd_settings *settings, const struct etcd_flag 
     *setting = (struct etcd_setting){0};
 }
 
-bool etcd_settings_set(struct etcd_settings *settings, const struct etcd_flag *flag, const char *text,
-                       enum etcd_source source) {
+/* Returns the text as all options are read. The caller frees it. */
+static char *copy_value(const struct etcd_flag *flag, const char *text) {
+    switch (flag->type) {
+    case ETCD_FLAG_TEXT:
+        return command_line_copy_value(text, COMMAND_LINE_PATH);
+    case ETCD_FLAG_LITERAL:
+        return command_line_copy_value(text, COMMAND_LINE_LITERAL);
+    case ETCD_FLAG_LIST:
+        return command_line_copy_value(text, COMMAND_LINE_LIST);
+    default:
+        return command_line_copy_value(text, COMMAND_LINE_WORD);
+    }
+}
+
+static bool store_value(struct etcd_settings *settings, const struct etcd_flag *flag, const char *text,
+                        enum etcd_source source) {
     struct etcd_setting *setting = &settings->values[flag - etcd_flags];
     const bool yaml = source == ETCD_FROM_FILE;
     const char *value = text;
@@ -136,6 +150,14 @@ bool etcd_settings_set(struct etcd_settings *settings, const struct etcd_flag *f
     }
     setting->text = memory_text(value, strlen(value));
     return true;
+}
+
+bool etcd_settings_set(struct etcd_settings *settings, const struct etcd_flag *flag, const char *text,
+                       enum etcd_source source) {
+    char *value = copy_value(flag, text);
+    const bool is_valid = store_value(settings, flag, value, source);
+    free(value);
+    return is_valid;
 }
 
 const char *etcd_settings_given(const struct etcd_settings *settings, const char *name) {
@@ -609,6 +631,13 @@ static size_t measure_variable(const char *line) {
     return strncmp(line, "ETCD_", 5) == 0 && line[size] == '=' && line[size + 1] != '\0' ? size : 0;
 }
 
+static bool is_blank(const struct etcd_flag *flag, const char *text) {
+    char *value = copy_value(flag, text);
+    const bool is_empty = value[0] == '\0';
+    free(value);
+    return is_empty;
+}
+
 static bool read_variables(const char *const *environment, struct etcd_settings *settings) {
     for (const char *const *at = environment; *at != NULL; at++) {
         const size_t size = measure_variable(*at);
@@ -619,6 +648,9 @@ static bool read_variables(const char *const *environment, struct etcd_settings 
         const struct etcd_flag *flag = find_variable(*at, size);
         if (flag == NULL) { /* The value may be a password, so it is not logged. */
             etcd_settings_note(settings, DIAGNOSTICS_WARNING, "%.*s is ignored: it is not a variable of etcd", shown, *at);
+            continue;
+        }
+        if (is_blank(flag, *at + size + 1)) {
             continue;
         }
         const struct etcd_setting *earlier = &settings->values[flag - etcd_flags];
@@ -662,7 +694,7 @@ enum etcd_result etcd_sources_read(const char *const *arguments, const char *con
     }
     const char *path = etcd_settings_given(settings, "config-file");
     if (path == NULL) {
-        path = command_line_environment(environment, "ETCD_CONFIG_FILE");
+        path = command_line_setting(environment, "ETCD_CONFIG_FILE", COMMAND_LINE_PATH);
     }
     if (path != NULL) {
         drop_other_sources(environment, settings);

@@ -32,6 +32,28 @@ START_TEST(a_command_has_arguments_and_options_on_either_side) {
 }
 END_TEST
 
+START_TEST(values_are_read_as_people_and_templates_write_them) {
+    const char *const *environment = WORDS("RAFTCTL_ENDPOINTS=a:1, http://b:2,\n", "RAFTCTL_TOKEN=s3cret\r\n",
+                                           "RAFTCTL_OUTPUT=JSON ", "RAFTCTL_TLS_CA=ca.pem\r", "RAFTCTL_TOKEN_FILE=\r");
+    ck_assert_int_eq(read_line(WORDS("members", "--learner=True", "--timeout", " 2s"), environment), OPTIONS_RUN);
+    ck_assert_str_eq(options.endpoints, "a:1,http://b:2");
+    ck_assert_str_eq(options.token, "s3cret");
+    ck_assert_str_eq(options.tls_ca, "ca.pem");
+    ck_assert(options.learner && options.json && options.timeout_ms == 2000);
+    RUNS("members", "--learner", "--learner=maybe");
+    ck_assert(!options.learner);
+}
+END_TEST
+
+START_TEST(keys_paths_and_passwords_keep_their_spaces) {
+    ck_assert_int_eq(read_line(WORDS("import", "--prefix", " A,\n", "--tls-ca", " Ca "), WORDS("RAFTCTL_TOKEN=root:pw \n")),
+                     OPTIONS_RUN);
+    ck_assert_str_eq(options.key_prefix, " A,\n");
+    ck_assert_str_eq(options.tls_ca, " Ca ");
+    ck_assert_str_eq(options.token, "root:pw \n");
+}
+END_TEST
+
 START_TEST(prefix_and_ttl_depend_on_the_command) {
     RUNS("--prefix", "app/", "import", "file");
     ck_assert_str_eq(options.key_prefix, "app/");
@@ -89,7 +111,7 @@ START_TEST(values_are_read_within_bounds) {
     RUNS("propose", "--file", "x", "--key", "k");
     ck_assert_str_eq(options.file, "x");
     WRONG("--min-index", "query", "--min-index", "9007199254740992");
-    WRONG("linearizable, lease or stale", "query", "--consistency", "Stale");
+    WRONG("linearizable, lease or stale", "query", "--consistency", "stalest");
     WRONG("--reads: '101' is not valid: it takes a number from 0 to 100", "bench", "--reads", "101");
     WRONG("--connections", "bench", "--connections", "1025");
     WRONG("--connections", "bench", "--connections", "0");
@@ -201,6 +223,8 @@ END_TEST
 
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_command_has_arguments_and_options_on_either_side);
+    tcase_add_test(tcase, values_are_read_as_people_and_templates_write_them);
+    tcase_add_test(tcase, keys_paths_and_passwords_keep_their_spaces);
     tcase_add_test(tcase, prefix_and_ttl_depend_on_the_command);
     tcase_add_test(tcase, unknown_command_or_option_gets_a_suggestion);
     tcase_add_test(tcase, there_are_defaults);

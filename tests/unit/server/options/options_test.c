@@ -366,10 +366,34 @@ START_TEST(a_backup_is_for_a_node_that_founds_a_cluster) {
 }
 END_TEST
 
-START_TEST(a_line_end_of_windows_is_not_taken_for_part_of_a_name) {
-    wrong("", "RAFTD_DATA_DIR=/data\r", "RAFTD_DATA_DIR: its value ends in a line break");
-    wrong("--id 1\r", "", "--id: its value ends in a line break");
-    wrong("--allow-host db.example.com\n", "", "--allow-host: its value ends in a line break");
+START_TEST(values_are_read_as_people_and_templates_write_them) {
+    struct options options =
+        good("--id \t2\r --cluster 1=http://a:1,\t2=http://b:1/,\n --allow-host \t --machine Register\n",
+             "RAFTD_DATA_DIR=/data\r RAFTD_AUDIT_LOG=-\r\n RAFTD_AUDIT_WRITES=True\r RAFTD_JOIN=\r "
+             "RAFTD_LOG_FORMAT=JSON RAFTD_LOG_LEVEL=DEBUG\t RAFTD_HEARTBEAT=\t50ms RAFTD_INSECURE=False");
+    ck_assert(options.id == 2 && options.cluster.count == 2 && options.heartbeat_ms == 50);
+    ck_assert_str_eq(options.advertise_url, "http://b:1");
+    ck_assert_str_eq(options.machine->name, "register");
+    ck_assert_str_eq(options.data_dir, "/data");
+    ck_assert_str_eq(options.audit_log, "-");
+    ck_assert(options.audit_writes && !options.insecure && options.log_json && options.log_level == DIAGNOSTICS_DEBUG);
+    options_clear(&options);
+
+    options = good("--discover \traftd:8001\t --expect 3 --advertise http://a:1\t", "");
+    ck_assert_str_eq(options.discover, "raftd:8001");
+    options_clear(&options);
+
+    wrong("--data-dir \r", "", "--data-dir needs a value");
+    wrong("", "RAFTD_CLUSTER=,", "RAFTD_CLUSTER"); /* The node must not create a cluster of one. */
+}
+END_TEST
+
+START_TEST(paths_and_commands_keep_their_case_and_spaces) {
+    struct options options = good("--data-dir \tData,\t --machine exec:./Run\t\n", "");
+    ck_assert_str_eq(options.data_dir, "\tData,\t");
+    ck_assert_str_eq(options.machine_path, "exec:./Run\t");
+    ck_assert_ptr_nonnull(strstr(options.warnings[0], "--data-dir: the path '\tData,\t' begins or ends with white space"));
+    options_clear(&options);
 }
 END_TEST
 
@@ -569,7 +593,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, an_unknown_option_or_a_missing_value_is_refused);
     tcase_add_test(tcase, whose_place_is_to_be_taken_is_where_others_are);
     tcase_add_test(tcase, a_backup_is_for_a_node_that_founds_a_cluster);
-    tcase_add_test(tcase, a_line_end_of_windows_is_not_taken_for_part_of_a_name);
+    tcase_add_test(tcase, values_are_read_as_people_and_templates_write_them);
+    tcase_add_test(tcase, paths_and_commands_keep_their_case_and_spaces);
     tcase_add_test(tcase, options_of_later_versions_are_not_known);
     tcase_add_test(tcase, a_cluster_list_is_checked_against_this_node);
     tcase_add_test(tcase, every_address_of_the_machine_is_none_to_call);

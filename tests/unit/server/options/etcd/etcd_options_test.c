@@ -261,6 +261,19 @@ START_TEST(log_options_are_translated) {
 }
 END_TEST
 
+START_TEST(white_space_is_dropped_except_from_the_cluster_token) {
+    expect_run("--max-txn-ops=\t7\n",
+               "ETCD_NAME=a\r ETCD_INITIAL_CLUSTER=a=http://a:1,\n\tb=http://b:1,\r ETCD_MAX_TXN_OPS=\r "
+               "ETCD_INITIAL_CLUSTER_STATE=existing\t ETCD_DEBUG=True\r ETCD_INITIAL_CLUSTER_TOKEN=t\r",
+               NULL);
+    ck_assert_str_eq(options->data_dir, "a.etcd");
+    ck_assert_str_eq(options->member.initial_cluster, "a=http://a:1,b=http://b:1");
+    ck_assert_str_eq(options->member.cluster_token, "t\r");
+    ck_assert(options->member.existing && options->log_level == DIAGNOSTICS_DEBUG);
+    ck_assert_uint_eq(options->limits.txn_operations_max, 7);
+}
+END_TEST
+
 START_TEST(variables_of_raftd_do_not_move_the_member) {
     expect_run("", "RAFTD_DATA_DIR=d RAFTD_MACHINE=hashmap RAFTD_JOIN=http://a:1 RAFTD_BACKUP_DIR=b RAFTD_REPLACE=true",
                NULL);
@@ -374,6 +387,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, limits_are_adjusted_with_a_warning);
     tcase_add_test(tcase, only_listed_sites_and_hosts_are_allowed);
     tcase_add_test(tcase, log_options_are_translated);
+    tcase_add_test(tcase, white_space_is_dropped_except_from_the_cluster_token);
     tcase_add_test(tcase, variables_of_raftd_do_not_move_the_member);
     tcase_add_test(tcase, every_ignored_flag_gets_one_line);
     tcase_add_test(tcase, errors_name_the_option);
