@@ -107,6 +107,7 @@ static bool check_token(const struct tokens *tokens, enum tokens_role needed, co
         return problem_reject(out_problem, PROBLEM_UNAUTHORIZED, "%s", if_unknown);
     }
     memcpy(principal->name, name, strlen(name) + 1);
+    tokens_format_alias(tokens, principal->token_id, principal->alias);
     principal->prefixes = tokens_prefixes(tokens, principal->token_id);
     return has_role(principal->role, "token", needed, out_problem);
 }
@@ -324,7 +325,7 @@ void auditing_write(const struct api *api, int descriptor, const struct access_p
     char address[NI_MAXHOST];
     access_read_address(descriptor, address, sizeof address);
     line.address = address;
-    line.who = principal->name;
+    line.who = access_printable_name(principal);
     line.role = access_role_name(principal);
     audit_request(api->options.audit, &line, api->now_ms);
 }

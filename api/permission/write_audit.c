@@ -85,7 +85,7 @@ static void audit_command(const struct record *record, struct json_span command,
     struct listing listing = {
         .audit = options->audit,
         .line = {.request = record->request,
-                 .who = record->principal.name,
+                 .who = access_printable_name(&record->principal),
                  .role = access_role_name(&record->principal),
                  .address = record->address,
                  .index = is_applied ? outcome->id.index : 0,

@@ -1,5 +1,6 @@
 #include "server/access/token_lines.h"
 
+#include "server/access/token_slips.h"
 #include "server/base/fail.h"
 #include "server/base/memory.h"
 #include "server/base/text.h"
@@ -310,6 +311,47 @@ static bool check_no_lookalikes(struct json_span line, const struct place *place
     return true;
 }
 
+/* -- Tokens in the wrong place -- */
+
+static void add_to_warning(struct token_warning *warning, unsigned line) {
+    if (warning->count++ < TOKEN_WARNING_LINES_MAX) {
+        warning->lines[warning->count - 1] = line;
+    }
+}
+
+/* Returns true if `word`, or a word of the `rest` of its line, seems to join two lines. */
+static bool has_joined_line(struct json_span word, struct json_span rest) {
+    for (struct json_span next = take_word(&rest); next.size > 0; word = next, next = take_word(&rest)) {
+        if (token_slips_joins_lines(word.data, word.size, next.size)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_secret(struct json_span name, const struct token_list *secrets) {
+    for (struct json_span word = take_word(&name); word.size > 0; word = take_word(&name)) {
+        if (token_slips_is_random(word.data, word.size) || token_lines_find(secrets, word) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void mark_secrets_in_names(struct token_lines *lines) {
+    for (size_t i = 0; i < lines->secrets.count; i++) {
+        struct token *token = &lines->secrets.tokens[i];
+        const struct json_span name = json_span_of(token->name);
+        token->may_hold_secret = has_joined_line(json_span_of(token->text), name) || has_secret(name, &lines->secrets);
+    }
+    for (size_t i = 0; i < lines->certificates.count; i++) {
+        struct token *token = &lines->certificates.tokens[i];
+        struct json_span rest = json_span_of(token->text);
+        const struct json_span first = take_word(&rest); /* A certificate may well be named by a UUID. */
+        token->may_hold_secret = has_joined_line(first, rest) || has_secret(rest, &lines->secrets);
+    }
+}
+
 /* -- Lines -- */
 
 static bool is_prefix_list(struct json_span word) {
@@ -466,10 +508,17 @@ static bool read_secret(struct token_list *list, struct json_span line, const st
 
 static bool read_line(struct token_lines *lines, struct json_span line, const struct place *place) {
     struct json_span rest = line;
+    const struct json_span first = take_word(&rest);
+    if (first.data[0] == '#') {
+        if (has_joined_line(first, rest)) {
+            add_to_warning(&lines->joined_comments, place->number);
+        }
+        return true;
+    }
     if (!check_no_lookalikes(line, place)) {
         return false;
     }
-    if (json_span_is(take_word(&rest), "certificate")) {
+    if (json_span_is(first, "certificate")) {
         return read_certificate(&lines->certificates, rest, place);
     }
     return read_secret(&lines->secrets, line, place);
@@ -507,8 +556,7 @@ bool token_lines_read(struct token_lines *out_lines, const char *bytes, size_t s
         const char *end = memchr(bytes + begin, '\n', size - begin);
         size_t length = end != NULL ? (size_t)(end - bytes) - begin : size - begin;
         struct json_span line = trim_blanks((struct json_span){bytes + begin, length});
-        if (line.size > 0 && line.data[0] != '#' &&
-            !read_line(out_lines, line, &(struct place){path, number, out_message})) {
+        if (line.size > 0 && !read_line(out_lines, line, &(struct place){path, number, out_message})) {
             return false;
         }
         begin += length + 1;
@@ -516,6 +564,7 @@ bool token_lines_read(struct token_lines *out_lines, const char *bytes, size_t s
     if (!check_no_stray_operations(out_lines, path, out_message)) {
         return false;
     }
+    mark_secrets_in_names(out_lines);
     return out_lines->secrets.count + out_lines->certificates.count > 0 ||
            fail(out_message, "%s has no token: no client could authenticate", path);
 }
@@ -551,6 +600,9 @@ static const struct {
      "percent-encode it"},
     {&finding_token_like_operation, "a token or name that looks like a list of operations, but restricts nothing",
      "change it; to limit a token to operations, write them as its role: command:a,query:b"},
+    {&finding_token_misplaced, "a name or comment that seems to hold a token",
+     "give each token a line of its own, as ROLE TOKEN NAME, without spaces in the role; if the line is right, choose a "
+     "plainer name"},
 };
 
 const struct finding_kind *token_warning_finding(enum token_warning_kind kind) {
@@ -607,6 +659,9 @@ static bool is_doubtful(const struct token *token, bool is_certificate, enum tok
     if (kind == TOKEN_WARNING_SHORT) {
         return !is_certificate && token->size < TOKEN_WARNING_SHORT_BELOW;
     }
+    if (kind == TOKEN_WARNING_MISPLACED) {
+        return token->may_hold_secret;
+    }
     if (kind == TOKEN_WARNING_PREFIX) {
         return token->has_doubtful_prefix;
     }
@@ -618,13 +673,13 @@ static bool is_doubtful(const struct token *token, bool is_certificate, enum tok
 }
 
 struct token_warning token_warning_find(const struct token_lines *lines, enum token_warning_kind kind) {
-    struct token_warning warning = {0};
+    struct token_warning warning = kind == TOKEN_WARNING_MISPLACED ? lines->joined_comments : (struct token_warning){0};
     for (size_t i = 0; i < lines->secrets.count + lines->certificates.count; i++) {
         bool is_certificate = i >= lines->secrets.count;
         const struct token *token =
             is_certificate ? &lines->certificates.tokens[i - lines->secrets.count] : &lines->secrets.tokens[i];
-        if (is_doubtful(token, is_certificate, kind) && warning.count++ < TOKEN_WARNING_LINES_MAX) {
-            warning.lines[warning.count - 1] = token->line;
+        if (is_doubtful(token, is_certificate, kind)) {
+            add_to_warning(&warning, token->line);
         }
     }
     return warning;

@@ -11,6 +11,7 @@ struct token {
     uint64_t id;                     /* Set for secrets only; see tokens_find. */
     unsigned line;                   /* Line number in the file, from 1. */
     bool has_doubtful_prefix;        /* A prefix seems to use patterns, quotes or variables. */
+    bool may_hold_secret;            /* The name seems to hold a token, so it must not be printed. */
     size_t size;
     char text[TOKENS_TOKEN_MAX + 1]; /* The secret, or the certificate's name. Padded with zeros. */
     char name[TOKENS_NAME_MAX + 1];
@@ -25,6 +26,7 @@ struct token_list {
 struct token_lines {
     struct token_list secrets;
     struct token_list certificates;
+    struct token_warning joined_comments; /* Comments to which another line seems to have been appended. */
 };
 
 /* Parses a token file. Returns false with a message that names `path` and the line. The caller must clear `out_lines` in

@@ -223,6 +223,16 @@ enum tokens_role tokens_role_by_id(const struct tokens *tokens, uint64_t id, cha
     return found != NULL ? found->role : TOKENS_NO_ROLE;
 }
 
+void tokens_format_alias(const struct tokens *tokens, uint64_t id, char out_alias[TOKENS_ALIAS_SIZE]) {
+    out_alias[0] = '\0';
+    for (size_t i = 0; tokens->warnings[TOKEN_WARNING_MISPLACED].count > 0 && i < tokens->lines.secrets.count; i++) {
+        const struct token *token = &tokens->lines.secrets.tokens[i];
+        if (token->id == id && token->may_hold_secret) {
+            snprintf(out_alias, TOKENS_ALIAS_SIZE, "line %u", token->line);
+        }
+    }
+}
+
 const struct prefixes *tokens_prefixes(const struct tokens *tokens, uint64_t id) {
     for (size_t i = 0; tokens->list_count > 0 && i < tokens->lines.secrets.count; i++) {
         if (tokens->lines.secrets.tokens[i].id == id) {

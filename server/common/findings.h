@@ -152,6 +152,8 @@ static const struct finding_kind finding_certificate_expires = {"certificate_exp
 static const struct finding_kind finding_short_token = {"short_token", CHECKUP_WARNING};
 /* A token or its name, such as `query:a`, resembles a list of operations, but restricts nothing. */
 static const struct finding_kind finding_token_like_operation = {"token_like_operation", CHECKUP_HINT};
+/* A name in the [token file](access.md#the-token-file) seems to hold a token, or two lines seem to have become one. */
+static const struct finding_kind finding_token_misplaced = {"token_misplaced", CHECKUP_HINT};
 /* A token's name, such as `prefix=x/`, resembles a restriction, but is none. */
 static const struct finding_kind finding_token_name_restriction = {"token_name_restriction", CHECKUP_WARNING};
 /* A token's prefix, such as `write:a*`, resembles a pattern, but is taken literally. */

@@ -292,6 +292,55 @@ START_TEST(name_like_restriction_gets_warning) {
 }
 END_TEST
 
+#define SECRET "9c1e5a7b3d2f4068b9a8c7d6e5f40321"
+
+START_TEST(token_in_the_wrong_place_gets_warning) {
+    static const char *const slips[] = {
+        "command:mark_sent send_reminder_mail " SECRET " mailer",
+        "write mail-worker-production u7Zc9EwK1rPpB4sD",
+        "write shop 3f2a9c1e-5a7b-4d2f-8068-b9a8c7d6e5f4",
+        "write t shop # old=1234567890123456",
+        "write t shopwrite correct-horse-battery search",
+        "write " SECRET "command:a correct-horse-battery",
+        "write t shopcertificate read reports",
+        "write t shop s3cret\nadmin s3cret",
+        "certificate read reportswrite " SECRET,
+        "certificate read reports " SECRET,
+        "# applicationswrite " SECRET " search\npeer t",
+    };
+    static const char *const plain[] = {
+        "write t kube-apiserver-etcd-client",
+        "write t k8s-prod-eu1-worker2",
+        "write t GitHubActionsRunner",
+        "write t ci-deploy-2026-01-15",
+        "write token-of-admin kubernetes-operator",
+        "write t sysadmin on call",
+        "certificate read 3f2a9c1e-5a7b-4d2f-8068-b9a8c7d6e5f4",
+        "#write:a/,read:b/ u7Zc9EwK1rPpB4sD former\npeer t",
+    };
+    for (size_t i = 0; i < sizeof slips / sizeof slips[0]; i++) {
+        check_warning(slips[i], TOKEN_WARNING_MISPLACED, "line 1");
+    }
+    for (size_t i = 0; i < sizeof plain / sizeof plain[0]; i++) {
+        check_warning(plain[i], TOKEN_WARNING_MISPLACED, "");
+    }
+}
+END_TEST
+
+START_TEST(name_that_may_hold_a_token_gets_an_alias_and_still_identifies_the_client) {
+    struct tokens *tokens = open_with("read r-1 grafana\nwrite w-1 " SECRET);
+    char alias[TOKENS_ALIAS_SIZE];
+    char name[TOKENS_NAME_MAX + 1];
+    tokens_format_alias(tokens, tokens_find(tokens, "w-1", 3), alias);
+    ck_assert_str_eq(alias, "line 2");
+    tokens_format_alias(tokens, tokens_find(tokens, "r-1", 3), alias);
+    ck_assert_str_eq(alias, "");
+    ck_assert_int_eq(tokens_role(tokens, "w-1", 3, name), TOKENS_WRITE);
+    ck_assert_str_eq(name, SECRET);
+    tokens_close(tokens);
+}
+END_TEST
+
 START_TEST(prefix_like_pattern_gets_warning) {
     static const char *const doubtful[] = {"write:a/* t",   "write:\"a/\" t",     "write:a/;read:b/ t",
                                            "read:$TEAM/ t", "write:a/|read:b/ t", "certificate read:a/,write:'b/' shop"};
@@ -429,6 +478,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, keyword_is_rejected_as_token);
     tcase_add_test(tcase, short_token_gets_warning);
     tcase_add_test(tcase, name_like_restriction_gets_warning);
+    tcase_add_test(tcase, token_in_the_wrong_place_gets_warning);
+    tcase_add_test(tcase, name_that_may_hold_a_token_gets_an_alias_and_still_identifies_the_client);
     tcase_add_test(tcase, prefix_like_pattern_gets_warning);
     tcase_add_test(tcase, limits_hold_at_their_edges);
     tcase_add_test(tcase, a_file_that_cannot_be_read_is_told);
