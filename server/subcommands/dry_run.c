@@ -19,10 +19,10 @@
 
 enum { REPAIR_WAIT_US = 8000000 }; /* A node checks its files every 5 s (start_files.c), and then needs time to write. */
 
-/* Call this after a failed check. Pauses and returns true if a running node may still repair the damage. Once that time
- * has passed, it adds advice to the message. */
-static bool wait_for_repair(struct dry_run *run, struct storage_message *message) {
-    if (!run->is_in_use || strstr(message->text, FAILURE_DAMAGED) == NULL) {
+/* Pauses and returns true if a check has found damage that a running node may still repair. Once that time has passed, it
+ * adds advice to the message. */
+static bool wait_for_repair(struct dry_run *run, enum storage_error error, struct storage_message *message) {
+    if (!run->is_in_use || error != STORAGE_DAMAGED) {
         return false;
     }
     if (run->deadline_us == 0) {
@@ -36,8 +36,8 @@ static bool wait_for_repair(struct dry_run *run, struct storage_message *message
     return true;
 }
 
-/* Returns false with a message if a start could not open the store. */
-static bool open_copy(struct dry_run *run, struct storage_message *out_message) {
+/* Returns an error with a message if a start could not open the store. */
+static enum storage_error open_copy(struct dry_run *run, struct storage_message *out_message) {
     const char *const marks[] = {marks_get_name(MARK_MACHINE), marks_get_name(MARK_SERVICE),
                                  marks_get_name(MARK_CHECKPOINT), NULL};
     if (run->has_scratch) {
@@ -45,36 +45,37 @@ static bool open_copy(struct dry_run *run, struct storage_message *out_message) 
     } else {
         run->has_scratch = scratch_make(&run->scratch);
     }
+    const char *cause = out_message->text;
     if (run->has_scratch) {
         const bool is_open = store_copy_open(run->data_dir, run->scratch.path, marks, &run->copy, out_message);
         dry_run_name_original(run, out_message->text, sizeof out_message->text);
         if (!run->copy.is_unreliable) {
-            return is_open;
+            return is_open ? STORAGE_OK : run->copy.error;
+        }
+        if (run->copy.error == STORAGE_DAMAGED) { /* The advice for a damaged store does not apply. */
+            cause = "their files are changing";
         }
         store_copy_close(&run->copy);
     } else {
         fail(out_message, "cannot create a temporary directory in $TMPDIR or /dev/shm: %s", strerror(errno));
     }
-    /* The advice for a damaged store does not apply. */
-    const char *cause = strstr(out_message->text, FAILURE_DAMAGED) != NULL ? "their files are changing" : out_message->text;
     diagnostics_write(run->diagnostics, DIAGNOSTICS_WARNING, "storage", "the log and the snapshot are not checked: %s",
                       cause);
-    return true;
+    return STORAGE_OK;
 }
 
-static bool open_store(struct dry_run *run, const struct directory *directory, raft_node_id id,
-                       struct storage_message *out_message) {
+static enum storage_error open_store(struct dry_run *run, const struct directory *directory, raft_node_id id,
+                                     struct storage_message *out_message) {
     struct storage_identity identity;
     bool has_store = false;
-    if (creation_find_store(directory, &has_store, out_message) != STORAGE_OK) {
-        return false;
-    }
-    if (!has_store) {
-        return true;
+    enum storage_error error = creation_find_store(directory, &has_store, out_message);
+    if (error != STORAGE_OK || !has_store) {
+        return error;
     }
     struct floor floor;
     run->has_log = !floor_read(directory->descriptor, &floor) || floor.newest.last.index > 0;
-    return creation_check_identity(directory, id, &identity, out_message) == STORAGE_OK && open_copy(run, out_message);
+    error = creation_check_identity(directory, id, &identity, out_message);
+    return error == STORAGE_OK ? open_copy(run, out_message) : error;
 }
 
 enum storage_error dry_run_open(const char *data_dir, raft_node_id id, const struct diagnostics *diagnostics,
@@ -85,8 +86,8 @@ enum storage_error dry_run_open(const char *data_dir, raft_node_id id, const str
     if (error == STORAGE_OK && directory->descriptor >= 0) {
         run->is_in_use = directory_is_in_use(directory);
         do {
-            error = open_store(run, directory, id, out_message) ? STORAGE_OK : STORAGE_UNUSABLE;
-        } while (error != STORAGE_OK && wait_for_repair(run, out_message));
+            error = open_store(run, directory, id, out_message);
+        } while (wait_for_repair(run, error, out_message));
     }
     directory_close(directory);
     return error;
@@ -135,25 +136,29 @@ bool dry_run_would_create_parent(const struct dry_run *run, const char *path) {
     return strncmp(resolved_parent, data_dir, strlen(resolved_parent)) == 0;
 }
 
-static bool verify_copy(const struct dry_run *run, const struct machine *machine, struct storage_message *out_message) {
+static enum storage_error verify_copy(const struct dry_run *run, const struct machine *machine,
+                                      struct storage_message *out_message) {
     struct storage *storage = run->copy.storage;
     struct node_checkpoint checkpoint;
-    const bool is_valid = storage == NULL || (marks_read_checkpoint(storage, &checkpoint, out_message) &&
-                                              startup_verify(storage, run->data_dir, machine, out_message));
-    if (!is_valid) {
+    const enum storage_error error = marks_read_checkpoint(storage, &checkpoint, out_message)
+                                         ? startup_verify(storage, run->data_dir, machine, out_message)
+                                         : STORAGE_UNUSABLE;
+    if (error != STORAGE_OK) {
         failure_name(out_message, run->scratch.path);
     }
-    return is_valid;
+    return error;
 }
 
 bool dry_run_verify(struct dry_run *run, const struct machine *machine, struct storage_message *out_message) {
-    bool is_valid = verify_copy(run, machine, out_message);
-    while (!is_valid && wait_for_repair(run, out_message)) {
-        struct storage_message ignored; /* Without a new copy, the known damage stands. */
+    enum storage_error error = run->copy.storage != NULL ? verify_copy(run, machine, out_message) : STORAGE_OK;
+    while (wait_for_repair(run, error, out_message)) {
+        struct storage_message ignored;
         (void)open_copy(run, &ignored);
-        is_valid = run->copy.storage != NULL && verify_copy(run, machine, out_message);
+        if (run->copy.storage != NULL) { /* Without a new copy, the known damage stands. */
+            error = verify_copy(run, machine, out_message);
+        }
     }
-    return is_valid;
+    return error == STORAGE_OK;
 }
 
 void dry_run_name_original(const struct dry_run *run, char *message, size_t capacity) {

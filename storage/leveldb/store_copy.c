@@ -235,11 +235,12 @@ static enum storage_error try_copy(struct copying *copying, const char *const *e
     write_pinned(copying);
 
     struct storage_identity identity;
-    if (copying->has_failed || identity_read(copying->target, &identity, copying->message) != STORAGE_OK) {
-        return STORAGE_FAILED;
+    enum storage_error error =
+        copying->has_failed ? STORAGE_FAILED : identity_read(copying->target, &identity, copying->message);
+    if (error != STORAGE_OK) {
+        return error;
     }
-    const enum storage_error error =
-        storage_open(copying->path, identity.node_id, NULL, NULL, &copying->copy->storage, copying->message);
+    error = storage_open(copying->path, identity.node_id, NULL, NULL, &copying->copy->storage, copying->message);
     if (error == STORAGE_FAILED && failure_lacks_room(copying->message)) {
         errno = ENOSPC;
         record_failure(copying, "make a temporary copy of", DIRECTORY_DATABASE);
@@ -276,6 +277,7 @@ bool store_copy_open(const char *original, const char *path, const char *const *
         previous = *out_message;
         error = try_copy(&copying, extra_names);
     }
+    out_copy->error = error;
     out_copy->is_unreliable = error != STORAGE_OK && !is_original_at_fault(&copying, error, &previous);
     file_close(copying.source);
     file_close(copying.target);

@@ -11,7 +11,8 @@ struct store_copy {
     struct storage *storage;
     /* The copy has a fault that the original may not have: for example, space was short, or the node kept writing. */
     bool is_unreliable;
-    char *tables_path; /* Owned; the real path of the original's LevelDB, or NULL. */
+    enum storage_error error; /* The result of the last attempt to make the copy. */
+    char *tables_path;        /* Owned; the real path of the original's LevelDB, or NULL. */
     struct pinned_file *files;
     size_t file_count;
     size_t file_capacity;

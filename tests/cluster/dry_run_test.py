@@ -160,6 +160,14 @@ class DryRunTest(ClusterTest):
             moved.rename(lost)
         self.node.thaw()
 
+    def test_path_in_a_message_is_not_taken_for_damage(self) -> None:
+        data = self.start_with_snapshot()
+        self.node.freeze()
+        link = self.folder / "this node's data is damaged"
+        link.symlink_to(data)
+        self.assertNotIn("still running", self.check(1, "belongs to node 1", "--data-dir", link, "--id", "2", "--cluster", "2=http://127.0.0.1:1"))
+        self.node.thaw()
+
     def test_damaged_snapshot_of_a_stopped_node(self) -> None:
         data = self.start_with_snapshot()
         self.node.stop()

@@ -69,27 +69,35 @@ static bool check_log(const struct log_check *check, const struct machine *machi
                 check->newer);
 }
 
-static bool verify_snapshot(const char *original, const char *copy, const struct storage_state *state,
-                            const struct machine *machine, struct storage_message *out_message) {
+static enum storage_error verify_snapshot(const char *original, const char *copy, const struct storage_state *state,
+                                          const struct machine *machine, struct storage_message *out_message) {
     struct snapshot_file *file;
     struct restored unused;
-    if (!check_opened(snapshot_file_open_copy(original, copy, &state->snapshot, &file, out_message), out_message)) {
-        return false;
+    const enum storage_error error = snapshot_file_open_copy(original, copy, &state->snapshot, &file, out_message);
+    if (!check_opened(error, out_message)) {
+        return error;
     }
     const bool is_valid = restoring_check(file, machine, state->identity.cluster_id, &unused, out_message);
     snapshot_file_close(file);
-    return is_valid;
+    return is_valid ? STORAGE_OK : STORAGE_UNUSABLE;
 }
 
-bool startup_verify(struct storage *storage, const char *original, const struct machine *machine,
-                    struct storage_message *out_message) {
+enum storage_error startup_verify(struct storage *storage, const char *original, const struct machine *machine,
+                                  struct storage_message *out_message) {
     struct storage_state state;
     struct log_check check = {0};
+    enum storage_error error = STORAGE_OK;
     storage_state(storage, &state);
-    return (state.snapshot.length == 0 ||
-            verify_snapshot(original, storage_directory(storage), &state, machine, out_message)) &&
-           storage_visit(storage, state.base.index + 1, check_entry, &check, out_message) == STORAGE_OK &&
-           check_log(&check, machine, out_message);
+    if (state.snapshot.length != 0) {
+        error = verify_snapshot(original, storage_directory(storage), &state, machine, out_message);
+    }
+    if (error == STORAGE_OK) {
+        error = storage_visit(storage, state.base.index + 1, check_entry, &check, out_message);
+    }
+    if (error != STORAGE_OK || check_log(&check, machine, out_message)) {
+        return error;
+    }
+    return check.has_invalid_members ? STORAGE_DAMAGED : STORAGE_UNUSABLE;
 }
 
 /* -- Loading -- */

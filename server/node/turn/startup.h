@@ -9,8 +9,8 @@ struct raft *startup_load(struct node *node, struct storage *storage, const stru
                           struct storage_message *out_message);
 
 /* Makes the checks of startup_load that need no state: it reads the snapshot and the log, but neither loads nor applies
- * them. `storage` is a copy of the store in `original`. Returns false with a message. */
-bool startup_verify(struct storage *storage, const char *original, const struct machine *machine,
-                    struct storage_message *out_message);
+ * them. `storage` is a copy of the store in `original`. Returns an error with a message. */
+enum storage_error startup_verify(struct storage *storage, const char *original, const struct machine *machine,
+                                  struct storage_message *out_message);
 
 #endif
