@@ -104,7 +104,8 @@ export class TokenForm {
         this.show(true);
         this.asked = true;
         if (hasUsers()) return `${token && "Your login has ended. "}Enter your name and password, as for etcdctl.`;
-        if (body.includes("is limited to operations")) {
+        // A node of 0.9.0 sends no reason.
+        if (body.includes('"reason":"limited_to_operations"') || body.includes("is limited to operations")) {
             const limit = `${token ? "That token" : "Your certificate"} may only call some operations of a service`;
             return `${limit}, and is not for this page. Use a token with the role read, write or admin.`;
         }

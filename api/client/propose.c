@@ -91,17 +91,12 @@ static const struct raftclient_answer *propose_with_key(struct raftclient *clien
     return read_answer(client);
 }
 
-/* Returns true if a session was denied to a token that may still propose. */
-static bool is_limited_to_operations(const struct raftclient_answer *answer) {
-    return strstr(answer->detail, "the token is limited to operations") != NULL;
-}
-
 const struct raftclient_answer *raftclient_propose(struct raftclient *client, const char *command, size_t size) {
     call_begin(client);
     const uint64_t deadline_ms = call_deadline(client);
     if (!client->options.use_keys) {
         const struct raftclient_answer *answer = propose_in_session(client, command, size, deadline_ms);
-        if (client->session != 0 || !is_limited_to_operations(answer)) {
+        if (client->session != 0 || !client->problem.is_limited_to_operations) {
             return answer;
         }
         client->options.use_keys = true;

@@ -16,8 +16,9 @@ struct verdict_problem {
     bool outcome_unknown;            /* or that it may. */
     enum exchange_distrust distrust; /* With the code "unreachable". */
     uint64_t first_index;
-    bool recorded;    /* The log holds the rejection, and a retry with the same key or session gets it again. */
-    char detail[512]; /* Cut to that. */
+    bool recorded; /* The log holds the rejection, and a retry with the same key or session gets it again. */
+    bool is_limited_to_operations; /* The token may only call some operations of a service. */
+    char detail[512];              /* Cut to that. */
 };
 /* Parses a problem. Returns a service's refusal, which points into the body, or a span whose data is NULL. */
 struct json_span verdict_read_problem(const char *body, size_t size, struct verdict_problem *out_problem);

@@ -315,10 +315,19 @@ void answer_written(struct request *request, const struct answer *answer, struct
     answer_send(request, &whole);
 }
 
+/* Writes the members of a problem. A denial has the code `forbidden` for any token, so one more member names this kind. */
+static void write_problem(const struct request *request, const struct problem *problem, unsigned status,
+                          struct json_writer *writer) {
+    message_problem_write(problem, status, is_changing(request), writer);
+    if (access_find_denial(problem) != NULL && prefixes_are_operations(request->who.prefixes)) {
+        json_write_member_text(writer, "reason", "limited_to_operations");
+    }
+}
+
 void answer_problem_body(const struct request *request, const struct problem *problem, unsigned status, const char *member,
                          uint64_t number, struct json_writer *writer) {
     json_write_object_begin(writer);
-    message_problem_write(problem, status, is_changing(request), writer);
+    write_problem(request, problem, status, writer);
     if (member != NULL) {
         json_write_member_uint64(writer, member, number);
     }
@@ -354,7 +363,7 @@ void answer_refusal_body(struct request *request, struct message_outcome outcome
     outcome.problem = access_restate_problem(request->api->options.users, &request->who, &outcome.problem);
     outcome.omitted |= !answer_has_room(request, outcome.result.size + API_LINE_BYTES);
     json_write_object_begin(writer);
-    message_problem_write(&outcome.problem, problem_status(outcome.problem.code), is_changing(request), writer);
+    write_problem(request, &outcome.problem, problem_status(outcome.problem.code), writer);
     message_refusal_write(&outcome, writer);
     json_write_object_end(writer);
 }

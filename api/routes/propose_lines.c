@@ -146,6 +146,7 @@ static void write_verdict(const struct request *request, const struct verdict *v
     } else {
         problem_set(&problem, verdict->code, false, "%s", verdict->detail);
     }
+    problem.cause = verdict->cause;
     api_record_limit(request->api, verdict->cause.limit);
     const char *member = verdict->code == PROBLEM_BAD_JSON ? "offset" : NULL;
     answer_problem_body(request, &problem, problem_status(problem.code), member, verdict->offset, writer);

@@ -171,6 +171,12 @@ class OperationTokensTest(ClusterTest):
                          [f'the token is limited to operations, and may not call the command "{name}"' for name in ("send", "pay")])
         self.assertEqual(batches["reader"].status, 403)
 
+    def test_only_a_denial_by_the_operations_has_that_reason(self) -> None:
+        self.start_python()
+        problems = [self.node.ask("POST", "/v1/sessions", headers=bearer(token)).json() for token in ("limited", "reader")]
+        self.assertEqual([(problem["code"], problem.get("reason")) for problem in problems],
+                         [("forbidden", "limited_to_operations"), ("forbidden", None)])
+
     def test_errors_do_not_quote_the_output_of_the_program(self) -> None:
         self.start(f"{sys.executable} -S", "printer.py", PRINTER)
         request = '{"op":"send"}'

@@ -98,7 +98,8 @@ class OperationChecks:
                     exchange = start_call(client, *way, {**PUT, "op": name})
                     exchange.wait()
                     problem = json.loads(exchange.body)
-                    self.assertEqual((problem.get("status"), problem.get("detail")), (403, detail), way)
+                    self.assertEqual([problem.get(member) for member in ("status", "code", "reason", "detail")],
+                                     [403, "forbidden", "limited_to_operations", detail], way)
 
         def is_denial_audited() -> bool:  # The audit log omits denials beyond its rate.
             start_call(client, HTTP1, self.fixture.follower, BATCH, {"op": "audited"}).wait()
