@@ -548,8 +548,8 @@ static bool check_no_stray_operations(const struct token_lines *lines, const cha
     return true;
 }
 
-bool token_lines_read(struct token_lines *out_lines, const char *bytes, size_t size, const char *path,
-                      struct tokens_message *out_message) {
+static bool read_lines(struct token_lines *out_lines, const char *bytes, size_t size, const char *path,
+                       struct tokens_message *out_message) {
     *out_lines = (struct token_lines){0};
     unsigned number = 1;
     for (size_t begin = 0; begin < size; number++) {
@@ -567,6 +567,15 @@ bool token_lines_read(struct token_lines *out_lines, const char *bytes, size_t s
     mark_secrets_in_names(out_lines);
     return out_lines->secrets.count + out_lines->certificates.count > 0 ||
            fail(out_message, "%s has no token: no client could authenticate", path);
+}
+
+bool token_lines_read(struct token_lines *out_lines, const char *bytes, size_t size, const char *path,
+                      struct tokens_message *out_message) {
+    const bool is_valid = read_lines(out_lines, bytes, size, path, out_message);
+    if (!is_valid && size > 0 && memchr(bytes, '\n', size) == NULL && memchr(bytes, '\r', size - 1) != NULL) {
+        return fail(out_message, "%s, line 1: CR alone does not end a line; save the file with LF or CRLF", path);
+    }
+    return is_valid;
 }
 
 static void destroy_prefixes(const struct token_list *list) {

@@ -294,6 +294,12 @@ END_TEST
 
 #define SECRET "9c1e5a7b3d2f4068b9a8c7d6e5f40321"
 
+START_TEST(error_names_line_ends_of_cr_alone) {
+    refused("write s3cret shop\rpeer p-1\r", "save the file with LF or CRLF");
+    refused("# tokens\rpeer s3cret", "save the file with LF or CRLF");
+}
+END_TEST
+
 START_TEST(token_in_the_wrong_place_gets_warning) {
     static const char *const slips[] = {
         "command:mark_sent send_reminder_mail " SECRET " mailer",
@@ -478,6 +484,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, keyword_is_rejected_as_token);
     tcase_add_test(tcase, short_token_gets_warning);
     tcase_add_test(tcase, name_like_restriction_gets_warning);
+    tcase_add_test(tcase, error_names_line_ends_of_cr_alone);
     tcase_add_test(tcase, token_in_the_wrong_place_gets_warning);
     tcase_add_test(tcase, name_that_may_hold_a_token_gets_an_alias_and_still_identifies_the_client);
     tcase_add_test(tcase, prefix_like_pattern_gets_warning);
