@@ -11,8 +11,8 @@ export RELOAD_IMPORTS_FILE=$PWD/$data/imports
 imports=()
 time_and_path='%.9Z %n'
 
-# A program that fails at its start lists nothing, and none lists the files that it reads later. So the program's folder is watched, too,
-# and those of PYTHONPATH. After `-m`, the program is no file.
+# A program that fails at its start lists nothing, and none lists the files that it imports or reads later. So the program's folder is
+# watched, too, and those of PYTHONPATH. After `-m`, the program is no file.
 mapfile -t words < <(xargs printf '%s\n' <<<"$command") # Like the node, xargs honours quotes and expands nothing.
 program=$(find_program "${words[@]}")
 folder=$PWD

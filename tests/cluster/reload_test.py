@@ -191,6 +191,16 @@ class ReloadTest(LoggedTest):
         self.await_output(LIVE)
         self.assertEqual((self.deposit(amount=1), self.count("Changed:")), (5, 3))
 
+    def test_a_module_that_only_a_handler_imports_is_watched(self) -> None:
+        self.save("bank/bank.py", BANK.replace("import rates\n", "").replace('print("depositing", amount)', "from money import rates"))
+        self.save("bank/money/rates.py", "FACTOR = 1", mtime=1000)
+        self.start("exec:python3 bank/bank.py")
+        self.await_output(STARTED)
+        self.assertEqual(self.deposit(amount=1), 1)
+        self.save("bank/money/rates.py", "FACTOR = 5", mtime=1000)
+        self.await_output(LIVE)
+        self.assertEqual(self.deposit(amount=1), 6)
+
     def test_the_programs_own_output_causes_no_restart(self) -> None:
         self.save("bank/bank.py", GENERATOR + BANK)
         (self.folder / "out").mkdir()

@@ -1,13 +1,11 @@
 """The counts, tracebacks and hints for a service's operations, and the hash of its sources."""
 
 import json
-import os
-import signal
 import unittest
-from pathlib import Path
 from typing import Any
 
 from harness import Node, wait_for
+from kill_rounds import kill_program
 from support import JAVASCRIPT, PYTHON, MachineTest, Pipe, edit
 
 SECRET = "<b>secret</b>"
@@ -22,15 +20,7 @@ def read_hints(node: Node, code: str) -> list[Any]:
     return [found for found in node.ask("GET", "/v1/doctor").json()["findings"] if found["code"] == code and found["severity"] == "hint"]
 
 
-def kill_programs(node: Node) -> None:
-    for children in Path(f"/proc/{node.process.pid}/task").glob("*/children"):
-        for pid in children.read_text().split():
-            os.killpg(int(pid), signal.SIGKILL)
-
-
 class Operations(MachineTest):
-    late_imports: dict[str, str]  # The text to append to each file.
-
     def start_faulty(self) -> Node:
         return self.make_cluster(1, program="faulty").start().nodes[0]
 
@@ -126,21 +116,6 @@ class Operations(MachineTest):
         self.change_helper()
         self.assertNotEqual(self.read_hash(), first)
 
-    def test_hash_covers_modules_that_only_a_function_imports(self) -> None:
-        def append(name: str, text: str) -> None:
-            (self.folder / name).parent.mkdir(parents=True, exist_ok=True)
-            with (self.folder / name).open("a") as file:
-                file.write(text)
-
-        for name, text in self.late_imports.items():
-            append(name, text)
-        previous = self.read_hash()
-        for name in self.late_imports:
-            append(name, "\n")
-            current = self.read_hash()
-            self.assertEqual(current == previous, "unused" in name, name)
-            previous = current
-
     def change_helper(self) -> None:
         with self.get_path("helper").open("a") as helper:
             helper.write("0\n")
@@ -152,11 +127,11 @@ class Operations(MachineTest):
         self.change_helper()
         edit(self.get_path("faulty"), "refuse", "reject")
         old = leader.status()["sources"]
-        kill_programs(leader)
+        kill_program(leader)
         new = wait_for(lambda: (found := leader.status().get("sources")) != old and found, "the leader has the new code")
         for node in [node for node in cluster.nodes if node is not leader]:
             self.assertTrue(read_hints(leader, "mixed_sources"))
-            kill_programs(node)
+            kill_program(node)
             wait_for(lambda: node.status().get("sources") == new, "the new code")
         self.assertEqual(read_hints(leader, "mixed_sources"), [])
         self.assertEqual({"refuse", "reject"} & set(read_rows(leader)), {"reject"})
@@ -164,31 +139,6 @@ class Operations(MachineTest):
 
 class Python(Operations):
     language = PYTHON
-    late_imports = {"helper.py": "def late():\n    from . import nothing\n    import absent.part, smtplib, money.rates.daily\n",
-                    "money/__init__.py": "from .units import *\nraise SystemExit\n", "money/units.py": "import money\n",
-                    "money/rates/daily.py": "from .. import (\n    units as unused,  # a, unused\n    broken)\n",
-                    "money/broken.py": "(", "money/unused.py": ""}
-
-    def test_hash_follows_a_limited_number_of_late_imports(self) -> None:
-        with self.get_path("helper").open("a") as helper:
-            helper.write("def late():\n    import part0\n")
-        for number in range(201):
-            self.get_path(f"part{number}").write_text(f"import part{number + 1}\n")
-        first = self.read_hash()
-        edit(self.get_path("part200"), "\n", "\n\n")
-        self.assertEqual(self.read_hash(), first)
-        edit(self.get_path("part199"), "\n", "\n\n")
-        self.assertNotEqual(self.read_hash(), first)
-
-    def test_large_late_import_takes_little_memory(self) -> None:
-        with self.get_path("helper").open("a") as helper:
-            helper.write("def late():\n    import table\n")
-        self.get_path("table").write_text(f"ROWS = {list(range(300000))}\n")
-        pipe = Pipe(self.get_command("faulty"), self.folder / "log", {})
-        self.addCleanup(pipe.close)
-        self.assertIn("sources", pipe.call("hello", version=1))
-        peak_kib = int(Path(f"/proc/{pipe.process.pid}/status").read_text().partition("VmHWM:")[2].split()[0])
-        self.assertLess(peak_kib, 100 * 1024)
 
     def test_dropped_coroutine_has_the_line_of_its_handler_and_a_returned_one_has_none(self) -> None:
         node = self.start_faulty()
@@ -202,10 +152,6 @@ class Python(Operations):
 
 class JavaScript(Operations):
     language = JAVASCRIPT
-    late_imports = {"helper.mjs": 'export const late = () => [require("./absent"), require("./money")];\n',
-                    "money/index.js": "require('./units'); require('.'); require('./unused.json'); process.exit(1);\n",
-                    "money/units.json": "1" * 3_000_000, "money/unused.js": "",
-                    "money/unused.json": "1" * 3_000_000}  # Together, the two tables exceed the limit.
 
     def test_late_use_of_the_state_is_named_with_a_later_response_and_the_name_is_escaped(self) -> None:
         node = self.start_faulty()

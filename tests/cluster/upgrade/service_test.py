@@ -109,6 +109,17 @@ class ServiceTests:
             self.assertEqual(node.ask("POST", "/v1/snapshot").status, 200)
             self.assertEqual(node.stop(), 0)
 
+    def test_the_same_program_keeps_its_hash(self) -> None:
+        """The doctor would otherwise report different code during an upgrade. The oldest library has no hash."""
+        shutil.copy(self.old_folder / self.get_path("ledger").name, self.folder)
+        cluster = self.start_release(1)
+        [node] = cluster.nodes
+        old = node.status().get("sources")
+        self.assertEqual(node.stop(), 0)
+        self.install(node, RAFTD, self.folder)
+        cluster.start()
+        self.assertIn(old, (None, node.status()["sources"]))
+
     def test_a_backup_restores_whole(self) -> None:
         [old] = self.start_release(1).nodes
         self.fill(old)
