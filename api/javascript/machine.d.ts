@@ -6,7 +6,7 @@
  */
 export class Service {
   /**
-   * The name has 1 to 55 letters, digits, '.', '_' or '-'. With `queryProcess: false`, the leader does not start the program a second
+   * The name has 1 to 55 letters, digits, '.', '_' or '-'. With `queryProcess: false`, a node does not start the program a second
    * time for its queries, so a slow query delays commands.
    */
   constructor(name: string, options?: { queryProcess?: boolean | undefined });

@@ -45,8 +45,10 @@ class SingleProcessTest(PlainTest):
         self.check_single_process(self.start(1).nodes[0])
 
     def test_node_with_little_memory_serves(self) -> None:
-        leader = self.start(3, "parallel", LD_PRELOAD=f"{LIBRARIES}/small_cgroup.so", SMALL_CGROUP_BYTES=str(128 << 20)).leader()
+        cluster = self.start(3, "parallel", LD_PRELOAD=f"{LIBRARIES}/small_cgroup.so", SMALL_CGROUP_BYTES=str(128 << 20))
+        leader = cluster.leader()
         self.check_single_process(leader)
+        self.assertEqual([len(list_children(node.process)) for node in cluster.nodes], [1, 1, 1])
         wait_for(lambda: "shared_process" in findings(leader), "the doctor has the hint")
         self.assertIn("memory is too short", assert_healthy(leader))
 
@@ -57,7 +59,7 @@ class SlowCommandsTest(PlainTest):
     def try_reads_during_command(self, node: Node) -> bool:
         """Returns false if the reads have outlasted the command's first run: they have waited for it, or the host is slow."""
         query_gate, command_gate, done = (pathlib.Path(node.directory + uuid.uuid4().hex) for _ in range(3))
-        pids = wait_for(lambda: len(found := self.read_pids(node)) == 2 and found, "queries have their own process")
+        pids = self.read_pids(node)
         query = Request(node, "POST", "/v1/query?timeout=30s", json.dumps({"keys": KEYS, "gate": str(query_gate), "done": str(done)}))
         wait_for(query_gate.exists, "the query runs")
         command = Request(node, "POST", "/v1/propose?timeout=30s", json.dumps({"keys": KEYS, "value": "second", "gate": str(command_gate)}))
@@ -95,7 +97,7 @@ class SlowCommandsTest(PlainTest):
     def test_many_reads_finish_beside_slow_commands(self) -> None:
         cluster = self.start(3, "parallel")
         leader, self.results = cluster.leader(), []
-        wait_for(lambda: len(self.read_pids(leader)) == 2, "queries have their own process")
+        self.assertEqual(len(self.read_pids(leader)), 2)
         writers, watch = [SlowWriter(leader, name) for name in "abc"], Streamer([leader], {"keys": KEYS[:3]})
         for client in *writers, watch:
             client.start()

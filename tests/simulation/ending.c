@@ -48,7 +48,7 @@ static const char *unrest(struct simulation *simulation) {
         if (member->node->applier.applied.index != raft_last_index(leading->core)) {
             return "a member has not applied all";
         }
-        if (service_program_is_absent(member->node)) {
+        if (service_program_is_absent(member->node) || service_program_is_starting(member->node)) {
             return "a member has not started its program";
         }
         if (member->node->snapshots->holds > 0 || member->node->snapshot_receipt->installing.length != 0) {

@@ -38,7 +38,7 @@ bool queries_must_wait(struct node *node, const struct query_request *query) {
 bool queries_explain_wait(const struct node *node, const struct query_request *query, struct problem *out_problem) {
     if (machine_failures_delays_query(node, query->text)) {
         machine_failures_set_delay_problem(node, query->text, out_problem);
-    } else if (needs_program(node, query) && (service_program_is_absent(node) || service_program_restarts_second(node))) {
+    } else if (needs_program(node, query) && service_program_is_absent_for_queries(node)) {
         service_program_set_problem(node, out_problem);
     } else if (node_is_busy(node) || queries_is_blocked(node, query)) {
         problem_set(out_problem, PROBLEM_TIMEOUT, false,

@@ -70,7 +70,7 @@ class BunTest(MachineTest):
         self.get_result(node.propose({"op": "put", "values": {"a": 1, "a/b": 2}}))
         self.assertIn("TypeError", self.get_refusal(node.propose({"op": "put", "values": None})))
         first = self.get_result(node.propose({"op": "pid"}))
-        wait_for(lambda: self.get_result(node.query({"op": "pid"})) != first, "queries have their own process")
+        self.assertNotEqual(self.get_result(node.query({"op": "pid"})), first)
         self.assertEqual(self.get_result(node.query({"op": "room", "name": "a", "tally": os.devnull})), [1, 2])
         edit(self.get_path("rooms"), '"room"', '"hall"')
         os.kill(self.get_result(node.query({"op": "pid"})), signal.SIGKILL)

@@ -20,7 +20,7 @@ FIRST_PLANS = [(NODE, NODE, NODE), (PROGRAM, NOTHING, NODE), (NODE, PROGRAM, NOT
 
 def kill_program(node: Node) -> None:
     for pid in list_children(node.process):
-        with contextlib.suppress(ProcessLookupError):  # The node ends the second process with the first.
+        with contextlib.suppress(ProcessLookupError):  # The node may have ended it.
             os.kill(pid, signal.SIGKILL)
 
 

@@ -4,6 +4,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import subprocess
 import uuid
 from pathlib import Path
@@ -33,9 +34,6 @@ class QueryTests:
         """Returns the processes of commands and of queries."""
         return self.get_result(node.propose(PID)), self.get_result(node.query(PID))
 
-    def wait_for_second_process(self, leader: Node) -> None:
-        wait_for(lambda: len(set(self.read_pids(leader))) == 2, "queries have their own process")
-
     def try_write_beside_query(self, node: Node) -> bool:
         """Returns false if the query has timed out: the write has waited for it, or the host is slow."""
         prefix = uuid.uuid4().hex
@@ -51,24 +49,40 @@ class QueryTests:
             self.assertEqual(response.json()["result"], before)
         return response.status == 200
 
+    def test_every_node_runs_all_queries_in_one_process_from_its_start(self) -> None:
+        """Queries may thus keep what they lock at their first use."""
+        cluster = self.make_rooms(3).start()
+        processes = [list_children(node.process) for node in cluster.nodes]
+        self.assertEqual([len(pids) for pids in processes], [2, 2, 2])
+        before = [self.get_result(node.query(PID)) for node in cluster.nodes]
+        successor = cluster.followers()[0]
+        wait_for(lambda: successor.ask("POST", "/v1/leader/transfer", json.dumps({"to": successor.number})).status == 200, "a new leader")
+        self.assertEqual([self.get_result(node.query(PID)) for node in cluster.nodes], before)
+        self.assertNotIn(self.get_result(successor.propose(PID)), before)
+        self.assertEqual([list_children(node.process) for node in cluster.nodes], processes)
+
     def test_write_succeeds_beside_a_query_with_a_frozen_view(self) -> None:
         cluster = self.make_rooms(3).start()
-        self.wait_for_second_process(cluster.leader())
         for name, node in ("leader", cluster.leader()), ("follower", cluster.followers()[0]):
             wait_for(lambda node=node: self.try_write_beside_query(node), f"the {name} applies a write during a query")
 
     def test_crashing_query_spares_the_process_of_commands(self) -> None:
         [node] = self.make_rooms().start().nodes
-        self.wait_for_second_process(node)
         commands, queries = self.read_pids(node)
         for _ in range(2):
             self.assertIn("7", self.get_refusal(node.query({"op": "crash"}, "?timeout=20s")))
         self.assertEqual(self.get_result(node.propose(PID)), commands)
         self.assertNotIn(self.get_result(node.query(PID, "?timeout=20s")), (commands, queries))
 
+    def test_process_of_commands_restarts_alone(self) -> None:
+        [node] = self.make_rooms().start().nodes
+        commands, queries = self.read_pids(node)
+        os.kill(commands, signal.SIGKILL)
+        self.assertNotIn(self.get_result(node.propose(PID, "?timeout=20s")), (commands, queries))
+        self.assertEqual(self.get_result(node.query(PID)), queries)
+
     def test_oom_killer_prefers_the_process_of_queries(self) -> None:
         [node] = self.make_rooms().start().nodes
-        self.wait_for_second_process(node)
         own, commands, queries = (int(Path(f"/proc/{pid}/oom_score_adj").read_text()) for pid in (node.process.pid, *self.read_pids(node)))
         self.assertEqual((commands, queries), (own, 1000))
 
@@ -95,7 +109,8 @@ class QueryTests:
     def test_new_files_serve_no_query_before_a_restart(self) -> None:
         [node] = self.make_rooms().start().nodes
         edit(self.get_path("rooms"), "held", "kept")
-        self.get_result(node.query(PID))
+        self.assertIn("unknown query", self.get_refusal(node.query({"op": "kept"})))
+        os.kill(self.get_result(node.query(PID)), signal.SIGKILL)
         wait_for(lambda: "sources have changed" in node.status().get("shared_process", ""), "the node ends the second process")
         self.check_single_process(node)
         self.assertIn("shared_process", findings(node))
@@ -106,7 +121,6 @@ class QueryTests:
         for node, port in zip(cluster.nodes, free_ports(3)):
             node.environment["ROOMS_PORT"] = str(port)
         leader = cluster.start().leader()
-        self.get_result(leader.query(PID))
         wait_for(lambda: "shared_process" in findings(leader), "the doctor has the hint")
         self.assertIn("a second process of the program", assert_healthy(leader))
         self.check_single_process(leader)
@@ -138,7 +152,6 @@ class QueryTests:
 
     def test_watch_reruns_only_for_its_keys(self) -> None:
         [node] = self.make_rooms().start().nodes
-        self.wait_for_second_process(node)
         (busy, _), (quiet, tally) = self.watch_room(node, "busy"), self.watch_room(node, "quiet")
         self.put(node, {"quiet": "was absent"})
         wait_for(lambda: quiet.result == ["was absent"], "the watch has its key")

@@ -121,7 +121,6 @@ struct service {
     uint64_t latest_utc_ms;               /* The latest time of day that a clock has shown before a jump. */
     raft_index jump_indexes[CLUSTER_MAX]; /* No log was longer when the member's clock last jumped. */
     struct waiting_command waiting[CLUSTER_MAX];
-    bool has_lost_query[CLUSTER_MAX]; /* A process has ended in a query since the member's last second one became ready. */
 
     struct model_key keys[SERVICE_KEYS];
     raft_index touched[SERVICE_KEYS]; /* The last entry that has named each key. */
@@ -136,10 +135,10 @@ struct service {
 struct process {
     struct member *member;
     struct code code;
-    bool is_second;         /* The node has started it beside another. */
+    bool is_second;         /* The node has started it for queries. */
     uint64_t ready_ms;      /* The time at which its start ends. */
     uint32_t wait_ms;       /* The duration of the last call; 0 if the node was paused at its end. */
-    bool has_other_sources; /* Set in both processes once the second has reported another hash than the first. */
+    bool has_other_sources; /* A second process has started beside this one, with another hash. */
     bool has_failed;
     bool owes_response;
     struct view caches[2]; /* Indexed by `is_query`. */

@@ -25,6 +25,24 @@ static uint64_t draw_delay_ms(const struct process *process) {
     return service_draw(service, 100) < process->code.delay_percent ? 1 + service_draw(service, most_ms) : 0;
 }
 
+static bool do_sources_differ(const struct process *first, const struct process *second) {
+    const char *hashes[] = {first->code.features.sources, second->code.features.sources};
+    return *hashes[0] != '\0' && *hashes[1] != '\0' && strcmp(hashes[0], hashes[1]) != 0;
+}
+
+/* Checks that the node may begin a query in this process, or go on with one. */
+static void check_query_process(const struct process *process) {
+    const struct service_program *program = process->member->node->service_program;
+    const struct process *first = program->runner.process;
+    if (process->is_second) {
+        ck_assert_msg(first == NULL || !do_sources_differ(first, process), "node %zu runs a query with other sources",
+                      process->member->at + 1);
+    } else if (process->code.features.is_parallel && program->runner.query.responses == 0) {
+        ck_assert_msg(program->query_runner.process == NULL && program->second.obstacle[0] != '\0',
+                      "node %zu runs a query in its first process without a cause", process->member->at + 1);
+    }
+}
+
 static void send_request(void *opaque, struct json_span request) {
     struct process *process = opaque;
     struct member *member = process->member;
@@ -32,11 +50,10 @@ static void send_request(void *opaque, struct json_span request) {
          (int)request.size, request.data);
     ck_assert(!process->has_failed && !process->owes_response &&
               json_scan_message(request.data, request.size, &request, NULL));
-    ck_assert_msg(!process->is_second || !process->has_other_sources, "node %zu runs a query with other sources",
-                  member->at + 1);
     exchanges_receive(service, process, request);
     process->owes_response = true;
     if (process->is_query) {
+        check_query_process(process);
         ck_assert_uint_eq(member->event_ms, 0);
         member->event_ms = member->cluster->now_ms + draw_delay_ms(process);
     }
@@ -131,13 +148,14 @@ static struct code draw_code(void) {
 }
 
 static void *start_process(bool is_expendable, struct program_message *out_message) {
-    (void)is_expendable;
     struct cluster *cluster = service->simulation->cluster;
     struct member *member = &cluster->members[cluster->acting];
     const struct process *first = member->node->service_program->runner.process;
-    ck_assert_msg(first == NULL || first->code.features.is_parallel, "node %zu starts a second process that is not allowed",
-                  member->at + 1);
-    ck_assert_msg(first == NULL || !first->has_other_sources, "node %zu loads other sources again", member->at + 1);
+    if (is_expendable) {
+        ck_assert_msg(first != NULL && first->code.features.is_parallel,
+                      "node %zu starts a second process that is not allowed", member->at + 1);
+        ck_assert_msg(!first->has_other_sources, "node %zu loads other sources again", member->at + 1);
+    }
     uint64_t *broken_until_ms = &service->broken_until_ms[member->at];
     if (draw_failure(2)) {
         *broken_until_ms = cluster->now_ms + 1 + service_draw(service, 4 * service->simulation->plan.trouble_ms);
@@ -148,37 +166,18 @@ static void *start_process(bool is_expendable, struct program_message *out_messa
         return NULL;
     }
     struct process *process = memory_zalloc(sizeof *process);
-    *process = (struct process){.member = member, .code = draw_code(), .is_second = first != NULL};
-    const bool is_slow = draw_failure(1) || (process->is_second && service_draw(service, 8) == 0);
-    process->ready_ms = cluster->now_ms +
-                        (is_slow ? service_draw(service, process->is_second ? 1500 : 8000) : service_draw(service, 2) * 20);
+    *process = (struct process){.member = member, .code = draw_code(), .is_second = is_expendable};
+    const bool is_slow = draw_failure(1);
+    process->ready_ms = cluster->now_ms + (is_slow ? service_draw(service, 8000) : service_draw(service, 2) * 20);
     return process;
 }
 
 /* It omits some operations, so that the node also gets requests without a row. */
 #define HELLO "{\"operations\":{\"commands\":[{\"op\":\"cas\"},{\"op\":\"delete\"}],\"queries\":[{\"op\":\"get\"}]}}"
 
-static void check_queries_run(const struct member *member) {
-    ck_assert_msg(service->has_lost_query[member->at] ||
-                      member->node->now_ms < member->node->service_program->first_wait_until_ms ||
-                      service_program_find_runner(member->node, json_span_of("{\"op\":\"unused\"}")) != NULL,
-                  "the queries of node %zu wait for the start of its second process", member->at + 1);
-}
-
-static void record_second_start(struct process *second) {
-    struct process *first = second->member->node->service_program->runner.process;
-    const char *hashes[] = {first->code.features.sources, second->code.features.sources};
-    first->has_other_sources = second->has_other_sources =
-        *hashes[0] != '\0' && *hashes[1] != '\0' && strcmp(hashes[0], hashes[1]) != 0;
-    service->has_lost_query[second->member->at] = false;
-}
-
 static enum driver_status check_start(void *opaque, struct driver_features *out_features,
                                       struct program_message *out_message) {
     struct process *process = opaque;
-    if (process->is_second) {
-        check_queries_run(process->member);
-    }
     if (service->simulation->cluster->now_ms < process->ready_ms && !service->is_calm) {
         return DRIVER_PENDING;
     }
@@ -186,8 +185,9 @@ static enum driver_status check_start(void *opaque, struct driver_features *out_
         fail(out_message, "has exited");
         return DRIVER_FAILED;
     }
-    if (process->is_second) {
-        record_second_start(process);
+    struct process *first = process->member->node->service_program->runner.process;
+    if (process->is_second && first != NULL) {
+        first->has_other_sources = do_sources_differ(first, process);
     }
     *out_features = process->code.features;
     out_features->hello = json_span_of(HELLO);
@@ -212,7 +212,6 @@ static void end_process(void *opaque) {
     if (process->is_query && process->owes_response) {
         process->member->event_ms = 0;
     }
-    service->has_lost_query[process->member->at] |= process->is_query && (process->owes_response || process->has_failed);
     json_writer_discard(&process->response);
     free(process->text);
     free(process);

@@ -17,7 +17,7 @@ class Service(Program):
     """Commands and queries on a `State`. Only the leader runs a command, and the log holds its changes, so any code will do."""
 
     def __init__(self, name: str, *, query_process: bool = True) -> None:
-        """With `query_process=False`, the leader does not start the program a second time for its queries, so a slow one delays commands."""
+        """With `query_process=False`, a node does not start the program a second time for its queries, so a slow one delays commands."""
         super().__init__(check_identifier("name", name, MAX_NAME_LENGTH))
         if not isinstance(query_process, bool):
             raise TypeError(f"query_process must be a bool, not {type(query_process).__name__}")

@@ -85,6 +85,23 @@ START_TEST(invalid_version_is_rejected) {
 }
 END_TEST
 
+START_TEST(service_without_queries_needs_no_second_process) {
+    static const struct {
+        const char *operations;
+        bool is_parallel;
+    } cases[] = {{"{'queries':[]}", false}, {"{'queries':[ ]}", false}, {"{'queries':[{'op':'a'}]}", true},
+                 {"{'commands':[]}", true}, {"{'queries':null}", true}, {"null", true}};
+    for (int i = 0; i < COUNT(cases); i++) {
+        char text[200];
+        struct exec_hello hello;
+        struct program_message message;
+        snprintf(text, sizeof text, "{'name':'a','version':2,'parallel':true,'operations':%s}", cases[i].operations);
+        ck_assert(exec_hello_parse(driver_scan(to_json(text)), &hello, &message));
+        ck_assert_msg(hello.features.is_parallel == cases[i].is_parallel, "%s", text);
+    }
+}
+END_TEST
+
 START_TEST(second_process_must_fit_the_table) {
     static const char *const cases[][2] = {
         {"{'name':'other'}", "the program has changed its name to other since the node started; restart the node"},
@@ -307,6 +324,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, plain_program_has_no_extension);
     tcase_add_test(tcase, each_process_has_its_own_version);
     tcase_add_test(tcase, invalid_version_is_rejected);
+    tcase_add_test(tcase, service_without_queries_needs_no_second_process);
     tcase_add_test(tcase, second_process_must_fit_the_table);
     tcase_add_test(tcase, operations_always_have_both_arrays);
     tcase_add_test(tcase, invalid_operations_are_ignored);

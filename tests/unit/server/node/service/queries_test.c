@@ -18,50 +18,56 @@ static struct service_program *get_program(size_t at) {
     return cluster_node(cluster, at)->service_program;
 }
 
-/* Restarts the programs as ones that allow a second process. */
+/* Restarts the programs as ones that allow a second process. The nodes have yet to start that. */
 static void allow_second(void) {
     echo.features.is_parallel = true;
     for (size_t i = 0; i < cluster->count; i++) {
-        runner_clear(&get_program(i)->runner);
+        struct service_program *program = get_program(i);
+        runner_clear(&program->runner);
+        ck_assert(runner_start(&program->runner));
+        memcpy(program->sources, echo.features.sources, sizeof program->sources);
+        program->second = (struct second_process){0};
         cluster_node(cluster, i)->work = true;
     }
-    cluster_settle(cluster);
 }
 
 static void start_second(void) {
     allow_second();
-    assert_state(MISSING);
     cluster_settle(cluster);
-    ck_assert_ptr_nonnull(get_program(leader)->query_runner.process);
+    ck_assert_uint_eq(echo.processes, 6);
 }
 
-static void assert_no_wait(void) {
-    struct client *query = QUERY(cluster, leader, .text = READ);
-    cluster_settle(cluster);
+/* Checks that the node serves a query at once, and in this process. */
+static void assert_served_by(size_t at, const struct runner *runner) {
+    const uint64_t begun_ms = cluster->now_ms;
+    struct client *query = hold_query(at);
+    ck_assert(runner->is_querying && cluster->now_ms == begun_ms);
+    release_queries();
     assert_result(query, MISSING);
 }
 
-static void swap_leader(void) {
-    const size_t former = leader;
-    client_await(cluster_transfer(cluster, leader, follower));
-    cluster_run(cluster, HEARTBEAT_MS);
-    leader = follower;
-    follower = former;
-}
-
-/* Lets the starts finish until the leader has a first process. Its second one then hangs at its start. */
-static void finish_first_start(void) {
-    echo.hangs_at_start = false;
-    ck_assert(runner_start(&get_program(leader)->runner));
-    echo.hangs_at_start = true;
-    cluster_run(cluster, HEARTBEAT_MS);
-    ck_assert_ptr_nonnull(get_program(leader)->query_runner.starting);
+static bool is_ready(size_t at) {
+    char why[PROBLEM_DETAIL_SIZE];
+    return node_ready(cluster_node(cluster, at), why, sizeof why);
 }
 
 static void assert_shared(const char *reason) {
     const struct node_machine_status status = cluster_status(cluster, leader).machine;
     ck_assert_msg(strstr(status.shared_process, reason) != NULL, "the obstacle is \"%s\"", status.shared_process);
-    ck_assert(!status.is_service_down && status.failures == 0 && echo.processes == 3);
+    ck_assert(!status.is_service_down && is_ready(leader) && get_program(leader)->query_runner.process == NULL);
+}
+
+static void assert_not_shared(void) {
+    ck_assert_str_eq(cluster_status(cluster, leader).machine.shared_process, "");
+    assert_served_by(leader, &get_program(leader)->query_runner);
+}
+
+/* Ends a process of the leader while it is idle. */
+static void kill_process(struct runner *runner) {
+    echo.is_killed = true;
+    runner_poll(runner);
+    service_program_report_failure(cluster_node(cluster, leader), runner);
+    cluster_settle(cluster);
 }
 
 static void assert_timeout(struct client *query, const char *reason) {
@@ -81,7 +87,6 @@ START_TEST(a_query_keeps_its_view_while_the_node_applies_commands) {
     release_queries();
     assert_result(query, FOUND("1"));
     ck_assert_uint_eq(query->lines[0].id.index, index);
-    ck_assert_uint_eq(echo.processes, 4);
     assert_state(FOUND("2"));
 }
 END_TEST
@@ -137,7 +142,7 @@ START_TEST(a_query_returns_no_result_from_a_state_that_has_turned_out_to_differ)
 END_TEST
 
 START_TEST(a_running_query_outlasts_its_timeout_and_a_waiting_one_does_not) {
-    allow_second();
+    start_second();
     echo.holds_queries = true;
     struct client *running = QUERY(cluster, leader, .text = HELD_READ, .timeout_ms = HEARTBEAT_MS);
     assert_timeout(QUERY(cluster, leader, .text = READ, .timeout_ms = ELECTION_MS), "busy with a long request");
@@ -219,15 +224,14 @@ END_TEST
 START_TEST(a_program_serves_with_one_process_until_a_second_starts) {
     allow_second();
     echo.cannot_start = true;
-    assert_state(MISSING);
+    assert_served_by(leader, &get_program(leader)->runner);
     cluster_run(cluster, 30000);
     echo.cannot_start = false;
     cluster_run(cluster, 9000);
-    assert_state(MISSING);
     assert_shared("has a syntax error");
+    ck_assert_uint_eq(cluster_status(cluster, leader).machine.failures, 0);
     cluster_run(cluster, 10000);
-    ck_assert_uint_eq(echo.processes, 4);
-    ck_assert_str_eq(cluster_status(cluster, leader).machine.shared_process, "");
+    assert_not_shared();
 }
 END_TEST
 
@@ -242,72 +246,28 @@ START_TEST(a_node_starts_no_process_before_it_is_in_a_cluster) {
 }
 END_TEST
 
-START_TEST(the_first_query_waits_a_moment_for_a_program_that_starts_quickly) {
+START_TEST(a_second_start_that_hangs_delays_queries_and_readiness_for_a_limited_time) {
     allow_second();
+    get_program(leader)->runner.start_ms = 1000;
     echo.hangs_at_start = true;
-    struct client *query = client_await(QUERY(cluster, leader, .text = READ));
+    struct client *query = client_await(QUERY(cluster, leader, .text = READ, .timeout_ms = 10000));
     assert_result(query, MISSING);
-    ck_assert_uint_eq(query->answered_ms - query->asked_ms, 500);
-    assert_no_wait();
-}
-END_TEST
-
-START_TEST(no_query_waits_for_a_slow_second_start) {
-    allow_second();
-    get_program(leader)->runner.start_ms = 251;
-    echo.hangs_at_start = true;
-    assert_no_wait();
-    ck_assert_ptr_nonnull(get_program(leader)->query_runner.starting);
-    assert_no_wait();
+    ck_assert_uint_eq(query->answered_ms - query->asked_ms, 7000);
+    assert_shared("has not finished its start");
     echo.hangs_at_start = false;
     cluster_run(cluster, HEARTBEAT_MS);
-    ck_assert_ptr_nonnull(get_program(leader)->query_runner.process);
+    assert_not_shared();
 }
 END_TEST
 
-START_TEST(no_query_waits_for_the_second_after_a_command_has_ended_the_first) {
-    start_second();
-    client_await(QUERY(cluster, leader, .text = EXIT));
-    echo.hangs_at_start = true;
-    struct client *command = send_commands(EXIT, NULL);
-    echo.hangs_at_start = false;
-    ck_assert(runner_start(&get_program(leader)->runner));
-    echo.hangs_at_start = true;
-    assert_problem(client_await(command), PROBLEM_INVALID_COMMAND, false);
-    finish_first_start();
-    assert_no_wait();
-}
-END_TEST
-
-/* A poll or the next query finds the failure. */
-START_TEST(no_query_waits_for_the_second_after_it_has_failed_while_idle) {
-    start_second();
-    client_await(QUERY(cluster, leader, .text = EXIT));
-    cluster_run(cluster, HEARTBEAT_MS);
-    echo.hangs_at_start = true;
-    if (_i == 0) {
-        echo.is_killed = true;
-        runner_poll(&get_program(leader)->query_runner);
-        cluster_run(cluster, 1000);
-    }
-    echo.is_stuck = _i == 1;
-    assert_no_wait();
-    ck_assert_ptr_nonnull(get_program(leader)->query_runner.starting);
-}
-END_TEST
-
-START_TEST(a_new_leader_starts_the_second_process_if_it_has_served_queries) {
+START_TEST(a_second_process_that_has_had_an_obstacle_does_not_race_the_first) {
     allow_second();
-    get_program(follower)->runner.start_ms = _i == 0 ? 251 : 0;
-    if (_i > 0) {
-        client_await(QUERY(cluster, follower, .text = _i == 1 ? READ : EXIT));
-    }
-    cluster_run(cluster, HEARTBEAT_MS);
-    ck_assert_uint_eq(echo.processes, 3);
     echo.hangs_at_start = true;
-    swap_leader();
-    ck_assert_uint_eq(echo.processes, _i > 0 ? 4 : 3);
-    assert_no_wait();
+    cluster_run(cluster, 6000);
+    ck_assert_ptr_nonnull(get_program(leader)->query_runner.starting);
+    kill_process(&get_program(leader)->runner);
+    cluster_run(cluster, 2000);
+    ck_assert_ptr_null(get_program(leader)->query_runner.starting);
 }
 END_TEST
 
@@ -320,11 +280,11 @@ START_TEST(the_second_process_follows_the_free_memory) {
     assert_shared("memory");
     free_bytes = 300 * MIB;
     cluster_run(cluster, 1000);
-    ck_assert_str_eq(cluster_status(cluster, leader).machine.shared_process, "");
+    assert_not_shared();
     free_bytes = 200 * MIB;
     struct client *query = hold_query(leader);
     cluster_run(cluster, 1000);
-    ck_assert_uint_eq(echo.processes, 4);
+    ck_assert(get_program(leader)->query_runner.is_querying);
     free_bytes = 190 * MIB;
     cluster_run(cluster, 1000);
     assert_shared("memory");
@@ -349,37 +309,49 @@ START_TEST(a_second_process_may_use_its_memory_while_it_starts) {
     cluster_node(cluster, leader)->io.free_memory_bytes = get_free_bytes;
     free_bytes = 200 * MIB;
     echo.hangs_at_start = true;
-    assert_state(MISSING);
+    cluster_settle(cluster);
     free_bytes = 150 * MIB;
     cluster_run(cluster, 2000);
-    ck_assert_uint_eq(echo.processes, 4);
-}
-END_TEST
-
-START_TEST(a_leader_that_stops_serves_a_query_without_restarting_the_second_process) {
-    allow_second();
-    assert_state(MISSING);
-    client_await(QUERY(cluster, leader, .text = EXIT));
-    runner_clear(&get_program(leader)->query_runner);
-    cluster_set_around(cluster, cluster->held, leader, true);
-    struct client *query = QUERY(cluster, leader, .text = READ, .consistency = NODE_STALE);
-    node_shut_down(cluster_node(cluster, leader));
-    cluster_settle(cluster);
-    assert_result(query, MISSING);
-    ck_assert_uint_eq(echo.processes, 3);
+    ck_assert_ptr_nonnull(get_program(leader)->query_runner.starting);
 }
 END_TEST
 
 /* -- Two processes -- */
 
-START_TEST(a_query_that_crashes_never_reaches_the_first_process) {
+START_TEST(a_node_is_ready_and_runs_queries_once_its_second_process_has_started) {
+    const size_t at = _i == 0 ? leader : follower;
     allow_second();
-    assert_state(MISSING);
+    echo.hangs_at_start = true;
+    assert_timeout(QUERY(cluster, at, .text = READ, .timeout_ms = 2000), "is starting its service");
+    ck_assert(!is_ready(at) && echo.handlers == 0);
+    assert_result(client_await(cluster_propose(cluster, at, DELETE)), "1");
+    echo.hangs_at_start = false;
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert(is_ready(at));
+    assert_served_by(at, &get_program(at)->query_runner);
+}
+END_TEST
+
+START_TEST(a_change_of_leader_keeps_all_processes) {
+    start_second();
+    const unsigned starts = echo.starts;
+    client_await(cluster_transfer(cluster, leader, follower));
+    cluster_run(cluster, 2000);
+    for (size_t i = 0; i < cluster->count; i++) {
+        assert_served_by(i, &get_program(i)->query_runner);
+    }
+    ck_assert_uint_eq(echo.starts, starts);
+}
+END_TEST
+
+START_TEST(a_query_that_crashes_never_reaches_the_first_process) {
+    start_second();
     const uint64_t begun_ms = get_program(leader)->runner.begun_ms;
     echo.hangs_at_start = true;
     struct client *query = QUERY(cluster, leader, .text = EXIT);
     cluster_run(cluster, 2000);
     assert_result(send_commands(STORE("a", "1"), NULL), "1");
+    ck_assert(is_ready(leader));
     echo.hangs_at_start = false;
     assert_problem(client_await(query), PROBLEM_INVALID_COMMAND, false);
     ck_assert_uint_eq(get_program(leader)->runner.begun_ms, begun_ms);
@@ -388,8 +360,7 @@ START_TEST(a_query_that_crashes_never_reaches_the_first_process) {
 END_TEST
 
 START_TEST(a_timeout_names_the_restart_of_the_second_process) {
-    allow_second();
-    assert_state(MISSING);
+    start_second();
     echo.hangs_at_start = true;
     assert_timeout(QUERY(cluster, leader, .text = EXIT, .timeout_ms = ELECTION_MS), "restarting its service");
 }
@@ -404,77 +375,64 @@ START_TEST(a_second_process_serves_with_equal_or_absent_hashes) {
     set_sources(hashes[_i][0]);
     allow_second();
     set_sources(hashes[_i][1]);
-    assert_no_wait();
-    hold_query(leader);
-    ck_assert(get_program(leader)->query_runner.is_querying);
-    release_queries();
+    assert_not_shared();
 }
 END_TEST
 
-START_TEST(other_sources_rule_out_a_second_process_until_the_first_restarts) {
+START_TEST(newer_sources_rule_out_a_second_process_until_the_first_restarts) {
     set_sources("old");
-    allow_second();
+    start_second();
     set_sources("new");
     const unsigned starts = echo.starts;
-    assert_no_wait();
+    kill_process(&get_program(leader)->query_runner);
     cluster_run(cluster, 20000);
     assert_shared("sources have changed");
-    swap_leader();
-    ck_assert_str_eq(cluster_status(cluster, follower).machine.shared_process, "");
-    swap_leader();
-    assert_no_wait();
-    assert_shared("sources have changed");
+    assert_served_by(leader, &get_program(leader)->runner);
     ck_assert_uint_eq(echo.starts, starts + 1);
-    client_await(send_commands(EXIT, NULL));
-    cluster_run(cluster, HEARTBEAT_MS);
-    ck_assert_uint_eq(echo.processes, 4);
-    ck_assert_str_eq(cluster_status(cluster, leader).machine.shared_process, "");
+    kill_process(&get_program(leader)->runner);
+    assert_not_shared();
 }
 END_TEST
 
-START_TEST(a_query_that_has_ended_the_first_process_waits_for_the_second) {
-    allow_second();
-    echo.hangs_at_start = true;
-    struct client *client = QUERY(cluster, leader, .text = EXIT);
-    cluster_settle(cluster);
-    finish_first_start();
-    cluster_run(cluster, 2000);
-    ck_assert_uint_eq(echo.handlers, 1);
-    echo.hangs_at_start = false;
-    assert_problem(client_await(client), PROBLEM_INVALID_COMMAND, false);
-}
-END_TEST
-
-START_TEST(queries_stop_waiting_for_a_second_process_that_fails_or_hangs_at_its_start) {
+START_TEST(the_second_process_follows_the_first_to_newer_sources) {
+    set_sources("old");
     start_second();
-    echo.cannot_start = _i == 0;
-    echo.hangs_at_start = echo.is_killed = true;
-    struct client *query = client_await(QUERY(cluster, leader, .text = READ, .timeout_ms = 10000));
-    assert_result(query, MISSING);
-    ck_assert_uint_eq(query->answered_ms - query->asked_ms, _i == 0 ? 0 : 5000);
+    set_sources("new");
+    kill_process(&get_program(leader)->runner);
+    assert_not_shared();
+    ck_assert_str_eq(get_program(leader)->query_runner.features.sources, "new");
 }
 END_TEST
 
-START_TEST(the_second_process_ends_with_the_first) {
+START_TEST(queries_go_on_while_the_first_process_restarts) {
     start_second();
-    struct client *query = hold_query(leader);
+    const unsigned starts = echo.starts;
     echo.hangs_at_start = true;
     send_commands(EXIT, NULL);
-    ck_assert_ptr_null(get_program(leader)->query_runner.process);
-    echo.hangs_at_start = false;
-    release_queries();
-    assert_result(client_await(query), MISSING);
+    assert_not_shared();
+    ck_assert_uint_eq(echo.starts, starts + 1);
 }
 END_TEST
 
-START_TEST(the_second_process_ends_with_the_leadership_after_its_query) {
+START_TEST(a_command_that_crashes_does_not_interrupt_the_start_of_the_second_process) {
+    allow_second();
+    echo.hangs_at_start = true;
+    cluster_settle(cluster);
+    send_commands(EXIT, NULL);
+    ck_assert(get_program(leader)->runner.process == NULL && get_program(leader)->query_runner.starting != NULL);
+}
+END_TEST
+
+START_TEST(the_second_process_ends_while_the_service_is_down) {
     start_second();
     struct client *query = hold_query(leader);
-    client_await(cluster_transfer(cluster, leader, follower));
+    echo.cannot_start = true;
+    kill_process(&get_program(leader)->runner);
     ck_assert_uint_eq(echo.processes, 4);
-    release_queries();
-    assert_result(query, MISSING);
-    ck_assert(echo.processes == 3 && echo.handlers == 2);
+    assert_problem(client_await(query), PROBLEM_NOT_READY, false);
+    echo.cannot_start = false;
+    cluster_run(cluster, 2000);
+    ck_assert(echo.processes == 6 && is_ready(leader));
 }
 END_TEST
 
@@ -493,23 +451,21 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, in_one_process_a_command_waits_for_the_running_query_and_goes_before_the_next);
     tcase_add_test(tcase, a_program_serves_with_one_process_until_a_second_starts);
     tcase_add_test(tcase, a_node_starts_no_process_before_it_is_in_a_cluster);
-    tcase_add_test(tcase, the_first_query_waits_a_moment_for_a_program_that_starts_quickly);
-    tcase_add_test(tcase, no_query_waits_for_a_slow_second_start);
-    tcase_add_test(tcase, no_query_waits_for_the_second_after_a_command_has_ended_the_first);
-    tcase_add_loop_test(tcase, no_query_waits_for_the_second_after_it_has_failed_while_idle, 0, 2);
-    tcase_add_loop_test(tcase, a_new_leader_starts_the_second_process_if_it_has_served_queries, 0, 3);
+    tcase_add_test(tcase, a_second_start_that_hangs_delays_queries_and_readiness_for_a_limited_time);
+    tcase_add_test(tcase, a_second_process_that_has_had_an_obstacle_does_not_race_the_first);
     tcase_add_test(tcase, the_second_process_follows_the_free_memory);
     tcase_add_test(tcase, short_memory_is_checked_once_a_second);
     tcase_add_test(tcase, a_second_process_may_use_its_memory_while_it_starts);
-    tcase_add_test(tcase, a_leader_that_stops_serves_a_query_without_restarting_the_second_process);
+    tcase_add_loop_test(tcase, a_node_is_ready_and_runs_queries_once_its_second_process_has_started, 0, 2);
+    tcase_add_test(tcase, a_change_of_leader_keeps_all_processes);
     tcase_add_test(tcase, a_query_that_crashes_never_reaches_the_first_process);
     tcase_add_test(tcase, a_timeout_names_the_restart_of_the_second_process);
     tcase_add_loop_test(tcase, a_second_process_serves_with_equal_or_absent_hashes, 0, 3);
-    tcase_add_test(tcase, other_sources_rule_out_a_second_process_until_the_first_restarts);
-    tcase_add_loop_test(tcase, queries_stop_waiting_for_a_second_process_that_fails_or_hangs_at_its_start, 0, 2);
-    tcase_add_test(tcase, a_query_that_has_ended_the_first_process_waits_for_the_second);
-    tcase_add_test(tcase, the_second_process_ends_with_the_first);
-    tcase_add_test(tcase, the_second_process_ends_with_the_leadership_after_its_query);
+    tcase_add_test(tcase, newer_sources_rule_out_a_second_process_until_the_first_restarts);
+    tcase_add_test(tcase, the_second_process_follows_the_first_to_newer_sources);
+    tcase_add_test(tcase, queries_go_on_while_the_first_process_restarts);
+    tcase_add_test(tcase, a_command_that_crashes_does_not_interrupt_the_start_of_the_second_process);
+    tcase_add_test(tcase, the_second_process_ends_while_the_service_is_down);
 }
 
 CHECK_MAIN(add_tests)
