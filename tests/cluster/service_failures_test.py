@@ -1,6 +1,5 @@
 """No request and no edit of a service halts its cluster, and the doctor names each cause."""
 
-import glob
 import json
 import os
 import pathlib
@@ -9,6 +8,7 @@ import unittest
 from typing import Any
 
 from harness import DEADLINE, Answer, Node, Writer, freeze_process, wait_for
+from processes import list_children
 from seats import SeatsTest, propose, propose_lines, query, write_program
 from shop import read_findings
 
@@ -52,10 +52,8 @@ class Repeater(Writer):
 
 
 def find_program(node: Node) -> int:
-    """Waits for the process of the node's program, and returns its ID."""
-    def list_children() -> list[str]:
-        return [child for path in glob.glob(f"/proc/{node.process.pid}/task/*/children") for child in pathlib.Path(path).read_text("ascii").split()]
-    return int(wait_for(list_children, "the program runs")[0])
+    """Returns the ID of the oldest process of the node's program. Until one restarts, that is the process of commands."""
+    return int(wait_for(lambda: list_children(node.process), "the program runs")[0])
 
 
 def has_ended(pid: int) -> bool:
@@ -167,9 +165,10 @@ class FailureTest(SeatsTest):
             if exits:
                 self.assertEqual(propose(node, "fail", how="exit").status, 422)
             self.result_of(query(node, "sizes"))
-            pid = find_program(node)
+            pids = list_children(node.process)
+            self.assertEqual(len(pids), 2)
             node.kill()
-            wait_for(lambda pid=pid: has_ended(pid), "the program has ended")
+            wait_for(lambda pids=pids: all(map(has_ended, pids)), "the program has ended")
 
     def test_faulty_edit_on_one_node_after_another(self) -> None:
         cluster = self.start_seats()
