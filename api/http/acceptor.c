@@ -330,6 +330,29 @@ static bool peek_protocol(const struct accepted_connection *accepted, enum proto
     return true;
 }
 
+/* Hands a pending connection over if its protocol is known by now. Closes it if the client has left, or if `ended` is set:
+ * it can send no more. Returns false if the connection stays pending. */
+static bool resolve_pending(struct acceptor *acceptor, struct pending *pending, bool ended) {
+    enum protocol protocol;
+    if (!peek_protocol(&pending->accepted, &protocol) || (protocol == PROTOCOL_UNDECIDED && ended)) {
+        close_pending(acceptor, pending);
+        return true;
+    }
+    if (protocol == PROTOCOL_UNDECIDED) {
+        return false;
+    }
+    struct accepted_connection accepted = pending->accepted;
+    (void)epoll_ctl(acceptor->events, EPOLL_CTL_DEL, accepted.descriptor, NULL);
+    remove_pending(acceptor, pending);
+    hand_over(acceptor, &accepted, protocol);
+    return true;
+}
+
+/* Returns true if the oldest pending connection was not idle, and has left the queue. */
+static bool resolve_oldest_pending(struct acceptor *acceptor) {
+    return acceptor->first != NULL && resolve_pending(acceptor, acceptor->first, false);
+}
+
 /* Queues a connection until more bytes arrive. Uses edge-triggered epoll, because the peeked bytes stay in the socket and
  * keep it readable. */
 static void add_pending(struct acceptor *acceptor, const struct accepted_connection *accepted, uint64_t now_ms) {
@@ -340,7 +363,7 @@ static void add_pending(struct acceptor *acceptor, const struct accepted_connect
     struct epoll_event event = {.events = EPOLLIN | EPOLLRDHUP | EPOLLET, .data.ptr = pending};
     if (epoll_ctl(acceptor->events, EPOLL_CTL_ADD, accepted->descriptor, &event) != 0) {
         close_pending(acceptor, pending);
-    } else if (acceptor->count > acceptor->options.pending_max) {
+    } else if (acceptor->count > acceptor->options.pending_max && !resolve_oldest_pending(acceptor)) {
         close_oldest_pending(acceptor);
     }
 }
@@ -366,6 +389,9 @@ static bool accept_one(struct acceptor *acceptor, struct accepted_connection *ou
     bool has_capacity = acceptor->options.has_capacity(acceptor->options.context);
     if (!has_capacity && acceptor->count <= acceptor->hello_count) {
         pause_listening(acceptor, LIMIT_FILE_DESCRIPTORS, now_ms);
+        return false;
+    }
+    if (!has_capacity && resolve_oldest_pending(acceptor)) {
         return false;
     }
     out_accepted->address_size = sizeof out_accepted->address;
@@ -394,22 +420,6 @@ static void accept_some(struct acceptor *acceptor, size_t limit, uint64_t now_ms
     }
 }
 
-/* Retries the detection after a pending connection has received bytes or a hang-up. */
-static void on_pending_readable(struct acceptor *acceptor, struct pending *pending, bool ended) {
-    enum protocol protocol;
-    if (!peek_protocol(&pending->accepted, &protocol) || (protocol == PROTOCOL_UNDECIDED && ended)) {
-        close_pending(acceptor, pending);
-        return;
-    }
-    if (protocol == PROTOCOL_UNDECIDED) {
-        return;
-    }
-    struct accepted_connection accepted = pending->accepted;
-    (void)epoll_ctl(acceptor->events, EPOLL_CTL_DEL, accepted.descriptor, NULL);
-    remove_pending(acceptor, pending);
-    hand_over(acceptor, &accepted, protocol);
-}
-
 void acceptor_run(struct acceptor *acceptor, uint64_t now_ms) {
     if (acceptor->events < 0) {
         return;
@@ -431,7 +441,7 @@ void acceptor_run(struct acceptor *acceptor, uint64_t now_ms) {
     for (int i = 0; i < count; i++) {
         struct pending *pending = events[i].data.ptr;
         if (pending != NULL) {
-            on_pending_readable(acceptor, pending, (events[i].events & EPOLLRDHUP) != 0);
+            (void)resolve_pending(acceptor, pending, (events[i].events & EPOLLRDHUP) != 0);
         }
         can_accept = can_accept || pending == NULL;
     }

@@ -1,6 +1,6 @@
 /* Accepts connections, detects each one's protocol from its first bytes without consuming them, and hands it to the
  * matching server. A connection that has sent too few bytes stays pending for at most CONNECTIONS_HEAD_MS. Beyond
- * `pending_max` pending connections, the oldest is closed.
+ * `pending_max` pending connections, the oldest is closed, unless its request has arrived by then.
  *
  * A connection that has sent a TLS ClientHello waits in a queue, because libmicrohttpd runs all of its handshakes without
  * yielding. Each run hands over only a few. The queue never waits for a handshake to end, so a stalled one blocks no other.

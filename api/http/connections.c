@@ -19,7 +19,10 @@
 #include <unistd.h>
 
 /* Sweeps are no closer together than this: deadlines are seconds. */
-enum { SWEEP_MS = 100, EVENTS_AT_ONCE = 64, FRESH_MS = 1000 };
+enum { SWEEP_MS = 100, EVENTS_AT_ONCE = 64 };
+/* Most evictions that wait for requests to be read and served. It exceeds what the acceptor adds in one run, and keeps a
+ * client that never stops sending from suspending the limit. */
+enum { POSTPONED_MAX = 512 };
 
 bool connections_open(struct connections *connections, struct api *api, const struct connections_events *events) {
     *connections = (struct connections){.api = api, .events = events, .next_sweep_ms = UINT64_MAX, .next_ticket = 1};
@@ -169,7 +172,23 @@ static struct connection *find_quietest(struct connections *connections, struct 
 
 /* Returns true if the connection, or its request, is so young that it may be a probe. */
 static bool is_fresh(const struct connection *connection) {
-    return (connection->busy || !connection->used) && connection->all->api->now_ms < connection->quiet_since_ms + FRESH_MS;
+    return (connection->busy || !connection->used) &&
+           connection->all->api->now_ms < connection->quiet_since_ms + CONNECTIONS_FRESH_MS;
+}
+
+static size_t count_bytes(const struct connection *connection) {
+    int count = 0;
+    return ioctl(connection->descriptor, FIONREAD, &count) == 0 && count > 0 ? (size_t)count : 0;
+}
+
+static bool has_bytes(const struct connection *connection) {
+    return count_bytes(connection) > 0;
+}
+
+/* Returns true if the connection only seems idle, because the library has not yet read the header that has arrived. */
+static bool has_unread_request(const struct connection *connection) {
+    const enum request_stage stage = connection->request.stage;
+    return (stage == REQUEST_NONE || stage == REQUEST_TARGET) && has_bytes(connection);
 }
 
 /* Returns the resident memory of all connections. That of an HTTP/1 connection is first touched by a request, and is freed
@@ -209,17 +228,27 @@ void connections_free_memory(struct connections *connections) {
     struct connection *victim;
     while (account->excess > 0 && account->used - account->responses > account->size / 2 &&
            (capacity_exceeds_reserve(connections) || account->used > account->size) &&
-           (victim = find_quietest(connections, &connections->idle)) != NULL && !is_fresh(victim)) {
+           (victim = find_quietest(connections, &connections->idle)) != NULL && !is_fresh(victim) &&
+           !has_unread_request(victim)) {
         api_record_limit(connections->api, LIMIT_IDLE_CONNECTIONS);
         connections_shut(victim);
     }
 }
 
-void connections_make_room(struct connections *connections, int descriptor) {
+/* Returns true if the connection has arrived with a burst that may still end by itself, and descriptors are free.
+ * `connection` may be NULL. */
+static bool is_in_burst(const struct connections *connections, const struct connection *connection) {
+    const struct capacity *capacity = &connections->capacity;
+    return connections->postponed > 0 && connection != NULL && is_fresh(connection) &&
+           capacity_used(connections) + (2 * capacity->reserve) < capacity->sockets;
+}
+
+/* Closes one connection if there are too many. With `may_wait`, returns false instead if it is too early to choose. */
+static bool try_make_room(struct connections *connections, int descriptor, bool may_wait) {
     size_t maximum = capacity_limit(connections);
     size_t open = capacity_used(connections);
     if (open <= maximum) {
-        return;
+        return true;
     }
     struct connection *lock = find_quietest(connections, &connections->locks);
     struct connection *victim =
@@ -228,14 +257,33 @@ void connections_make_room(struct connections *connections, int descriptor) {
      * exceed the limit for that moment, and the account bounds them. */
     bool sockets_fit = open <= maximum + connections->multiplexed && open < (size_t)1 << (CONNECTIONS_SLOT_BITS - 1);
     if (victim != NULL && is_fresh(victim) && victim->descriptor != descriptor && sockets_fit) {
-        return;
+        return true;
+    }
+    if (victim != NULL && may_wait && (is_in_burst(connections, victim) || has_unread_request(victim))) {
+        return false;
     }
     if (victim == NULL && open > 2 * connections->api->options.limits.connections_max) {
+        if (may_wait && is_in_burst(connections, connections->served.last)) {
+            return false;
+        }
         victim = find_quietest(connections, &connections->served);
     }
     if (victim != NULL) {
         api_record_limit(connections->api, is_served(victim) ? LIMIT_CONNECTIONS : LIMIT_IDLE_CONNECTIONS);
         connections_shut(victim);
+    }
+    return true;
+}
+
+void connections_make_room(struct connections *connections, int descriptor) {
+    connections->postponed += try_make_room(connections, descriptor, connections->postponed < POSTPONED_MAX) ? 0 : 1;
+}
+
+void connections_evict_postponed(struct connections *connections) {
+    /* Without descriptors, no connection arrives that would reach POSTPONED_MAX. */
+    while (connections->postponed > 0 &&
+           try_make_room(connections, -1, capacity_used(connections) < connections->capacity.sockets)) {
+        connections->postponed--;
     }
 }
 
@@ -382,15 +430,6 @@ void connections_add_time(struct connection *connection, uint64_t bytes, uint64_
 
 void connections_set_no_deadline(struct connection *connection) {
     connection->deadline_ms = UINT64_MAX;
-}
-
-static size_t count_bytes(const struct connection *connection) {
-    int count = 0;
-    return ioctl(connection->descriptor, FIONREAD, &count) == 0 && count > 0 ? (size_t)count : 0;
-}
-
-static bool has_bytes(const struct connection *connection) {
-    return count_bytes(connection) > 0;
 }
 
 /* The library has read nothing since this was last asked, though there is something. */

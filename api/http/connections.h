@@ -25,6 +25,7 @@ enum {
     CONNECTIONS_FAREWELL_MS = 1000,  /* For the answer to a client that has closed its side. */
     CONNECTIONS_DRAIN_MS = 250,      /* When no more are taken: for a request that is on its way. */
     CONNECTIONS_WRITER_MS = 100,     /* A client that pauses for this long no longer counts as writing. */
+    CONNECTIONS_FRESH_MS = 1000,     /* A connection or request that is younger may be a probe. */
     CONNECTIONS_SLOT_BITS = 20
 };
 
@@ -119,6 +120,7 @@ struct connections {
     size_t draining;
     size_t suspended;
     size_t held;
+    size_t postponed;           /* Evictions that wait until the library has read a request. */
     struct lingering lingering; /* Those that are none any more, but for their clients. */
     bool woken;                 /* Some have more to do since the library ran last: it must run again at once. */
     bool ending;                /* The server accepts no more requests, not even those that have arrived. */
@@ -141,8 +143,11 @@ void connections_close(struct connections *connections);
 /* Records the kind of listener for connections_add, which libmicrohttpd calls later and with only the descriptor. */
 void connections_expect(struct connections *connections, int descriptor, enum listener_kind listener);
 /* Makes room for a new connection, whose socket is `descriptor`. Beyond capacity_limit, closes the connection that has been
- * idle longest, or the one with the oldest request if far too many are busy. Never closes a peer's, or a stream. */
+ * idle longest, or the one with the oldest request if far too many are busy. Never closes a peer's, or a stream. If the
+ * idle one has an unread request, postpones the choice. */
 void connections_make_room(struct connections *connections, int descriptor);
+/* Closes the connections whose eviction was postponed. Call it when the library has run. */
+void connections_evict_postponed(struct connections *connections);
 /* Adds a connection that was accepted. */
 struct connection *connections_add(struct connections *connections, struct MHD_Connection *mhd, int descriptor);
 /* Adds a request by HTTP/2, which counts toward the same limit. `descriptor` stays the transport's. */

@@ -407,6 +407,7 @@ void http_run(struct http *http, unsigned ready) {
         http->connections.vain++;
         run_library(http);
     } while (++rounds < ROUNDS_MAX && run_again_ms(http, http->ran_ms) == 0 && now_us(CLOCK_BOOTTIME) < end_us);
+    connections_evict_postponed(&http->connections);
     if (http->connections.vain >= VAIN_ROUNDS_MAX) {
         connections_end_stuck(&http->connections);
     }

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum { ACCEPTED_MAX = 8 };
+enum { ACCEPTED_MAX = 80 };
 
 /* An acceptor on a loopback port, and the connections that it has handed over. */
 static struct {
@@ -139,6 +139,34 @@ START_TEST(pending_connection_is_closed_on_timeout_or_for_a_newer_one) {
     for (size_t i = 0; i < 4; i++) {
         close(clients[i]);
     }
+    tear_down();
+}
+END_TEST
+
+/* More requests arrive than one run handles, and that of the oldest connection comes last. The limit on pending connections
+ * or that on all connections is reached. */
+START_TEST(pending_connection_with_an_unread_request_is_not_closed_for_a_newer_one) {
+    enum { PENDING = 70 };
+    set_up(PENDING);
+    int clients[PENDING];
+    for (size_t i = 0; i < PENDING; i++) {
+        clients[i] = connect_and_send("");
+        acceptor_run(fixture.acceptor, fixture.now_ms);
+    }
+    run_acceptor();
+    fixture.capacity = _i == 0 ? ACCEPTED_MAX : PENDING;
+    const int newer = connect_and_send("");
+    for (size_t i = PENDING - 1; i > 0; i--) {
+        ck_assert_int_eq(send(clients[i], "P", 1, 0), 1); /* It may begin the preface of HTTP/2. */
+    }
+    ck_assert_int_eq(send(clients[0], "GET /", 5, 0), 5);
+    run_acceptor();
+    ck_assert_uint_eq(fixture.count, 1);
+    ck_assert(!is_closed(clients[0]));
+    for (size_t i = 0; i < PENDING; i++) {
+        close(clients[i]);
+    }
+    close(newer);
     tear_down();
 }
 END_TEST
@@ -295,6 +323,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, waiting_handshakes_displace_no_pending_connection);
     tcase_add_test(tcase, detected_connection_is_handed_over_unread);
     tcase_add_test(tcase, pending_connection_is_closed_on_timeout_or_for_a_newer_one);
+    tcase_add_loop_test(tcase, pending_connection_with_an_unread_request_is_not_closed_for_a_newer_one, 0, 2);
     tcase_add_test(tcase, without_capacity_accepting_pauses);
     tcase_add_test(tcase, reject_new_still_accepts_the_backlog);
     tcase_add_test(tcase, close_hands_over_pending_and_backlogged_connections);

@@ -426,6 +426,95 @@ START_TEST(beyond_the_limit_the_longest_idle_client_goes) {
 }
 END_TEST
 
+static void check_healthy(struct harness *harness, int client) {
+    struct reply reply = client_read(harness, client);
+    check_reply(&reply, 200, "{\"status\":\"ok\"}");
+}
+
+/* Sends a request without running the server. */
+static void send_unseen(int client) {
+    ck_assert_int_eq(send(client, HEALTH, strlen(HEALTH), 0), (ssize_t)strlen(HEALTH));
+}
+
+START_TEST(burst_beyond_the_limit_is_read_before_any_of_it_is_closed) {
+    enum { MAXIMUM = 3, CLIENTS = 100 };
+    struct harness *harness = harness_create();
+    harness->options.limits.connections_max = MAXIMUM;
+    harness_start(harness);
+    int clients[CLIENTS];
+    for (int i = 0; i < CLIENTS; i++) {
+        clients[i] = client_open(harness);
+        send_unseen(clients[i]);
+    }
+    for (int i = 0; i < CLIENTS; i++) {
+        check_healthy(harness, clients[i]);
+    }
+    settle(harness);
+    ck_assert_uint_eq(capacity_used(http_connections(harness->api->http)), MAXIMUM);
+    for (int i = 0; i < CLIENTS; i++) {
+        close(clients[i]);
+    }
+    harness_end(harness);
+}
+END_TEST
+
+/* The writes of a burst get a moment to finish. With `_i` they take longer, and the limit applies again. */
+START_TEST(burst_of_writes_is_closed_only_if_it_lasts) {
+    enum { MAXIMUM = 3, CLIENTS = 100 };
+    static const char request[] = "POST /v1/propose HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\n1";
+    struct harness *harness = harness_create();
+    harness->options.limits.connections_max = MAXIMUM;
+    harness_start(harness);
+    harness->node->hold = true;
+    int clients[CLIENTS];
+    for (int i = 0; i < CLIENTS; i++) {
+        clients[i] = client_open(harness);
+        ck_assert_int_eq(send(clients[i], request, sizeof request - 1, 0), sizeof request - 1);
+    }
+    harness_until_calls(harness, CLIENTS);
+    const int probe = client_open(harness); /* It needs a second round trip, as in a TLS handshake. */
+    ck_assert(client_send_text(harness, probe, "GET /healthz HTTP/1.1\r\n"));
+    settle(harness);
+    ck_assert(exchange(harness, probe, "Host: localhost\r\n\r\n"));
+    close(probe);
+    harness->now_ms += _i == 0 ? CONNECTIONS_FRESH_MS - 1 : CONNECTIONS_FRESH_MS;
+    settle(harness);
+    harness->node->hold = false;
+    unsigned served = 0;
+    for (int i = 0; i < CLIENTS; i++) {
+        struct reply reply = client_read(harness, clients[i]);
+        served += reply.status == 200 ? 1 : 0;
+        reply_free(&reply);
+        close(clients[i]);
+    }
+    ck_assert_uint_eq(served, _i == 0 ? CLIENTS : 2 * MAXIMUM);
+    harness_end(harness);
+}
+END_TEST
+
+START_TEST(kept_connection_with_an_unread_request_is_not_idle) {
+    struct harness *harness = harness_create();
+    harness->options.limits.connections_max = 2;
+    harness_start(harness);
+    int clients[3];
+    for (int i = 0; i < 2; i++) {
+        clients[i] = client_open(harness);
+        ck_assert(exchange(harness, clients[i], HEALTH));
+        harness->now_ms += 1000;
+    }
+    clients[2] = client_open(harness);
+    send_unseen(clients[2]);
+    send_unseen(clients[0]);
+    check_healthy(harness, clients[0]);
+    check_healthy(harness, clients[2]);
+    ck_assert(client_sees_end(harness, clients[1]));
+    for (int i = 0; i < 3; i++) {
+        close(clients[i]);
+    }
+    harness_end(harness);
+}
+END_TEST
+
 /* Requests that are refused, whose bodies come slowly, are no reason to close who has not come to its request yet. */
 START_TEST(beyond_the_limit_who_is_refused_goes_before_newcomers) {
     struct harness *harness = harness_create();
@@ -693,6 +782,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, a_client_that_only_has_nothing_more_to_say_gets_its_answer, 0,
                         (int)(sizeof half_closed / sizeof *half_closed));
     tcase_add_test(tcase, beyond_the_limit_the_longest_idle_client_goes);
+    tcase_add_test(tcase, burst_beyond_the_limit_is_read_before_any_of_it_is_closed);
+    tcase_add_loop_test(tcase, burst_of_writes_is_closed_only_if_it_lasts, 0, 2);
+    tcase_add_test(tcase, kept_connection_with_an_unread_request_is_not_idle);
     tcase_add_test(tcase, beyond_the_limit_who_is_refused_goes_before_newcomers);
     tcase_add_test(tcase, each_kept_connection_that_a_peer_closes_is_reported);
     tcase_add_test(tcase, a_connection_for_one_request_says_nothing_of_the_peer);
