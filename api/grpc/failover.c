@@ -26,7 +26,8 @@ enum {
  * flight have arrived. The final GOAWAY names the last call that was processed.
  *
  * A call that had no effect can be refused: the final GOAWAY leaves it out, or it is reset with REFUSED_STREAM. gRPC
- * libraries then repeat it once on another connection, even if it is a write. */
+ * libraries then repeat it once on another connection, even if it is a write. So no other call may be reported in either
+ * way, whether this module or nghttp2 has created the frame. session.c checks that before each frame is sent. */
 static const uint8_t notice_ping[8] = "draining";
 
 void grpc_connection_drain(struct grpc_connection *connection, enum grpc_drain_step step, const char *reason) {
@@ -72,6 +73,17 @@ static int32_t find_last_processed(const struct grpc_connection *connection) {
     return last;
 }
 
+bool grpc_connection_disowns_call(const struct grpc_connection *connection, const nghttp2_frame *frame) {
+    if (frame->hd.type == NGHTTP2_GOAWAY) {
+        return frame->goaway.last_stream_id < find_last_processed(connection);
+    }
+    if (frame->hd.type == NGHTTP2_RST_STREAM && frame->rst_stream.error_code == NGHTTP2_REFUSED_STREAM) {
+        const struct grpc_stream *stream = nghttp2_session_get_stream_user_data(connection->session, frame->hd.stream_id);
+        return stream != NULL && !stream->refused;
+    }
+    return false;
+}
+
 bool grpc_connection_submit_goaway(struct grpc_connection *connection) {
     struct grpc_drain *drain = &connection->drain;
     if (drain->wanted <= drain->sent) {
@@ -85,7 +97,8 @@ bool grpc_connection_submit_goaway(struct grpc_connection *connection) {
     } else {
         drain->wanted = GRPC_DRAIN_FINAL;
         drain->last_id = find_last_processed(connection);
-        nghttp2_submit_goaway(connection->session, NGHTTP2_FLAG_NONE, drain->last_id, NGHTTP2_NO_ERROR,
+        nghttp2_submit_goaway(connection->session, NGHTTP2_FLAG_NONE, drain->last_id,
+                              connection->too_many_pings ? NGHTTP2_ENHANCE_YOUR_CALM : NGHTTP2_NO_ERROR,
                               (const uint8_t *)drain->reason, strlen(drain->reason));
     }
     drain->sent = drain->wanted;

@@ -18,9 +18,8 @@
 #include <unistd.h>
 
 enum {
-    ACKS_MAX = 2 * GRPC_INPUT_BYTES / 9, /* Most acknowledgements that a client can cause before the next write. */
-    WRITES_AT_ONCE = 8,                  /* Limits one turn, because other connections wait for theirs. */
-    SWEEP_MS = 50,                       /* Minimum interval between sweeps. */
+    WRITES_AT_ONCE = 8, /* Limits one turn, because other connections wait for theirs. */
+    SWEEP_MS = 50,      /* Minimum interval between sweeps. */
     EVENTS_AT_ONCE = 64,
     CANCEL_WORK = 128,            /* Units of work to cancel a call. */
     CONNECTION_BYTES = 16 * 1024, /* Memory of an idle connection, here and in nghttp2. */
@@ -53,6 +52,27 @@ static void unschedule_connection(struct grpc_connection *connection) {
     *(previous != NULL ? &previous->next_busy : &connection->queue->first) = next;
     *(next != NULL ? &next->previous_busy : &connection->queue->last) = previous;
     connection->queue = NULL;
+}
+
+/* Polls the sockets, and wakes the connections that have events. Returns false if there were none. */
+static bool poll_events(const struct grpc *grpc) {
+    struct epoll_event events[EVENTS_AT_ONCE];
+    int count;
+    bool any = false;
+    do {
+        count = epoll_wait(grpc->events, events, EVENTS_AT_ONCE, 0);
+        for (int i = 0; i < count; i++) {
+            struct grpc_connection *connection = events[i].data.ptr;
+            uint32_t ends = events[i].events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR);
+            struct grpc_channel *channel = &connection->channel;
+            channel->hung_up = channel->hung_up || ends != 0;
+            channel->readable = channel->readable || ends != 0 || (events[i].events & EPOLLIN) != 0;
+            channel->writable = channel->writable || (events[i].events & EPOLLOUT) != 0;
+            grpc_connection_wake(connection);
+        }
+        any = any || count > 0;
+    } while (count == EVENTS_AT_ONCE);
+    return any;
 }
 
 void grpc_schedule_sweep(struct grpc *grpc, uint64_t at_ms) {
@@ -393,27 +413,60 @@ static struct grpc_connection *create_connection(struct grpc *grpc, int descript
     return connection;
 }
 
-/* Returns the longest silent connection that has no calls except anonymous ones, or NULL. Considers only connections whose
- * `established` equals the argument. */
-static struct grpc_connection *find_longest_idle(const struct grpc *grpc, bool established) {
+/* Returns true if the connection is so young that its first call, perhaps a probe, may be on its way or in progress. */
+static bool is_fresh(const struct grpc_connection *connection) {
+    return connection->drain.last_closed_id == 0 &&
+           connection->grpc->api->now_ms < connection->begun_ms + CONNECTIONS_FRESH_MS;
+}
+
+static size_t count_fresh(const struct grpc *grpc) {
+    size_t count = 0;
+    for (const struct grpc_connection *at = grpc->connections; at != NULL; at = at->next) {
+        count += at->authenticated_streams == 0 && is_fresh(at) ? 1 : 0;
+    }
+    return count;
+}
+
+/* Returns true if the connection has no calls except anonymous ones, and no input that its next turn will read. Input does
+ * not count if the client has never had a role: it could otherwise keep its place by sending. */
+static bool is_idle(const struct grpc_connection *connection) {
+    const bool has_input = connection->channel.readable && !connection->channel.hung_up && connection->backlog == NULL;
+    return connection->authenticated_streams == 0 && !(connection->authenticated && has_input);
+}
+
+/* Returns the idle connection that has been silent longest, preferably one that has sent no frame, or NULL. */
+static struct grpc_connection *find_longest_idle(const struct grpc *grpc, bool spares_fresh) {
+    (void)poll_events(grpc); /* Updates `readable`. */
     struct grpc_connection *found = NULL;
     for (struct grpc_connection *at = grpc->connections; at != NULL; at = at->next) {
-        if (at->established == established && at->authenticated_streams == 0 &&
-            (found == NULL || at->received_ms < found->received_ms)) {
+        if (!is_idle(at) || (spares_fresh && is_fresh(at))) {
+            continue;
+        }
+        if (found == NULL ||
+            (at->established != found->established ? !at->established : at->received_ms < found->received_ms)) {
             found = at;
         }
     }
     return found;
 }
 
-/* Closes an idle connection if the limit is reached. Returns false if the limit is reached and none is idle. */
-static bool make_space(struct grpc *grpc) {
+static bool is_full(const struct grpc *grpc) {
     const struct connections *connections = http_connections(grpc->api->http);
-    if (grpc->api->grpc_connections < connections->capacity.http2 && capacity_admits_lasting(connections)) {
+    return grpc->api->grpc_connections >= connections->capacity.http2 || !capacity_admits_lasting(connections);
+}
+
+bool grpc_has_space(const struct grpc *grpc) {
+    return !is_full(grpc) || find_longest_idle(grpc, true) != NULL;
+}
+
+/* Closes an idle connection if the limit is reached. Returns false if the limit is reached and none is idle. Spares fresh
+ * connections only while they are few, so that a flood of them keeps no client out. */
+static bool make_space(struct grpc *grpc) {
+    if (!is_full(grpc)) {
         return true;
     }
-    struct grpc_connection *victim = find_longest_idle(grpc, false);
-    victim = victim != NULL ? victim : find_longest_idle(grpc, true);
+    const size_t reserve = http_connections(grpc->api->http)->capacity.reserve;
+    struct grpc_connection *victim = find_longest_idle(grpc, count_fresh(grpc) <= reserve);
     api_record_limit(grpc->api, victim != NULL ? LIMIT_IDLE_CONNECTIONS : LIMIT_CONNECTIONS);
     if (victim != NULL) {
         if (!victim->channel.handshaking) {
@@ -446,27 +499,6 @@ void grpc_add_connection(struct grpc *grpc, const struct accepted_connection *ac
 }
 
 /* -- One run of the server -- */
-
-/* Polls the sockets, and wakes the connections that have events. Returns false if there were none. */
-static bool poll_events(const struct grpc *grpc) {
-    struct epoll_event events[EVENTS_AT_ONCE];
-    int count;
-    bool any = false;
-    do {
-        count = epoll_wait(grpc->events, events, EVENTS_AT_ONCE, 0);
-        for (int i = 0; i < count; i++) {
-            struct grpc_connection *connection = events[i].data.ptr;
-            uint32_t ends = events[i].events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR);
-            struct grpc_channel *channel = &connection->channel;
-            channel->hung_up = channel->hung_up || ends != 0;
-            channel->readable = channel->readable || ends != 0 || (events[i].events & EPOLLIN) != 0;
-            channel->writable = channel->writable || (events[i].events & EPOLLOUT) != 0;
-            grpc_connection_wake(connection);
-        }
-        any = any || count > 0;
-    } while (count == EVENTS_AT_ONCE);
-    return any;
-}
 
 /* Gives one turn to each connection that is in the run queue now, until `end_us`. A connection with more work joins the end
  * of the queue again. */
@@ -506,16 +538,12 @@ struct grpc *grpc_create(struct api *api, grpc_find_method find) {
     grpc->next_sweep_ms = UINT64_MAX;
     grpc->events = epoll_create1(EPOLL_CLOEXEC);
     grpc->callbacks = grpc_session_callbacks();
-    if (grpc->events < 0 || grpc->callbacks == NULL || nghttp2_option_new(&grpc->options) != 0 ||
+    grpc->options = grpc_session_options();
+    if (grpc->events < 0 || grpc->callbacks == NULL || grpc->options == NULL ||
         ((api->options.tls != NULL || api->options.peer_tls != NULL) && !grpc_identity_open(&grpc->identity))) {
         grpc_destroy(grpc);
         return NULL;
     }
-    /* nghttp2's HTTP validation rejects an :authority with a scheme, which clients send. */
-    nghttp2_option_set_no_http_messaging(grpc->options, 1);
-    nghttp2_option_set_no_auto_window_update(grpc->options, 1);
-    nghttp2_option_set_no_closed_streams(grpc->options, 1);
-    nghttp2_option_set_max_outbound_ack(grpc->options, ACKS_MAX);
     return grpc;
 }
 

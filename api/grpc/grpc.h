@@ -4,8 +4,9 @@
  *
  * Once its first frame has arrived, a connection has no idle timeout: clients keep dozens that are silent for hours. The
  * server sends a PING to detect a dead client. At --max-connections, a new connection replaces the longest silent one that
- * has no authenticated call, preferably one that has sent no frame. If there is none, the new connection is closed, so that
- * its client tries another node. Admitting it only for requests would not do: a refused stream can end a watch for good.
+ * has neither an authenticated call nor unread input, preferably one that has sent no frame. If there is none, the new
+ * connection is closed, so that its client tries another node. Admitting it only for requests would not do: a refused
+ * stream can end a watch for good.
  *
  * Threads: only the reactor's thread may call these functions. */
 #ifndef RAFTD_API_GRPC_H
@@ -29,6 +30,11 @@ enum {
     GRPC_CERTIFICATE_DELAY_MS = 1000,  /* Delay of a connection with an invalid certificate, after such a one was closed. */
     GRPC_PINGS_MAX = 1000              /* Client PINGs per GRPC_SILENCE_MS with no HEADERS or DATA between them. */
 };
+
+/* Streams of a connection that may close before their response begins; each stream with a response offsets one. Beyond it,
+ * the connection is drained. A client may cancel all of its open calls at once, and any number of calls that have had a
+ * response, as etcd's Go client does in each KeepAliveOnce. */
+enum { GRPC_CANCELLED_MAX = 2 * GRPC_STREAMS_MAX };
 
 /* An anonymous call has no valid credentials, whether its method needs none or it is rejected. A call that is granted its
  * role because tokens are off or optional is not anonymous. Anonymous calls are charged to api->anonymous, and do not count
@@ -69,6 +75,8 @@ struct grpc *grpc_create(struct api *api, grpc_find_method find);
 /* Cancels every call and frees the server. Does nothing if `grpc` is NULL. */
 void grpc_destroy(struct grpc *grpc);
 
+/* Returns true if a new connection would find a free place, or that of an idle connection that is not new itself. */
+bool grpc_has_space(const struct grpc *grpc);
 /* Takes ownership of an accepted connection and serves it, with TLS if `secured` is set. */
 void grpc_add_connection(struct grpc *grpc, const struct accepted_connection *accepted, bool secured);
 

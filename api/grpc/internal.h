@@ -135,6 +135,7 @@ struct grpc_stream {
     bool half_closed;     /* The client has closed its side of the stream. */
     bool has_message;     /* At least one request message has arrived. */
     bool headers_sent;    /* The response headers have been submitted to nghttp2. */
+    bool responded;       /* nghttp2 has sent response headers. */
     bool deferred;        /* nghttp2 has paused the stream until there is more to send. */
     bool drained;         /* The stream is in the connection's `drained` list. */
     bool ended;           /* The call has ended; `code` and `text` follow the queued messages. */
@@ -232,6 +233,7 @@ struct grpc_connection {
     int32_t header_stream_id; /* The stream of the latest header block. */
     uint64_t ping_sent_ms;    /* When the server sent its PING; 0: bytes have arrived since. */
     unsigned pings;           /* Client PINGs in this period, since the last HEADERS or DATA in either direction. */
+    unsigned cancelled;       /* The count that GRPC_CANCELLED_MAX limits. */
     uint64_t pings_ms;        /* Start of the period in which `pings` is counted. */
 };
 
@@ -295,6 +297,8 @@ void grpc_schedule_sweep(struct grpc *grpc, uint64_t at_ms);
 void grpc_connection_drain(struct grpc_connection *connection, enum grpc_drain_step step, const char *reason);
 /* Submits the GOAWAY that is due, and returns true if there was one. Call it before writing. */
 bool grpc_connection_submit_goaway(struct grpc_connection *connection);
+/* Returns true if the frame would report a call as never processed, although the server has taken it and not refused it. */
+bool grpc_connection_disowns_call(const struct grpc_connection *connection, const nghttp2_frame *frame);
 /* Resets the refused calls that the final GOAWAY does not cover. nghttp2 closes the others when it sends that frame. */
 void grpc_connection_reset_refused(struct grpc_connection *connection);
 void grpc_connection_on_ping_ack(struct grpc_connection *connection, const uint8_t payload[8]);
@@ -313,10 +317,12 @@ void grpc_stream_check_repetition(struct grpc_stream *stream, const char *bytes,
 /* Refuses a call that is ending, if another node should serve it. Returns false if the call needs its status instead. */
 bool grpc_stream_try_refuse(struct grpc_stream *stream);
 
-/* -- session.c: nghttp2 callbacks -- */
+/* -- session.c: nghttp2's callbacks and options -- */
 
 /* Returns a new set of callbacks, or NULL if out of memory. */
 nghttp2_session_callbacks *grpc_session_callbacks(void);
+/* Returns a new set of options, or NULL if out of memory. */
+nghttp2_option *grpc_session_options(void);
 
 /* -- stream.c -- */
 

@@ -1,4 +1,5 @@
-/* The callbacks that libnghttp2 invokes while it reads and writes frames. None of them may free the connection. */
+/* The options of libnghttp2, and the callbacks that it invokes while it reads and writes frames. None of them may free the
+ * connection. README.md lists the frames that the library sends by itself. */
 #include "api/grpc/internal.h"
 
 #include "server/base/min_max.h"
@@ -18,7 +19,8 @@ static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame
     grpc_schedule_sweep(connection->grpc, connection->header_ms + GRPC_HANDSHAKE_MS);
     memset(&connection->headers, 0, offsetof(struct grpc_headers, path));
     header_list_reset(&connection->fields);
-    if (frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
+    /* nghttp2 delivers new streams until the final GOAWAY has left its queue, but that frame already leaves them out. */
+    if (frame->headers.cat == NGHTTP2_HCAT_REQUEST && connection->drain.sent != GRPC_DRAIN_FINAL) {
         nghttp2_session_set_stream_user_data(session, frame->hd.stream_id,
                                              grpc_stream_create(connection, frame->hd.stream_id));
     }
@@ -55,9 +57,8 @@ static void count_ping(struct grpc_connection *connection) {
     if (++connection->pings > GRPC_PINGS_MAX && !connection->too_many_pings) {
         api_record_limit(connection->grpc->api, LIMIT_PINGS);
         connection->too_many_pings = true;
-        nghttp2_submit_goaway(connection->session, NGHTTP2_FLAG_NONE,
-                              nghttp2_session_get_last_proc_stream_id(connection->session), NGHTTP2_ENHANCE_YOUR_CALM,
-                              (const uint8_t *)reason, sizeof reason - 1);
+        grpc_connection_drain(connection, GRPC_DRAIN_FINAL, reason);
+        (void)grpc_connection_submit_goaway(connection); /* The connection closes without waiting for calls. */
     }
 }
 
@@ -101,6 +102,17 @@ static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const ui
     return 0;
 }
 
+/* Drains a connection whose client keeps starting calls and resetting them, which evades the limit on open streams. */
+static void count_closed_stream(const struct grpc_stream *stream) {
+    struct grpc_connection *connection = stream->connection;
+    if (stream->responded) {
+        connection->cancelled -= connection->cancelled > 0 ? 1 : 0;
+    } else if (connection->drain.wanted == GRPC_DRAIN_NONE && ++connection->cancelled > GRPC_CANCELLED_MAX) {
+        api_record_limit(connection->grpc->api, LIMIT_CANCELLED_CALLS);
+        grpc_connection_drain(connection, GRPC_DRAIN_NOTICE, "grpc: too many cancelled calls");
+    }
+}
+
 static int on_close(nghttp2_session *session, int32_t id, uint32_t code, void *context) {
     (void)code;
     struct grpc_connection *connection = context;
@@ -109,6 +121,7 @@ static int on_close(nghttp2_session *session, int32_t id, uint32_t code, void *c
         connection->header_ms = 0; /* A stream that was reset for its headers never completes them. */
     }
     if (stream != NULL) {
+        count_closed_stream(stream);
         grpc_stream_destroy(stream);
     }
     return 0;
@@ -118,6 +131,24 @@ static int on_close(nghttp2_session *session, int32_t id, uint32_t code, void *c
 
 static bool has_output_space(const struct grpc *grpc) {
     return grpc->output_size < GRPC_OUTPUT_BYTES;
+}
+
+/* Closes the connection instead of sending a frame that would make the client repeat a call that may take effect. The
+ * outcome of the open calls is then unknown to the client. */
+static int on_before_send(nghttp2_session *session, const nghttp2_frame *frame, void *context) {
+    (void)session;
+    static const char line[] =
+        "closed an HTTP/2 connection, because libnghttp2 was about to report a call as not processed "
+        "that this node has taken";
+    const struct grpc_connection *connection = context;
+    if (!grpc_connection_disowns_call(connection, frame)) {
+        return 0;
+    }
+    struct api *api = connection->grpc->api;
+    if (log_limit_allow(&api->certificate_log, line, api->now_ms)) {
+        diagnostics_write(api->options.diagnostics, DIAGNOSTICS_WARNING, "raftd", "%s", line);
+    }
+    return NGHTTP2_ERR_CALLBACK_FAILURE;
 }
 
 static ssize_t on_send(nghttp2_session *session, const uint8_t *bytes, size_t size, int flags, void *context) {
@@ -153,21 +184,31 @@ static int on_send_data(nghttp2_session *session, nghttp2_frame *frame, const ui
     return 0;
 }
 
-/* Resets a stream whose response is complete if its client has not half-closed: the client could send forever. */
+/* Resets a stream whose response is complete if its client has not half-closed: the client could send forever. A request by
+ * HTTP may go on until its deadline, because libcurl 7.88 discards a response, such as 413, if a reset follows it. */
 static int on_sent(nghttp2_session *session, const nghttp2_frame *frame, void *context) {
     struct grpc_connection *connection = context;
     if (!is_headers_or_data(frame)) {
         return 0;
     }
     connection->pings = 0;
-    if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0) {
-        const struct grpc_stream *stream = find_stream(session, frame->hd.stream_id);
-        if (stream != NULL && !stream->half_closed) {
-            nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, frame->hd.stream_id, NGHTTP2_NO_ERROR);
-        }
+    struct grpc_stream *stream = find_stream(session, frame->hd.stream_id);
+    if (stream == NULL) {
+        return 0;
+    }
+    stream->responded = true;
+    if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) == 0 || stream->half_closed) {
+        return 0;
+    }
+    if (stream->http != NULL) {
+        grpc_stream_open_window(stream, true);
+    } else {
+        nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, frame->hd.stream_id, NGHTTP2_NO_ERROR);
     }
     return 0;
 }
+
+/* -- Setup -- */
 
 nghttp2_session_callbacks *grpc_session_callbacks(void) {
     nghttp2_session_callbacks *callbacks;
@@ -179,8 +220,28 @@ nghttp2_session_callbacks *grpc_session_callbacks(void) {
     nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
     nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_close);
+    nghttp2_session_callbacks_set_before_frame_send_callback(callbacks, on_before_send);
     nghttp2_session_callbacks_set_send_callback(callbacks, on_send);
     nghttp2_session_callbacks_set_send_data_callback(callbacks, on_send_data);
     nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, on_sent);
     return callbacks;
+}
+
+nghttp2_option *grpc_session_options(void) {
+    enum { ACKS_MAX = 2 * GRPC_INPUT_BYTES / 9 /* Most acknowledgements that a client can cause before the next write. */ };
+    nghttp2_option *options;
+    if (nghttp2_option_new(&options) != 0) {
+        return NULL;
+    }
+    /* nghttp2's HTTP validation rejects an :authority with a scheme, which clients send. */
+    nghttp2_option_set_no_http_messaging(options, 1);
+    nghttp2_option_set_no_auto_window_update(options, 1);
+    nghttp2_option_set_no_closed_streams(options, 1);
+    nghttp2_option_set_max_outbound_ack(options, ACKS_MAX);
+    /* Real clients exceed these rates, at which nghttp2 would end the connection. GRPC_CANCELLED_MAX stops a flood. */
+    nghttp2_option_set_stream_reset_rate_limit(options, UINT64_MAX, UINT64_MAX);
+#if NGHTTP2_VERSION_NUM >= 0x014300 /* 1.67 */
+    nghttp2_option_set_glitch_rate_limit(options, UINT64_MAX, UINT64_MAX);
+#endif
+    return options;
 }

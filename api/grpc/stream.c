@@ -181,8 +181,6 @@ static bool check_preconditions(struct grpc_stream *stream, const struct grpc_me
     const bool is_lasting = method != NULL && (grpc_method_is_stream(method) || method->blocks);
     if (stream->connection->drain.wanted != GRPC_DRAIN_NONE && method != NULL && grpc_method_is_stream(method)) {
         grpc_stream_refuse(stream, NULL);
-    } else if (stream->connection->too_many_pings) { /* GOAWAY reports this stream as not processed. */
-        grpc_stream_fail(stream, GRPC_UNAVAILABLE, "grpc: the connection is closing");
     } else if (!stream->anonymous && grpc->authenticated_streams > grpc_calls_limit(grpc->api, is_lasting)) {
         api_record_limit(grpc->api, LIMIT_OPEN_CALLS);
         grpc_stream_fail(stream, grpc_code_for_retry(method, GRPC_RESOURCE_EXHAUSTED), GRPC_TOO_MANY_REQUESTS);
@@ -204,11 +202,8 @@ void grpc_stream_await_message(struct grpc_stream *stream) {
 }
 
 static void begin_non_grpc(struct grpc_stream *stream, const struct grpc_method *method, bool has_body) {
-    const struct grpc_connection *connection = stream->connection;
     if (method != NULL) {
         grpc_stream_reject_non_grpc(stream);
-    } else if (connection->too_many_pings) { /* GOAWAY reports it as not processed. */
-        nghttp2_submit_rst_stream(connection->session, NGHTTP2_FLAG_NONE, stream->id, NGHTTP2_REFUSED_STREAM);
     } else {
         grpc_http_stream_begin(stream, has_body);
     }

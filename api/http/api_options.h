@@ -45,7 +45,7 @@ struct api_options {
     uint64_t learners_max;               /* Learners that MemberAdd allows at a time; 0: one. */
     size_t peer_bytes_max;               /* Bodies on /raft/: an AppendEntries or a forwarded batch with its framing. */
     bool joins;                          /* The node is configured to join an existing cluster. */
-    bool prefer_http2;                   /* Selects HTTP/2 for a client that offers both protocols, if gRPC is served. */
+    bool prefer_http2;                   /* Always selects HTTP/2 for a TLS client that offers both protocols. */
     bool audit_writes;                   /* --audit-writes. */
     const struct machine *machine;       /* api_select_machine sets it, and the four members below. */
     const struct user_source *users;     /* The users of a built-in state machine; NULL: it has none. */

@@ -91,11 +91,14 @@ bool library_read_head(struct request *request, const char *method, const char *
     return version == request->target_end + 1;
 }
 
-void library_on_log(void *api, const char *format, va_list arguments) {
+void library_on_log(void *context, const char *format, va_list arguments) {
+    struct api *api = context;
     static const char rejection[] = "Error processing request (HTTP response code is %u";
     unsigned status = strncmp(format, rejection, sizeof rejection - 1) == 0 ? va_arg(arguments, unsigned) : 0;
     if (status == 413 || status == 414 || status == 431) {
         api_record_limit(api, LIMIT_HEADER_BYTES);
+    } else if (status == 505) { /* The preface of HTTP/2. The log does not name the connection. */
+        api_record_limit(api, api->http1_cause);
     }
 }
 

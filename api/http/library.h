@@ -16,8 +16,9 @@ void library_drop_query(const char *target);
  * the target. */
 bool library_read_head(struct request *request, const char *method, const char *version);
 
-/* Counts the headers that the library rejects for their size, which it reports only in its log. `api` is a `struct api`. */
-void library_on_log(void *api, const char *format, va_list arguments);
+/* Counts the requests that the library rejects for the size of their header or for their HTTP version, which it reports
+ * only in its log. `context` is a `struct api`. */
+void library_on_log(void *context, const char *format, va_list arguments);
 
 /* Writes a small response directly to the socket, and closes the sending side. The library accepts no response in the
  * middle of a body. Frees the response's body. */

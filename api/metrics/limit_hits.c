@@ -91,6 +91,12 @@ static const struct limit_row rows[LIMIT_COUNT] = {
                         "check the new node and its network, and add it again"},
     [LIMIT_WORK] = {"work", "", LIMIT_OF_CLIENT, "a request would have visited too many keys in one step",
                     "split the txn, or narrow its ranges"},
+    [LIMIT_CANCELLED_CALLS] = {"cancelled_calls", "", LIMIT_OF_CLIENT,
+                               "a client cancelled most of its calls before their response, and had to reconnect",
+                               "look for a client whose timeout is too short"},
+    [LIMIT_HTTP_VERSION] = {"http_version", "--prefer-http2", LIMIT_OF_CLIENT,
+                            "a TLS client offered both h2 and http/1.1, got HTTP/1, and then sent HTTP/2",
+                            "start the nodes with --prefer-http2, or let the client offer only h2"},
 };
 
 const struct limit_row *limit_row_of(enum limit limit) {

@@ -51,8 +51,8 @@ def endless_headers():
 
 
 def rapid_reset():
-    """Starts calls and cancels them."""
-    return PREFACE, b"".join(range_call(stream) + frame(RST_STREAM, 0, stream, b"\0\0\0\x08") for stream in range(1, 20001, 2)), None
+    """Starts calls and cancels them, until the node drains the connection."""
+    return PREFACE, b"".join(range_call(stream) + frame(RST_STREAM, 0, stream, b"\0\0\0\x08") for stream in range(1, 50001, 2)), None
 
 
 class AbusiveClient(threading.Thread):

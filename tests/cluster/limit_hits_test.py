@@ -65,7 +65,7 @@ class LimitHits(ClusterTest):
             for line in re.findall(r"^\| (.*)\|$", "".join(tables), re.MULTILINE):
                 *cells, beyond, names = line.split("|")
                 for name in re.findall(r"`(\w+)`", names):
-                    listed.setdefault(name, set()).update(re.findall(r"--max-[a-z-]+", " ".join(cells)))
+                    listed.setdefault(name, set()).update(re.findall(r"--(?:max|prefer)-[a-z0-9-]+", " ".join(cells)))
                 if TURNS_AWAY.search(beyond) and line not in of_peers and not line.startswith(WITHOUT_A_NAME):
                     self.assertTrue(names.strip(), f"this limit has no name: {line}")
         self.assertEqual(listed, {name: set(options) for name, (_, options, _) in known.items()})

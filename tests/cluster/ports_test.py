@@ -4,8 +4,10 @@ import os
 import re
 import socket
 import ssl
+import subprocess
 import unittest
 
+from credentials import context_with
 from harness import RAFTD, wait_for
 from kubeadm import RSA, Authority, KubeadmTest, encode, request, run
 from permissions.transports import Http1, Http2
@@ -179,6 +181,73 @@ class OpenPortsTest(KubeadmTest):
                 exchange = connection.start("GET", "/raft/v1/status", headers, b"")
                 exchange.wait()
                 self.assertEqual(exchange.status(), status)
+
+
+class ProtocolTest(KubeadmTest):
+    """A client offers both protocols, as MinIO, curl and the kubelet do."""
+
+    @staticmethod
+    def offer_both(context):
+        context.set_alpn_protocols(["http/1.1", "h2"])
+        return context
+
+    def connect(self, kind, port, context):
+        connection = kind(port, context)
+        self.addCleanup(connection.socket.close)
+        return connection
+
+    def fetch_status(self, connection, path):
+        exchange = connection.start("GET", path, [], b"")
+        exchange.wait()
+        return exchange.status()
+
+    def send_preface(self, port, context):
+        """Speaks HTTP/2 whatever the node has selected, and returns the start of the response."""
+        connection = self.connect(Http1, port, context).socket
+        connection.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
+        return connection.recv(12)
+
+    def test_etcds_options_select_http_2_for_clients_until_the_node_is_full(self):
+        member = self.create_member(1)
+        member.environment["RAFTD_MAX_CONNECTIONS"] = "4"
+        self.start_cluster([member])
+        context = self.offer_both(self.authority.context(self.client_certificate))
+        peer = self.connect(Http1, member.peer_port, self.offer_both(self.authority.context(member.peer_certificate)))
+        self.assertNotEqual(peer.socket.selected_alpn_protocol(), "h2")
+        for _ in range(4):
+            watcher = self.connect(Http2, member.port, context)
+            self.assertEqual(watcher.socket.selected_alpn_protocol(), "h2")
+            self.assertEqual(self.fetch_status(watcher, "/readyz"), 200)
+            watch = watcher.start("GET", "/v1/kv/k?watch", [], b"")
+            while not watch.headers:
+                watcher.read()
+        probe = self.connect(Http1, member.port, context)
+        self.assertNotEqual(probe.socket.selected_alpn_protocol(), "h2")
+        self.assertEqual(self.fetch_status(probe, "/readyz"), 200)
+        self.assertNotIn("limit=connections", member.log())
+        self.assertEqual(self.send_preface(member.port, context), b"HTTP/1.1 505")
+        wait_for(lambda: "limit=connections" in member.log(), "the log names the limit")
+        self.assertNotIn("--prefer-http2", member.log())
+
+    def test_libcurl_reads_the_rejection_of_a_body_that_it_is_still_sending(self):
+        member, = self.start_cluster([self.create_member(1)])
+        certificate, key = self.client_certificate
+        command = [os.path.join(os.path.dirname(RAFTD), "raftctl"), "--endpoints", member.client_url, "--tls-ca", self.authority.file,
+                   "--tls-cert", certificate, "--tls-key", key, "put", "large"]
+        done = subprocess.run(command, input="x" * 9000000, capture_output=True, text=True, timeout=60, check=False)
+        self.assertIn("too_large", done.stderr)
+
+    def test_own_options_select_http_1_and_name_the_option_in_a_hint(self):
+        cluster = self.cluster(1, tls=True, extra=["--machine", "etcd"]).start()
+        node, context = cluster.nodes[0], self.offer_both(context_with(cluster.certificates))
+
+        def list_severities():
+            return [found["severity"] for found in node.ask("GET", "/v1/doctor").json()["findings"] if "--prefer-http2" in str(found)]
+        self.assertEqual(self.fetch_status(self.connect(Http1, node.port, context), "/healthz"), 200)
+        self.assertEqual(list_severities(), [])
+        self.assertEqual(self.send_preface(node.port, context), b"HTTP/1.1 505")
+        wait_for(lambda: "start the nodes with --prefer-http2" in node.log(), "the log names the option")
+        self.assertEqual(list_severities(), ["hint"])
 
 
 if __name__ == "__main__":

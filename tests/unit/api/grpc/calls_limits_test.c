@@ -1,5 +1,5 @@
 /* Tests the timeouts and resource limits for gRPC clients. */
-#include "api/grpc/grpc.h"
+#include "api/grpc/internal.h"
 #include "api/http/connections.h"
 #include "api/http/http.h"
 #include "tests/support/check_main.h"
@@ -215,32 +215,6 @@ START_TEST(unread_stream_is_reset) {
 }
 END_TEST
 
-START_TEST(reset_calls_are_all_cancelled) {
-    struct harness *harness = start_server();
-    struct caller *caller = caller_open(harness);
-    struct caller *other = caller_open(harness);
-    for (int i = 0; i < 20000 && !caller->ended; i++) {
-        struct call_reply *reply = caller_begin(caller, "/test.Echo/Silent", "", 0, true, NULL, NULL);
-        if (reply == NULL) {
-            break; /* The server has sent GOAWAY. */
-        }
-        caller_turn(caller);
-        nghttp2_submit_rst_stream(caller->session, NGHTTP2_FLAG_NONE, reply->id, NGHTTP2_CANCEL);
-        caller_turn(caller);
-        caller->count = 0;
-        if (i % 500 == 0) {
-            check_call(other, "/test.Echo/One", "hello", "0", "hello");
-        }
-    }
-    ck_assert_uint_ge(calls_seen.cancelled, 1000);
-    caller_turn(caller);
-    caller_turn(caller);
-    ck_assert_uint_eq(calls_seen.begun, calls_seen.cancelled + other->count);
-    caller_close(other);
-    stop_server(caller);
-}
-END_TEST
-
 START_TEST(calls_of_a_lost_connection_are_cancelled_in_slices) {
     enum { CALLS = 20 };
     struct harness *harness = start_server();
@@ -297,7 +271,171 @@ START_TEST(pings_between_calls_are_acknowledged_but_a_flood_gets_goaway) {
 }
 END_TEST
 
+/* -- Cancelled calls -- */
+
+enum { BATCH = 50 };
+
+/* Begins BATCH calls of a method, and cancels them once the server has handled their messages. They use the replies after
+ * those that are in use. */
+static void cancel_batch(struct caller *caller, const char *path, bool awaits_responses) {
+    const size_t first = caller->count;
+    const size_t messages = calls_seen.messages + BATCH;
+    for (size_t i = 0; i < BATCH; i++) {
+        ck_assert_ptr_nonnull(caller_begin(caller, path, "a", 1, false, NULL, NULL));
+    }
+    while (calls_seen.messages < messages) {
+        caller_turn(caller);
+        ck_assert(!caller->got_goaway);
+    }
+    for (size_t i = first; i < caller->count; i++) {
+        caller_await_bytes(caller, &caller->replies[i], awaits_responses ? 6 : 0);
+    }
+    for (size_t i = first; i < caller->count; i++) {
+        nghttp2_submit_rst_stream(caller->session, NGHTTP2_FLAG_NONE, caller->replies[i].id, NGHTTP2_CANCEL);
+    }
+    caller_turn(caller);
+    caller->count = first;
+}
+
+START_TEST(cancelled_calls_with_a_response_never_end_the_connection) {
+    struct caller *caller = caller_open(start_server());
+    for (size_t count = 0; count <= GRPC_CANCELLED_MAX; count += BATCH) {
+        cancel_batch(caller, "/test.Echo/Stream", true);
+    }
+    check_call(caller, "/test.Echo/One", "hello", "0", "hello");
+    ck_assert(!caller->got_goaway);
+    stop_server(caller);
+}
+END_TEST
+
+START_TEST(responses_offset_calls_that_are_cancelled_early) {
+    struct caller *caller = caller_open(start_server());
+    for (size_t count = 0; count < GRPC_CANCELLED_MAX; count += BATCH) {
+        cancel_batch(caller, "/test.Echo/Silent", false);
+    }
+    cancel_batch(caller, "/test.Echo/Stream", true);
+    cancel_batch(caller, "/test.Echo/Silent", false);
+    check_call(caller, "/test.Echo/One", "hello", "0", "hello");
+    ck_assert(!caller->got_goaway);
+    stop_server(caller);
+}
+END_TEST
+
+static bool got_final_goaway(const struct caller *caller) {
+    return caller->got_goaway && caller->goaway_id != INT32_MAX;
+}
+
+START_TEST(flood_of_cancelled_calls_drains_the_connection) {
+    struct caller *caller = caller_open(start_server());
+    for (size_t count = 0; count < GRPC_CANCELLED_MAX; count += BATCH) {
+        cancel_batch(caller, "/test.Echo/Silent", false);
+    }
+    const struct call_reply *last = caller_begin(caller, "/test.Echo/Silent", "a", 1, true, NULL, NULL);
+    caller_settle(caller);
+    ck_assert(!caller->got_goaway);
+    /* The write follows the reset that exceeds the limit. */
+    nghttp2_submit_rst_stream(caller->session, NGHTTP2_FLAG_NONE, last->id, NGHTTP2_CANCEL);
+    struct call_reply *write = caller_begin(caller, "/test.Echo/Write", "\"a\"", 3, true, NULL, NULL);
+    caller_until(caller, got_final_goaway);
+    ck_assert_int_eq(caller->goaway_id, write->id);
+    ck_assert_str_eq(caller->goaway_text, "grpc: too many cancelled calls");
+    ck_assert_uint_eq(calls_seen.cancelled, GRPC_CANCELLED_MAX + 1);
+    ck_assert_uint_eq(calls_seen.held_count, 1);
+    grpc_end(calls_seen.held[0], GRPC_OK, NULL);
+    caller_await(caller, write);
+    ck_assert_str_eq(write->status, "0");
+    check_limit_hits(caller->harness, LIMIT_CANCELLED_CALLS, 1);
+    stop_server(caller);
+}
+END_TEST
+
+/* The test queues the frame in the place of a library that does so by itself. */
+START_TEST(frame_that_disowns_a_taken_call_is_never_sent) {
+    struct caller *caller = caller_open(start_server());
+    struct call_reply *write = caller_begin(caller, "/test.Echo/Write", "\"a\"", 3, true, NULL, NULL);
+    caller_settle(caller);
+    ck_assert_uint_eq(calls_seen.held_count, 1);
+    struct grpc_connection *connection = caller->harness->api->grpc->connections;
+    if (_i == 0) {
+        nghttp2_submit_goaway(connection->session, NGHTTP2_FLAG_NONE, 0, NGHTTP2_INTERNAL_ERROR, NULL, 0);
+    } else {
+        nghttp2_submit_rst_stream(connection->session, NGHTTP2_FLAG_NONE, write->id, NGHTTP2_REFUSED_STREAM);
+    }
+    grpc_connection_wake(connection);
+    caller_await(caller, write);
+    ck_assert(caller->ended && !caller->got_goaway && !write->closed);
+    stop_server(caller);
+}
+END_TEST
+
 /* -- Connections -- */
+
+/* Sends the client's frames without running the server. */
+static void send_unseen(struct caller *caller) {
+    const uint8_t *bytes;
+    for (ssize_t size; (size = nghttp2_session_mem_send(caller->session, &bytes)) > 0;) {
+        ck_assert_int_eq(send(caller->client, bytes, (size_t)size, 0), size);
+    }
+}
+
+START_TEST(connection_with_an_unread_call_is_not_idle) {
+    struct harness *harness = calls_create();
+    harness->options.limits.connections_max = 2;
+    harness_start(harness);
+    struct caller *callers[2];
+    for (int i = 0; i < 2; i++) {
+        callers[i] = caller_open(harness);
+        check_call(callers[i], "/test.Echo/One", "hello", "0", "hello");
+        caller_settle(callers[i]);
+        harness->now_ms += 1000;
+    }
+    struct call_reply *reply = caller_begin(callers[0], "/test.Echo/One", "hello", 5, true, NULL, NULL);
+    send_unseen(callers[0]);
+    struct caller *third = caller_open(harness);
+    send_unseen(third);
+    caller_await(callers[0], reply);
+    ck_assert_str_eq(reply->status, "0");
+    caller_until(callers[1], got_goaway);
+    caller_close(callers[0]);
+    caller_close(callers[1]);
+    stop_server(third);
+}
+END_TEST
+
+START_TEST(new_connections_keep_their_place_while_they_are_few) {
+    enum { MAXIMUM = CAPACITY_RESERVE_PART }; /* The reserve is one connection. */
+    struct harness *harness = calls_create();
+    harness->options.limits.connections_max = MAXIMUM;
+    harness_start(harness);
+    struct caller *watchers[MAXIMUM - 1];
+    for (size_t i = 0; i < MAXIMUM - 1; i++) {
+        watchers[i] = caller_open(harness);
+        caller_await_bytes(watchers[i], caller_begin(watchers[i], "/test.Echo/Stream", "a", 1, false, NULL, NULL), 6);
+    }
+    struct caller *probe = caller_open(harness);
+    caller_settle(probe);
+    ck_assert(!grpc_has_space(harness->api->grpc));
+    struct caller *late = caller_open(harness);
+    caller_settle(late);
+    ck_assert(late->ended);
+    caller_close(late);
+    /* A second new connection exceeds the reserve, so the older one yields. */
+    caller_close(watchers[0]);
+    caller_settle(probe);
+    harness->now_ms++;
+    watchers[0] = caller_open(harness);
+    caller_settle(watchers[0]);
+    ck_assert(!probe->got_goaway);
+    late = caller_open(harness);
+    check_call(late, "/test.Echo/One", "hello", "0", "hello");
+    caller_until(probe, got_goaway);
+    for (size_t i = 0; i < MAXIMUM - 1; i++) {
+        caller_close(watchers[i]);
+    }
+    caller_close(probe);
+    stop_server(late);
+}
+END_TEST
 
 START_TEST(connection_beyond_the_limit_evicts_an_idle_one) {
     struct harness *harness = calls_create();
@@ -414,7 +552,12 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, header_timeout_applies_to_an_established_connection, 0, 2);
     tcase_add_loop_test(tcase, unread_large_responses_are_bounded, 0, 2);
     tcase_add_test(tcase, unread_stream_is_reset);
-    tcase_add_test(tcase, reset_calls_are_all_cancelled);
+    tcase_add_test(tcase, cancelled_calls_with_a_response_never_end_the_connection);
+    tcase_add_test(tcase, responses_offset_calls_that_are_cancelled_early);
+    tcase_add_test(tcase, flood_of_cancelled_calls_drains_the_connection);
+    tcase_add_loop_test(tcase, frame_that_disowns_a_taken_call_is_never_sent, 0, 2);
+    tcase_add_test(tcase, connection_with_an_unread_call_is_not_idle);
+    tcase_add_test(tcase, new_connections_keep_their_place_while_they_are_few);
     tcase_add_test(tcase, calls_of_a_lost_connection_are_cancelled_in_slices);
     tcase_add_test(tcase, pings_between_calls_are_acknowledged_but_a_flood_gets_goaway);
     tcase_add_test(tcase, connection_beyond_the_limit_evicts_an_idle_one);
