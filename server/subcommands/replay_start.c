@@ -57,7 +57,7 @@ static void add_older_start(struct plan *plan, const struct storage_snapshot *fi
     }
 }
 
-/* Adds the files that the node retains after a delete, if the request needs them. Returns false with a message. */
+/* Adds the files that the node retains for an undo, if the request needs them. Returns false with a message. */
 static bool find_undo_starts(struct plan *plan, const struct storage_snapshot *checkpoint) {
     const struct storage_snapshot *current = &plan->state.snapshot;
     struct snapshot_directory *directory;

@@ -174,6 +174,17 @@ class RecipeTest(ReplayTest):
         save_backup(node)
         self.assertGreater(len(replay_state(node, index - 1)), 16_000_000)
 
+    def test_few_deleted_rows_at_the_end_of_a_job_can_be_restored(self) -> None:
+        node = self.start_node("--machine", "sqlite")
+        commit(node, {"sql": "CREATE TABLE reports (id INTEGER PRIMARY KEY, text)"})
+        commit(node, {"sql": "CREATE TABLE users AS SELECT 'Ada Lovelace' AS name"})
+        for number in range(130):
+            commit(node, {"sql": "INSERT OR REPLACE INTO reports VALUES (?, ?)", "args": [number % 20, "x" * 800_000]})
+        index = commit(node, {"sql": "DELETE FROM users"})
+        wait_for(lambda: (node.status()["snapshot"] or {}).get("index", 0) >= index, "the idle node takes a snapshot")
+        node.stop()
+        self.assertTrue(b"Ada Lovelace" in replay_state(node, index - 1))
+
     def test_wait_ends_if_the_side_node_fails(self) -> None:
         start_side, wait = RECIPE_BLOCKS[4].splitlines()[:2]
         self.assertIn("undo.snapshot", self.run_script(self.start_node(), f"exec 2>&1\n{start_side}\n{wait}"))

@@ -76,9 +76,9 @@ static void snapshot(struct simulation *simulation) {
     if (node == NULL) {
         return;
     }
-    if (kind == 0) { /* The states of these runs are too small for a large delete. */
-        snapshots_request(node, SNAPSHOT_FOR_SHRUNK_STATE, SNAPSHOTS_STANDING);
-        TELL(simulation, "node %zu takes a snapshot as after a large delete", at + 1);
+    if (kind == 0) { /* The loads of these runs are too small to cause one. */
+        snapshots_request(node, SNAPSHOT_FOR_IDLENESS, SNAPSHOTS_STANDING);
+        TELL(simulation, "node %zu takes a snapshot as if it were idle", at + 1);
     } else if (kind == 1) {
         cluster_snapshot_with(simulation->cluster, at, true, NODE_TIMEOUT_DEFAULT_MS);
         TELL(simulation, "operator begins an endless download of a backup from node %zu", at + 1);

@@ -130,7 +130,7 @@ void retention_give_way(struct node *node) {
         retention_drop_backup(node);
     } else if (retention->undo.is_active) {
         diagnostics_write(node->io.diagnostics, DIAGNOSTICS_INFO, "snapshot",
-                          "the disk is short of space, so the last delete can no longer be undone");
+                          "the disk is short of space, so the commands before the last snapshot can no longer be undone");
         retention_end_undo(node);
     } else if (retention->backup.file.length != 0 && retention->backup.stage == BACKUP_UNVERIFIED) {
         begin_verification(node, &retention->backup);

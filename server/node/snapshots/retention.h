@@ -1,8 +1,8 @@
 /* The files that a node retains beside its snapshot and the usual log, so that `raftd replay` can undo recent commands:
  *
- * - The undo. If an idle node takes a snapshot after a delete, the store names it as usual, and the node starts from that
- * and sends it. The previous snapshot and the log since then stay for an hour. An empty file records that for a restart and
- * for the replay.
+ * - The undo. If an idle node takes a snapshot, the store names it as usual, and the node starts from that and sends it.
+ * The previous snapshot and the log since then stay for an hour. An empty file records that for a restart and for the
+ * replay.
  * - A backup. The store does not name it, because that would cut the log. It stays only while requests can use it.
  *
  * Both give way to writes, one at a time, and commands that do not fit wait for that (disk_space_defer). Removing a backup

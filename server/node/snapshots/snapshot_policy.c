@@ -19,9 +19,8 @@ static const unsigned rules[SNAPSHOT_REASON_COUNT] = {
     [SNAPSHOT_FOR_UNREADABLE_FILE] = COMPACTS,
     [SNAPSHOT_FOR_REPAIR] = COMPACTS,
     [SNAPSHOT_FOR_SMALL_MEMBER] = COMPACTS,
-    [SNAPSHOT_FOR_IDLE_LOG] = COMPACTS,
     [SNAPSHOT_FOR_BACKUP] = IGNORES_DELAY | IS_RENEWED,
-    [SNAPSHOT_FOR_SHRUNK_STATE] = 0,
+    [SNAPSHOT_FOR_IDLENESS] = 0,
 };
 
 bool snapshot_policy_is_renewed(enum snapshot_reason reason) {
@@ -44,14 +43,11 @@ static bool has_request(const struct snapshot_facts *facts, unsigned rule) {
     return false;
 }
 
-/* -- The length of the log. It counts from the start of an undo, so these rules bound an undo, too. -- */
+/* -- The length of the log. It counts from the newest snapshot, but a short log includes the undo. -- */
 
-static uint64_t measure_log(const struct snapshot_facts *facts) {
-    return facts->undo_log_bytes + facts->log_bytes;
-}
-
-static uint64_t measure_oldest_file(const struct snapshot_facts *facts) {
-    return facts->has_undo ? facts->undo_file_bytes : facts->file_bytes;
+/* Returns true if the options request a short log, as the manual advises under a disk quota. */
+static bool wants_short_log(const struct snapshot_facts *facts) {
+    return facts->options.entries < SNAPSHOT_DELAY_ENTRIES_MIN;
 }
 
 /* Returns the size that the log is compared with. A delete does not lower it, and so does not make the log long. */
@@ -65,16 +61,13 @@ static uint64_t unstagger(const struct snapshot_facts *facts, uint64_t amount) {
 }
 
 static bool is_log_long(const struct snapshot_facts *facts) {
-    const uint64_t file_bytes = measure_oldest_file(facts);
+    const bool counts_undo = facts->has_undo && wants_short_log(facts);
+    const uint64_t file_bytes = counts_undo ? facts->undo_file_bytes : facts->file_bytes;
+    const uint64_t log_bytes = facts->log_bytes + (counts_undo ? facts->undo_log_bytes : 0);
     const uint64_t limit = snapshot_policy_get_log_limit(facts->options, file_bytes);
     const bool has_many_entries = facts->entries >= snapshot_policy_stagger(facts->options, facts->options.entries);
-    return (has_many_entries && measure_log(facts) >= file_bytes / SNAPSHOTS_SIZE_DIVISOR) ||
-           measure_log(facts) >= snapshot_policy_stagger(facts->options, limit);
-}
-
-/* Returns true if the options request a short log, as the manual advises under a disk quota. */
-static bool wants_short_log(const struct snapshot_facts *facts) {
-    return facts->options.entries < SNAPSHOT_DELAY_ENTRIES_MIN || facts->options.log_bytes != 0;
+    return (has_many_entries && log_bytes >= file_bytes / SNAPSHOTS_SIZE_DIVISOR) ||
+           log_bytes >= snapshot_policy_stagger(facts->options, limit);
 }
 
 /* The undo's log does not count, because the store may have compressed it. */
@@ -89,16 +82,20 @@ static bool is_delayed(const struct snapshot_facts *facts) {
     const struct snapshot_cost cost = {.state_bytes = measure_peak(facts),
                                        .state_bytes_max = unstagger(facts, SNAPSHOT_DELAY_STATE_BYTES),
                                        .entries = unstagger(facts, facts->entries),
-                                       .log_bytes = unstagger(facts, measure_log(facts)),
+                                       .log_bytes = unstagger(facts, facts->log_bytes),
                                        .free_bytes = space};
     return !wants_short_log(facts) && snapshot_delay_applies(&cost);
 }
 
-/* A state may have been much larger than its file and its log. The last process may have delayed a snapshot for that
- * reason, and the start must not end the delay. */
-uint64_t snapshot_policy_estimate_peak(const struct snapshot_facts *facts) {
-    const uint64_t most = unstagger(facts, SNAPSHOT_DELAY_STATE_BYTES);
-    return facts->has_undo || is_log_long(facts) ? most : MIN(facts->file_bytes + facts->log_bytes, most);
+static bool is_regular_due(const struct snapshot_facts *facts) {
+    return is_log_long(facts) && !is_delayed(facts);
+}
+
+/* The node has not measured its disk yet, and a lack of space would not end the delay before the log grows. */
+bool snapshot_policy_is_due_at_start(struct snapshot_facts facts) {
+    facts.free_bytes = 0;
+    facts.sampled_space = UINT64_MAX;
+    return is_regular_due(&facts);
 }
 
 /* -- Idleness -- */
@@ -113,17 +110,24 @@ static uint64_t estimate_next_file(const struct snapshot_facts *facts) {
     return MAX(facts->state_bytes + shrinkage, facts->file_bytes) - shrinkage;
 }
 
-/* After a snapshot the log and the shrinkage are at their minimum, so the next one needs a new load. */
-bool snapshot_policy_is_worth_taking(const struct snapshot_facts *facts) {
+/* Returns true if a snapshot would replace much more than it costs. After a snapshot the log and the shrinkage are at their
+ * minimum, so the next one needs a new load. */
+static bool is_worth_taking(const struct snapshot_facts *facts) {
     const uint64_t log_bytes = MAX(facts->log_bytes, 2 * snapshot_policy_get_step(facts->options));
     return log_bytes + measure_shrinkage(facts) >
            estimate_next_file(facts) + snapshot_policy_get_log_limit(facts->options, 0);
 }
 
-bool snapshot_policy_cuts_idle_log(const struct snapshot_facts *facts) {
-    const uint64_t state_bytes = MAX(measure_peak(facts), facts->file_bytes);
-    return !facts->may_have_deleted && !facts->has_undo &&
-           facts->log_bytes > state_bytes + snapshot_policy_get_log_limit(facts->options, 0);
+static bool has_shrunk(const struct snapshot_facts *facts) {
+    return facts->state_bytes < facts->peak_bytes / 2 && is_worth_taking(facts);
+}
+
+bool snapshot_policy_is_due_when_idle(const struct snapshot_facts *facts) {
+    return facts->has_undo ? has_shrunk(facts) : is_worth_taking(facts);
+}
+
+bool snapshot_policy_moves_undo(const struct snapshot_facts *facts) {
+    return facts->log_bytes >= snapshot_policy_get_log_limit(facts->options, 0) || is_regular_due(facts);
 }
 
 /* -- Disk space -- */
@@ -173,7 +177,8 @@ static enum snapshot_purpose find_purpose(const struct snapshot_facts *facts) {
     if (!may_be_due(facts)) {
         return SNAPSHOT_NOT_DUE;
     }
-    if (has_request(facts, COMPACTS) || (is_log_long(facts) && !is_delayed(facts)) ||
+    const bool is_idle = is_requested(facts, SNAPSHOT_FOR_IDLENESS);
+    if (has_request(facts, COMPACTS) || (is_regular_due(facts) && !is_idle) ||
         (snapshot_policy_is_pressed(facts) && !facts->is_retaining)) {
         return SNAPSHOT_TO_COMPACT;
     }
@@ -184,8 +189,7 @@ static enum snapshot_purpose find_purpose(const struct snapshot_facts *facts) {
         return SNAPSHOT_TO_COMPACT;
     }
     /* A backup may follow a delete before the node has been idle. */
-    const bool has_shrunk = facts->state_bytes < facts->peak_bytes / 2 && snapshot_policy_is_worth_taking(facts);
-    return is_requested(facts, SNAPSHOT_FOR_SHRUNK_STATE) || has_shrunk ? SNAPSHOT_TO_SHRINK : SNAPSHOT_TO_BACK_UP;
+    return is_idle || has_shrunk(facts) ? SNAPSHOT_TO_KEEP_UNDO : SNAPSHOT_TO_BACK_UP;
 }
 
 /* Returns true if a snapshot must wait until retained files have given way, which they do not during a stop. */

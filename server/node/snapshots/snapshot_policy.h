@@ -1,9 +1,12 @@
 /* Decides when a node takes a snapshot, whether that cuts the log, and when retained files (retention.h) give way.
  *
- * `raftd replay` needs the log to undo a mistake. So two rules hold for every size of state, and on every node:
+ * `raftd replay` needs the log to undo a mistake. The node does not know which command is one, so these rules hold for
+ * every load and size of state:
  *
- * - Idleness and restarts never cut the log in the hour after a delete, unless the disk is short.
- * - A backup cuts it only if writes would otherwise lack space. Retained files count as free for that decision.
+ * - A snapshot of an idle node keeps the older one and the log for an hour. So does one that is due at a start from a
+ *   checkpoint. A regular snapshot or a lack of space ends that undo.
+ * - In that hour, an idle node takes another snapshot only if most of the data is gone. That renews the hour.
+ * - A backup cuts the log only if writes would otherwise lack space. Retained files count as free for that decision.
  *
  * The functions are pure. snapshots.c collects the facts again for each decision, and acts on the result.
  * tests/unit/server/node/snapshots/snapshot_policy_test.c has the invariants. */
@@ -49,13 +52,12 @@ enum snapshot_reason {
     SNAPSHOT_FOR_UNREADABLE_FILE, /* The leader cannot open its snapshot for a follower. */
     SNAPSHOT_FOR_REPAIR,          /* A follower needs the leader's state. */
     SNAPSHOT_FOR_SMALL_MEMBER,    /* The budget for retries has shrunk, so the old snapshot may not fit into a member. */
-    SNAPSHOT_FOR_IDLE_LOG,        /* The load that delayed a regular snapshot has ended. */
     SNAPSHOT_FOR_BACKUP,
-    SNAPSHOT_FOR_SHRUNK_STATE,
+    SNAPSHOT_FOR_IDLENESS, /* A load has ended, or the node has started from a checkpoint. */
     SNAPSHOT_REASON_COUNT
 };
 
-enum snapshot_purpose { SNAPSHOT_NOT_DUE, SNAPSHOT_TO_COMPACT, SNAPSHOT_TO_BACK_UP, SNAPSHOT_TO_SHRINK };
+enum snapshot_purpose { SNAPSHOT_NOT_DUE, SNAPSHOT_TO_COMPACT, SNAPSHOT_TO_BACK_UP, SNAPSHOT_TO_KEEP_UNDO };
 
 enum retention_action { RETENTION_KEEP, RETENTION_GIVE_WAY, RETENTION_NAME_BACKUP };
 
@@ -82,13 +84,12 @@ struct snapshot_facts {
     /* The sizes of the state, as the state machine reports them. */
     uint64_t state_bytes;       /* See snapshot_policy_needs_state_size. */
     uint64_t saved_state_bytes; /* At the newest snapshot. */
-    uint64_t peak_bytes;        /* The largest since the last snapshot that compacted the log. */
-    bool may_have_deleted;      /* The log has a delete that a replay can undo, or the node cannot know. */
+    uint64_t peak_bytes;        /* The largest since the newest snapshot. */
 
     /* The newest snapshot, and the log. */
     uint64_t file_bytes;
     uint64_t log_bytes; /* The size of the applied entries after it. */
-    uint64_t entries;   /* The number of applied entries after it, or after the start of the undo. */
+    uint64_t entries;   /* The number of applied entries after it. */
     bool is_file_lost;
     bool cannot_restart; /* Files are lost, and no snapshot on the disk replaces them yet. */
     bool has_checkpoint;
@@ -149,16 +150,14 @@ bool snapshot_policy_holds_up_exit(const struct snapshot_facts *facts);
 /* Returns true if the store may name a backup that would leave the whole log in place. */
 bool snapshot_policy_may_name_early_backup(const struct snapshot_facts *facts);
 
-/* -- When the node becomes idle -- */
+/* -- The undo -- */
 
-/* Returns true if the node should cut the log that a load has left behind. */
-bool snapshot_policy_cuts_idle_log(const struct snapshot_facts *facts);
-/* Returns true if a snapshot would replace much more than it costs. */
-bool snapshot_policy_is_worth_taking(const struct snapshot_facts *facts);
-
-/* -- At a start -- */
-
-/* Returns `peak_bytes` for a node that has not seen the earlier states. */
-uint64_t snapshot_policy_estimate_peak(const struct snapshot_facts *facts);
+/* Returns true if a node that has become idle should take a snapshot. */
+bool snapshot_policy_is_due_when_idle(const struct snapshot_facts *facts);
+/* Returns true if a regular snapshot is due for a node that is loading its state. */
+bool snapshot_policy_is_due_at_start(struct snapshot_facts facts);
+/* Returns true if the undo of the next snapshot begins at the newest one, and not where the active undo does. A load moves
+ * the start, so that recurring jobs do not add up. A delete alone does not. */
+bool snapshot_policy_moves_undo(const struct snapshot_facts *facts);
 
 #endif

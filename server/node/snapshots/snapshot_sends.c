@@ -241,8 +241,8 @@ void snapshot_sends_mend(struct node *node, raft_node_id to, raft_index index_mi
 static bool choose(struct node *node, struct snapshot_send *send) {
     raft_index base = raft_base(node->core).index;
     const struct storage_snapshot *current = snapshots_current(node);
-    const bool has_shrunk = node->snapshots->retention.undo.is_active; /* An older file has deleted data. */
-    if (send->file != NULL && send->file->snapshot.id.index >= (has_shrunk ? current->id.index : base)) {
+    const bool has_undo = node->snapshots->retention.undo.is_active; /* An older file may have deleted data. */
+    if (send->file != NULL && send->file->snapshot.id.index >= (has_undo ? current->id.index : base)) {
         return true;
     }
     if (current->length == 0 || current->id.index < base) {

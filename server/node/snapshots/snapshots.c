@@ -113,12 +113,11 @@ static struct snapshot_facts collect_facts(const struct node *node) {
         .state_bytes = 0,
         .saved_state_bytes = snapshots->state_bytes,
         .peak_bytes = snapshots->peak_bytes,
-        .may_have_deleted = covered(snapshots) < snapshots->deleted_at || node->options.machine->size == NULL,
         .file_bytes = snapshots->current.length,
         .log_bytes = snapshots->bytes,
-        .entries = node->applier.applied.index - get_oldest_index(snapshots),
+        .entries = node->applier.applied.index - covered(snapshots),
         .is_file_lost = snapshots->lost,
-        .cannot_restart = snapshots->requested[SNAPSHOT_FOR_LOST_FILES] > saved,
+        .cannot_restart = saved < snapshots->requested[SNAPSHOT_FOR_LOST_FILES],
         .has_checkpoint = snapshots->checkpoint.length != 0,
         .has_undo = retention->undo.is_active,
         .undo_file_bytes = retention->undo.start.length,
@@ -156,18 +155,15 @@ void snapshots_release(struct node *node) {
     node->work = true;
 }
 
-/* A start from a checkpoint, or during an undo, has not seen the earlier states. It estimates their sizes from the files
- * and the log. */
-static void estimate_earlier_sizes(struct node *node, const struct storage_snapshot *loaded) {
+/* A start from a checkpoint has not seen the earlier states. If a delete has ended the delay of a regular snapshot, that
+ * one must not cut the log. */
+static void resume_at_checkpoint(struct node *node) {
     struct snapshots *snapshots = node->snapshots;
-    const uint64_t shrinkage = snapshots->current.length - MIN(snapshots->current.length, loaded->length);
-    if (shrinkage > 0) {
-        snapshots->state_bytes = MAX(snapshots->state_bytes, measure_state(node) + shrinkage);
+    const uint64_t shrinkage = snapshots->current.length - MIN(snapshots->current.length, snapshots->checkpoint.length);
+    snapshots->state_bytes = snapshots->peak_bytes = measure_state(node) + shrinkage;
+    if (snapshot_policy_is_due_at_start(collect_all_facts(node))) {
+        snapshots_request(node, SNAPSHOT_FOR_IDLENESS, SNAPSHOTS_STANDING);
     }
-    const struct snapshot_facts facts = collect_facts(node);
-    snapshots->peak_bytes = snapshot_policy_estimate_peak(&facts);
-    snapshots->sampled_space = snapshot_policy_count_space(&facts);
-    snapshots->deleted_at = loaded->id.index;
 }
 
 /* The free space is too low while a file is being written or freed, so the last sample of it stays. */
@@ -185,33 +181,21 @@ static void postpone_idle(struct node *node) {
     node_wake(node, node->snapshots->idle_ms);
 }
 
-/* Runs for each entry, because the next one may add more than this one has deleted. */
-static void detect_delete(struct node *node, raft_index index) {
-    struct snapshots *snapshots = node->snapshots;
-    const uint64_t bytes = applier_state_bytes(node);
-    if (bytes < snapshots->data_bytes) {
-        snapshots->deleted_at = index;
-        snapshots->requested[SNAPSHOT_FOR_IDLE_LOG] = 0;
-    }
-    snapshots->data_bytes = bytes;
-}
-
 void snapshots_applied(struct node *node, const struct raft_entry *entry) {
     struct snapshots *snapshots = node->snapshots;
     uint64_t bytes = SNAPSHOTS_ENTRY_BYTES + entry->size;
     start_progress_advance(entry->id.index);
     if (entry->id.index > snapshots->current.id.index) {
         snapshots->bytes += bytes;
-        detect_delete(node, entry->id.index);
-        if (entry->id.index == snapshots->checkpoint.id.index && node->applier.pause_at == 0) {
-            estimate_earlier_sizes(node, &snapshots->checkpoint);
-        } else if (snapshots->bytes % SNAPSHOTS_SAMPLE_BYTES < bytes) {
+        if (snapshots->bytes % SNAPSHOTS_SAMPLE_BYTES < bytes) {
             sample_sizes(node);
+        }
+        if (entry->id.index == snapshots->checkpoint.id.index && node->applier.pause_at == 0) {
+            resume_at_checkpoint(node);
         }
     } else if (entry->id.index > retention_get_oldest(node)->id.index) {
         retention_keep_undo(node, bytes);
         if (entry->id.index == snapshots->current.id.index) { /* The last process was idle at this entry. */
-            estimate_earlier_sizes(node, &snapshots->current);
             snapshots->idle_first = snapshots->recent.first;
         }
     }
@@ -227,7 +211,6 @@ void snapshots_applied(struct node *node, const struct raft_entry *entry) {
 }
 
 void snapshots_record_state_size(struct node *node) {
-    node->snapshots->data_bytes = applier_state_bytes(node);
     node->snapshots->state_bytes = node->snapshots->peak_bytes = measure_state(node);
 }
 
@@ -235,10 +218,9 @@ void snapshots_record_state_size(struct node *node) {
 static void on_idle(struct node *node) {
     struct snapshots *snapshots = node->snapshots;
     const struct snapshot_facts facts = collect_all_facts(node);
-    if (snapshot_policy_cuts_idle_log(&facts)) {
-        snapshots_request(node, SNAPSHOT_FOR_IDLE_LOG, node->applier.applied.index);
+    if (snapshot_policy_is_due_when_idle(&facts)) {
+        snapshots_request(node, SNAPSHOT_FOR_IDLENESS, SNAPSHOTS_STANDING);
     }
-    snapshots_request(node, SNAPSHOT_FOR_SHRUNK_STATE, snapshot_policy_is_worth_taking(&facts) ? SNAPSHOTS_STANDING : 0);
     snapshots->idle_first = snapshots->recent.first;
     snapshots->idle_ms = 0;
     snapshots->is_loaded = false;
@@ -305,7 +287,7 @@ static void name_own(struct node *node, const struct storage_snapshot *file, uin
     struct snapshots *snapshots = node->snapshots;
     snapshots->fresh = *file;
     snapshots->bytes -= log_bytes;
-    snapshots->state_bytes = state_bytes;
+    snapshots->state_bytes = snapshots->peak_bytes = state_bytes;
     snapshots->look_ms = 0;
     retention_drop_backup(node);
 }
@@ -342,10 +324,10 @@ static void taken(struct node *node, const struct snapshot_taken *taken) {
         cleanup_schedule_files(node);
         return;
     }
-    snapshots->requested[SNAPSHOT_FOR_SHRUNK_STATE] = 0;
+    snapshots->requested[SNAPSHOT_FOR_IDLENESS] = 0;
     if (snapshots->purpose == SNAPSHOT_TO_COMPACT) {
         name_and_compact(node, &taken->snapshot, snapshots->taking_bytes, snapshots->taking_state_bytes);
-    } else if (snapshots->purpose == SNAPSHOT_TO_SHRINK) {
+    } else if (snapshots->purpose == SNAPSHOT_TO_KEEP_UNDO) {
         retention_keep_undo(node, snapshots->taking_bytes);
         name_own(node, &taken->snapshot, snapshots->taking_bytes, snapshots->taking_state_bytes);
     } else if (keeps_whole_log(node, taken->id.index)) {
@@ -357,19 +339,20 @@ static void taken(struct node *node, const struct snapshot_taken *taken) {
     }
 }
 
-static void begin(struct node *node, enum snapshot_purpose purpose, bool is_pressed) {
+static void begin(struct node *node, enum snapshot_purpose purpose, const struct snapshot_facts *facts) {
     struct snapshots *snapshots = node->snapshots;
     snapshots->purpose = purpose;
     snapshots->taking_state_bytes = measure_state(node);
-    if (snapshots->purpose == SNAPSHOT_TO_COMPACT) {
-        snapshots->pressed = is_pressed;
-        snapshots->peak_bytes = snapshots->taking_state_bytes;
+    if (purpose == SNAPSHOT_TO_COMPACT) {
+        snapshots->pressed = snapshot_policy_is_pressed(facts);
+    } else if (purpose == SNAPSHOT_TO_KEEP_UNDO && snapshot_policy_moves_undo(facts)) {
+        retention_end_undo(node);
     }
     snapshots->taking_bytes = snapshots->bytes;
     snapshots->taking_since_ms = node->now_ms;
     snapshots->taking_replaced_bytes = node->replaced_bytes;
     snapshots->taking =
-        snapshot_taking_begin(node, snapshots->purpose == SNAPSHOT_TO_SHRINK ? retention_get_oldest(node) : NULL, taken);
+        snapshot_taking_begin(node, snapshots->purpose == SNAPSHOT_TO_KEEP_UNDO ? retention_get_oldest(node) : NULL, taken);
 }
 
 void snapshots_begin_checkpoint(struct node *node,
@@ -483,7 +466,7 @@ void snapshots_name(struct node *node, const struct storage_snapshot *snapshot) 
     }
     snapshots->fresh = *snapshot;
     snapshots->bytes = 0;
-    snapshots->requested[SNAPSHOT_FOR_SHRUNK_STATE] = 0;
+    snapshots->requested[SNAPSHOT_FOR_IDLENESS] = 0;
     retention_drop_backup(node);
     retention_end_undo(node);
     snapshots->look_ms = 0;
@@ -594,20 +577,23 @@ void snapshots_take_if_due(struct node *node) {
     const struct snapshot_facts facts = collect_needed_facts(node);
     const enum snapshot_purpose purpose = snapshot_policy_choose_snapshot(&facts);
     if (purpose != SNAPSHOT_NOT_DUE && applier_poll(node)) {
-        begin(node, purpose, snapshot_policy_is_pressed(&facts));
+        begin(node, purpose, &facts);
     }
 }
 
 static void advance_retention(struct node *node) {
+    const bool had_undo = node->snapshots->retention.undo.is_active;
     retention_turn(node);
     const struct snapshot_facts facts = collect_needed_facts(node);
     const enum retention_action action = snapshot_policy_choose_retention(&facts);
     if (action == RETENTION_NAME_BACKUP) {
         const struct retained_backup backup = node->snapshots->retention.backup;
-        node->snapshots->peak_bytes = backup.state_bytes;
         name_and_compact(node, &backup.file, backup.log_bytes, backup.state_bytes);
     } else if (action == RETENTION_GIVE_WAY) {
         retention_give_way(node);
+    }
+    if (had_undo && !node->snapshots->retention.undo.is_active) {
+        postpone_idle(node); /* The snapshot after a later load has waited for this. */
     }
 }
 
@@ -628,7 +614,7 @@ void snapshots_turn(struct node *node, raft_index kept) {
     bool idle = snapshots_are_settled(node) && !snapshot_policy_has_ended(&facts);
     cleanup_turn(node, idle, snapshot_policy_may_gather(&facts));
     const bool is_retaining = snapshots->taking != NULL &&
-                              (snapshots->purpose == SNAPSHOT_TO_BACK_UP || snapshots->purpose == SNAPSHOT_TO_SHRINK);
+                              (snapshots->purpose == SNAPSHOT_TO_BACK_UP || snapshots->purpose == SNAPSHOT_TO_KEEP_UNDO);
     disk_space_set_freeable(node, retention_takes_space(node) || is_retaining || snapshots->cleanup.has_gathered);
     if (idle && snapshots->idle_ms != 0 && node_is_due(node, snapshots->idle_ms)) {
         on_idle(node);

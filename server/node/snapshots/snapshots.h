@@ -11,7 +11,7 @@
  *
  * A load may leave a long log (snapshot_delay.h), or a snapshot of a state that has shrunk since. Once the log has stopped
  * growing quickly, the node cuts it to its most recent bytes, and takes a snapshot if that frees much more than it costs.
- * After a delete, that snapshot leaves the older one and the log in place for an hour (retention.h).
+ * That snapshot leaves the older one and the log in place for an hour (retention.h).
  *
  * A snapshot from the leader (server/node/snapshots/snapshot_receipt) takes the same way from its naming on: whoever
  * receives it calls snapshots_hold before the file gets its name, snapshots_name in the turn in which it takes effect, and
@@ -39,10 +39,8 @@ struct snapshots {
     struct retention retention;
     struct cleanup cleanup;
 
-    uint64_t state_bytes;  /* The size of the state when the last snapshot was begun or loaded. */
-    uint64_t peak_bytes;   /* The largest size of the state since the last snapshot that compacted the log. */
-    uint64_t data_bytes;   /* Its size after the last entry, without the history of keys, which a delete does not shrink. */
-    raft_index deleted_at; /* The last entry that has shrunk the data, or for which the node cannot rule that out. */
+    uint64_t state_bytes;     /* The size of the state when the last snapshot was begun or loaded. */
+    uint64_t peak_bytes;      /* The largest size of the state since then. */
     uint64_t sampled_space;   /* As in struct snapshot_facts. */
     raft_index second_step;   /* The index at which `recent` first advanced. */
     struct log_window recent; /* The entries that an idle node keeps in its log. */

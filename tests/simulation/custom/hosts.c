@@ -226,8 +226,8 @@ static void transfer_leadership(struct custom *run, size_t at) {
 }
 
 static void shrink_state(struct custom *run, size_t at) {
-    CLUSTER_TELL(run->cluster, "node %zu takes a snapshot as after a large delete", at + 1);
-    snapshots_request(cluster_node(run->cluster, at), SNAPSHOT_FOR_SHRUNK_STATE, SNAPSHOTS_STANDING);
+    CLUSTER_TELL(run->cluster, "node %zu takes a snapshot as if it were idle", at + 1);
+    snapshots_request(cluster_node(run->cluster, at), SNAPSHOT_FOR_IDLENESS, SNAPSHOTS_STANDING);
 }
 
 /* Applies a fault to one running node, or to all of them. */

@@ -17,7 +17,7 @@ END_TEST
 
 START_TEST(no_handler_runs_while_a_command_waits_for_the_space_of_an_undo) {
     send_commands(STORE("a", "1"), NULL);
-    snapshots_request(cluster_node(cluster, leader), SNAPSHOT_FOR_SHRUNK_STATE, SNAPSHOTS_STANDING);
+    snapshots_request(cluster_node(cluster, leader), SNAPSHOT_FOR_IDLENESS, SNAPSHOTS_STANDING);
     cluster_run(cluster, HEARTBEAT_MS);
     node_room(cluster_node(cluster, leader), &(struct storage_room){.for_commands = 1});
     struct client *writer = send_commands(STORE("a", "2"), NULL);

@@ -14,7 +14,7 @@
 
 enum { DEFAULT_ENTRIES = 100000, FLAG_COUNT = 15 };
 
-static const unsigned gentle_requests = REQUEST(BACKUP) | REQUEST(SHRUNK_STATE);
+static const unsigned gentle_requests = REQUEST(BACKUP) | REQUEST(IDLENESS);
 
 static void check_invariant(bool holds, const struct snapshot_facts *facts, int line) {
     if (!holds) {
@@ -76,11 +76,10 @@ static void check_snapshot(const struct snapshot_facts *facts) {
     IMPLIES(begins && facts->is_retaining && !facts->is_stopping, facts->free_bytes > facts->state_bytes);
     IMPLIES(begins && ((facts->requests & ~gentle_requests) != 0 || facts->is_file_lost), purpose == SNAPSHOT_TO_COMPACT);
     IMPLIES(purpose == SNAPSHOT_TO_BACK_UP, facts->requests == REQUEST(BACKUP));
-    IMPLIES(purpose == SNAPSHOT_TO_SHRINK, facts->requests != 0);
+    IMPLIES(purpose == SNAPSHOT_TO_KEEP_UNDO, facts->requests != 0);
     /* Neither a backup nor idleness cuts the log on a large disk, and a stop ends no undo on a short one. */
     IMPLIES((facts->requests & ~gentle_requests) == 0 && facts->free_bytes == AMPLE && !facts->is_file_lost,
             purpose != SNAPSHOT_TO_COMPACT);
-    IMPLIES(facts->has_undo, !snapshot_policy_cuts_idle_log(facts));
     IMPLIES(facts->is_retaining && facts->requests == 0 && facts->log_bytes < SNAPSHOTS_LOG_BYTES, !begins);
 }
 
@@ -165,34 +164,32 @@ static void check_backup(struct snapshot_facts during) {
     }
 }
 
-/* Checks idleness and a backup, before and after a restart. */
+/* Checks a backup, and a start from a checkpoint, which has not seen the peak. */
 static void check_quiet_node(struct snapshot_facts quiet) {
     const struct snapshot_facts *facts = &quiet;
-    for (int starts = 0; starts < 2; starts++) {
-        IMPLIES(true, keeps_log(facts) && !snapshot_policy_cuts_idle_log(facts));
-        check_backup(quiet);
-        quiet.peak_bytes = snapshot_policy_estimate_peak(facts);
-        quiet.sampled_space = UINT64_MAX;
-    }
+    IMPLIES(true, keeps_log(facts));
+    check_backup(quiet);
+    quiet.peak_bytes = MAX(quiet.saved_state_bytes, quiet.state_bytes);
+    quiet.sampled_space = UINT64_MAX;
+    quiet.requests = snapshot_policy_is_due_at_start(quiet) ? REQUEST(IDLENESS) : 0;
+    IMPLIES(quiet.requests == 0 || has_space_for_file(facts), keeps_log(facts));
 }
 
 static void check_delete(struct snapshot_facts after, uint64_t state_bytes) {
     const struct snapshot_facts *facts = &after;
-    after.may_have_deleted = true;
     after.state_bytes = state_bytes;
     check_quiet_node(after);
     if (!has_space_for_file(facts)) {
         return;
     }
-    after.requests = REQUEST(SHRUNK_STATE);
-    IMPLIES(true, snapshot_policy_choose_snapshot(facts) == SNAPSHOT_TO_SHRINK);
+    after.requests = REQUEST(IDLENESS);
+    IMPLIES(true, snapshot_policy_choose_snapshot(facts) == SNAPSHOT_TO_KEEP_UNDO);
     after.requests = 0;
-    after.may_have_deleted = false;
     after.has_undo = after.is_retaining = true;
     after.undo_file_bytes = after.file_bytes;
     after.undo_log_bytes = after.log_bytes;
-    after.file_bytes = after.saved_state_bytes = state_bytes;
-    after.log_bytes = 0;
+    after.file_bytes = after.saved_state_bytes = after.peak_bytes = state_bytes;
+    after.log_bytes = after.entries = 0;
     after.free_bytes -= state_bytes;
     check_quiet_node(after);
 }
@@ -223,20 +220,15 @@ START_TEST(idleness_restarts_and_backups_keep_the_log_at_every_size) {
 }
 END_TEST
 
-START_TEST(idleness_cuts_a_long_log_without_a_delete) {
-    struct snapshot_facts facts = make_facts(100, 165, AMPLE);
-    ck_assert(snapshot_policy_cuts_idle_log(&facts));
-    facts.log_bytes -= MIB;
-    ck_assert(!snapshot_policy_cuts_idle_log(&facts));
-}
-END_TEST
-
-/* A start estimates the peak at the newest snapshot, before it has read the entries that made the log long. */
-START_TEST(start_assumes_a_large_state_during_an_undo) {
-    struct snapshot_facts facts = make_facts(1, 0, AMPLE);
-    ck_assert_uint_eq(snapshot_policy_estimate_peak(&facts), MIB);
-    facts.has_undo = true;
-    ck_assert_uint_eq(snapshot_policy_estimate_peak(&facts), 512 * MIB);
+/* A regular snapshot is due in the last row. Without a move, such snapshots at each start would add up. */
+START_TEST(only_a_load_moves_the_start_of_the_undo) {
+    const struct {
+        uint64_t log_mib, entries;
+        bool moves;
+    } rows[] = {{63, 200, false}, {64, 200, true}, {10, DEFAULT_ENTRIES, true}};
+    struct snapshot_facts facts = make_facts(40, rows[_i].log_mib, AMPLE);
+    facts.entries = rows[_i].entries;
+    ck_assert_int_eq(snapshot_policy_moves_undo(&facts), rows[_i].moves);
 }
 END_TEST
 
@@ -273,8 +265,7 @@ START_TEST(option_for_a_short_log_ends_the_delay_and_the_gathering) {
     struct snapshot_facts facts = make_facts(40, 64, AMPLE);
     facts.is_loaded = true;
     ck_assert(snapshot_policy_may_gather(&facts));
-    facts.options.entries -= _i == 0 ? 1 : 0;
-    facts.options.log_bytes = _i == 0 ? 0 : SNAPSHOTS_LOG_BYTES;
+    facts.options.entries--;
     ck_assert_int_eq(snapshot_policy_choose_snapshot(&facts), SNAPSHOT_TO_COMPACT);
     ck_assert(!snapshot_policy_may_gather(&facts));
 }
@@ -295,7 +286,7 @@ START_TEST(backup_becomes_the_snapshot_only_after_a_large_delete) {
     const struct {
         uint64_t before_mib, after_mib, log_mib;
         enum snapshot_purpose purpose;
-    } rows[] = {{100, 1, 0, SNAPSHOT_TO_SHRINK}, {10, 1, 0, SNAPSHOT_TO_BACK_UP}, {100, 100, 200, SNAPSHOT_TO_BACK_UP}};
+    } rows[] = {{100, 1, 0, SNAPSHOT_TO_KEEP_UNDO}, {10, 1, 0, SNAPSHOT_TO_BACK_UP}, {100, 100, 200, SNAPSHOT_TO_BACK_UP}};
     struct snapshot_facts facts = make_facts(rows[_i].before_mib, rows[_i].log_mib, AMPLE);
     facts.state_bytes = rows[_i].after_mib * MIB;
     facts.requests = REQUEST(BACKUP);
@@ -312,10 +303,9 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, all_flags_keep_the_invariants, 0, 3);
     tcase_add_loop_test(tcase, idleness_restarts_and_backups_keep_the_log_at_every_size, 1, SNAPSHOTS_SHIFTS + 1);
-    tcase_add_test(tcase, idleness_cuts_a_long_log_without_a_delete);
-    tcase_add_test(tcase, start_assumes_a_large_state_during_an_undo);
+    tcase_add_loop_test(tcase, only_a_load_moves_the_start_of_the_undo, 0, 3);
     tcase_add_test(tcase, regular_snapshot_follows_the_log_and_the_disk);
-    tcase_add_loop_test(tcase, option_for_a_short_log_ends_the_delay_and_the_gathering, 0, 2);
+    tcase_add_test(tcase, option_for_a_short_log_ends_the_delay_and_the_gathering);
     tcase_add_loop_test(tcase, retained_file_counts_as_space_for_the_next_snapshot, 0, 2);
     tcase_add_loop_test(tcase, backup_becomes_the_snapshot_only_after_a_large_delete, 0, 3);
     tcase_add_loop_test(tcase, early_backup_replaces_no_checkpoint_and_no_undo, 0, 4);

@@ -26,6 +26,12 @@ static struct cluster *form_cluster(const struct machine *machine, uint64_t log_
     return cluster;
 }
 
+static void request_short_log(struct cluster *cluster) {
+    for (size_t i = 0; i < NODES; i++) {
+        cluster_node(cluster, i)->options.snapshot_entries = --cluster->members[i].options.snapshot_entries;
+    }
+}
+
 static void propose_command(struct cluster *cluster, const char *command) {
     struct client *client = cluster_propose(cluster, cluster_leader(cluster), command);
     client_await(client);
@@ -237,7 +243,7 @@ START_TEST(second_delete_prolongs_the_undo) {
     cluster_run(cluster, SETTLE_MS);
     skip_time(cluster, RETENTION_UNDO_MS / 2);
     put_values(cluster, 1, 1, 4);
-    snapshots_request(cluster_node(cluster, 0), SNAPSHOT_FOR_SHRUNK_STATE, SNAPSHOTS_STANDING);
+    snapshots_request(cluster_node(cluster, 0), SNAPSHOT_FOR_IDLENESS, SNAPSHOTS_STANDING);
     cluster_run(cluster, HEARTBEAT_MS);
     const raft_index second = cluster_status(cluster, 0).applied_index;
     skip_time(cluster, RETENTION_UNDO_MS - (2 * SETTLE_MS));
@@ -252,7 +258,7 @@ END_TEST
 START_TEST(new_member_gets_the_snapshot_although_the_undo_keeps_the_whole_log) {
     struct cluster *cluster = members_cluster(2, 1, 1);
     put_values(cluster, 8, 1, VALUE_BYTES);
-    snapshots_request(cluster_node(cluster, 0), SNAPSHOT_FOR_SHRUNK_STATE, SNAPSHOTS_STANDING);
+    snapshots_request(cluster_node(cluster, 0), SNAPSHOT_FOR_IDLENESS, SNAPSHOTS_STANDING);
     cluster_run(cluster, SETTLE_MS);
     ck_assert_uint_eq(find_replay_start(cluster), 0);
     if (_i == 1) {
@@ -271,10 +277,11 @@ START_TEST(new_member_gets_the_snapshot_although_the_undo_keeps_the_whole_log) {
 END_TEST
 
 /* Run 1 restarts the nodes after each burst. */
-START_TEST(repeated_deletes_do_not_let_the_log_grow) {
+START_TEST(repeated_deletes_do_not_let_a_short_log_grow) {
     struct cluster *cluster = form_and_shrink();
+    request_short_log(cluster);
     for (int burst = 0; burst < 20; burst++) {
-        snapshots_request(cluster_node(cluster, 0), SNAPSHOT_FOR_SHRUNK_STATE, SNAPSHOTS_STANDING);
+        snapshots_request(cluster_node(cluster, 0), SNAPSHOT_FOR_IDLENESS, SNAPSHOTS_STANDING);
         cluster_run(cluster, HEARTBEAT_MS);
         if (_i == 1) {
             restart_nodes(cluster);
@@ -371,7 +378,7 @@ START_TEST(undo_does_not_give_way_to_an_error_during_a_snapshot) {
     const raft_index before = get_snapshot_index(cluster);
     cluster_run(cluster, SETTLE_MS);
     cluster->members[0].hold_long = true;
-    snapshots_request(cluster_node(cluster, 0), SNAPSHOT_FOR_SHRUNK_STATE, SNAPSHOTS_STANDING);
+    snapshots_request(cluster_node(cluster, 0), SNAPSHOT_FOR_IDLENESS, SNAPSHOTS_STANDING);
     put_values(cluster, 1, 1, 4);
     struct storage_message error;
     snprintf(error.text, sizeof error.text, "%s", strerror(ENOSPC));
@@ -403,7 +410,7 @@ END_TEST
 START_TEST(new_member_that_was_short_of_space_still_gets_the_snapshot_instead_of_the_log) {
     struct cluster *cluster = members_cluster(2, 1, 1);
     put_values(cluster, 8, 1, VALUE_BYTES);
-    snapshots_request(cluster_node(cluster, 0), SNAPSHOT_FOR_SHRUNK_STATE, SNAPSHOTS_STANDING);
+    snapshots_request(cluster_node(cluster, 0), SNAPSHOT_FOR_IDLENESS, SNAPSHOTS_STANDING);
     cluster_run(cluster, SETTLE_MS);
     installing_set_small_disk(cluster, 1, true);
     cluster_start(cluster, 1);
@@ -653,7 +660,8 @@ START_TEST(compacted_entries_gather_only_under_load_and_with_ample_space) {
 END_TEST
 
 START_TEST(compacted_entries_do_not_gather_if_the_options_request_a_short_log) {
-    struct cluster *cluster = form_cluster(machine_hashmap(), SNAPSHOTS_LOG_BYTES);
+    struct cluster *cluster = form_cluster(machine_hashmap(), 0);
+    request_short_log(cluster);
     compact_under_load(cluster, 0);
     ck_assert_uint_gt(compactions, 0);
     cluster_destroy(cluster);
@@ -733,7 +741,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, second_delete_prolongs_the_undo);
     tcase_add_loop_test(tcase, new_member_gets_the_snapshot_although_the_undo_keeps_the_whole_log, 0, 3);
     tcase_add_test(tcase, command_waits_for_the_space_of_the_followers);
-    tcase_add_loop_test(tcase, repeated_deletes_do_not_let_the_log_grow, 0, 2);
+    tcase_add_loop_test(tcase, repeated_deletes_do_not_let_a_short_log_grow, 0, 2);
     tcase_add_loop_test(tcase, space_returns_at_once_if_it_is_needed, 0, 3);
     tcase_add_test(tcase, node_that_stops_keeps_its_undo_on_a_short_disk);
     tcase_add_loop_test(tcase, request_for_the_current_snapshot_waits_for_a_hold_only_to_end_an_undo, 0, 2);

@@ -1,7 +1,7 @@
 /* Idleness, restarts and backups leave the log that `raftd replay` needs to undo a delete. */
 #include "server/node/disk_space.h"
 #include "server/node/snapshots/snapshot_delay.h"
-#include "storage/snapshot/snapshot_directory.h"
+#include "tests/unit/server/cluster_undo.h"
 #include "tests/unit/server/cluster_versions.h"
 #include "tests/support/check_main.h"
 
@@ -79,21 +79,6 @@ static raft_index delete_keys(struct cluster *cluster, bool deletes_all) {
     return index;
 }
 
-/* Returns the index of the oldest state from which a replay of the node's disk can begin. */
-static raft_index find_replay_start(struct cluster *cluster, size_t at) {
-    const struct member *member = &cluster->members[at];
-    if (member->storage->state.base.index == 0) {
-        return 0;
-    }
-    struct storage_snapshot start;
-    struct snapshot_file *file;
-    (void)snapshot_directory_find_undo(member->snapshots, &member->storage->state.snapshot, &start);
-    ck_assert_uint_le(member->storage->state.base.index, start.id.index);
-    ck_assert_int_eq(snapshot_file_open(member->snapshots, &start, &file, NULL), STORAGE_OK);
-    snapshot_file_close(file);
-    return start.id.index;
-}
-
 /* Returns the backup's index. The download lasts until node_snapshot_closed. */
 static raft_index begin_download(struct cluster *cluster, size_t at) {
     struct client *client = client_await(cluster_snapshot_with(cluster, at, true, 0));
@@ -108,7 +93,6 @@ static void cause_event(struct cluster *cluster, enum quiet_event event) {
         } else if (event == STOP) {
             stop(cluster, i);
             cluster_start(cluster, i);
-            cluster_node(cluster, i)->snapshots->peak_bytes = 0; /* A start underestimates a state of gigabytes. */
         } else if (event == BACKUP) {
             node_snapshot_closed(cluster_node(cluster, i), begin_download(cluster, i));
         }
@@ -139,54 +123,6 @@ START_TEST(delete_at_the_end_of_a_job_can_be_undone_for_an_hour_on_every_node) {
     cluster->now_ms += RETENTION_UNDO_MS / 10;
     cause_event(cluster, IDLENESS);
     ck_assert_uint_ge(find_replay_start(cluster, NODES - 1), index);
-    cluster_destroy(cluster);
-}
-END_TEST
-
-/* The job writes the keys again, so the state does not show the delete. In run 1 a client has ended the undo before. */
-START_TEST(delete_before_a_job_can_be_undone_after_it) {
-    struct cluster *cluster = form_cluster(HASHMAP, NODES, LOG_BYTES);
-    put_values(cluster, KEYS);
-    take_snapshots(cluster);
-    delete_keys(cluster, false);
-    cause_event(cluster, IDLENESS);
-    if (_i == 1) {
-        put_values(cluster, KEYS / 4);
-        take_snapshots(cluster);
-    }
-    const raft_index start = find_replay_start(cluster, NODES - 1);
-    put_values(cluster, JOB_WRITES);
-    cause_event(cluster, IDLENESS);
-    ck_assert_int_eq(find_replay_start(cluster, NODES - 1) == start, _i == 0);
-    cluster_destroy(cluster);
-}
-END_TEST
-
-/* In run 1 the nodes find the delete in their logs. */
-START_TEST(small_delete_between_larger_writes_can_be_undone) {
-    struct cluster *cluster = form_cluster(HASHMAP, NODES, LOG_BYTES);
-    put_values(cluster, KEYS);
-    take_snapshots(cluster);
-    put_values(cluster, JOB_WRITES);
-    commit(cluster, PUT("a", "1"));
-    const raft_index index = commit(cluster, "{\"op\":\"delete\",\"key\":\"a\"}");
-    commit(cluster, PUT("b", "1000"));
-    cause_event(cluster, _i == 0 ? IDLENESS : CRASH);
-    expect_undo(cluster, index);
-    cluster_destroy(cluster);
-}
-END_TEST
-
-START_TEST(delete_withdraws_the_idle_snapshot_that_awaits_a_retry) {
-    struct cluster *cluster = form_cluster(HASHMAP, NODES, LOG_BYTES);
-    put_values(cluster, KEYS);
-    take_snapshots(cluster);
-    put_values(cluster, JOB_WRITES);
-    cluster_node(cluster, NODES - 1)->snapshots->retry_ms = cluster->now_ms + SETTLE_MS + ELECTION_MS;
-    cause_event(cluster, IDLENESS);
-    const raft_index index = delete_keys(cluster, true);
-    cause_event(cluster, IDLENESS);
-    expect_undo(cluster, index);
     cluster_destroy(cluster);
 }
 END_TEST
@@ -321,9 +257,6 @@ END_TEST
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, delete_at_the_end_of_a_job_can_be_undone_for_an_hour_on_every_node, 0,
                         2 * KIND_COUNT * EVENT_COUNT);
-    tcase_add_loop_test(tcase, delete_before_a_job_can_be_undone_after_it, 0, 2);
-    tcase_add_loop_test(tcase, small_delete_between_larger_writes_can_be_undone, 0, 2);
-    tcase_add_test(tcase, delete_withdraws_the_idle_snapshot_that_awaits_a_retry);
     tcase_add_loop_test(tcase, backup_of_a_new_cluster_does_not_let_idleness_cut_the_log, 0, 2);
     tcase_add_test(tcase, space_of_a_backup_does_not_end_the_delay_of_a_snapshot);
     tcase_add_loop_test(tcase, verified_backup_replaces_the_log_only_if_that_is_still_needed, 0, 2);
