@@ -247,10 +247,10 @@ struct node_proposal {
     const struct origin *origins;
     /* For the forwarded requests of several clients: true for each command that begins a request. NULL: one request. */
     const bool *starts;
-    bool continues;                /* A later piece of a forwarded request. A full queue does not reject it. */
-    uint64_t waited_ms;            /* The time for which a follower has kept it. */
-    raft_index keys_from;          /* That of a forward (clients/late_attempts.h); otherwise 0. */
-    struct node_observer observer; /* May be zero. */
+    bool continues;                 /* A later piece of a forwarded request. A full queue does not reject it. */
+    uint64_t waited_ms;             /* The time for which a follower has kept it. */
+    struct message_attempt attempt; /* That of a forward; otherwise zero. */
+    struct node_observer observer;  /* May be zero. */
 };
 
 /* Any role: a follower passes them to the leader; without a leader they are held. Answers a ticket for node_cancel. */

@@ -54,15 +54,22 @@ struct message_address {
     char to_incarnation[STORAGE_INCARNATION_SIZE + 1]; /* Empty in a probe: not known yet. */
 };
 
+/* The indexes by which the leader recognizes late attempts (server/node/clients/late_attempts.h). Both are 0 for commands
+ * without idempotency keys. */
+struct message_attempt {
+    raft_index keys_from;   /* The lowest index at which another attempt with one of the keys may have taken effect. */
+    raft_index first_index; /* The lowest index that was not known to be committed at the arrival; 0: not known. */
+};
+
 /* Commands passed on to the leader. `sequence` grows with every forward of one run of the process, and begins anew in the
  * next: the leader takes each (incarnation, run, sequence) once. */
 struct message_propose {
     raft_term term; /* Of the leader meant: another term's leader refuses. */
     uint64_t run;   /* Drawn at the start of the process; may be left out: 0. */
     uint64_t sequence;
-    uint64_t timeout_ms;  /* How long the sender's clients wait. */
-    uint64_t waited_ms;   /* The time for which the sender has kept the oldest command; optional. */
-    raft_index keys_from; /* See server/node/clients/late_attempts.h; optional. */
+    uint64_t timeout_ms;            /* How long the sender's clients wait. */
+    uint64_t waited_ms;             /* The time for which the sender has kept the oldest command; optional. */
+    struct message_attempt attempt; /* Optional. */
     size_t count;
     struct json_span *commands; /* Owned array of spans into the body; of what opens or closes a session size 0. */
     struct origin *origins;     /* Owned array, as long; NULL: all are plain. Keys inside the body. */

@@ -263,7 +263,8 @@ static void write_propose(const struct message_propose *propose, struct json_wri
     json_write_optional_bool(writer, "continues", propose->continues);
     json_write_optional_bool(writer, "repeats", propose->repeats);
     json_write_optional_uint64(writer, "waited_ms", propose->waited_ms);
-    json_write_optional_uint64(writer, "keys_from", propose->keys_from);
+    json_write_optional_uint64(writer, "keys_from", propose->attempt.keys_from);
+    json_write_optional_uint64(writer, "first_index", propose->attempt.first_index);
 }
 
 static void write_read_index(const struct message_request *request, struct json_writer *writer) {
@@ -498,7 +499,8 @@ static bool read_propose(struct json_span value, struct head *head, struct messa
     struct json_span array = {0};
     struct json_span origins = {0};
     struct json_span requests = {0};
-    propose->run = propose->waited_ms = propose->keys_from = 0;
+    propose->run = propose->waited_ms = 0;
+    propose->attempt = (struct message_attempt){0};
     propose->continues = propose->repeats = false;
     add_field(head, "term", MESSAGE_FIELD_NUMBER, false, &propose->term);
     add_field(head, "run", MESSAGE_FIELD_NUMBER, true, &propose->run);
@@ -510,7 +512,8 @@ static bool read_propose(struct json_span value, struct head *head, struct messa
     add_field(head, "continues", MESSAGE_FIELD_BOOL, true, &propose->continues);
     add_field(head, "repeats", MESSAGE_FIELD_BOOL, true, &propose->repeats);
     add_field(head, "waited_ms", MESSAGE_FIELD_NUMBER, true, &propose->waited_ms);
-    add_field(head, "keys_from", MESSAGE_FIELD_NUMBER, true, &propose->keys_from);
+    add_field(head, "keys_from", MESSAGE_FIELD_NUMBER, true, &propose->attempt.keys_from);
+    add_field(head, "first_index", MESSAGE_FIELD_NUMBER, true, &propose->attempt.first_index);
     if (!read_fields(value, head, out_problem)) {
         return false;
     }

@@ -169,8 +169,8 @@ raft_index sessions_find_key_index(const struct sessions *sessions, const struct
     return is_found ? record.id.index : 0;
 }
 
-bool sessions_has_lost_keys(const struct sessions *sessions, raft_index first) {
-    return sessions->keys.lost_index >= first;
+raft_index sessions_get_lost_index(const struct sessions *sessions) {
+    return sessions->keys.lost_index;
 }
 
 /* Keys are dropped in the order of the log, so the table has all from its oldest one on. */

@@ -104,8 +104,8 @@ bool sessions_find_first(const struct sessions *sessions, const struct sessions_
 bool sessions_is_key_unused(const struct sessions *sessions, const struct sessions_origin *origin, raft_index first);
 /* Returns the index of the command with the origin's idempotency key, or 0 if the table has none. */
 raft_index sessions_find_key_index(const struct sessions *sessions, const struct sessions_origin *origin);
-/* Returns true if the key of a command from index `first` on may be missing. */
-bool sessions_has_lost_keys(const struct sessions *sessions, raft_index first);
+/* Returns the highest index of a command whose key may be missing. Nodes differ in it. */
+raft_index sessions_get_lost_index(const struct sessions *sessions);
 /* Remembers the answer of a command that SESSIONS_APPLY was said of, with no other change in between. `refused` commands
  * leave no trace. */
 void sessions_end(struct sessions *sessions, const struct sessions_origin *origin, struct json_span command,

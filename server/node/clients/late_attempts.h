@@ -3,12 +3,15 @@
  * An attempt can wait in a queue or on a broken link while its client succeeds at another node. If the table of sessions
  * drops the key in that time, it would apply the command again.
  *
- * So the node that receives an attempt records its `keys_from`: the lowest index at which another attempt with the same key
- * has taken effect or may still do so. A forward carries it along. The leader appends the attempt only if its table still
- * has the key, or has lost none from that index on. Otherwise the outcome is unknown.
+ * So the node that receives an attempt records two indexes (struct message_attempt), and a forward carries them along. The
+ * attempt is late, and its outcome unknown, if all of this holds when the leader is about to append it:
+ *
+ * - The table has lost a key since the attempt arrived. A key that expired earlier may be used again.
+ * - The table has lost keys that are recent enough to be the attempt's.
+ * - The table does not have the attempt's key.
  *
  * The log does not store this condition, so the leader checks it against the applied table. That misses a key which the
- * unapplied entries before the attempt push out, except with a service, whose entry for a retry has no effects.
+ * attempt's own stamp or the unapplied entries before it remove.
  *
  * A session needs none of this: the table rejects every command of a session that it has dropped. */
 #ifndef RAFTD_LATE_ATTEMPTS_H
@@ -16,12 +19,14 @@
 
 #include "server/node/clients/proposals.h"
 
-/* Sets `keys_from` of a new proposal, unless this node has not learned the commit index since its start. */
+/* Records the indexes of a new proposal, unless another node has. */
 void late_attempts_on_arrival(const struct node *node, struct proposal *proposal);
-/* Returns `keys_from` of a forward that can be committed from `first_index` on, or 0 if it has no key. Sets it in the
- * proposals that lack it. */
-raft_index late_attempts_on_forward(const struct node *node, const struct proposal_list *proposals, raft_index first_index);
-/* Returns how many of the `count` commands from `line` on precede the first late one. Leader only. */
+/* Returns the lowest indexes of a forward's proposals. Those that arrived before the node knew the commit index get the
+ * forward's `first_index`. */
+struct message_attempt late_attempts_on_forward(const struct proposal_list *proposals, raft_index first_index);
+/* Records whether the table has lost a key. Call it in each turn, before commands are appended. */
+void late_attempts_turn(struct node *node);
+/* Returns how many of the `count` commands from `line` on precede the first late one. */
 size_t late_attempts_count_timely(const struct node *node, const struct proposal *proposal, size_t line, size_t count);
 /* Sets the problem of a late attempt. */
 void late_attempts_set_problem(struct problem *out_problem);

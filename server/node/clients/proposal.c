@@ -138,7 +138,7 @@ struct proposal *proposal_create(struct node *node, const struct node_proposal *
     if (content->starts != NULL) {
         proposal->starts = memory_copy(content->starts, count * sizeof *content->starts);
     }
-    proposal->keys_from = content->keys_from;
+    proposal->attempt = content->attempt;
     proposal->observer = content->observer;
     proposal->bytes = proposal_next_bytes(proposal, count);
     proposal->body = keep_body(content->body, proposal);

@@ -453,6 +453,7 @@ bool proposals_may_append(const struct node *node) {
 }
 
 void proposals_turn(struct node *node) {
+    late_attempts_turn(node);
     if (node->proposals->has_withdrawn) {
         node->proposals->has_withdrawn = false;
         proposal_list_take_if(node, &node->proposals->queued, is_withdrawn, drop_proposal);

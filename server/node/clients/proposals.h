@@ -45,7 +45,6 @@ struct proposal {
     bool lost;                  /* Appended, and the term of leadership is over since. */
     raft_term doubt_term;       /* The latest term in which an earlier forwarding may have taken effect; 0 if none. */
     raft_index doubt_index;     /* The lowest index at which an earlier forwarding may have taken effect. */
-    raft_index keys_from;       /* See late_attempts.h; 0 if it is not set. */
     struct buffer *body;        /* One reference. */
     struct json_span *commands; /* Allocated with the proposal; spans into the body. */
     struct origin *origins;     /* Owned; NULL: all are plain. */
@@ -64,6 +63,7 @@ struct proposal {
     node_propose_done done;           /* NULL: the client is gone. */
     void *context;
     struct node_observer observer;
+    struct message_attempt attempt; /* See late_attempts.h. */
 };
 
 struct proposal_list {
@@ -82,6 +82,9 @@ struct proposals {
     uint64_t bytes_ahead;
     uint64_t results_bytes; /* Of all that are not yet told. */
     uint64_t results_max;   /* Beyond this value of `results_bytes`, further results are omitted. */
+
+    raft_index lost_key_index; /* The last result of sessions_get_lost_index. */
+    raft_index key_loss_index; /* The applied index by which that result had changed. */
 
     int64_t (*free_memory_bytes)(void); /* That of struct node_io. */
     /* How many may wait now: as many as are answered before anybody waits long. */

@@ -1,10 +1,10 @@
 /* Decides which timers others may pass, and limits the time that their failures take.
  *
  * A timer may be passed if it has failed. All timers of an operation may be passed if three or more of its first attempts
- * in a row have failed, and have cost 3 s together. Quick failures delay little, and a new leader takes every retry for a
- * first attempt. One failure is enough if the operation was already in quarantine, since each hang delays all later timers
- * by seconds. Such an operation has a lane of its own, so its timers keep their order, and a success restores their places
- * without moving them.
+ * in a row have failed, and have cost 3 s together. A few quick failures delay little, and a new leader takes every retry
+ * for a first attempt. One failure is enough if the operation was already in quarantine, since each hang delays all later
+ * timers by seconds. Such an operation has a lane of its own, so its timers keep their order, and a success restores their
+ * places without moving them.
  *
  * After a failure, a lane rests for so long that all these lanes together take about a tenth of the time. But it gets
  * a round each second, since healthy timers may wait in it. After a hang, the quarantine leaves time to other work. */

@@ -1,5 +1,6 @@
 /* Tests attempts that reach the leader's log after the cluster has dropped their idempotency key. */
 #include "server/node/clients/late_attempts.h"
+#include "server/node/links/lag.h"
 #include "tests/support/check_main.h"
 #include "tests/unit/server/cluster_members.h"
 
@@ -110,10 +111,71 @@ START_TEST(late_attempt_leaves_the_other_requests_of_its_forward_alone) {
 }
 END_TEST
 
+/* With `_i` 1, the follower counts as behind. */
+START_TEST(retry_is_not_applied_if_its_follower_had_not_yet_applied_the_first_attempt) {
+    struct node *node = cluster_node(cluster, follower);
+    cluster->lost[leader][follower] = true;
+    const raft_index index = client_await(propose_with_key(leader, "key"))->lines[0].id.index;
+    lag_receive(node, index);
+    node->ready_index = _i == 1 ? index : node->ready_index;
+    ck_assert_uint_lt(node->applier.applied.index, index);
+    cluster->held[follower][leader] = true;
+    struct client *late = propose_with_key(follower, "key");
+    cluster->lost[leader][follower] = false;
+    drop_keys();
+    cluster->held[follower][leader] = false;
+    assert_problem(client_await(late), PROBLEM_TIMEOUT, true);
+    assert_added_once();
+}
+END_TEST
+
+/* Each entry removes only a few expired keys. */
+START_TEST(retry_is_not_applied_while_its_expired_key_awaits_removal) {
+    for (int i = 0; i < 100; i++) {
+        char key[16];
+        snprintf(key, sizeof key, "other %d", i);
+        client_await(cluster_propose_once(cluster, leader, PUT("a", "1"), key, 0, 0));
+    }
+    client_await(propose_with_key(leader, "key"));
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+    cluster->held[follower][leader] = true;
+    struct client *late = propose_with_key(follower, "key");
+    cluster_node(cluster, leader)->clock.passed_ms += SESSIONS_EXPIRY_MS;
+    client_await(cluster_propose(cluster, leader, PUT("a", "2")));
+    cluster->held[follower][leader] = false;
+    assert_problem(client_await(late), PROBLEM_TIMEOUT, true);
+    assert_result(client_await(propose_with_key(leader, "key")), "{\"value\":2}"); /* A new attempt is a new command. */
+}
+END_TEST
+
+START_TEST(follower_that_is_behind_is_served_unless_keys_are_dropped_meanwhile) {
+    cluster->lost[leader][follower] = true;
+    client_await(propose_with_key(leader, "other"));
+    drop_keys();
+    struct node *node = cluster_node(cluster, follower);
+    node->ready_index = raft_commit_index(cluster_node(cluster, leader)->core);
+    lag_receive(node, node->ready_index);
+    struct client *client = cluster_propose_once(cluster, follower, ADD, "key", 0, 0);
+    cluster->lost[leader][follower] = false;
+    assert_result(client_await(client), "{\"value\":2}");
+}
+END_TEST
+
 START_TEST(keys_that_were_dropped_before_an_attempt_do_not_stop_it) {
     client_await(propose_with_key(leader, "key"));
     drop_keys();
     assert_result(client_await(propose_with_key(_i == 0 ? leader : follower, "key")), "{\"value\":2}");
+}
+END_TEST
+
+START_TEST(loss_of_older_keys_does_not_stop_an_attempt) {
+    client_await(propose_with_key(leader, "other"));
+    cluster_run(cluster, 2 * HEARTBEAT_MS);
+    cluster->held[follower][leader] = true;
+    struct client *client = propose_with_key(follower, "key");
+    drop_keys();
+    cluster->held[follower][leader] = false;
+    assert_result(client_await(client), "{\"value\":2}");
 }
 END_TEST
 
@@ -145,7 +207,11 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, attempt_is_not_applied_after_a_later_one_whose_key_was_dropped, 0, DELAYS);
     tcase_add_loop_test(tcase, retry_is_not_applied_after_an_earlier_attempt_whose_key_was_dropped, 0, DELAYS);
     tcase_add_test(tcase, late_attempt_leaves_the_other_requests_of_its_forward_alone);
+    tcase_add_loop_test(tcase, retry_is_not_applied_if_its_follower_had_not_yet_applied_the_first_attempt, 0, 2);
+    tcase_add_test(tcase, retry_is_not_applied_while_its_expired_key_awaits_removal);
+    tcase_add_test(tcase, follower_that_is_behind_is_served_unless_keys_are_dropped_meanwhile);
     tcase_add_loop_test(tcase, keys_that_were_dropped_before_an_attempt_do_not_stop_it, 0, 2);
+    tcase_add_test(tcase, loss_of_older_keys_does_not_stop_an_attempt);
     tcase_add_test(tcase, restarted_follower_does_not_use_its_old_commit_index);
     tcase_add_test(tcase, follower_that_has_just_started_names_the_index_of_its_forward);
 }
