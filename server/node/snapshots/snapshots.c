@@ -106,18 +106,14 @@ static struct snapshot_facts collect_facts(const struct node *node) {
         .can_take = snapshots_can_take(node),
         .is_saving = is_saving(snapshots),
         .is_backing_off = node->now_ms < snapshots->retry_ms,
-        .has_just_taken = node->now_ms < snapshots->again_ms,
-        .is_loaded = snapshots->is_loaded,
-        .is_stopping = node->shutting_down,
-        .is_handing_over = node->handover->is_active,
-        .state_bytes = 0,
-        .saved_state_bytes = snapshots->state_bytes,
-        .peak_bytes = snapshots->peak_bytes,
-        .file_bytes = snapshots->current.length,
-        .log_bytes = snapshots->bytes,
-        .entries = node->applier.applied.index - covered(snapshots),
-        .is_file_lost = snapshots->lost,
-        .cannot_restart = saved < snapshots->requested[SNAPSHOT_FOR_LOST_FILES],
+        .has_just_taken =
+            node->now_ms<snapshots->again_ms, .is_loaded = snapshots->is_loaded, .is_stopping = node->shutting_down,
+                         .is_handing_over = node->handover->is_active, .state_bytes = 0,
+                         .saved_state_bytes = snapshots->state_bytes, .peak_bytes = snapshots->peak_bytes,
+                         .file_bytes = snapshots->current.length, .log_bytes = snapshots->bytes,
+                         .entries = node->applier.applied.index - covered(snapshots), .is_file_lost = snapshots->lost,
+                         .cannot_restart = snapshots->requested[SNAPSHOT_FOR_LOST_FILES]>
+                saved,
         .has_checkpoint = snapshots->checkpoint.length != 0,
         .has_undo = retention->undo.is_active,
         .undo_file_bytes = retention->undo.start.length,
@@ -155,12 +151,22 @@ void snapshots_release(struct node *node) {
     node->work = true;
 }
 
+/* Returns the size of the state at the newest snapshot, estimated from its file and the checkpoint's. */
+static uint64_t estimate_saved_state(const struct node *node) {
+    const uint64_t file_bytes = node->snapshots->current.length;
+    const uint64_t checkpoint_bytes = node->snapshots->checkpoint.length;
+    if (file_bytes >= checkpoint_bytes) {
+        return measure_state(node) + (file_bytes - checkpoint_bytes);
+    }
+    return (uint64_t)((double)measure_state(node) * (double)file_bytes / (double)checkpoint_bytes);
+}
+
 /* A start from a checkpoint has not seen the earlier states. If a delete has ended the delay of a regular snapshot, that
  * one must not cut the log. */
 static void resume_at_checkpoint(struct node *node) {
     struct snapshots *snapshots = node->snapshots;
-    const uint64_t shrinkage = snapshots->current.length - MIN(snapshots->current.length, snapshots->checkpoint.length);
-    snapshots->state_bytes = snapshots->peak_bytes = measure_state(node) + shrinkage;
+    snapshots->state_bytes = estimate_saved_state(node);
+    snapshots->peak_bytes = MAX(snapshots->state_bytes, measure_state(node));
     if (snapshot_policy_is_due_at_start(collect_all_facts(node))) {
         snapshots_request(node, SNAPSHOT_FOR_IDLENESS, SNAPSHOTS_STANDING);
     }

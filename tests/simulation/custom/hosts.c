@@ -225,7 +225,7 @@ static void transfer_leadership(struct custom *run, size_t at) {
     cluster_transfer_with(run->cluster, at, to, NODE_TIMEOUT_DEFAULT_MS, true);
 }
 
-static void shrink_state(struct custom *run, size_t at) {
+static void request_idle_snapshot(struct custom *run, size_t at) {
     CLUSTER_TELL(run->cluster, "node %zu takes a snapshot as if it were idle", at + 1);
     snapshots_request(cluster_node(run->cluster, at), SNAPSHOT_FOR_IDLENESS, SNAPSHOTS_STANDING);
 }
@@ -247,7 +247,7 @@ void custom_inject_faults(struct custom *run) {
         (void)custom_roll_out(run);
     }
     if (fault_begins(run, FAULT_SNAPSHOT, 300)) {
-        strike_nodes(run, shrink_state, custom_one_in(run, 2));
+        strike_nodes(run, request_idle_snapshot, custom_one_in(run, 2));
     }
     if (fault_begins(run, FAULT_STOP, 100)) {
         strike_nodes(run, begin_stop, custom_one_in(run, 2));

@@ -189,6 +189,22 @@ START_TEST(hour_ends_although_a_job_recurs) {
 }
 END_TEST
 
+/* No load alone moves the start of the undo. */
+START_TEST(loads_that_are_deleted_after_a_restart_do_not_add_up) {
+    enum { WRITES = LOG_WRITES * 2 / 3 };
+    struct cluster *cluster = form_node(WITH_CHECKPOINTS, 1);
+    for (int job = 0; job < 12; job++) {
+        run_job(cluster, "a", WRITES, WRITES);
+        wait_minutes(cluster, 1);
+        restart_node(cluster, STOP);
+        delete_keys(cluster, "a");
+        wait_minutes(cluster, 30);
+        ck_assert_uint_le(measure_log(cluster), 5 * WRITES);
+    }
+    cluster_destroy(cluster);
+}
+END_TEST
+
 /* Checks the bounds that follow from the largest size of the data alone. */
 static void expect_bounds(struct cluster *cluster, uint64_t keys) {
     const uint64_t regular = MAX(LOG_WRITES, SNAPSHOT_DELAY_LOG_DIVISOR * keys) + 2;
@@ -239,6 +255,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, second_delete_renews_the_hour_and_moves_the_start_only_after_a_job, 0, 3);
     tcase_add_loop_test(tcase, regular_snapshot_counts_from_the_newest_one_and_ends_the_undo, 0, RESTART_COUNT);
     tcase_add_test(tcase, hour_ends_although_a_job_recurs);
+    tcase_add_test(tcase, loads_that_are_deleted_after_a_restart_do_not_add_up);
     tcase_add_loop_test(tcase, disk_space_and_the_work_of_a_start_do_not_depend_on_earlier_jobs_and_restarts, 0,
                         3 * KIND_COUNT);
 }
