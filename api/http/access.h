@@ -26,7 +26,7 @@ enum access_basis {
 struct access_principal {
     enum tokens_role role;           /* TOKENS_NO_ROLE: no valid credentials, or none are required. */
     char name[TOKENS_TOKEN_MAX + 1]; /* Name of the token, or the certificate's matching name. May be empty. */
-    char alias[TOKENS_ALIAS_SIZE];   /* Printed in place of `name`, unless it is empty; see tokens_format_alias. */
+    char alias[TOKENS_NAME_MAX + 1]; /* Printed in place of `name`, unless it is empty; see tokens_format_alias. */
     bool missing;                    /* Tokens are optional, and the role was granted without credentials. */
     bool certificate_rejected;       /* The client has a certificate and no token, and the certificate has no role. */
     uint64_t token_id;               /* See tokens_find; 0: the client has no valid token. */

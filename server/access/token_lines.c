@@ -322,33 +322,47 @@ static void add_to_warning(struct token_warning *warning, unsigned line) {
 /* Returns true if `word`, or a word of the `rest` of its line, seems to join two lines. */
 static bool has_joined_line(struct json_span word, struct json_span rest) {
     for (struct json_span next = take_word(&rest); next.size > 0; word = next, next = take_word(&rest)) {
-        if (token_slips_joins_lines(word.data, word.size, next.size)) {
+        if (token_slips_joins_lines(word.data, word.size, next.data, next.size)) {
             return true;
         }
     }
     return false;
 }
 
-static bool has_secret(struct json_span name, const struct token_list *secrets) {
-    for (struct json_span word = take_word(&name); word.size > 0; word = take_word(&name)) {
-        if (token_slips_is_random(word.data, word.size) || token_lines_find(secrets, word) != NULL) {
-            return true;
+/* Overwrites each word of the name that seems to be a token, and returns true if there is one. Some names are random too,
+ * such as a UUID, so a random word counts only where a token is due: after a role, or if `token` is not random itself. */
+static bool mask_secrets(char *name, struct json_span token, const struct token_list *secrets) {
+    const bool lacks_token = !token_slips_is_random(token.data, token.size);
+    bool follows_role = token_slips_ends_in_role(token.data, token.size);
+    bool has_secret = false;
+    struct json_span rest = json_span_of(name);
+    for (struct json_span word = take_word(&rest); word.size > 0; word = take_word(&rest)) {
+        const bool is_secret = token_slips_is_generated(word.data, word.size) || token_lines_find(secrets, word) != NULL ||
+                               ((lacks_token || follows_role) && token_slips_is_random(word.data, word.size));
+        follows_role = token_slips_ends_in_role(word.data, word.size);
+        if (is_secret) {
+            memset(name + (word.data - name), '*', word.size);
+            has_secret = true;
         }
     }
-    return false;
+    return has_secret;
 }
 
-static void mark_secrets_in_names(struct token_lines *lines) {
+static void find_slips(struct token_lines *lines) {
     for (size_t i = 0; i < lines->secrets.count; i++) {
         struct token *token = &lines->secrets.tokens[i];
-        const struct json_span name = json_span_of(token->name);
-        token->may_hold_secret = has_joined_line(json_span_of(token->text), name) || has_secret(name, &lines->secrets);
+        const struct json_span text = json_span_of(token->text);
+        memcpy(token->alias, token->name, sizeof token->name);
+        token->has_slip =
+            mask_secrets(token->alias, text, &lines->secrets) || has_joined_line(text, json_span_of(token->name));
     }
     for (size_t i = 0; i < lines->certificates.count; i++) {
         struct token *token = &lines->certificates.tokens[i];
         struct json_span rest = json_span_of(token->text);
-        const struct json_span first = take_word(&rest); /* A certificate may well be named by a UUID. */
-        token->may_hold_secret = has_joined_line(first, rest) || has_secret(rest, &lines->secrets);
+        const struct json_span first = take_word(&rest); /* A certificate may well be named by a hash. */
+        char copy[sizeof token->text] = "";
+        memcpy(copy, rest.data, rest.size);
+        token->has_slip = mask_secrets(copy, first, &lines->secrets) || has_joined_line(first, rest);
     }
 }
 
@@ -508,8 +522,10 @@ static bool read_secret(struct token_list *list, struct json_span line, const st
 
 static bool read_line(struct token_lines *lines, struct json_span line, const struct place *place) {
     struct json_span rest = line;
-    const struct json_span first = take_word(&rest);
+    struct json_span first = take_word(&rest);
     if (first.data[0] == '#') {
+        while (skip_label(&first, "#")) { /* "#write TOKEN" is commented out, not joined. */
+        }
         if (has_joined_line(first, rest)) {
             add_to_warning(&lines->joined_comments, place->number);
         }
@@ -564,7 +580,7 @@ static bool read_lines(struct token_lines *out_lines, const char *bytes, size_t 
     if (!check_no_stray_operations(out_lines, path, out_message)) {
         return false;
     }
-    mark_secrets_in_names(out_lines);
+    find_slips(out_lines);
     return out_lines->secrets.count + out_lines->certificates.count > 0 ||
            fail(out_message, "%s has no token: no client could authenticate", path);
 }
@@ -669,7 +685,7 @@ static bool is_doubtful(const struct token *token, bool is_certificate, enum tok
         return !is_certificate && token->size < TOKEN_WARNING_SHORT_BELOW;
     }
     if (kind == TOKEN_WARNING_MISPLACED) {
-        return token->may_hold_secret;
+        return token->has_slip;
     }
     if (kind == TOKEN_WARNING_PREFIX) {
         return token->has_doubtful_prefix;

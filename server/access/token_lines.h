@@ -11,10 +11,11 @@ struct token {
     uint64_t id;                     /* Set for secrets only; see tokens_find. */
     unsigned line;                   /* Line number in the file, from 1. */
     bool has_doubtful_prefix;        /* A prefix seems to use patterns, quotes or variables. */
-    bool may_hold_secret;            /* The name seems to hold a token, so it must not be printed. */
+    bool has_slip;                   /* The name seems to hold a token or another line. */
     size_t size;
     char text[TOKENS_TOKEN_MAX + 1]; /* The secret, or the certificate's name. Padded with zeros. */
     char name[TOKENS_NAME_MAX + 1];
+    char alias[TOKENS_NAME_MAX + 1]; /* The name, with asterisks for each word that seems to be a token. */
 };
 
 struct token_list {

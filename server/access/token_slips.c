@@ -4,9 +4,9 @@
 #include "server/base/text.h"
 
 enum {
-    SECRET_SIZE_MIN = TOKEN_WARNING_SHORT_BELOW,
-    CHANGES_MIN = 3,          /* Changes of class that make a word random. */
-    CHANGES_MIN_SEPARATED = 5 /* The same for a word with separators, as names such as k8s-prod-eu1 have. */
+    GENERATED_DIGITS = 32,
+    RANDOM_SIZE_MIN = TOKEN_WARNING_SHORT_BELOW,
+    RANDOM_CHANGES_MIN = 6 /* Names such as s3BackupJobEuWest1 have fewer changes of class. */
 };
 
 enum byte_class { CLASS_OTHER, CLASS_DIGIT, CLASS_LOWER, CLASS_UPPER };
@@ -40,18 +40,17 @@ static size_t count_class_changes(const char *word, size_t size) {
     return count;
 }
 
-bool token_slips_is_random(const char *word, size_t size) {
-    size_t hex_digits = 0;
-    bool has_separator = false;
-    for (size_t i = 0; i < size; i++) {
-        hex_digits = text_hex_digit(word[i]) >= 0 ? hex_digits + 1 : 0;
-        if (hex_digits == SECRET_SIZE_MIN) {
-            return true;
-        }
-        has_separator = has_separator || classify_byte(word[i]) == CLASS_OTHER;
+bool token_slips_is_generated(const char *word, size_t size) {
+    size_t digits = 0;
+    for (size_t i = 0; i < size && digits < GENERATED_DIGITS; i++) {
+        digits = text_hex_digit(word[i]) >= 0 ? digits + 1 : 0;
     }
-    return size >= SECRET_SIZE_MIN &&
-           count_class_changes(word, size) >= (has_separator ? CHANGES_MIN_SEPARATED : CHANGES_MIN);
+    return digits == GENERATED_DIGITS;
+}
+
+bool token_slips_is_random(const char *word, size_t size) {
+    return token_slips_is_generated(word, size) ||
+           (size >= RANDOM_SIZE_MIN && count_class_changes(word, size) >= RANDOM_CHANGES_MIN);
 }
 
 /* Returns true if the text is a role, or begins as a list of prefixes or operations does. */
@@ -67,12 +66,19 @@ static bool is_role(const char *text, size_t size) {
     return false;
 }
 
-bool token_slips_joins_lines(const char *word, size_t size, size_t next_size) {
-    for (size_t i = 1; i < size; i++) {
-        if (classify_byte(word[i - 1]) != CLASS_OTHER && (text_equals(word + i, size - i, "certificate") ||
-                                                          (next_size >= SECRET_SIZE_MIN && is_role(word + i, size - i)))) {
+bool token_slips_ends_in_role(const char *word, size_t size) {
+    for (size_t i = 0; i < size; i++) {
+        if (is_role(word + i, size - i)) {
             return true;
         }
     }
     return false;
+}
+
+bool token_slips_joins_lines(const char *word, size_t size, const char *next, size_t next_size) {
+    const size_t keyword_size = strlen("certificate");
+    if (size > keyword_size && text_equals(word + size - keyword_size, keyword_size, "certificate")) {
+        return is_role(next, next_size);
+    }
+    return !is_role(word, size) && token_slips_ends_in_role(word, size) && token_slips_is_random(next, next_size);
 }

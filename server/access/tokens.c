@@ -223,12 +223,12 @@ enum tokens_role tokens_role_by_id(const struct tokens *tokens, uint64_t id, cha
     return found != NULL ? found->role : TOKENS_NO_ROLE;
 }
 
-void tokens_format_alias(const struct tokens *tokens, uint64_t id, char out_alias[TOKENS_ALIAS_SIZE]) {
+void tokens_format_alias(const struct tokens *tokens, uint64_t id, char out_alias[TOKENS_NAME_MAX + 1]) {
     out_alias[0] = '\0';
     for (size_t i = 0; tokens->warnings[TOKEN_WARNING_MISPLACED].count > 0 && i < tokens->lines.secrets.count; i++) {
         const struct token *token = &tokens->lines.secrets.tokens[i];
-        if (token->id == id && token->may_hold_secret) {
-            snprintf(out_alias, TOKENS_ALIAS_SIZE, "line %u", token->line);
+        if (token->id == id && token->has_slip) {
+            memcpy(out_alias, token->alias, sizeof token->alias);
         }
     }
 }

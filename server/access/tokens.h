@@ -43,7 +43,6 @@ enum {
     TOKENS_MAX = 1000,      /* Tokens per file, and as many certificates. Each request is compared with all tokens. */
     TOKENS_TOKEN_MAX = 256, /* Also limits a name in a certificate. */
     TOKENS_NAME_MAX = 64,
-    TOKENS_ALIAS_SIZE = sizeof "line 4294967295",
     TOKENS_MESSAGE_SIZE = 512,
     TOKENS_REMIND_MS = 60000
 };
@@ -80,9 +79,9 @@ uint64_t tokens_find(const struct tokens *tokens, const char *text, size_t size)
 /* Returns the present role of the token with this ID, as tokens_role does. */
 enum tokens_role tokens_role_by_id(const struct tokens *tokens, uint64_t id, char out_name[TOKENS_NAME_MAX + 1]);
 
-/* Formats the text to print in place of the name of the token with this ID, such as "line 2", if that name seems to hold a
- * token. Otherwise the alias is "". */
-void tokens_format_alias(const struct tokens *tokens, uint64_t id, char out_alias[TOKENS_ALIAS_SIZE]);
+/* Copies the name of the token with this ID, with asterisks for each word that seems to be a token. The alias is "" if the
+ * name is beyond doubt. */
+void tokens_format_alias(const struct tokens *tokens, uint64_t id, char out_alias[TOKENS_NAME_MAX + 1]);
 
 /* Returns the prefixes to which the token with this ID is limited, or NULL if its role applies to all keys. They are valid
  * until tokens_close, and equal lists have the same address. */

@@ -32,10 +32,11 @@ class TokenSlipsTest(ClusterTest):
 
     def test_token_in_a_name_is_reported_and_never_printed(self):
         self.start_node(f"admin {OTHER} ops\nwrite {OLD} shopwrite {NEW} search\n")
-        self.assertEqual((self.get_name(OLD), self.get_name(OTHER)), ("line 2", "ops"))
+        masked = "shopwrite **************** search"
+        self.assertEqual((self.get_name(OLD), self.get_name(OTHER)), (masked, "ops"))
         self.assertEqual(self.node.propose({"op": "put", "key": "a", "value": 1}, headers=bearer(OLD)).status, 200)
         self.assertEqual(self.node.ask("POST", "/v1/snapshot", headers=bearer(OLD)).status, 403)
-        wait_for(lambda: self.audit.read_text().count('"who":"line 2"') == 2, "the write and the denial are in the audit log")
+        wait_for(lambda: self.audit.read_text().count(f'"who":"{masked}"') == 2, "the write and the denial are in the audit log")
 
         dry_run = run_raftd(*self.node.arguments, "--dry-run")
         self.assertEqual(dry_run.returncode, 0)
@@ -50,6 +51,7 @@ class TokenSlipsTest(ClusterTest):
         self.start_node(f"admin {OTHER}\n")
         files = {
             "no final line end": f"write {OLD} search\nadmin {OTHER} old search".encode(),
+            "note after the name": f"write {OLD} search # added in May\nadmin {OTHER} old search\n".encode(),
             "Windows": f"\ufeff  write\t{OLD}\tsearch \r\nadmin {OTHER} old search\r\n".encode(),
             "Latin-1": f"admin {OTHER} old search\nwrite:\u00e4/ {OLD} search\n# f\u00fcr".encode("latin-1"),
         }
@@ -57,10 +59,11 @@ class TokenSlipsTest(ClusterTest):
         for variant, content in files.items():
             with self.subTest(variant):
                 draft.write_bytes(content)
-                for heading, name in ("Add an application", "search"), ("Revoke a token", None):
+                old_name = "search # added in May" if b"May" in content else "search"
+                for heading, names in ("Add an application", [old_name, "search"]), ("Revoke a token", [None, None]):
                     self.run_recipe(heading, draft)
                     self.path.write_bytes(draft.read_bytes())
-                    expected = [name, name, "old search"]
+                    expected = [*names, "old search"]
                     wait_for(lambda expected=expected: [self.get_name(token) for token in (OLD, NEW, OTHER)] == expected, heading)
 
 

@@ -293,6 +293,7 @@ START_TEST(name_like_restriction_gets_warning) {
 END_TEST
 
 #define SECRET "9c1e5a7b3d2f4068b9a8c7d6e5f40321"
+#define OTHER  "0d4b8f2a6c1e4937a5b6c7d8e9f01234"
 
 START_TEST(error_names_line_ends_of_cr_alone) {
     refused("write s3cret shop\rpeer p-1\r", "save the file with LF or CRLF");
@@ -305,14 +306,20 @@ START_TEST(token_in_the_wrong_place_gets_warning) {
         "command:mark_sent send_reminder_mail " SECRET " mailer",
         "write mail-worker-production u7Zc9EwK1rPpB4sD",
         "write shop 3f2a9c1e-5a7b-4d2f-8068-b9a8c7d6e5f4",
-        "write t shop # old=1234567890123456",
-        "write t shopwrite correct-horse-battery search",
-        "write " SECRET "command:a correct-horse-battery",
+        "write " OTHER " shop # old=12345678901234567890123456789012",
+        "write " OTHER " shopwrite u7Zc9EwK1rPpB4sD search",
+        "write " OTHER " shop write 3f2a9c1e-5a7b-4d2f-8068-b9a8c7d6e5f4",
+        "write " OTHER "command:a u7Zc9EwK1rPpB4sD",
         "write t shopcertificate read reports",
+        "admin q8Zr3kLm9XwPq8Zr3kLm9X==certificate admin ops",
         "write t shop s3cret\nadmin s3cret",
         "certificate read reportswrite " SECRET,
         "certificate read reports " SECRET,
         "# applicationswrite " SECRET " search\npeer t",
+        "# Add new tokens below.write " SECRET " search\npeer t",
+        "# applications:write " SECRET " search\npeer t",
+        "# -----write:a/,read:b/ " SECRET "\npeer t",
+        "#-----certificate read reports\npeer t",
     };
     static const char *const plain[] = {
         "write t kube-apiserver-etcd-client",
@@ -320,7 +327,15 @@ START_TEST(token_in_the_wrong_place_gets_warning) {
         "write t GitHubActionsRunner",
         "write t ci-deploy-2026-01-15",
         "write token-of-admin kubernetes-operator",
-        "write t sysadmin on call",
+        "write t sysadmin alice@example.com",
+        "write t dbadmin backup-cron-nightly",
+        "write t readwrite orders-service-prod",
+        "write t s3backup2024prod db01prod02replica",
+        "write t iOSAppProductionV2 s3BackupJobEuWest1",
+        "write " OTHER " i-0a1b2c3d4e5f67890",
+        "write " OTHER " 3f2a9c1e-5a7b-4d2f-8068-b9a8c7d6e5f4",
+        "# ask the sysadmin alice@example.com for a client-certificate first\npeer t",
+        "#write " SECRET " x\n# write " SECRET " x\n##write " SECRET "\n#certificate read x\npeer t",
         "certificate read 3f2a9c1e-5a7b-4d2f-8068-b9a8c7d6e5f4",
         "#write:a/,read:b/ u7Zc9EwK1rPpB4sD former\npeer t",
     };
@@ -334,15 +349,15 @@ START_TEST(token_in_the_wrong_place_gets_warning) {
 END_TEST
 
 START_TEST(name_that_may_hold_a_token_gets_an_alias_and_still_identifies_the_client) {
-    struct tokens *tokens = open_with("read r-1 grafana\nwrite w-1 " SECRET);
-    char alias[TOKENS_ALIAS_SIZE];
+    struct tokens *tokens = open_with("read r-1 grafana\nwrite w-1 shopwrite " SECRET " search");
+    char alias[TOKENS_NAME_MAX + 1];
     char name[TOKENS_NAME_MAX + 1];
     tokens_format_alias(tokens, tokens_find(tokens, "w-1", 3), alias);
-    ck_assert_str_eq(alias, "line 2");
+    ck_assert_str_eq(alias, "shopwrite ******************************** search");
     tokens_format_alias(tokens, tokens_find(tokens, "r-1", 3), alias);
     ck_assert_str_eq(alias, "");
     ck_assert_int_eq(tokens_role(tokens, "w-1", 3, name), TOKENS_WRITE);
-    ck_assert_str_eq(name, SECRET);
+    ck_assert_str_eq(name, "shopwrite " SECRET " search");
     tokens_close(tokens);
 }
 END_TEST
