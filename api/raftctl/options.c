@@ -609,12 +609,6 @@ static enum options_end check(struct reading *reading) {
     return OPTIONS_RUN;
 }
 
-/* Returns the token in a variable, or NULL. A value with a colon may be NAME:PASSWORD, and a password may have any byte. */
-static const char *read_token(const char *const *environment, const char *name) {
-    const char *text = command_line_environment(environment, name);
-    return text != NULL && strchr(text, ':') != NULL ? text : command_line_setting(environment, name, COMMAND_LINE_WORD);
-}
-
 static enum options_end read_environment(struct reading *reading, const char *const *environment) {
     for (size_t i = 0; i < ROWS; i++) {
         char name[COMMAND_LINE_VARIABLE_SIZE];
@@ -625,9 +619,9 @@ static enum options_end read_environment(struct reading *reading, const char *co
         }
     }
     if (reading->options.token_file == NULL) {
-        reading->options.token = read_token(environment, "RAFTCTL_TOKEN");
+        reading->options.token = command_line_setting(environment, "RAFTCTL_TOKEN", COMMAND_LINE_TOKEN);
         if (reading->options.token == NULL && reading->options.command == OPTIONS_DOCTOR) {
-            reading->options.token = read_token(environment, "RAFTD_TOKEN");
+            reading->options.token = command_line_setting(environment, "RAFTD_TOKEN", COMMAND_LINE_TOKEN);
             const char *file = reading->options.token == NULL
                                    ? command_line_setting(environment, "RAFTD_TOKEN_FILE", COMMAND_LINE_PATH)
                                    : NULL;

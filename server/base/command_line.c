@@ -66,6 +66,8 @@ char *command_line_copy_value(const char *text, enum command_line_form form) {
         return copy_path(text);
     case COMMAND_LINE_WORD:
         return copy_word(text);
+    case COMMAND_LINE_TOKEN:
+        return strchr(text, ':') != NULL ? memory_text(text, strlen(text)) : copy_word(text);
     case COMMAND_LINE_KEYWORD:
         return copy_keyword(text);
     case COMMAND_LINE_LIST:

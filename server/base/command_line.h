@@ -20,7 +20,8 @@ size_t command_line_find(const char *argument, const void *table, size_t row_siz
 enum command_line_form {
     COMMAND_LINE_LITERAL, /* Data, such as a key or a password. Nothing is dropped. */
     COMMAND_LINE_PATH,    /* A path or a command. A final line end is dropped, unless a file has exactly that name. */
-    COMMAND_LINE_WORD,    /* A number, an address or a token. White space around it is dropped. */
+    COMMAND_LINE_WORD,    /* A number or an address. White space around it is dropped. */
+    COMMAND_LINE_TOKEN,   /* A word, unless it has a colon: it may then be NAME:PASSWORD, and nothing is dropped. */
     COMMAND_LINE_KEYWORD, /* A word from a fixed set. It is also converted to lower case. */
     COMMAND_LINE_LIST     /* Words with commas between them. Empty ones are dropped, unless there are no others. */
 };

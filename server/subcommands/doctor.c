@@ -14,7 +14,7 @@
 enum options_end doctor_read(const char *const *arguments, const char *const *environment,
                              struct doctor_request *out_request, struct options_message *out_message) {
     const char *url = NULL;
-    struct doctor_request request = {.token = command_line_setting(environment, "RAFTD_TOKEN", COMMAND_LINE_WORD),
+    struct doctor_request request = {.token = command_line_setting(environment, "RAFTD_TOKEN", COMMAND_LINE_TOKEN),
                                      .token_file =
                                          command_line_setting(environment, "RAFTD_TOKEN_FILE", COMMAND_LINE_PATH)};
     const char *token_file = NULL;
@@ -33,7 +33,7 @@ enum options_end doctor_read(const char *const *arguments, const char *const *en
     } else if (request.token == NULL && request.token_file == NULL) {
         request.token_file = command_line_setting(environment, "RAFTCTL_TOKEN_FILE", COMMAND_LINE_PATH);
         request.token =
-            request.token_file == NULL ? command_line_setting(environment, "RAFTCTL_TOKEN", COMMAND_LINE_WORD) : NULL;
+            request.token_file == NULL ? command_line_setting(environment, "RAFTCTL_TOKEN", COMMAND_LINE_TOKEN) : NULL;
     }
     if (!local_node_read("doctor", url, environment, &request.local, out_message) ||
         !local_node_set_credentials("doctor", &credentials, &request.local, out_message)) {

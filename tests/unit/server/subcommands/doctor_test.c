@@ -30,8 +30,12 @@ START_TEST(arguments_say_whom_to_ask_and_how_to_tell) {
     ck_assert_str_eq(request.local.base, "http://node1:8001");
     ck_assert(!request.local.own && request.json && request.token == NULL);
     ck_assert_str_eq(request.token_file, "/etc/tokens");
-    ck_assert_int_eq(read_request(none, "RAFTD_TOKEN=t", &request), OPTIONS_RUN);
+    ck_assert_int_eq(read_request(none, "RAFTD_TOKEN= t\n", &request), OPTIONS_RUN);
     ck_assert_str_eq(request.token, "t");
+    ck_assert_int_eq(read_request(none, "RAFTD_TOKEN=root:pw ", &request), OPTIONS_RUN);
+    ck_assert_str_eq(request.token, "root:pw ");
+    ck_assert_int_eq(read_request(none, "RAFTCTL_TOKEN=root:pw ", &request), OPTIONS_RUN);
+    ck_assert_str_eq(request.token, "root:pw ");
     ck_assert_int_eq(read_request(none, "RAFTD_TOKEN_FILE=/f", &request), OPTIONS_RUN);
     ck_assert_str_eq(request.token_file, "/f");
     const char *const help[] = {"--help", NULL};
