@@ -271,6 +271,23 @@ START_TEST(a_second_process_that_has_had_an_obstacle_does_not_race_the_first) {
 }
 END_TEST
 
+START_TEST(a_second_process_does_not_keep_the_lock_of_a_first_one_that_has_died) {
+    allow_second();
+    for (size_t i = 0; i < cluster->count; i++) {
+        get_program(i)->second.retry_ms = i == leader ? 0 : UINT64_MAX;
+    }
+    echo.hangs_at_start = true;
+    cluster_run(cluster, 6000);
+    cluster_run(cluster, get_program(leader)->check_ms - cluster->now_ms + 1);
+    echo.is_killed = true;
+    echo.hangs_at_start = false;
+    cluster_run(cluster, 10);
+    assert_shared("has not finished its start");
+    ck_assert_uint_eq(cluster_status(cluster, leader).machine.failures, 1);
+    assert_served_by(leader, &get_program(leader)->runner);
+}
+END_TEST
+
 START_TEST(the_second_process_follows_the_free_memory) {
     allow_second();
     cluster_node(cluster, leader)->io.free_memory_bytes = get_free_bytes;
@@ -423,7 +440,7 @@ START_TEST(a_command_that_crashes_does_not_interrupt_the_start_of_the_second_pro
 }
 END_TEST
 
-START_TEST(the_second_process_ends_while_the_service_is_down) {
+START_TEST(the_second_process_ends_if_the_first_cannot_start) {
     start_second();
     struct client *query = hold_query(leader);
     echo.cannot_start = true;
@@ -433,6 +450,26 @@ START_TEST(the_second_process_ends_while_the_service_is_down) {
     echo.cannot_start = false;
     cluster_run(cluster, 2000);
     ck_assert(echo.processes == 6 && is_ready(leader));
+}
+END_TEST
+
+START_TEST(the_second_process_outlasts_a_slow_start_of_the_first_but_not_one_that_hangs) {
+    const bool hangs = _i == 1;
+    start_second();
+    struct service_program *program = get_program(leader);
+    const unsigned starts = echo.starts;
+    program->runner.start_ms = 6000;
+    echo.hangs_at_start = true;
+    kill_process(&program->runner);
+    cluster_run(cluster, hangs ? 17100 : 16900);
+    ck_assert(cluster_status(cluster, leader).machine.is_service_down);
+    ck_assert(hangs == (program->query_runner.process == NULL));
+    ck_assert(hangs == service_program_is_starting(cluster_node(cluster, leader)));
+    echo.hangs_at_start = false;
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert(is_ready(leader));
+    assert_served_by(leader, &program->query_runner);
+    ck_assert_uint_eq(echo.starts, starts + (hangs ? 2 : 1));
 }
 END_TEST
 
@@ -453,6 +490,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_node_starts_no_process_before_it_is_in_a_cluster);
     tcase_add_test(tcase, a_second_start_that_hangs_delays_queries_and_readiness_for_a_limited_time);
     tcase_add_test(tcase, a_second_process_that_has_had_an_obstacle_does_not_race_the_first);
+    tcase_add_test(tcase, a_second_process_does_not_keep_the_lock_of_a_first_one_that_has_died);
     tcase_add_test(tcase, the_second_process_follows_the_free_memory);
     tcase_add_test(tcase, short_memory_is_checked_once_a_second);
     tcase_add_test(tcase, a_second_process_may_use_its_memory_while_it_starts);
@@ -465,7 +503,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, the_second_process_follows_the_first_to_newer_sources);
     tcase_add_test(tcase, queries_go_on_while_the_first_process_restarts);
     tcase_add_test(tcase, a_command_that_crashes_does_not_interrupt_the_start_of_the_second_process);
-    tcase_add_test(tcase, the_second_process_ends_while_the_service_is_down);
+    tcase_add_test(tcase, the_second_process_ends_if_the_first_cannot_start);
+    tcase_add_loop_test(tcase, the_second_process_outlasts_a_slow_start_of_the_first_but_not_one_that_hangs, 0, 2);
 }
 
 CHECK_MAIN(add_tests)
