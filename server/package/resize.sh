@@ -59,7 +59,7 @@ move_stale_data() { # ID
 }
 
 add_node() { # ID
-    local container end=$((SECONDS + 120))
+    local container end=$((SECONDS + 250)) # A service may take 60 s to start, and its second process 125 s.
     move_stale_data "$1"
     save_profile "node$1" on
     "${compose[@]}" up -d --no-deps --no-recreate "node$1"

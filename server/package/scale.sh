@@ -52,7 +52,7 @@ delete_node() { # CONTAINER
 }
 
 wait_until_ready() {
-    local name end=$((SECONDS + 120))
+    local name end=$((SECONDS + 250)) # A service may take 60 s to start, and its second process 125 s.
     for name in $(list_containers); do
         until request_node "$name" /readyz; do
             [ $SECONDS -lt $end ] || fail "container $name is not ready: $response"
