@@ -44,7 +44,8 @@ static void write_role(struct exposition *text, const struct api *api, const str
         exposition_number(text, labels, i == (int)status->role ? 1 : 0);
     }
     char why[PROBLEM_DETAIL_SIZE];
-    exposition_gauge(text, "raftd_ready", "1 when /readyz succeeds: the node knows a leader and has caught up.",
+    exposition_gauge(text, "raftd_ready",
+                     "1 when /readyz succeeds: the node knows a leader, has caught up, and has started any service.",
                      node_ready(api->node, why, sizeof why) ? 1 : 0);
     exposition_gauge(text, "raftd_term", "This node's current term; it grows with every election.",
                      status->raft.hard_state.term);
