@@ -48,24 +48,18 @@ static size_t count_affordable(void *context, size_t wanted) {
     return count <= 0 ? 0 : count < (int64_t)wanted ? (size_t)count : wanted;
 }
 
-/* Selects the protocol for a TLS client that offers both. etcd selects HTTP/2, and some gRPC clients rely on that. Health
- * probes make the same offer, so a node without space for HTTP/2 selects HTTP/1, which has a reserve. */
-static enum protocol select_protocol(struct api *api, const struct listener *listener) {
-    const bool follows_etcd = api->options.has_etcd_options;
-    if (api->options.prefer_http2 || (follows_etcd && listener->kind == LISTENER_CLIENT && grpc_has_space(api->grpc))) {
-        return PROTOCOL_TLS_HTTP2;
-    }
-    api->http1_cause = !follows_etcd                       ? LIMIT_HTTP_VERSION
-                       : listener->kind == LISTENER_CLIENT ? LIMIT_CONNECTIONS
-                                                           : LIMIT_NONE;
-    return PROTOCOL_TLS;
+/* Returns true if a TLS client that offers both protocols gets HTTP/2. etcd always selects it. MinIO relies on that, and
+ * lists http/1.1 first. Browsers, curl and health probes list h2 first, and work with either protocol. */
+static bool selects_http2(const struct api *api, const struct listener *listener, enum protocol offer) {
+    return api->options.prefer_http2 ||
+           (api->options.has_etcd_options && listener->kind == LISTENER_CLIENT && offer == PROTOCOL_TLS_HTTP1_FIRST);
 }
 
 static void take(void *context, const struct accepted_connection *guest, enum protocol greeting) {
     struct api *api = context;
     const struct listener *listener = &api->listeners[guest->listener];
-    if (greeting == PROTOCOL_TLS_EITHER) {
-        greeting = select_protocol(api, listener);
+    if (greeting == PROTOCOL_TLS_HTTP2_FIRST || greeting == PROTOCOL_TLS_HTTP1_FIRST) {
+        greeting = selects_http2(api, listener, greeting) ? PROTOCOL_TLS_HTTP2 : PROTOCOL_TLS;
     }
     bool says_tls = greeting == PROTOCOL_TLS || greeting == PROTOCOL_TLS_HTTP2;
     struct tls *tls = listener->tls ? api_tls(api, listener->kind) : NULL;

@@ -413,20 +413,6 @@ static struct grpc_connection *create_connection(struct grpc *grpc, int descript
     return connection;
 }
 
-/* Returns true if the connection is so young that its first call, perhaps a probe, may be on its way or in progress. */
-static bool is_fresh(const struct grpc_connection *connection) {
-    return connection->drain.last_closed_id == 0 &&
-           connection->grpc->api->now_ms < connection->begun_ms + CONNECTIONS_FRESH_MS;
-}
-
-static size_t count_fresh(const struct grpc *grpc) {
-    size_t count = 0;
-    for (const struct grpc_connection *at = grpc->connections; at != NULL; at = at->next) {
-        count += at->authenticated_streams == 0 && is_fresh(at) ? 1 : 0;
-    }
-    return count;
-}
-
 /* Returns true if the connection has no calls except anonymous ones, and no input that its next turn will read. Input does
  * not count if the client has never had a role: it could otherwise keep its place by sending. */
 static bool is_idle(const struct grpc_connection *connection) {
@@ -435,11 +421,11 @@ static bool is_idle(const struct grpc_connection *connection) {
 }
 
 /* Returns the idle connection that has been silent longest, preferably one that has sent no frame, or NULL. */
-static struct grpc_connection *find_longest_idle(const struct grpc *grpc, bool spares_fresh) {
+static struct grpc_connection *find_longest_idle(const struct grpc *grpc) {
     (void)poll_events(grpc); /* Updates `readable`. */
     struct grpc_connection *found = NULL;
     for (struct grpc_connection *at = grpc->connections; at != NULL; at = at->next) {
-        if (!is_idle(at) || (spares_fresh && is_fresh(at))) {
+        if (!is_idle(at)) {
             continue;
         }
         if (found == NULL ||
@@ -450,23 +436,13 @@ static struct grpc_connection *find_longest_idle(const struct grpc *grpc, bool s
     return found;
 }
 
-static bool is_full(const struct grpc *grpc) {
-    const struct connections *connections = http_connections(grpc->api->http);
-    return grpc->api->grpc_connections >= connections->capacity.http2 || !capacity_admits_lasting(connections);
-}
-
-bool grpc_has_space(const struct grpc *grpc) {
-    return !is_full(grpc) || find_longest_idle(grpc, true) != NULL;
-}
-
-/* Closes an idle connection if the limit is reached. Returns false if the limit is reached and none is idle. Spares fresh
- * connections only while they are few, so that a flood of them keeps no client out. */
+/* Closes an idle connection if the limit is reached. Returns false if the limit is reached and none is idle. */
 static bool make_space(struct grpc *grpc) {
-    if (!is_full(grpc)) {
+    const struct connections *connections = http_connections(grpc->api->http);
+    if (grpc->api->grpc_connections < connections->capacity.http2 && capacity_admits_lasting(connections)) {
         return true;
     }
-    const size_t reserve = http_connections(grpc->api->http)->capacity.reserve;
-    struct grpc_connection *victim = find_longest_idle(grpc, count_fresh(grpc) <= reserve);
+    struct grpc_connection *victim = find_longest_idle(grpc);
     api_record_limit(grpc->api, victim != NULL ? LIMIT_IDLE_CONNECTIONS : LIMIT_CONNECTIONS);
     if (victim != NULL) {
         if (!victim->channel.handshaking) {

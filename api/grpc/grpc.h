@@ -75,8 +75,6 @@ struct grpc *grpc_create(struct api *api, grpc_find_method find);
 /* Cancels every call and frees the server. Does nothing if `grpc` is NULL. */
 void grpc_destroy(struct grpc *grpc);
 
-/* Returns true if a new connection would find a free place, or that of an idle connection that is not new itself. */
-bool grpc_has_space(const struct grpc *grpc);
 /* Takes ownership of an accepted connection and serves it, with TLS if `secured` is set. */
 void grpc_add_connection(struct grpc *grpc, const struct accepted_connection *accepted, bool secured);
 

@@ -184,8 +184,7 @@ static int on_send_data(nghttp2_session *session, nghttp2_frame *frame, const ui
     return 0;
 }
 
-/* Resets a stream whose response is complete if its client has not half-closed: the client could send forever. A request by
- * HTTP may go on until its deadline, because libcurl 7.88 discards a response, such as 413, if a reset follows it. */
+/* Resets a stream whose response is complete if its client has not half-closed: the client could send forever. */
 static int on_sent(nghttp2_session *session, const nghttp2_frame *frame, void *context) {
     struct grpc_connection *connection = context;
     if (!is_headers_or_data(frame)) {
@@ -197,12 +196,7 @@ static int on_sent(nghttp2_session *session, const nghttp2_frame *frame, void *c
         return 0;
     }
     stream->responded = true;
-    if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) == 0 || stream->half_closed) {
-        return 0;
-    }
-    if (stream->http != NULL) {
-        grpc_stream_open_window(stream, true);
-    } else {
+    if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0 && !stream->half_closed) {
         nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, frame->hd.stream_id, NGHTTP2_NO_ERROR);
     }
     return 0;

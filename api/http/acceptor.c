@@ -76,10 +76,14 @@ static enum protocol read_alpn(struct cursor extension) {
     bool http1 = false;
     while (names.left > 0) {
         struct cursor name = take_vector(&names, 1);
+        const bool had_http2 = http2;
         http2 = http2 || text_equals((const char *)name.at, name.left, "h2");
         http1 = http1 || text_equals((const char *)name.at, name.left, "http/1.1");
+        if (http1 && http2) {
+            return had_http2 ? PROTOCOL_TLS_HTTP2_FIRST : PROTOCOL_TLS_HTTP1_FIRST;
+        }
     }
-    return !http2 ? PROTOCOL_TLS : http1 ? PROTOCOL_TLS_EITHER : PROTOCOL_TLS_HTTP2;
+    return http2 ? PROTOCOL_TLS_HTTP2 : PROTOCOL_TLS;
 }
 
 static enum protocol read_client_hello(struct cursor hello) {

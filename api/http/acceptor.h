@@ -18,12 +18,13 @@
 
 /* One port serves HTTP/1, HTTP/2 with prior knowledge, and both over TLS. */
 enum protocol {
-    PROTOCOL_UNDECIDED, /* More bytes are needed. */
-    PROTOCOL_HTTP,      /* Neither TLS nor the HTTP/2 preface. */
-    PROTOCOL_HTTP2,     /* The preface of RFC 9113 §3.4. */
-    PROTOCOL_TLS,       /* A TLS handshake that does not offer HTTP/2, even a malformed one. */
-    PROTOCOL_TLS_HTTP2, /* A ClientHello that offers "h2" and not "http/1.1" (RFC 7301). */
-    PROTOCOL_TLS_EITHER /* A ClientHello that offers both: browsers and curl do, and so do some proxies. */
+    PROTOCOL_UNDECIDED,       /* More bytes are needed. */
+    PROTOCOL_HTTP,            /* Neither TLS nor the HTTP/2 preface. */
+    PROTOCOL_HTTP2,           /* The preface of RFC 9113 §3.4. */
+    PROTOCOL_TLS,             /* A TLS handshake that does not offer HTTP/2, even a malformed one. */
+    PROTOCOL_TLS_HTTP2,       /* A ClientHello that offers "h2" and not "http/1.1" (RFC 7301). */
+    PROTOCOL_TLS_HTTP2_FIRST, /* A ClientHello that lists "h2" before "http/1.1": browsers, curl and some proxies. */
+    PROTOCOL_TLS_HTTP1_FIRST  /* A ClientHello that lists "http/1.1" before "h2": MinIO. */
 };
 
 enum { PROTOCOL_DETECT_BYTES_MAX = 16 * 1024 }; /* A longer ClientHello counts as PROTOCOL_TLS. */

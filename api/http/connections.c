@@ -228,23 +228,30 @@ void connections_free_memory(struct connections *connections) {
     struct connection *victim;
     while (account->excess > 0 && account->used - account->responses > account->size / 2 &&
            (capacity_exceeds_reserve(connections) || account->used > account->size) &&
-           (victim = find_quietest(connections, &connections->idle)) != NULL && !is_fresh(victim) &&
-           !has_unread_request(victim)) {
+           (victim = find_quietest(connections, &connections->idle)) != NULL && !is_fresh(victim)) {
         api_record_limit(connections->api, LIMIT_IDLE_CONNECTIONS);
         connections_shut(victim);
     }
 }
 
-/* Returns true if the connection has arrived with a burst that may still end by itself, and descriptors are free.
- * `connection` may be NULL. */
+/* Returns true if the connection has arrived with a burst that may still end by itself, and descriptors are free. A TLS
+ * handshake begins a burst, because it has no unread bytes between its round trips. `connection` may be NULL. */
 static bool is_in_burst(const struct connections *connections, const struct connection *connection) {
     const struct capacity *capacity = &connections->capacity;
-    return connections->postponed > 0 && connection != NULL && is_fresh(connection) &&
+    return connection != NULL && is_fresh(connection) &&
+           (connections->postponed > 0 || (!connection->used && connections_session(connection) != NULL)) &&
            capacity_used(connections) + (2 * capacity->reserve) < capacity->sockets;
+}
+
+/* Returns true if the buffers of all connections fit into their least allowance. The rest of the allowance is free memory,
+ * which the writes of a burst need for the state. */
+static bool can_afford_waiting(const struct account *account) {
+    return account->buffers <= account->size / 2;
 }
 
 /* Closes one connection if there are too many. With `may_wait`, returns false instead if it is too early to choose. */
 static bool try_make_room(struct connections *connections, int descriptor, bool may_wait) {
+    may_wait = may_wait && can_afford_waiting(&connections->api->account);
     size_t maximum = capacity_limit(connections);
     size_t open = capacity_used(connections);
     if (open <= maximum) {

@@ -144,7 +144,7 @@ void connections_close(struct connections *connections);
 void connections_expect(struct connections *connections, int descriptor, enum listener_kind listener);
 /* Makes room for a new connection, whose socket is `descriptor`. Beyond capacity_limit, closes the connection that has been
  * idle longest, or the one with the oldest request if far too many are busy. Never closes a peer's, or a stream. If the
- * idle one has an unread request, postpones the choice. */
+ * idle one has an unread request or is in its TLS handshake, postpones the choice while memory allows. */
 void connections_make_room(struct connections *connections, int descriptor);
 /* Closes the connections whose eviction was postponed. Call it when the library has run. */
 void connections_evict_postponed(struct connections *connections);

@@ -96,7 +96,6 @@ struct api {
     uint64_t next_recheck_ms;
     struct log_limit certificate_log;
     struct limit_hits limit_hits[LIMIT_COUNT];
-    enum limit http1_cause; /* Why HTTP/1 was last selected for a client that also offered HTTP/2; LIMIT_NONE: no limit. */
 };
 
 /* Returns the certificate for a listener of this kind, or NULL. */

@@ -97,8 +97,8 @@ void library_on_log(void *context, const char *format, va_list arguments) {
     unsigned status = strncmp(format, rejection, sizeof rejection - 1) == 0 ? va_arg(arguments, unsigned) : 0;
     if (status == 413 || status == 414 || status == 431) {
         api_record_limit(api, LIMIT_HEADER_BYTES);
-    } else if (status == 505) { /* The preface of HTTP/2. The log does not name the connection. */
-        api_record_limit(api, api->http1_cause);
+    } else if (status == 505) { /* Usually the preface of HTTP/2. The log names neither version nor connection. */
+        api_record_limit(api, LIMIT_HTTP_VERSION);
     }
 }
 

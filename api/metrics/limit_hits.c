@@ -95,8 +95,8 @@ static const struct limit_row rows[LIMIT_COUNT] = {
                                "a client cancelled most of its calls before their response, and had to reconnect",
                                "look for a client whose timeout is too short"},
     [LIMIT_HTTP_VERSION] = {"http_version", "--prefer-http2", LIMIT_OF_CLIENT,
-                            "a TLS client offered both h2 and http/1.1, got HTTP/1, and then sent HTTP/2",
-                            "start the nodes with --prefer-http2, or let the client offer only h2"},
+                            "a client sent another version of HTTP on an HTTP/1 connection",
+                            "for a gRPC client with TLS, start the nodes with --prefer-http2, or offer only h2"},
 };
 
 const struct limit_row *limit_row_of(enum limit limit) {

@@ -4,7 +4,6 @@ import os
 import re
 import socket
 import ssl
-import subprocess
 import unittest
 
 from credentials import context_with
@@ -184,11 +183,13 @@ class OpenPortsTest(KubeadmTest):
 
 
 class ProtocolTest(KubeadmTest):
-    """A client offers both protocols, as MinIO, curl and the kubelet do."""
+    """A TLS client offers both protocols."""
+
+    MINIO, CURL = ["http/1.1", "h2"], ["h2", "http/1.1"]
 
     @staticmethod
-    def offer_both(context):
-        context.set_alpn_protocols(["http/1.1", "h2"])
+    def offer(protocols, context):
+        context.set_alpn_protocols(protocols)
         return context
 
     def connect(self, kind, port, context):
@@ -207,39 +208,24 @@ class ProtocolTest(KubeadmTest):
         connection.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
         return connection.recv(12)
 
-    def test_etcds_options_select_http_2_for_clients_until_the_node_is_full(self):
-        member = self.create_member(1)
-        member.environment["RAFTD_MAX_CONNECTIONS"] = "4"
-        self.start_cluster([member])
-        context = self.offer_both(self.authority.context(self.client_certificate))
-        peer = self.connect(Http1, member.peer_port, self.offer_both(self.authority.context(member.peer_certificate)))
-        self.assertNotEqual(peer.socket.selected_alpn_protocol(), "h2")
-        for _ in range(4):
-            watcher = self.connect(Http2, member.port, context)
-            self.assertEqual(watcher.socket.selected_alpn_protocol(), "h2")
-            self.assertEqual(self.fetch_status(watcher, "/readyz"), 200)
-            watch = watcher.start("GET", "/v1/kv/k?watch", [], b"")
-            while not watch.headers:
-                watcher.read()
-        probe = self.connect(Http1, member.port, context)
-        self.assertNotEqual(probe.socket.selected_alpn_protocol(), "h2")
-        self.assertEqual(self.fetch_status(probe, "/readyz"), 200)
-        self.assertNotIn("limit=connections", member.log())
-        self.assertEqual(self.send_preface(member.port, context), b"HTTP/1.1 505")
-        wait_for(lambda: "limit=connections" in member.log(), "the log names the limit")
-        self.assertNotIn("--prefer-http2", member.log())
-
-    def test_libcurl_reads_the_rejection_of_a_body_that_it_is_still_sending(self):
+    def test_etcds_options_select_http_2_only_for_a_client_that_lists_it_last(self):
         member, = self.start_cluster([self.create_member(1)])
-        certificate, key = self.client_certificate
-        command = [os.path.join(os.path.dirname(RAFTD), "raftctl"), "--endpoints", member.client_url, "--tls-ca", self.authority.file,
-                   "--tls-cert", certificate, "--tls-key", key, "put", "large"]
-        done = subprocess.run(command, input="x" * 9000000, capture_output=True, text=True, timeout=60, check=False)
-        self.assertIn("too_large", done.stderr)
+        peer = self.connect(Http1, member.peer_port, self.offer(self.MINIO, self.authority.context(member.peer_certificate)))
+        self.assertNotEqual(peer.socket.selected_alpn_protocol(), "h2")
+        context = self.authority.context(self.client_certificate)
+        minio = self.connect(Http2, member.port, self.offer(self.MINIO, context))
+        self.assertEqual(minio.socket.selected_alpn_protocol(), "h2")
+        self.assertEqual(self.fetch_status(minio, "/readyz"), 200)
+        curl = self.connect(Http1, member.port, self.offer(self.CURL, context))
+        self.assertNotEqual(curl.socket.selected_alpn_protocol(), "h2")
+        self.assertEqual(self.fetch_status(curl, "/readyz"), 200)
+        self.assertNotIn("--prefer-http2", member.log())
+        self.assertEqual(self.send_preface(member.port, context), b"HTTP/1.1 505")
+        wait_for(lambda: "start the nodes with --prefer-http2" in member.log(), "the log names the option")
 
     def test_own_options_select_http_1_and_name_the_option_in_a_hint(self):
         cluster = self.cluster(1, tls=True, extra=["--machine", "etcd"]).start()
-        node, context = cluster.nodes[0], self.offer_both(context_with(cluster.certificates))
+        node, context = cluster.nodes[0], self.offer(self.MINIO, context_with(cluster.certificates))
 
         def list_severities():
             return [found["severity"] for found in node.ask("GET", "/v1/doctor").json()["findings"] if "--prefer-http2" in str(found)]

@@ -402,41 +402,6 @@ START_TEST(connection_with_an_unread_call_is_not_idle) {
 }
 END_TEST
 
-START_TEST(new_connections_keep_their_place_while_they_are_few) {
-    enum { MAXIMUM = CAPACITY_RESERVE_PART }; /* The reserve is one connection. */
-    struct harness *harness = calls_create();
-    harness->options.limits.connections_max = MAXIMUM;
-    harness_start(harness);
-    struct caller *watchers[MAXIMUM - 1];
-    for (size_t i = 0; i < MAXIMUM - 1; i++) {
-        watchers[i] = caller_open(harness);
-        caller_await_bytes(watchers[i], caller_begin(watchers[i], "/test.Echo/Stream", "a", 1, false, NULL, NULL), 6);
-    }
-    struct caller *probe = caller_open(harness);
-    caller_settle(probe);
-    ck_assert(!grpc_has_space(harness->api->grpc));
-    struct caller *late = caller_open(harness);
-    caller_settle(late);
-    ck_assert(late->ended);
-    caller_close(late);
-    /* A second new connection exceeds the reserve, so the older one yields. */
-    caller_close(watchers[0]);
-    caller_settle(probe);
-    harness->now_ms++;
-    watchers[0] = caller_open(harness);
-    caller_settle(watchers[0]);
-    ck_assert(!probe->got_goaway);
-    late = caller_open(harness);
-    check_call(late, "/test.Echo/One", "hello", "0", "hello");
-    caller_until(probe, got_goaway);
-    for (size_t i = 0; i < MAXIMUM - 1; i++) {
-        caller_close(watchers[i]);
-    }
-    caller_close(probe);
-    stop_server(late);
-}
-END_TEST
-
 START_TEST(connection_beyond_the_limit_evicts_an_idle_one) {
     struct harness *harness = calls_create();
     harness->options.limits.connections_max = 3;
@@ -557,7 +522,6 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, flood_of_cancelled_calls_drains_the_connection);
     tcase_add_loop_test(tcase, frame_that_disowns_a_taken_call_is_never_sent, 0, 2);
     tcase_add_test(tcase, connection_with_an_unread_call_is_not_idle);
-    tcase_add_test(tcase, new_connections_keep_their_place_while_they_are_few);
     tcase_add_test(tcase, calls_of_a_lost_connection_are_cancelled_in_slices);
     tcase_add_test(tcase, pings_between_calls_are_acknowledged_but_a_flood_gets_goaway);
     tcase_add_test(tcase, connection_beyond_the_limit_evicts_an_idle_one);

@@ -174,14 +174,12 @@ START_TEST(malformed_or_large_request_does_not_reach_the_node) {
 }
 END_TEST
 
-START_TEST(rejected_request_whose_body_never_ends_is_reset_at_its_deadline) {
+START_TEST(rejected_request_with_an_unfinished_body_is_reset_at_once) {
     struct harness *harness = gateway_begin();
     struct caller *caller = caller_open(harness);
     struct call_reply *reply = caller_request(caller, "POST", "/v1/propose", FIELDS("content-length", "99999"), "1", false);
     caller_settle(caller);
     check_response(reply, "413", "too_large");
-    ck_assert(!reply->closed);
-    pass_time(caller, CONNECTIONS_BYTES_MS);
     ck_assert(reply->closed && has_no_requests(caller));
     finish(caller);
 }
@@ -447,7 +445,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, authority_is_checked_like_host);
     tcase_add_test(tcase, grpc_call_from_a_foreign_page_is_rejected);
     tcase_add_test(tcase, malformed_or_large_request_does_not_reach_the_node);
-    tcase_add_test(tcase, rejected_request_whose_body_never_ends_is_reset_at_its_deadline);
+    tcase_add_test(tcase, rejected_request_with_an_unfinished_body_is_reset_at_once);
     tcase_add_test(tcase, token_is_checked_and_denial_is_audited);
     tcase_add_loop_test(tcase, waiting_request_is_cancelled_by_a_reset_or_a_disconnect, 0, 2);
     tcase_add_test(tcase, incomplete_body_times_out);

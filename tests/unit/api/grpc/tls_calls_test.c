@@ -78,9 +78,8 @@ END_TEST
 
 static const char *const http1_offers[][4] = {{"h2", "http/1.1", NULL}, {"http/1.1", NULL}, {NULL}};
 
-/* Checks that a TLS client that offers these protocols is served over HTTP/1. */
-static void check_http(struct harness *harness, const char *const *protocols) {
-    struct caller *caller = caller_open_tls(harness, protocols, 50, NULL, NULL);
+/* Checks that the client is served over HTTP/1, and closes it. */
+static void check_health_and_close(struct harness *harness, struct caller *caller) {
     static const char request[] = "GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n";
     ck_assert(caller_send(caller, request, sizeof request - 1));
     char response[13] = "";
@@ -91,6 +90,30 @@ static void check_http(struct harness *harness, const char *const *protocols) {
     ck_assert_str_eq(response, "HTTP/1.1 200");
     caller_close(caller);
 }
+
+/* Checks that a TLS client that offers these protocols is served over HTTP/1. */
+static void check_http(struct harness *harness, const char *const *protocols) {
+    check_health_and_close(harness, caller_open_tls(harness, protocols, 50, NULL, NULL));
+}
+
+START_TEST(burst_of_handshakes_beyond_the_limit_gets_time_for_its_requests) {
+    enum { MAXIMUM = 2, CLIENTS = 8 };
+    make_files();
+    struct secured secured = {.tls = open_files(), .harness = calls_create()};
+    secured.harness->options.tls = secured.tls;
+    secured.harness->options.limits.connections_max = MAXIMUM;
+    harness_start(secured.harness);
+    struct caller *callers[CLIENTS];
+    for (size_t i = 0; i < CLIENTS; i++) {
+        callers[i] = caller_open_tls(secured.harness, http1_offers[1], SIZE_MAX / 2, NULL, NULL);
+        harness_turn(secured.harness); /* Leaves no bytes unread. */
+    }
+    for (size_t i = 0; i < CLIENTS; i++) {
+        check_health_and_close(secured.harness, callers[i]);
+    }
+    stop_server(&secured);
+}
+END_TEST
 
 START_TEST(offering_http_1_or_nothing_selects_http_1) {
     struct secured secured;
@@ -364,6 +387,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, listed_certificate_replaces_a_token, 0, sizeof certificates / sizeof certificates[0]);
     tcase_add_loop_test(tcase, stream_ends_when_its_certificate_is_no_longer_accepted, 0, 2);
     tcase_add_test(tcase, optional_tls_serves_plaintext_and_tls);
+    tcase_add_test(tcase, burst_of_handshakes_beyond_the_limit_gets_time_for_its_requests);
     tcase_add_test(tcase, prefer_http2_selects_http_2_if_both_are_offered);
     tcase_add_test(tcase, plaintext_call_is_rejected_if_tls_is_required);
     tcase_add_test(tcase, incomplete_client_hello_times_out_without_busy_loop);

@@ -492,6 +492,55 @@ START_TEST(burst_of_writes_is_closed_only_if_it_lasts) {
 }
 END_TEST
 
+START_TEST(burst_exceeds_the_limit_only_while_the_account_can_afford_it) {
+    enum { MAXIMUM = 3, AFFORDABLE = 20, CLIENTS = 100 };
+    static const char request[] = "POST /v1/propose HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\n1";
+    struct harness *harness = harness_create();
+    harness->options.limits.connections_max = MAXIMUM;
+    harness_start(harness);
+    harness->node->hold = true;
+    const struct connections *connections = http_connections(harness->api->http);
+    harness->api->account.size = 2 * connections->capacity.connection_bytes * AFFORDABLE;
+    int clients[CLIENTS];
+    for (int i = 0; i < CLIENTS; i++) {
+        clients[i] = client_open(harness);
+        ck_assert_int_eq(send(clients[i], request, sizeof request - 1, 0), sizeof request - 1);
+    }
+    settle(harness);
+    ck_assert_uint_gt(capacity_used(connections), 0);
+    ck_assert_uint_le(capacity_used(connections), AFFORDABLE + 1);
+    for (int i = 0; i < CLIENTS; i++) {
+        close(clients[i]);
+    }
+    harness->node->hold = false;
+    harness_end(harness);
+}
+END_TEST
+
+START_TEST(unread_request_does_not_stop_the_freeing_of_memory) {
+    enum { CLIENTS = 4 };
+    struct harness *harness = harness_create();
+    harness_start(harness);
+    int clients[CLIENTS];
+    for (int i = 0; i < CLIENTS; i++) {
+        clients[i] = client_open(harness);
+        ck_assert(exchange(harness, clients[i], HEALTH));
+    }
+    settle(harness);
+    send_unseen(clients[0]);
+    struct connections *connections = http_connections(harness->api->http);
+    struct account *account = &harness->api->account;
+    account->size = connections->capacity.connection_bytes;
+    account_set_allowance(account, 0);
+    connections_free_memory(connections);
+    ck_assert_uint_le(account->used, account->size);
+    for (int i = 0; i < CLIENTS; i++) {
+        close(clients[i]);
+    }
+    harness_end(harness);
+}
+END_TEST
+
 START_TEST(kept_connection_with_an_unread_request_is_not_idle) {
     struct harness *harness = harness_create();
     harness->options.limits.connections_max = 2;
@@ -784,6 +833,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, beyond_the_limit_the_longest_idle_client_goes);
     tcase_add_test(tcase, burst_beyond_the_limit_is_read_before_any_of_it_is_closed);
     tcase_add_loop_test(tcase, burst_of_writes_is_closed_only_if_it_lasts, 0, 2);
+    tcase_add_test(tcase, burst_exceeds_the_limit_only_while_the_account_can_afford_it);
+    tcase_add_test(tcase, unread_request_does_not_stop_the_freeing_of_memory);
     tcase_add_test(tcase, kept_connection_with_an_unread_request_is_not_idle);
     tcase_add_test(tcase, beyond_the_limit_who_is_refused_goes_before_newcomers);
     tcase_add_test(tcase, each_kept_connection_that_a_peer_closes_is_reported);

@@ -69,8 +69,9 @@ static const struct {
     enum protocol protocol;
 } offers[] = {
     {"\002h2", PROTOCOL_TLS_HTTP2},
-    {"\002h2\010http/1.1", PROTOCOL_TLS_EITHER},
-    {"\010http/1.1\002h2", PROTOCOL_TLS_EITHER},
+    {"\002h2\010http/1.1", PROTOCOL_TLS_HTTP2_FIRST},
+    {"\010http/1.1\002h2", PROTOCOL_TLS_HTTP1_FIRST},
+    {"\010http/1.1\002h3\002h2\010http/1.1", PROTOCOL_TLS_HTTP1_FIRST},
     {"\010http/1.1", PROTOCOL_TLS},
     {"\002h3\002h2", PROTOCOL_TLS_HTTP2},
     {"\003h2c", PROTOCOL_TLS},
