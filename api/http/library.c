@@ -10,7 +10,7 @@
 
 void library_check_version(const struct diagnostics *diagnostics) {
     const char *version = MHD_get_version();
-    if (strcmp(version, "0.9.75") != 0 && strcmp(version, "1.0.1") != 0) {
+    if (strcmp(version, "0.9.75") != 0 && strcmp(version, "1.0.0") != 0 && strcmp(version, "1.0.1") != 0) {
         diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "raftd",
                           "libmicrohttpd %s is untested: malformed requests may be treated differently", version);
     }

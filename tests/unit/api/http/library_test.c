@@ -19,7 +19,7 @@ START_TEST(an_untested_version_is_logged_once) {
     static const struct {
         const char *version;
         unsigned warnings;
-    } cases[] = {{"0.9.75", 0}, {"1.0.1", 0}, {"0.9.77", 1}, {"1.0.10", 1}};
+    } cases[] = {{"0.9.75", 0}, {"1.0.0", 0}, {"1.0.1", 0}, {"0.9.77", 1}, {"1.0.10", 1}};
     int ends[2];
     ck_assert_int_eq(pipe(ends), 0);
     struct diagnostics diagnostics = {.descriptor = ends[1], .level = DIAGNOSTICS_WARNING};
@@ -56,7 +56,7 @@ START_TEST(many_parameters_take_no_space_in_the_pool) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_loop_test(tcase, an_untested_version_is_logged_once, 0, 4);
+    tcase_add_loop_test(tcase, an_untested_version_is_logged_once, 0, 5);
     tcase_add_test(tcase, many_parameters_take_no_space_in_the_pool);
 }
 

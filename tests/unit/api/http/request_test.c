@@ -914,6 +914,19 @@ START_TEST(cookies_take_their_room_too) {
 }
 END_TEST
 
+START_TEST(a_second_cookie_field_is_not_copied) {
+    struct harness *harness = harness_begin();
+    static char text[HTTP_POOL_BYTES];
+    sprintf(text,
+            "POST /v1/propose HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\nCookie: a=1\r\nCookie: b=%0*d\r\n\r\n1",
+            HTTP_POOL_BYTES / 2 - 150, 0);
+    struct reply reply = raw(harness, text);
+    ck_assert_uint_eq(reply.status, 200);
+    reply_free(&reply);
+    harness_end(harness);
+}
+END_TEST
+
 START_TEST(what_is_not_http_ends_the_connection_and_nothing_else) {
     struct harness *harness = harness_begin();
     const char *texts[] = {
@@ -979,6 +992,7 @@ static void add_tests(TCase *tcase) {
         tcase_add_test(tcase, what_there_is_no_room_to_answer_is_not_done);
     }
     tcase_add_test(tcase, cookies_take_their_room_too);
+    tcase_add_test(tcase, a_second_cookie_field_is_not_copied);
     tcase_add_test(tcase, what_is_not_http_ends_the_connection_and_nothing_else);
 }
 
