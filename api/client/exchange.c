@@ -3,6 +3,7 @@
 #include "api/client/clock.h"
 #include "api/client/pause.h"
 
+#include "server/base/authorities.h"
 #include "server/base/expired.h"
 #include "server/base/memory.h"
 #include "server/json/json.h"
@@ -242,10 +243,7 @@ static void prepare_security(CURL *easy, const struct exchange_setting *setting)
     curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
     curl_easy_setopt(easy, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
     curl_easy_setopt(easy, CURLOPT_PROXY, "");
-    if (setting->tls_ca != NULL) {
-        curl_easy_setopt(easy, CURLOPT_CAINFO, setting->tls_ca);
-        curl_easy_setopt(easy, CURLOPT_CAPATH, NULL); /* Not what the system trusts as well. */
-    }
+    (void)authorities_trust(easy, setting->tls_ca);
     /* Else OpenSSL's libcurl keeps what it once read of the file for a day. A library without that knows no such option. */
     (void)curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
     if (setting->tls_cert != NULL) {

@@ -1,6 +1,7 @@
 #include "server/peers/peers_exchange.h"
 
 #include "server/access/tls_policy.h"
+#include "server/base/authorities.h"
 #include "server/base/fatal_message.h"
 #include "server/base/expired.h"
 #include "server/base/memory.h"
@@ -130,11 +131,6 @@ static void set_tls(CURL *handle, const struct tls_files *files) {
         check(curl_easy_setopt(handle, CURLOPT_SSLCERT, files->certificate));
         check(curl_easy_setopt(handle, CURLOPT_SSLKEY, files->key));
     }
-    if (files->authority != NULL) {
-        check(curl_easy_setopt(handle, CURLOPT_CAINFO, files->authority));
-        /* Not what the system trusts as well. A library without such a folder says that it knows no such option. */
-        (void)curl_easy_setopt(handle, CURLOPT_CAPATH, NULL);
-    }
     (void)curl_easy_setopt(handle, CURLOPT_CA_CACHE_TIMEOUT, 0L);
 }
 
@@ -147,6 +143,7 @@ struct peers_exchange *peers_exchange_create(const struct peers_options *options
     }
     set_callbacks(exchange);
     set_manners(exchange->handle, options);
+    check(authorities_trust(exchange->handle, options->tls != NULL ? options->tls->authority : NULL));
     if (options->tls != NULL) {
         set_tls(exchange->handle, options->tls);
         if (options->tls->by_host) {

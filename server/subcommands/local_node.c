@@ -1,5 +1,6 @@
 #include "server/subcommands/local_node.h"
 
+#include "server/base/authorities.h"
 #include "server/base/command_line.h"
 #include "server/base/expired.h"
 #include "server/base/fail.h"
@@ -231,10 +232,7 @@ void local_node_get(const struct local_node *local, const char *url, const char 
         (void)format_key_pin(local->tls_cert, own_key); /* On failure, the pin matches no key. */
         curl_easy_setopt(easy, CURLOPT_PINNEDPUBLICKEY, own_key);
     }
-    if (local->tls_ca != NULL) {
-        curl_easy_setopt(easy, CURLOPT_CAINFO, local->tls_ca);
-        curl_easy_setopt(easy, CURLOPT_CAPATH, NULL); /* Do not also trust the system's authorities. */
-    }
+    (void)authorities_trust(easy, local->tls_ca);
     curl_easy_setopt(easy, CURLOPT_SSLCERT, local->credentials.cert);
     curl_easy_setopt(easy, CURLOPT_SSLKEY, local->credentials.key);
     curl_easy_setopt(easy, CURLOPT_PROXY, "");
