@@ -3,6 +3,7 @@
 #include "server/base/command_line.h"
 #include "server/base/duration.h"
 #include "server/base/fail.h"
+#include "server/base/installation.h"
 #include "server/json/json.h"
 #include "server/json/word.h"
 
@@ -398,7 +399,7 @@ void options_print_help(FILE *file, enum options_command command, bool is_brief)
     } else {
         print_common_help(file);
     }
-    fputs(COMMAND_LINE_MANUAL "\n", file);
+    installation_print_manual(file);
 }
 
 /* -- Suggestions: what a user probably meant, by its name in etcdctl or Consul, or by a near spelling -- */

@@ -7,8 +7,6 @@
 #include <stddef.h>
 #include <stdio.h>
 
-#define COMMAND_LINE_MANUAL "The manual is in /usr/share/doc/raftd, and in docs/ of the source."
-
 enum { COMMAND_LINE_VARIABLE_SIZE = 64, COMMAND_LINE_COLUMNS = 80 };
 
 /* Returns the row of `table` that matches `--name` or `--name=value`, or `count` if none does. Each row must begin with a

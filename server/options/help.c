@@ -1,5 +1,6 @@
 #include "server/options/help.h"
 
+#include "server/base/installation.h"
 #include "server/options/options_table.h"
 
 #include <string.h>
@@ -84,8 +85,8 @@ void help_print_summary(FILE *file) {
         print_option(
             file, &options_table[command_line_find(names[i], options_table, sizeof *options_table, options_count, &value)]);
     }
-    command_line_print(
-        file, "\nraftd --help lists all options, and raftd COMMAND --help those of a command.\n" COMMAND_LINE_MANUAL);
+    command_line_print(file, "\nraftd --help lists all options, and raftd COMMAND --help those of a command.");
+    installation_print_manual(file);
 }
 
 void help_print_all(FILE *file) {
@@ -106,5 +107,6 @@ void help_print_all(FILE *file) {
                              "\nExit codes:\n"
                              "  0  stopped by SIGTERM or SIGINT, or --dry-run has found no error\n"
                              "  1  the data directory or the address cannot be used\n"
-                             "  2  a wrong option\n\n" COMMAND_LINE_MANUAL);
+                             "  2  a wrong option\n");
+    installation_print_manual(file);
 }
