@@ -53,7 +53,7 @@ $(BUILD)/raftd: $(TOP_SOURCES:%.c=$(BUILD)/%.o) $(uses_asetcd:%=$(LIB)/lib%.a)
 	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS) $(ASETCD_LIBS)
 
 $(BUILD)/raftctl: $(CTL_SOURCES:%.c=$(BUILD)/%.o) $(uses_raftctl:%=$(LIB)/lib%.a)
-	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ -lcurl -lcjson -lgnutls
+	$(call say,link)$(CC) $(ALL_LDFLAGS) -o $@ $^ $(CTL_LIBS)
 
 # Builds in subfolders have their own dependency files, and may be writing them.
 -include $(filter-out $(addsuffix %,$(dir $(wildcard $(BUILD)/*/flags))),$(shell find $(BUILD) -name '*.d' 2>/dev/null))

@@ -3,6 +3,7 @@
 #include "server/backup/backups.h"
 #include "server/bootstrap/unmarked_data.h"
 #include "server/machine/library_level.h"
+#include "server/machine/plugin/bundled_sqlite.h"
 #include "server/machine/plugin/machine_library.h"
 #include "server/machine/registry.h"
 #include "server/subcommands/dry_run.h"
@@ -247,13 +248,30 @@ static enum raftd_end open_storage(struct raftd *node, const struct raftd_option
     return unusable(node, "storage", line);
 }
 
+/* Returns false with a message if the tarball's SQLite would take the place of a newer one, which the system has lost. */
+static bool check_bundled_sqlite(const char *directory, struct storage_message *out_message) {
+    const char *bundled = bundled_sqlite_get_version();
+    if (bundled == NULL) {
+        return true;
+    }
+    const struct node_lineage last = marks_read_lineage(directory);
+    if (strverscmp(last.version, bundled) <= 0) {
+        return true;
+    }
+    snprintf(out_message->text, sizeof out_message->text,
+             "this database last ran with SQLite %s, and the bundled one is %s: install the system's SQLite again",
+             last.version, bundled);
+    return false;
+}
+
 static enum raftd_end check_marks(struct raftd *node) {
     const char *directory = node->options.data_dir;
     const char *machine = node->options.machine->name;
     struct storage *storage = node->options.dry_run ? node->dry_run.copy.storage : node->storage;
     struct storage_message message;
     bool has_log = node->dry_run.has_log;
-    bool fits = marks_verify(directory, log_repair, &node->diagnostics, &message);
+    bool fits =
+        marks_verify(directory, log_repair, &node->diagnostics, &message) && check_bundled_sqlite(directory, &message);
     if (fits && storage != NULL) {
         struct storage_state state;
         storage_state(storage, &state);

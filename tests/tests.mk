@@ -236,6 +236,10 @@ sanitized-tests: ## run the unit tests with sanitizers
 	$(MAKE) -k --no-print-directory BUILD=build/thread SANITIZE=thread thread-units || status=1; \
 	exit $$status'
 
+.PHONY: tarball-tests
+tarball-tests: | $(SETUP)-test $(SETUP)-tarball ## run the real clusters of make test with the tarball's programs, or CLUSTER_TESTS='tls failover'
+	@$(UNLESS_DRY) MAKE='$(MAKE)' tests/summarize tests/run-all tarball
+
 .PHONY: other-debian arm64 musl
 musl: ## compile raftd with the headers of musl, for its warnings
 	@tests/packaging/platforms/musl

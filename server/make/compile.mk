@@ -79,6 +79,7 @@ ALL_LDFLAGS := $(HARDENED_LINK) $(SANITIZE_FLAGS) $(SANITIZE_LINK) -pthread $(LD
 LIBS := -lmicrohttpd -lnghttp2 -lcurl -lgnutls -lleveldb -lcjson
 # Only the program reads etcd's options and hashes passwords, so libraftd does without these.
 ASETCD_LIBS := -lyaml -lcrypt
+CTL_LIBS := -lcurl -lcjson -lgnutls
 
 # Prints one short line for each step; V=1 shows the commands.
 say = $(if $(V),,@printf '  %-7s %s\n' $(1) '$(if $(filter compile,$(1)),$<,$@)'; )

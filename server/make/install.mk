@@ -89,15 +89,14 @@ $(BUILD)/claim-directory: $(BUILD)/server/package/image/claim_directory.o
 image: ## build the container image raftd; DEBIAN=trixie; PLATFORMS='linux/amd64 linux/arm64' for each of these
 	server/package/image.sh $(VERSION) $(PLATFORMS)
 
-# The files of a release (.github/workflows/release.yml). The tarball has the package's /usr, and works in any directory.
+# The files of a release (.github/workflows/release.yml).
 .PHONY: dist dist-image checksums
 DIST ?= build/dist
 DIST_NAME = raftd_$(VERSION)_$(shell dpkg-architecture $(CROSS_COMPILE:%-=-t %) -q DEB_HOST_ARCH 2>/dev/null)
-dist: deb ## write the Debian package and a tarball of its programs to build/dist (DIST=)
-	install -D -m 644 -t $(DIST) build/$(DIST_NAME).deb
-	dpkg-deb -x build/$(DIST_NAME).deb build/deb/root
-	mv build/deb/root/usr build/deb/root/$(DIST_NAME)
-	tar -czf $(DIST)/$(DIST_NAME).tar.gz -C build/deb/root --sort=name --owner=0 --group=0 --mtime=@$(SOURCE_DATE_EPOCH) $(DIST_NAME)
+include server/make/tarball.mk
+
+dist: tarball ## write the Debian package and the tarball to build/dist (DIST=)
+	install -D -m 644 -t $(DIST) build/$(DIST_NAME).deb build/$(DIST_NAME).tar.gz
 
 dist-image: image ## write the image to build/dist, for docker load
 	mkdir -p $(DIST)

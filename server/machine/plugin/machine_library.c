@@ -3,6 +3,7 @@
 #include "server/base/fail.h"
 #include "server/base/memory.h"
 #include "server/machine/library_level.h"
+#include "server/machine/plugin/bundled_sqlite.h"
 #include "server/machine/plugin/library_calls.h"
 #include "server/machine/plugin/library_copy.h"
 #include "server/machine/plugin/machine_guard.h"
@@ -104,6 +105,7 @@ static const struct machine *take(const char *path, const struct machine *machin
 }
 
 static const struct machine *load(const char *path, struct machine_library_message *out_message) {
+    bundled_sqlite_load(path);
     void *library = library_copy_open(path);
     if (library == NULL) {
         fail_to_load(path, out_message);

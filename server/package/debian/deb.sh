@@ -39,7 +39,7 @@ depends=$(cd "$work" && find "$root/usr/bin" "$root/usr/lib" -type f -exec sh -c
 [ -n "$depends" ] || { echo "deb: dpkg-shlibdeps finds no libraries" >&2; exit 1; }
 
 mkdir "$root/DEBIAN"
-for script in postinst prerm postrm; do
+for script in preinst postinst prerm postrm; do
     install -m 755 "$here/deb.$script" "$root/DEBIAN/$script"
 done
 echo /etc/default/raftd >"$root/DEBIAN/conffiles"

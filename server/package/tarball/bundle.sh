@@ -1,0 +1,86 @@
+#!/usr/bin/env bash
+# bundle.sh ROOT PORTABLE: turns ROOT, the Debian package's /usr, into the portable tarball. PORTABLE has the files that
+# server/make/tarball.mk has linked for it. CC and CROSS_COMPILE have the same meaning as for make.
+set -euo pipefail
+export LC_ALL=C
+umask 022
+root=$1
+portable=$2
+here=$(dirname "$(realpath "$0")")
+tools=${CROSS_COMPILE:-}
+licences=$root/share/doc/raftd/licences
+
+# Prints the real path of one of the system's libraries.
+find_library() {
+    realpath -e "$($CC -print-file-name="$1")"
+}
+
+# record_origin NAME LIBRARY: adds a row for NAME to the list, and copies the licence of the package that has the system's LIBRARY.
+record_origin() {
+    local path package common
+    path=$(find_library "$2")
+    package=$(dpkg-query --search "*${path#/usr}" | sed 's/: .*//') # dpkg knows some files in /usr/lib as /lib.
+    # shellcheck disable=SC2016 # dpkg-query expands these.
+    dpkg-query --show --showformat "$1"' ${Package} ${Version} ${source:Package}=${source:Version}\n' "$package" >>"$licences/rows"
+    package=${package%:*}
+    install -m 644 "/usr/share/doc/$package/copyright" "$licences/$package.txt"
+    for common in /usr/share/common-licenses/*; do
+        if grep -qF "$common" "$licences/$package.txt"; then
+            install -D -m 644 -t "$licences/common-licenses" "$common"
+        fi
+    done
+}
+
+# Copies the libraries that a file needs, and theirs, unless every host has them.
+bundle_dependencies() {
+    local name folder
+    for name in $("${tools}objdump" -p "$1" | awk '$1 == "NEEDED" { print $2 }'); do
+        case $name in
+        ld-linux* | libc.so.6 | libm.so.6 | libresolv.so.2 | libgcc_s.so.1 | libstdc++.so.6) continue ;;
+        libsqlite3.so.0) folder=$root/lib/raftd/sqlite ;; # See server/machine/plugin/bundled_sqlite.h.
+        *) folder=$root/lib/raftd/bundled ;;
+        esac
+        if [ ! -e "$folder/$name" ]; then
+            install -D -m 644 "$(find_library "$name")" "$folder/$name"
+            record_origin "$name" "$name"
+            bundle_dependencies "$folder/$name"
+        fi
+    done
+}
+
+write_list() {
+    cat <<'END'
+The libraries in this tarball, from the packages of Debian 12. The shared ones are in lib/raftd/bundled and
+lib/raftd/sqlite, and you may replace them. The static ones are part of bin/raftd and lib/libraftd.so.1.
+
+PACKAGE.txt has a library's licence, and common-licenses has the texts that it cites from /usr/share/common-licenses.
+`apt-get source SOURCE` fetches its source, and https://snapshot.debian.org keeps every version.
+The file libraftd-crypt.so.1 is libcrypt.a, linked as a shared library by server/make/tarball.mk in raftd's source.
+
+END
+    { echo LIBRARY PACKAGE VERSION SOURCE && sort "$licences/rows"; } | awk '{ printf "%-24s %-20s %-32s %s\n", $1, $2, $3, $4 }'
+    rm "$licences/rows"
+}
+
+cp -r "$portable/." "$root"
+mapfile -t linked < <(find "$portable" -type f -printf "$root/%P\n")
+"${tools}strip" --remove-section=.comment --remove-section=.note "${linked[@]}"
+
+mkdir "$licences"
+record_origin libraftd-crypt.so.1 libcrypt.a
+record_origin libleveldb.a libleveldb.a
+record_origin libstdc++.a libstdc++.a
+for file in "${linked[@]}" "$root"/lib/raftd/machines/*.so; do
+    bundle_dependencies "$file"
+done
+write_list >"$licences/README"
+"$here/check-versions.sh" "$root"
+
+# Programs find the libraries for C wherever the tarball is unpacked. ld does not follow DT_RPATH to indirect dependencies.
+# shellcheck disable=SC2016 # pkg-config expands these.
+sed -i 's|^prefix=.*|prefix=${pcfiledir}/../..|; s|^Libs: .*|& -Wl,-rpath,${libdir},-rpath-link,${libdir}/raftd/bundled|' "$root"/lib/pkgconfig/*.pc
+install -m 644 "$here/../raftd.default" "$root/share/raftd/raftd.default"
+install -m 755 "$here/install.sh" "$root/install.sh"
+chmod -R u=rwX,go=rX "$root"
+files=$(find "$root" -mindepth 2 ! -type d -printf '%P\n' | sort)
+echo "$files" >"$root/share/raftd/files"
