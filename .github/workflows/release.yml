@@ -1,5 +1,5 @@
-# A tag such as v0.6.0 creates a draft release with the files of `make dist`, `make dist-clients` and `make dist-image`.
-# `.ci/run all` tests each target of make here.
+# A tag such as v0.6.0 publishes a release with the files of `make dist`, `make dist-clients` and `make dist-image`, and pushes the image.
+# `.ci/run all` tests each target of make and each script here.
 name: Release
 
 on:
@@ -21,6 +21,7 @@ jobs:
       - name: Install git and make
         run: |
           apt-get -q update && apt-get -q -y install --no-install-recommends git ca-certificates make gcc
+          apt-get -q -y upgrade # The tarball takes its libraries from this container, whose image may be weeks old.
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
         with:
@@ -53,12 +54,34 @@ jobs:
           path: build/dist
           if-no-files-found: error
 
-  draft:
-    needs: [packages, image]
+  distributions:
+    needs: packages
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+        image: ["ubuntu:22.04", "ubuntu:24.04", "almalinux:9", "amazonlinux:2023"]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v4
+        with:
+          name: packages-${{ matrix.runner }}
+          path: build/dist
+      - run: tests/packaging/tarball/distribution.sh build/dist/raftd_*_a??64.tar.gz ${{ matrix.image }}
+
+  publish:
+    needs: [packages, image, distributions]
     runs-on: ubuntu-24.04
-    timeout-minutes: 10
+    timeout-minutes: 15
     permissions:
       contents: write
+      packages: write
+    env:
+      GH_TOKEN: ${{ github.token }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -68,7 +91,9 @@ jobs:
           path: build/dist
           merge-multiple: true
       - run: make checksums
-      - name: Create the draft
-        env:
-          GH_TOKEN: ${{ github.token }}
-        run: gh release create "$GITHUB_REF_NAME" --draft --verify-tag --notes "CHANGELOG.md lists the changes." build/dist/*
+      - name: Push the image
+        run: |
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          server/package/publish.sh "ghcr.io/$GITHUB_REPOSITORY"
+      - name: Create the release
+        run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes "CHANGELOG.md lists the changes." build/dist/*
