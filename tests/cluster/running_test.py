@@ -1,6 +1,6 @@
 """Runs the commands of docs/running.md, and of the operators' pages that build on it, and compares their output.
 
-Each machine has a network namespace, and its own /etc, /var/lib and /root. The scripts in stand-ins/ replace apt-get, scp and systemctl."""
+Each machine has a network namespace, and its own /etc, /var/lib, /run and /root. The scripts in stand-ins/ replace apt-get, scp and systemctl."""
 
 import os
 import pathlib
@@ -19,7 +19,7 @@ from raftctl import RAFTCTL
 
 NODES = (1, 2, 3)
 NEW_NODE, DESK = 4, 5  # The desk is the operator's own computer.
-ENTER = 'for path in /etc /var/lib /root; do mount -n --bind "$0$path" $path; done; cd /root; exec bash -e -c ". ./.bashrc; $1"'
+ENTER = 'for path in /etc /var/lib /run /root; do mount -n --bind "$0$path" $path; done; cd /root; exec bash -e -c ". ./.bashrc; $1"'
 
 
 def find_block(page, word):
@@ -45,7 +45,7 @@ class RunningTest(LoggedTest):
         hosts = "127.0.0.1 localhost\n" + "".join(f"{self.network.address(number)} node{number}\n" for number in self.network.numbers)
         for number in self.network.numbers:
             files = {"etc/hosts": hosts, "etc/nsswitch.conf": "hosts: files\n", "etc/group": "root:x:0:\nraftd:x:8001:\n", "root/.bashrc": "",
-                     "etc/passwd": "root:x:0:0::/root:\nraftd:x:8001:8001:::\n", "var/lib/journal": ""}
+                     "etc/passwd": "root:x:0:0::/root:\nraftd:x:8001:8001:::\n", "var/lib/journal": "", "run/.keep": ""}
             for name, text in files.items():
                 self.path(number, name).parent.mkdir(parents=True, exist_ok=True)
                 self.path(number, name).write_text(text, encoding="utf-8")
@@ -83,22 +83,24 @@ class RunningTest(LoggedTest):
     def make_certificates(self, numbers):
         self.run_on(DESK, "cd raftd-secrets\n" + find_block("running", "for id in").replace("in 1 2 3", "in " + " ".join(map(str, numbers))))
 
+    def install(self, number):
+        for word in ("apt-get install", "rm -rf raftd-secrets"):
+            self.follow("running", word, [number])
+
     def prepare(self, numbers):
         self.make_certificates(numbers)
         for number in numbers:
-            for word in ("apt-get install", "mv /var/lib/raftd/", ">/etc/raftd/client.env"):
-                self.follow("running", word, [number])
+            self.install(number)
             options = find_block("running", ">/etc/default/raftd")
-            self.run_on(number, re.sub(r"^(RAFTD_ID=|RAFTD_ADVERTISE=https://node)1", rf"\g<1>{number}", options, flags=re.MULTILINE))
+            self.run_on(number, options.replace("id=1 host=node1 other=node2", f"id={number} host=node{number} other=node{number % 3 + 1}"))
+            self.follow("running", ">/etc/raftd/client.env", [number])
 
     def set_up_cluster(self):
         self.follow("running", "cat >tokens", [DESK])
         self.prepare(NODES)
-        self.follow("running", "systemctl start", NODES)
+        self.follow("running", "/run/raftd.once", NODES)
         self.check_output("running", "raftctl status")
         self.check_output("running", "/v1/kv/greeting")
-        for number in NODES:
-            self.run_on(number, find_block("running", "RAFTD_JOIN").replace("node2", f"node{number % 3 + 1}"))
 
     def manage_tokens(self):
         self.follow("tokens", "search' >>", NODES)
@@ -120,11 +122,12 @@ class RunningTest(LoggedTest):
 
     def change_members(self):
         self.follow("members", "openssl req", [DESK])
-        self.follow("members", "apt-get install", [NEW_NODE])
+        self.install(NEW_NODE)
+        self.run_on(NEW_NODE, re.search(r"`(mkdir .*)`", manual.page("docs/members.md", "Add a node"))[1])
         for name in re.findall(r"`/(etc/\S+)`", manual.page("docs/members.md", "Add a node")):
             shutil.copy(self.path(1, name), self.path(NEW_NODE, name))
         self.follow("members", "RAFTD_JOIN", [NEW_NODE])
-        block = find_block("members", "systemctl start")
+        block = find_block("members", "enable --now")
         self.wait_for_output(NEW_NODE, block, re.findall(r"^# (.*)", block, re.MULTILINE))
         self.check_output("members", "members remove")
         self.run_on(NEW_NODE, "systemctl stop raftd")
@@ -136,13 +139,14 @@ class RunningTest(LoggedTest):
         self.check_output("backup", "snapshot save")
         self.run_on(1, "raftctl del greeting")
         self.follow("running", "mv /var/lib/raftd/", NODES)
-        self.follow("backup", "RAFTD_CLUSTER=", NODES)
+        self.follow("backup", "echo RAFTD_CLUSTER=", NODES)
         self.follow("backup", "echo RAFTD_RESTORE", [1])
         start, wait, _output = find_block("backup", "systemctl start").splitlines()
         for command in (start, wait):
             for number in NODES:
                 self.run_on(number, command)
-        self.follow("backup", "/^RAFTD_RESTORE=/d", [1])
+        for number in NODES:
+            self.run_on(number, find_block("backup", "/^RAFTD_RESTORE=/d").replace("node2", f"node{number % 3 + 1}"))
         self.assertEqual(self.run_on(3, "raftctl get greeting"), ["hello"])
 
     def recover_survivor(self):
