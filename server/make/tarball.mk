@@ -1,18 +1,21 @@
-# The tarball has the Debian package's /usr. On Debian 12, its programs and libraries are linked again from the same objects, so that they
+# The tarball has the Debian package's /usr. On Debian 12, its programs and two libraries are linked again from the same objects, so that they
 # need only glibc 2.34 and GCC 11's libraries. server/package/README.md has the layout.
 PORTABLE := $(BUILD)/portable
 BUNDLED := lib/raftd/bundled
-# Unlike DT_RUNPATH, DT_RPATH also holds for the libraries' own dependencies, so Debian's files need no change.
+# Unlike DT_RUNPATH, DT_RPATH also holds for the libraries' own dependencies.
 RPATH := -Wl,--disable-new-dtags,-rpath,'$$ORIGIN/../$(BUNDLED)'
+LIBRARY_RPATH := -Wl,--disable-new-dtags,-rpath,'$$ORIGIN/../bundled'
 # Debian's shared LevelDB needs GCC 12's libstdc++, which needs glibc 2.36. The static copy stays hidden from a state machine in C++.
 RANDOM_OBJECT := $(BUILD)/server/package/tarball/arc4random.o
 portable_libs = $(patsubst -lleveldb,-l:libleveldb.a -l:libstdc++.a -l:libsnappy.so.1 $(RANDOM_OBJECT),$(1)) -Wl,--exclude-libs,ALL
 
-# Debian's shared libcrypt needs glibc 2.36, too. It is under the LGPL, so its static library becomes a shared one of its own.
-PORTABLE_CRYPT := $(PORTABLE)/$(BUNDLED)/libraftd-crypt.so.1
+# Debian's shared libcrypt needs glibc 2.36, too. It is under the LGPL, so its static library becomes a shared one again.
+# It has Debian's name and versions, so that either can take the other's place.
+PORTABLE_CRYPT := $(PORTABLE)/$(BUNDLED)/libcrypt.so.1
 $(PORTABLE_CRYPT): $(RANDOM_OBJECT) server/package/tarball/crypt.map
 	@mkdir -p $(@D)
-	$(call say,link)$(CC) $(SHARED_LDFLAGS) -shared -Wl,-soname,$(@F),--version-script=server/package/tarball/crypt.map,-u,crypt_r -o $@ $< -l:libcrypt.a
+	$(call say,link)$(CC) $(SHARED_LDFLAGS) -shared -Wl,-soname,$(@F),--version-script=server/package/tarball/crypt.map -o $@ $< \
+	    -Wl,--whole-archive -l:libcrypt.a -Wl,--no-whole-archive
 
 $(PORTABLE)/bin/raftd: $(TOP_SOURCES:%.c=$(BUILD)/%.o) $(uses_asetcd:%=$(LIB)/lib%.a) $(PORTABLE_CRYPT)
 	@mkdir -p $(@D)
@@ -22,11 +25,12 @@ $(PORTABLE)/bin/raftctl: $(CTL_SOURCES:%.c=$(BUILD)/%.o) $(uses_raftctl:%=$(LIB)
 	@mkdir -p $(@D)
 	$(call say,link)$(CC) $(ALL_LDFLAGS) $(RPATH) -o $@ $^ $(CTL_LIBS)
 
+# A user's program may need newer libraries than the bundled ones, so those in lib stay the package's, which use the system's.
 define portable_library
-PORTABLE_FILES += $$(PORTABLE)/lib/$(1).so.$$(abi_$(1))
-$$(PORTABLE)/lib/$(1).so.$$(abi_$(1)): $$(objects_$(1)) $$(map_$(1)) $$(RANDOM_OBJECT)
+PORTABLE_FILES += $$(PORTABLE)/lib/raftd/portable/$(1).so.$$(abi_$(1))
+$$(PORTABLE)/lib/raftd/portable/$(1).so.$$(abi_$(1)): $$(objects_$(1)) $$(map_$(1)) $$(RANDOM_OBJECT)
 	@mkdir -p $$(@D)
-	$$(call say,link)$$(CC) $$(SHARED_LDFLAGS) $$(RPATH) -shared -Wl,-soname,$$(@F),--version-script=$$(map_$(1)) -o $$@ \
+	$$(call say,link)$$(CC) $$(SHARED_LDFLAGS) $$(LIBRARY_RPATH) -shared -Wl,-soname,$$(@F),--version-script=$$(map_$(1)) -o $$@ \
 	    $$(objects_$(1)) $$(call portable_libs,$$(links_$(1)))
 endef
 PORTABLE_FILES := $(PORTABLE)/bin/raftd $(PORTABLE)/bin/raftctl

@@ -25,11 +25,16 @@ static struct version read_version(const char *name) {
     return version;
 }
 
+/* Searches beside the state machine, and beside the program, since either may have been copied out of the tarball. */
+static bool find_copy(const char *machine_path, char out_path[PATH_MAX]) {
+    return installation_find_beside(machine_path, "../sqlite/" LIBRARY, out_path) ||
+           installation_find_beside("/proc/self/exe", "../lib/raftd/sqlite/" LIBRARY, out_path);
+}
+
 void bundled_sqlite_load(const char *machine_path) {
     char path[PATH_MAX];
     const char *slash = strrchr(machine_path, '/');
-    if (slash == NULL || strcmp(slash, "/sqlite.so") != 0 ||
-        !installation_find_beside(machine_path, "../sqlite/" LIBRARY, path)) {
+    if (slash == NULL || strcmp(slash, "/sqlite.so") != 0 || !find_copy(machine_path, path)) {
         return;
     }
     const struct version system = read_version(LIBRARY);

@@ -5,7 +5,7 @@
 #ifndef RAFTD_MACHINE_BUNDLED_SQLITE_H
 #define RAFTD_MACHINE_BUNDLED_SQLITE_H
 
-/* Loads the copy if `machine_path` is the tarball's sqlite.so and needs it. Call it before loading that state machine: the
+/* Loads the copy if `machine_path` names a sqlite.so that needs it. Call it before loading that state machine: the
  * dynamic linker then takes the copy for libsqlite3.so.0. */
 void bundled_sqlite_load(const char *machine_path);
 

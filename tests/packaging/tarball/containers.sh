@@ -8,6 +8,7 @@ export DEBIAN=trixie
 status=0
 if tar -tf "$tarball" | grep /install.sh >/dev/null; then
     tests/run-test tarball/systemd tests/packaging/tarball/systemd.sh "$tarball" "${tarball%.tar.gz}.deb" || status=1
+    tests/run-test tarball/host-libraries tests/packaging/tarball/host-libraries.sh "$tarball" || status=1
     tests/run-test tarball/distribution tests/packaging/tarball/distribution.sh "$tarball" debian:trixie-slim || status=1
 else
     echo "skipped: tarball: the portable tarball is built only on Debian 12"

@@ -84,7 +84,20 @@ bundled=$(awk '$1 == "libsqlite3.so.0" { sub(/-.*/, "", $3); print $3 }' "$folde
 expect_sqlite "$folder/lib/raftd/sqlite" "$folder/lib/raftd/machines/sqlite.so"
 install_system_sqlite 3.34.1
 expect_sqlite "$folder/lib/raftd/sqlite" sqlite
+cp "$folder/lib/raftd/machines/sqlite.so" "$work"
+expect_sqlite "$folder/lib/raftd/sqlite" "$work/sqlite.so"
 check "the bundled SQLite serves if the system's is missing or older"
+
+start_node 1 --machine sqlite --data-dir "$work/database"
+wait_until "the node becomes ready" is_ready http://127.0.0.1:8001
+expect . raftctl sql "INSERT INTO colors VALUES ('blue')"
+kill_nodes
+wait "${nodes[1]}" 2>/dev/null || true
+install_system_sqlite 3.99.0
+expect_error "once with the former" timeout 60 "${enter[@]}" "$bin/raftd" --machine sqlite --data-dir "$work/database"
+LD_LIBRARY_PATH=$folder/lib/raftd/sqlite expect_sqlite "$folder/lib/raftd/sqlite" sqlite
+check "after a crash, LD_LIBRARY_PATH selects it in place of a newer one"
+
 for version in "$bundled" 3.99.0; do
     install_system_sqlite "$version"
     expect_sqlite /lib64 sqlite
@@ -98,7 +111,7 @@ check "a database does not fall back to the bundled one"
 ln -s "$folder" "$work/tarball" # pkg-config's output cannot have spaces.
 install -D -t "$work/gcc" "$root"/lib64/{libgcc_s.so.1,libstdc++.so.6}
 gcc -c -o "$work/embedded.o" "-I$folder/include" server/examples/embedded.c
-read -ra libraries < <(PKG_CONFIG_PATH=$work/tarball/lib/pkgconfig pkg-config --libs libraftd libraftclient)
+read -ra libraries < <(PKG_CONFIG_PATH=$work/tarball/lib/raftd/portable pkg-config --libs libraftd libraftclient)
 gcc "--sysroot=$sysroot" "-B$sysroot/usr/lib64" "-L$work/gcc" "-Wl,-rpath-link,$work/gcc" \
     -o "$work/embedded" "$work/embedded.o" "${libraries[@]}" >"$work/last.log" 2>&1 || fail "a program links with libraftd and libraftclient"
 install -d -o 65534 "$work/embedded-data"
@@ -106,7 +119,7 @@ expect 'the largest number is 250' timeout 60 "${enter[@]}" "$work/embedded" "$w
 check "a program with libraftd and libraftclient links and runs"
 
 # -- What the build promises --
-for library in "$folder"/lib/raftd/{bundled,sqlite}/*; do
+for library in "$folder"/lib/raftd/{bundled,bundled/fallback,sqlite}/*.so.*; do
     package=$(awk -v name="${library##*/}" '$1 == name { print $2 }' "$folder/share/doc/raftd/licences/README")
     [ -s "$folder/share/doc/raftd/licences/$package.txt" ] || fail "${library##*/} has a licence"
 done
