@@ -1,5 +1,5 @@
 # A tag such as v0.6.0 publishes a release with the files of `make dist`, `make dist-clients` and `make dist-image`, and pushes the image.
-# `.ci/run all` tests each target of make and each script here.
+# `.ci/run all` tests each target of make here, and each script but sources.sh.
 name: Release
 
 on:
@@ -73,8 +73,29 @@ jobs:
           path: build/dist
       - run: tests/packaging/tarball/distribution.sh build/dist/raftd_*_a??64.tar.gz ${{ matrix.image }}
 
+  sources:
+    needs: packages
+    runs-on: ubuntu-24.04
+    container: debian:bookworm
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: packages-*
+          path: build/dist
+          merge-multiple: true
+      - run: server/package/tarball/sources.sh build/dist
+      - uses: actions/upload-artifact@v4
+        with:
+          name: sources
+          path: build/dist/raftd-library-sources_*
+          if-no-files-found: error
+
   publish:
-    needs: [packages, image, distributions]
+    needs: [packages, image, distributions, sources]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:

@@ -7,6 +7,7 @@ version=$1
 shift
 # Every user of the image can read its labels, so remove user, password and query from the URL.
 source=$(git config remote.origin.url 2>/dev/null | sed -E 's|^([^/]*://).*@|\1|; s|\?.*||')
+export BUILDX_NO_DEFAULT_ATTESTATIONS=1 # With them, an image is an index, which `docker manifest create` in publish.sh rejects.
 build_image() {
     docker build ${DEBIAN:+--build-arg "DEBIAN=$DEBIAN"} --build-arg "VERSION=$version" --build-arg "REVISION=$(git rev-parse HEAD 2>/dev/null || true)" \
         --build-arg "SOURCE=$source" "$@" .
