@@ -116,7 +116,7 @@ class RunningTest(LoggedTest):
 
     def renew_certificates(self):
         self.follow("tls", "for id in", [DESK])
-        self.follow("tls", "rm -r raftd-secrets", NODES)
+        self.follow("tls", "rm -rf raftd-secrets", NODES)
         self.wait_for_output(DESK, "openssl s_client node2:8001 | openssl x509 -noout -serial",
                              self.run_on(DESK, "openssl x509 -noout -serial -in raftd-secrets/node2/node.pem"))
 
@@ -146,7 +146,7 @@ class RunningTest(LoggedTest):
             for number in NODES:
                 self.run_on(number, command)
         for number in NODES:
-            self.run_on(number, find_block("backup", "/^RAFTD_RESTORE=/d").replace("node2", f"node{number % 3 + 1}"))
+            self.run_on(number, find_block("backup", "/^RAFTD_RESTORE=/d").replace("other=node2", f"other=node{number % 3 + 1}"))
         self.assertEqual(self.run_on(3, "raftctl get greeting"), ["hello"])
 
     def recover_survivor(self):

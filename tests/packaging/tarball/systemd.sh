@@ -65,6 +65,7 @@ expect '^5$' "$deposit"
 run 'for process in $(</sys/fs/cgroup/system.slice/raftd.service/cgroup.procs); do
     echo "$(</proc/$process/comm) $(grep -c /usr/local/lib/raftd /proc/$process/maps)"; done'
 [[ $(sort -u "$log" | xargs) == "python3 0 raftd "[1-9]* ]] || fail "only raftd gets the bundled libraries"
+run 'test ! -e /bin/kill && systemctl reload raftd' || fail "the unit reloads without /bin/kill"
 check "a service in Python runs under the unit"
 
 # -- Upgrade --
@@ -110,11 +111,23 @@ run 'raftd_*/install.sh --uninstall; rm -r /var/lib/raftd /etc/default/raftd'
 # -- The Debian package --
 run "$(from_guide 'apt-get install -y \./raftd_')" || fail "the package installs"
 run '! systemctl is-active raftd && test -z "$(ls /var/lib/raftd)"' || fail "installed as in the guide, the package starts nothing"
+expect_error '^disabled$' 'systemctl is-enabled raftd'
 run 'printf "%s\n" RAFTD_ID=1 RAFTD_JOIN=http://127.0.0.1:8002 >/etc/default/raftd'
 run "$(sed -n '/>\/run\/raftd.once/,/^rm /{s|=1=.*|=1=http://localhost:8001 >/run/raftd.once|;p}' docs/running.md)" || fail "the guide's first start"
 expect OK 'raftctl --timeout 60s put color blue'
+expect '^enabled$' 'systemctl is-enabled raftd'
 run 'systemctl stop raftd; rm -r /var/lib/raftd/*; systemctl start raftd'
 until_true 60 "the guide's first start creates a cluster, and a later one without data waits" run 'journalctl -u raftd | grep "which joins"'
 expect_error 'has the Debian package raftd \(installed\)' 'raftd_*/install.sh'
 expect_error 'has the Debian package raftd \(config-files\)' 'apt-get remove -y raftd; raftd_*/install.sh'
 check "the script and the package do not mix"
+
+# -- From the package to the tarball, and back --
+run 'apt-get purge -y raftd; apt-get install -y ./raftd_*.deb; echo RAFTD_ID=1 >/etc/default/raftd
+    install -D -o raftd -m 400 /dev/null /etc/raftd/tokens; install -o raftd -m 400 /dev/null /etc/raftd/node.key'
+expect OK 'raftctl --timeout 60s put color red'
+run "$(sed -n '/^systemctl stop raftd/,/systemctl enable/p' docs/install.md)" || fail "the move to the tarball"
+expect '^red$' 'grep -x RAFTD_ID=1 /etc/default/raftd && /usr/local/bin/raftctl --timeout 60s get color'
+run "$(grep -A1 '^/usr/local/share/raftd/install.sh --uninstall' docs/install.md)" || fail "the move to the package"
+expect '^red$' 'grep -x RAFTD_ID=1 /etc/default/raftd && /usr/bin/raftctl --timeout 60s get color'
+check "a node moves from the package to the tarball and back, with its data"
