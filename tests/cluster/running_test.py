@@ -107,7 +107,7 @@ class RunningTest(LoggedTest):
         self.check_output("tokens", '"name":"search"')
         self.follow("tokens", "billing' >>", NODES)
         self.check_output("tokens", "/v1/kv/greeting")
-        self.follow("tokens", "/ search$/d", NODES)
+        self.follow("tokens", "LC_ALL=C sed", NODES)
         self.check_output("tokens", "unauthorized")
         self.run_on(DESK, "cd raftd-secrets\n" + find_block("tokens", "/CN=reports"))
         self.follow("tokens", "certificate read", [1])
