@@ -58,7 +58,7 @@ struct message_address {
  * without idempotency keys. */
 struct message_attempt {
     raft_index keys_from;   /* The lowest index at which another attempt with one of the keys may have taken effect. */
-    raft_index first_index; /* The lowest index that was not known to be committed at the arrival; 0: not known. */
+    raft_index first_index; /* The lowest index that was not known to be committed at the arrival. */
 };
 
 /* Commands passed on to the leader. `sequence` grows with every forward of one run of the process, and begins anew in the

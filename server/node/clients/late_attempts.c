@@ -20,6 +20,14 @@ static raft_index find_keys_from(const struct node *node, const struct origin *o
     return choose_lower(sessions_find_key_index(node->applier.sessions, &decoded), applied + 1);
 }
 
+/* Returns the index after the last committed one. A node that has just started knows only its log. */
+static raft_index find_first_index(const struct node *node) {
+    if (node->core == NULL) {
+        return node->applier.applied.index + 1;
+    }
+    return MAX(lag_get_known_commit(node), node->ready_known ? 0 : raft_last_index(node->core)) + 1;
+}
+
 void late_attempts_on_arrival(const struct node *node, struct proposal *proposal) {
     struct message_attempt *attempt = &proposal->attempt;
     if (proposal->origins == NULL || attempt->keys_from != 0) {
@@ -30,18 +38,14 @@ void late_attempts_on_arrival(const struct node *node, struct proposal *proposal
             attempt->keys_from = choose_lower(attempt->keys_from, find_keys_from(node, &proposal->origins[line]));
         }
     }
-    attempt->first_index = attempt->keys_from != 0 && node->ready_known ? lag_get_known_commit(node) + 1 : 0;
+    attempt->first_index = attempt->keys_from != 0 ? find_first_index(node) : 0;
 }
 
-struct message_attempt late_attempts_on_forward(const struct proposal_list *proposals, raft_index first_index) {
+struct message_attempt late_attempts_find_lowest(const struct proposal_list *proposals) {
     struct message_attempt lowest = {0};
-    for (struct proposal *proposal = proposals->head; proposal != NULL; proposal = proposal->next) {
-        struct message_attempt *attempt = &proposal->attempt;
-        if (attempt->keys_from != 0) {
-            attempt->first_index = attempt->first_index != 0 ? attempt->first_index : first_index;
-            lowest.keys_from = choose_lower(lowest.keys_from, attempt->keys_from);
-            lowest.first_index = choose_lower(lowest.first_index, attempt->first_index);
-        }
+    for (const struct proposal *proposal = proposals->head; proposal != NULL; proposal = proposal->next) {
+        lowest.keys_from = choose_lower(lowest.keys_from, proposal->attempt.keys_from);
+        lowest.first_index = choose_lower(lowest.first_index, proposal->attempt.first_index);
     }
     return lowest;
 }

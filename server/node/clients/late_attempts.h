@@ -21,9 +21,8 @@
 
 /* Records the indexes of a new proposal, unless another node has. */
 void late_attempts_on_arrival(const struct node *node, struct proposal *proposal);
-/* Returns the lowest indexes of a forward's proposals. Those that arrived before the node knew the commit index get the
- * forward's `first_index`. */
-struct message_attempt late_attempts_on_forward(const struct proposal_list *proposals, raft_index first_index);
+/* Returns the lowest indexes of a forward's proposals. */
+struct message_attempt late_attempts_find_lowest(const struct proposal_list *proposals);
 /* Records whether the table has lost a key. Call it in each turn, before commands are appended. */
 void late_attempts_turn(struct node *node);
 /* Returns how many of the `count` commands from `line` on precede the first late one. */

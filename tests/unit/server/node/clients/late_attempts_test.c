@@ -179,24 +179,23 @@ START_TEST(loss_of_older_keys_does_not_stop_an_attempt) {
 }
 END_TEST
 
-START_TEST(restarted_follower_does_not_use_its_old_commit_index) {
-    cluster_kill(cluster, follower);
+START_TEST(restarted_follower_is_served_if_the_keys_were_dropped_before_its_stop) {
     client_await(propose_with_key(leader, "other"));
     drop_keys();
+    cluster_kill(cluster, follower);
+    cluster_lose_commit_index(cluster, follower);
     cluster_start(cluster, follower);
     assert_result(client_await(propose_with_key(follower, "key")), "{\"value\":2}");
 }
 END_TEST
 
-START_TEST(follower_that_has_just_started_names_the_index_of_its_forward) {
+START_TEST(attempt_that_awaits_the_leader_after_a_restart_is_not_applied_again) {
+    cluster_set_around(cluster, cluster->lost, follower, true);
     cluster_restart(cluster, follower);
-    struct client *late = cluster_propose_once(cluster, follower, ADD, "key", 0, 0);
-    cluster->held[follower][leader] = true;
-    cluster_run(cluster, 2 * HEARTBEAT_MS);
-    ck_assert_ptr_nonnull(cluster_node(cluster, follower)->forwards->list);
+    struct client *late = propose_with_key(follower, "key");
     client_await(propose_with_key(leader, "key"));
     drop_keys();
-    cluster->held[follower][leader] = false;
+    cluster_set_around(cluster, cluster->lost, follower, false);
     assert_problem(client_await(late), PROBLEM_TIMEOUT, true);
     assert_added_once();
 }
@@ -212,8 +211,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, follower_that_is_behind_is_served_unless_keys_are_dropped_meanwhile);
     tcase_add_loop_test(tcase, keys_that_were_dropped_before_an_attempt_do_not_stop_it, 0, 2);
     tcase_add_test(tcase, loss_of_older_keys_does_not_stop_an_attempt);
-    tcase_add_test(tcase, restarted_follower_does_not_use_its_old_commit_index);
-    tcase_add_test(tcase, follower_that_has_just_started_names_the_index_of_its_forward);
+    tcase_add_test(tcase, restarted_follower_is_served_if_the_keys_were_dropped_before_its_stop);
+    tcase_add_test(tcase, attempt_that_awaits_the_leader_after_a_restart_is_not_applied_again);
 }
 
 CHECK_MAIN(add_tests)
