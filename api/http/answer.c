@@ -2,6 +2,7 @@
 
 #include "api/http/access.h"
 #include "api/http/http.h"
+#include "api/http/indent.h"
 #include "api/http/library.h"
 #include "api/http/misdirected.h"
 #include "api/http/extension_api.h"
@@ -307,6 +308,9 @@ const char *answer_choose_stream_type(const struct request *request) {
 
 void answer_written(struct request *request, const struct answer *answer, struct json_writer *writer) {
     struct answer whole = *answer;
+    if (request->parameters.pretty && answer->status == 200 && !request->refused) {
+        indent_json(writer);
+    }
     if ((request->v1 || (request->other_api == NULL && !is_to_peer(request))) &&
         (strcmp(answer->content_type, ANSWER_JSON) == 0 || strcmp(answer->content_type, ANSWER_PROBLEM) == 0)) {
         json_write_bytes(writer, "\n", 1);

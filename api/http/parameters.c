@@ -90,6 +90,7 @@ static const struct parameter rows[] = {
     {"limit", PARAMETER_LIMIT, "a number from 1 to 1000", read_limit},
     {"session", PARAMETER_SESSION, "a number from 1 to 9007199254740991", read_session},
     {"seq", PARAMETER_SESSION, "a number from 1 to 9007199254740991", read_sequence},
+    {"pretty", PARAMETER_PRETTY, "", NULL},
     {"q", PARAMETER_QUERY, "", NULL}, /* Any length: taken as it is. */
 };
 enum { ROW_COUNT = sizeof rows / sizeof rows[0] };
@@ -136,6 +137,10 @@ bool parameters_parse(const struct target *target, unsigned known, struct parame
         const struct parameter *row = find(&pair, known);
         if (row == NULL) {
             parameters.has_unknown = (known & PARAMETER_KEYS) == 0;
+            continue;
+        }
+        if (row->bit == PARAMETER_PRETTY) { /* Never rejected, because releases before 1.0.0 accept it in any form. */
+            parameters.pretty = !target_is(pair.value, pair.value_size, "false");
             continue;
         }
         unsigned bit = 1U << (unsigned)(row - rows);

@@ -24,6 +24,7 @@ enum {
     PARAMETER_TRACE = 1 << 9,       /* trace=true|false. */
     PARAMETER_KEYS = 1 << 10,       /* Those of /v1/kv, which its handlers parse. They reject unknown parameters. */
     PARAMETER_STEPS = 1 << 11,      /* steps=true|false. */
+    PARAMETER_PRETTY = 1 << 12,     /* pretty, with any value but false. */
     PARAMETER_PATIENT = 1 << 15     /* The timeout is a minute by default. */
 };
 
@@ -33,6 +34,7 @@ struct parameters {
     uint32_t poll_ms; /* Of wait=; 0: not given. */
     bool trace;
     bool steps;
+    bool pretty;
     bool has_unknown; /* The route ignores one of the parameters. */
     enum node_consistency consistency;
     raft_index min_index;
