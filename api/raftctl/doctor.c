@@ -1,5 +1,6 @@
 #include "api/raftctl/ctl.h"
 
+#include "server/members/urls.h"
 #include "server/replies/findings.h"
 
 /* Each dead node costs the one that is asked some seconds. */
@@ -22,7 +23,10 @@ int doctor_run(struct ctl *ctl) {
     }
     cJSON *value = response_json_parse(answer->body, answer->body_size);
     if (!ctl->options->json) {
-        printf("as seen from node %s, %s:\n", response_json_label(value, answer->node).text, answer->node_url);
+        /* In a container, a loopback address is not the one at which the reader knows this node. */
+        const bool has_url = !url_is_loopback(answer->node_url);
+        printf("as seen from node %s%s%s:\n", response_json_label(value, answer->node).text, has_url ? ", " : "",
+               has_url ? answer->node_url : "");
     }
     bool shown = findings_show(value, findings_choose_form(stdout, ctl->options->evidence),
                                ctl->options->json ? NULL : stdout, &healthy);

@@ -179,8 +179,8 @@ struct service_command service_format_command(const struct service *service, enu
                                "docker stop CONTAINER", "docker stop CONTAINER", "docker logs CONTAINER 2>&1"},
         [SERVICE_KUBERNETES] = {"kubectl describe pod POD", "kubectl describe pod POD", "restart its pod", "stop its pod",
                                 "stop its pod", "kubectl logs POD"},
-        [SERVICE_NONE] = {"ps -f -C raftd", "run their commands again", "restart its process", "stop its process",
-                          "stop its process", "cat LOG-FILE"},
+        [SERVICE_NONE] = {"ps -f -C raftd", "use the same options and data directory as before", "restart its process",
+                          "stop its process", "stop its process", "cat LOG-FILE"},
     };
     static const char *const data_commands[] = {[SERVICE_RECOVER] = "raftd recover --data-dir DIR",
                                                 [SERVICE_BACK_UP] = "raftctl snapshot save FILE",

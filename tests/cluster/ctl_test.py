@@ -136,7 +136,7 @@ class CtlTest(ClusterTest):
         self.assertEqual(code, FAILED)
         self.assertIn(dead.number, [finding["node"] for finding in said["findings"]])
         text, _ = ctl("doctor", endpoints=self.endpoints, code=FAILED)
-        self.assertRegex(text, r"^as seen from node \d, http://127\.0\.0\.1:\d+:\n")
+        self.assertRegex(text, r"^as seen from node \d:\n", "a loopback address may be another node's outside a container")
         self.assertIn(f"PROBLEM  node {dead.number} does not respond\n         evidence: ", text)
         self.assertIn("         do:       ", text)
         self.assertIn("2 of 3 nodes can be reached", self.ctl("status"))

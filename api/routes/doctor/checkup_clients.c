@@ -21,7 +21,7 @@ static const char *find_advice(const struct checkup_failure *failure, bool has_t
         return "correct the clients' URL, or allow its host name; the response names the option";
     case 422:
         return is_service
-                   ? "fix the handler or the request: the response has the error; to reject on purpose, use Refused"
+                   ? "fix the handler or the request: the response has the error; to reject on purpose, throw Refused"
                    : "if the application does not expect these errors, correct its commands; the response has the details";
     case 429:
         return "send fewer requests at once, or raise the limit that the nodes have hit";

@@ -283,7 +283,7 @@ static void advise_compose_voter(const struct checkup *checkup, struct checkup_f
     while (checkup_find(checkup, id) != NULL) {
         id++;
     }
-    checkup_advise_step(checkup, found, "adds a voter", service_format_addition(&checkup->service, id));
+    checkup_advise_step(checkup, found, "add a voter", service_format_addition(&checkup->service, id));
 }
 
 /* With two voters, the finding even_voters has the command for the third. */
@@ -308,7 +308,8 @@ static void advise_odd_voters(const struct checkup *checkup, struct checkup_find
     const struct checkup_node *node = checkup_find(checkup, spare);
     if (checkup_is_under_compose(checkup)) {
         if (node != NULL && checkup_is_stopped(checkup, node)) {
-            checkup_advise_step(checkup, found, "then add a voter", checkup_command_for(checkup, spare, SERVICE_START));
+            checkup_advise_step(checkup, found, "start the stopped voter, then add another",
+                                checkup_command_for(checkup, spare, SERVICE_START));
         } else {
             advise_compose_voter(checkup, found);
         }

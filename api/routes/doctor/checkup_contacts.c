@@ -138,7 +138,7 @@ static bool advise_start_of_container(const struct checkup *checkup, const struc
         return false;
     }
     checkup_say(found->problem, "node %s does not respond; it is probably stopped", node->label.text);
-    checkup_advise_step(checkup, found, "starts it", checkup_command(checkup, found, SERVICE_START));
+    checkup_advise_step(checkup, found, "start it", checkup_command(checkup, found, SERVICE_START));
     checkup_add_step(found, STEP_CONDITIONAL, checkup_command(checkup, found, SERVICE_LOG), "if it stays down");
     if (node->failure == PEERS_NO_ROUTE) {
         checkup_add_step(found, STEP_CONDITIONAL, checkup_command(checkup, found, SERVICE_RESTART), "if it hangs");
@@ -157,7 +157,7 @@ static void tell_stranger(const struct checkup *checkup, const struct checkup_no
                     checkup_label(checkup, node->said_id).text);
         checkup_advise_text(found, "start node %s with its own data directory", node->label.text);
     } else {
-        checkup_say(found->problem, "another node answers at the address of node %s", node->label.text);
+        checkup_say(found->problem, "another node responds at the address of node %s", node->label.text);
         checkup_say(found->evidence, "%s answers as node %s of cluster %s; this is cluster %s", node->url,
                     checkup_label(checkup, node->said_id).text, node->cluster_id[0] != '\0' ? node->cluster_id : "(none)",
                     checkup->cluster_id);

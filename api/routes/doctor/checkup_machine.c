@@ -125,7 +125,7 @@ static void check_service_start(const struct checkup *checkup, const struct chec
     checkup_say(found->problem, "%s cannot start the service's program", group.names);
     checkup_say(found->evidence, "node %s: %s", node->label.text, node->machine_error);
     checkup_advise(found, checkup_command(checkup, found, SERVICE_LOG));
-    checkup_remark(found, "shows the error; fix the program's files: a node keeps trying, and has lost no data");
+    checkup_remark(found, "the log shows the error; fix the program's files: a node keeps trying, and has lost no data");
 }
 
 static bool has_failed_alike(const struct checkup_node *node, const struct checkup_node *other) {
@@ -145,11 +145,11 @@ static void check_failures(const struct checkup *checkup, const struct checkup_n
     checkup_advise(found, checkup_command(checkup, found, SERVICE_LOG));
     if (node->is_service) {
         checkup_say(found->problem, "the service's program has failed on %s, and was started again", group.names);
-        checkup_remark(found, "shows the error; no data was lost, and a restart of the node clears this warning");
+        checkup_remark(found, "the log shows the error; no data was lost, and a restart of the node clears this warning");
     } else {
         checkup_say(found->problem, "the state machine has failed on %s, and its state %s", group.names,
                     node->is_rebuilding ? "is being rebuilt" : "was rebuilt");
-        checkup_remark(found, "shows the error; install the fix on one stopped node at a time");
+        checkup_remark(found, "the log shows the error; install the fix on one stopped node at a time");
     }
 }
 
@@ -318,7 +318,7 @@ static void check_ignored_checkpoint(const struct checkup *checkup, const struct
     }
     checkup_say(found->evidence, "on node %s, it has index %" PRIu64, node->label.text, node->checkpoint_ignored_at);
     checkup_advise(found, checkup_command(checkup, found, SERVICE_LOG));
-    checkup_remark(found, "shows why; if the data is wrong, act before the next snapshot: " CHOICE_DOCS);
+    checkup_remark(found, "the log shows why; if the data is wrong, act before the next snapshot: " CHOICE_DOCS);
 }
 
 static void check_replaced_results(const struct checkup_node *node, struct checkup_findings *findings) {

@@ -15,7 +15,7 @@ void checkup_removed(const struct checkup *checkup, const struct checkup_node *n
     struct checkup_finding *found = checkup_add(findings, &finding_removed, node->id);
     checkup_say(found->problem, "node %s was removed from its cluster and still runs", node->label.text);
     bool alone = checkup_voters(checkup).here == 0;
-    checkup_say(found->evidence, "its role is removed%s", alone ? ", and no member answers" : "");
+    checkup_say(found->evidence, "its role is removed%s", alone ? ", and no member responds" : "");
     if (alone && checkup_is_under_compose(checkup)) {
         checkup_advise_text(found, "keep its volume: it may be the last copy");
         checkup_add_step(found, STEP_CONDITIONAL, checkup_command(checkup, found, SERVICE_RECOVER),
@@ -34,11 +34,11 @@ void checkup_removed(const struct checkup *checkup, const struct checkup_node *n
         checkup_advise_adding_again(node, found);
         return;
     }
-    checkup_advise_there(checkup, found, SERVICE_DISABLE);
     if (checkup_is_under_compose(checkup)) {
-        checkup_remark(found, "stops it");
+        checkup_advise_step(checkup, found, "stop it", checkup_command(checkup, found, SERVICE_DISABLE));
         checkup_add_step(found, STEP_PLAIN, checkup_command(checkup, found, SERVICE_REBUILD), "to add it back");
     } else {
+        checkup_advise_there(checkup, found, SERVICE_DISABLE);
         checkup_remark(found,
                        "to add it back: start it with an empty data directory and --replace --join %s instead of --cluster",
                        checkup_join_url(checkup, node->id));
@@ -82,7 +82,7 @@ static void report_waiting(const struct checkup *checkup, const struct checkup_n
                 node->waits_for[0] != '\0' ? node->waits_for : "others");
     if (wait->lacks_leader && wait->member != 0 && !checkup->has_etcd_options) {
         checkup_advise(found, checkup_doctor_command(checkup, wait->member, wait->member_url));
-        checkup_remark(found, "its cluster has no leader, and this shows the cure");
+        checkup_remark(found, "its cluster has no leader, so follow the advice that this prints");
     } else if (wait->needs_replace && !checkup->has_etcd_options) {
         advise_replacement(checkup, true, found);
     } else if (is_kept_out) {
@@ -94,7 +94,7 @@ static void report_waiting(const struct checkup *checkup, const struct checkup_n
                          "if they run, read why it waits");
     } else {
         checkup_advise_there(checkup, found, SERVICE_LOG);
-        checkup_remark(found, "shows why it waits");
+        checkup_remark(found, "its log shows why it waits");
     }
 }
 
@@ -108,7 +108,7 @@ static void report_missing_nodes(const struct checkup *checkup, const struct che
                 list);
     checkup_say(found->evidence, "%s", node->waits_for);
     if (checkup_is_under_compose(checkup)) {
-        checkup_advise_step(checkup, found, "empty nodes join; if one has data, inspect that first: it may be newer",
+        checkup_advise_step(checkup, found, "start the empty nodes; if one has data, inspect that first: it may be newer",
                             checkup_start_command(checkup, node->wait.ids, node->wait.count));
         return;
     }
@@ -192,7 +192,7 @@ static void advise_after_backup(const struct checkup *checkup, const struct chec
     }
     if (!is_replaceable(checkup, node)) {
         checkup_remark(found,
-                       "%s bring back a majority of sound voters before you empty this node, or restore that backup "
+                       "%s bring back a majority of healthy voters before you empty this node, or restore that backup "
                        "as a new cluster with %s",
                        next, checkup_is_under_compose(checkup) ? "restore.sh" : "--restore FILE");
     } else if (checkup_is_under_compose(checkup)) {
@@ -432,7 +432,7 @@ static void tell_forgotten(const struct checkup *checkup, const struct checkup_n
     if (has_majority && checkup->has_etcd_options) {
         checkup_advise_adding_again(node, found);
     } else if (has_majority && checkup_is_under_compose(checkup)) {
-        checkup_advise_step(checkup, found, "keeps its data in the volume backups",
+        checkup_advise_step(checkup, found, "replace it; its data moves to the volume named backups",
                             checkup_command(checkup, found, SERVICE_REBUILD));
     } else if (has_majority) {
         checkup_advise_text(found, "if two run, stop only the clone");

@@ -40,15 +40,16 @@ static void report_incidents(const struct checkup *checkup, struct checkup_culpr
         const char *advice; /* The advice if the log has nothing. */
     } forms[] = {
         [OPERATION_ERRORS] = {&finding_operation_fails, "fails",
-                              .remark = "shows the traceback of an exception; to reject a request on purpose, use Refused"},
+                              .remark = "the log has the traceback; to reject a request on purpose, throw Refused"},
         [OPERATION_DELAYS] = {&finding_operation_slow, "keeps other requests waiting",
                               .advice =
                                   "let the handler do less in one call: read in pages, or split the work into commands"},
         [OPERATION_WARNINGS] = {&finding_operation_unfinished, "leaves async work behind, whose changes are lost",
-                                .remark = "shows the place; a handler cannot await, so make its helpers synchronous"},
+                                .remark =
+                                    "the log names the line; a handler cannot await, so make its helpers synchronous"},
         [OPERATION_TIMER_REFUSALS] =
             {&finding_timer_refused, "has ended a timer with a refusal",
-             .remark = "names a timer; a refusal also undoes `schedule`, so catch it if the timer must recur"},
+             .remark = "the log names a timer; a refusal also undoes `schedule`, so catch it if the timer must recur"},
         [OPERATION_WATCH_DELAYS] = {&finding_watches_slow, "keeps other watches waiting",
                                     .advice =
                                         "let clients watch one shared query, or let each query read only its own keys"},

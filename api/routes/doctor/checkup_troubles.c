@@ -14,7 +14,7 @@ static const struct wording {
                                .cure = "then make its backup directory writable, and give it space",
                                .first = FIRST_BACKUP},
     [TROUBLE_SNAPSHOT_FAILED] = {.problem = "has failed to write snapshots",
-                                 .cure = "correct the error that it shows, or the data directory keeps growing",
+                                 .cure = "correct the error in its log, or the data directory keeps growing",
                                  .first = FIRST_LOG},
     [TROUBLE_AUDIT_FAILED] = {.problem = "has lost lines of its audit log",
                               .cure = "make its audit log writable, and give it space"},
@@ -33,7 +33,7 @@ static const struct wording {
                                .cure = "give it a faster disk or network, or send fewer writes",
                                .is_symptom = true},
     [TROUBLE_NOT_READY] = {.problem = "has not been ready for two minutes",
-                           .cure = "shows its progress; until then, use the other nodes",
+                           .cure = "its log shows the progress; until then, use the other nodes",
                            .first = FIRST_LOG,
                            .is_symptom = true},
 };
@@ -86,8 +86,8 @@ static void report_trouble(const struct checkup *checkup, const struct checkup_n
     if (trouble->is_over) {
         found->severity = CHECKUP_HINT;
     }
-    advise_cure(checkup, has_succeeded ? FIRST_LOG : wording->first, has_succeeded ? "shows the errors" : wording->cure,
-                found);
+    advise_cure(checkup, has_succeeded ? FIRST_LOG : wording->first,
+                has_succeeded ? "its log shows the errors" : wording->cure, found);
 }
 
 /* Reports at once that no node is ready, unless another finding has the cause. A single node gets time to catch up. */
@@ -108,7 +108,7 @@ static void check_readiness(const struct checkup *checkup, struct checkup_findin
         checkup_say(found->problem, "no node is ready");
         checkup_say(found->evidence, "node %s: %s", example->label.text, example->why_not_ready);
         checkup_advise(found, checkup_command(checkup, found, SERVICE_LOG));
-        checkup_remark(found, "on all nodes: shows the cause and their progress");
+        checkup_remark(found, "on all nodes: the logs show the cause and the progress");
     }
 }
 
