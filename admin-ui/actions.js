@@ -188,7 +188,7 @@ export function confirmAction(action, member) {
     say("sure-yes", action.verb);
     element("sure-warning").hidden = warning === "";
     element("sure-yes").classList.toggle("danger", Boolean(action.isDangerous));
-    element("sure-yes").hidden = Boolean(action.isBarred?.(member));
+    element("sure-yes").toggleAttribute("disabled", Boolean(action.isBarred?.(member)));
     element("sure-no").onclick = () => dialog.close();
     // The dialog may open under the pointer: the second half of a double click does not confirm it.
     element("sure-yes").onclick = ({ detail }) => detail > 1 || dialog.close("yes");

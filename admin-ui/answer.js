@@ -29,6 +29,7 @@ export class AnswerView {
         this.result = parent.querySelector(".result");
         this.busy = false;
         this.isRecorded = false; // The last response is a service's error, which the cluster remembers under the idempotency key.
+        this.isUnknown = false; // The last request may have taken effect, or still may.
         this.decode = null; // Takes the body of a successful response, and returns {text, words, isError} to show.
         this.another = parent.querySelector(".another");
     }
@@ -84,6 +85,7 @@ export class AnswerView {
         for (const name of ["index", "term"]) if (response.ok && told(`Raft-${name}`)) facts.push(`${name} ${number(Number(told(`Raft-${name}`)))}`);
         if (told("Raft-Consistency")) facts.push(told("Raft-Consistency"));
         this.isRecorded = !response.ok && parseJson(text)?.recorded === true;
+        this.isUnknown = response.status >= 500 && parseJson(text)?.outcome !== "rejected";
         const decoded = (response.ok && isJson(text) && this.decode?.(text)) || {};
         const words = response.ok ? decoded.words || duplicateWords(text) : problemWords(text, changes);
         this.show(response.ok && !decoded.isError ? "fine" : "bad", facts.join(" · "), words, decoded.text ?? text);
@@ -91,6 +93,7 @@ export class AnswerView {
     }
 
     showSilence(isLate, tookMs, changes) {
+        this.isUnknown = true;
         const why = isLate ? `No response within ${this.giveUpMs / 1000} s.` : "The connection to this node failed.";
         const outcome = changes ? ` ${outcomeWords.unknown}` : "";
         this.show("bad", `no response · ${latency(tookMs)}`, `${why}${outcome}`, "");

@@ -6,7 +6,7 @@ import { findCompose, hasService, inFolder, startCommand } from "./compose.js";
 import { Console } from "./console/console.js";
 import { DataPanel } from "./data/panel.js";
 import { DoctorPanel } from "./doctor.js";
-import { element, isWebAddress, make, say, setAttribute, setNumber, setPlain, setText, updateChildren } from "./dom.js";
+import { element, isWebAddress, make, say, setAttribute, setPlain, setText, updateChildren } from "./dom.js";
 import { EntryBox } from "./entry.js";
 import { FailoverPanel } from "./failover.js";
 import { duration } from "./format.js";
@@ -14,7 +14,6 @@ import { Invitation } from "./invitation.js";
 import { LogLanes } from "./lanes.js";
 import { Leaving } from "./leave.js";
 import { atOneMoment, isTorn } from "./logs.js";
-import { findCommit } from "./majority.js";
 import { NodeMenus } from "./menus.js";
 import { hasName, learnNames, shortName, withNames } from "./names.js";
 import { OperateBox } from "./operate.js";
@@ -27,7 +26,7 @@ import { LiveStream, silentAfterMs } from "./stream.js";
 import { NodeTable } from "./tables.js";
 import { getJson, hasUsers, TokenForm } from "./token.js";
 import { TimeLine } from "./timeline.js";
-import { conclude, judge } from "./verdict.js";
+import { conclude, isStopped, judge } from "./verdict.js";
 
 const lookMs = 250;
 const sleptMs = 5000;
@@ -65,7 +64,7 @@ class Page {
         this.charts = new ChartPanel(this.time);
         this.doctor = new DoctorPanel();
         this.invitation = new Invitation();
-        this.failover = new FailoverPanel();
+        this.failover = new FailoverPanel((summary) => this.time.takeFailover(summary));
         this.stream = new LiveStream("v1/cluster/watch", {
             event: (name, data, selfId) => this.onEvent(name, JSON.parse(data), selfId),
             refused: (status, body) => this.showRefusal(status, body),
@@ -172,7 +171,7 @@ class Page {
 
     showSilence() {
         const name = this.last ? `Node ${this.last.selfId}` : "This node";
-        this.setPulse("unreachable");
+        this.setPulse("disconnected");
         this.time.tellAll();
         this.drawOthers();
         const next = this.leaving.check([...element("other-links").querySelectorAll("a")]);
@@ -181,7 +180,7 @@ class Page {
             state: "silent",
             headline: `${name} is unreachable`,
             ...this.adviseStart(),
-            sentence: `${this.last ? `Below is its last status, ${duration((performance.now() - this.last.atMs) / 1000)} old.` : "It has sent no status yet."} Reconnecting. ${next}`,
+            sentence: `This page keeps reconnecting${this.last ? `, and shows a status that is ${duration((performance.now() - this.last.atMs) / 1000)} old` : ""}. ${next}`,
         });
     }
 
@@ -227,9 +226,8 @@ class Page {
         this.doctor.see(this.last, own);
         this.silences.update(this.last, this.time);
         this.time.standstills.update(verdict, this.last.atMs);
-        this.setBanner(conclude(verdict, this.doctor.causes, this.doctor.isBarred, this.silences.describe(verdict.state)));
+        this.setBanner(conclude(verdict, this.doctor.causes, this.doctor.isBarred, this.silences.measure(verdict.state)));
         this.charts.showNow(cluster, verdict.clients);
-        this.drawFigures(cluster);
         this.invitation.update(cluster.leader > 0 ? own : null);
         say("machine", own?.machine?.replace(/^(sqlite|etcd)-.*/, "$1") ?? "–");
         say("cluster-id", own?.cluster_id ? own.cluster_id.slice(0, 8) : "none yet");
@@ -239,6 +237,7 @@ class Page {
         say("backup", backup.text);
         setAttribute(element("backup"), "title", backup.title);
         say("seen-from", selfId > 0 ? `node ${hasName(selfId) ? shortName(selfId, 14) : selfId}` : "–");
+        this.disableWrites(isStopped(cluster));
         this.operate.see(cluster, selfId);
         this.menus.see(cluster, selfId);
         this.console.motion.cluster = cluster;
@@ -260,19 +259,21 @@ class Page {
         this.charts.update();
     }
 
-    drawFigures({ nodes, leader, term }) {
-        say("figure-leader", leader > 0 ? `node ${shortName(leader)}` : "none");
-        setNumber(element("figure-term"), term);
-        setNumber(element("figure-commit"), findCommit(nodes));
+    // Each tab that has such a control also states the reason.
+    disableWrites(isDisabled) {
+        for (const button of document.querySelectorAll("[data-writes]")) setAttribute(button, "disabled", isDisabled ? "" : null);
+        setAttribute(element("add-node"), "href", isDisabled ? null : "#/operate");
+        setAttribute(element("add-node"), "aria-disabled", isDisabled);
+        say("add-node", isDisabled ? "Add a node: no majority" : "Add a node");
+        this.console.disableCommands(isDisabled);
     }
 
-    setBanner({ tone, state, headline, sentence, figures = "", mark = marks[tone], notes = [], command = "", error = "" }) {
+    setBanner({ tone, state, headline, sentence, mark = marks[tone], notes = [], command = "", error = "" }) {
         const banner = element("banner");
-        for (const one of [banner, element("pulse")]) setAttribute(one, "data-tone", tone);
+        setAttribute(banner, "data-tone", tone);
         setAttribute(banner, "data-state", state);
         say("mark", mark);
         say("headline", headline);
-        setPlain(element("clients"), figures);
         say("sentence", sentence);
         setPlain(element("machine-error"), error);
         element("machine-error").hidden = error === "";
@@ -287,7 +288,7 @@ class Page {
     setPulse(word) {
         const isLive = word === "live";
         if (!isLive) this.doctor.forget();
-        for (const part of ["picture", "operations", "figures", "glance-figures", "glance-charts", "data", "history", "events", "last-minutes"])
+        for (const part of ["picture", "operations", "glance-charts", "data", "history", "events", "last-minutes"])
             element(part).classList.toggle("past", this.last !== null && (!isLive || (part === "data" && this.last.told === 0)));
         setAttribute(element("pulse"), "data-pulse", isLive ? "live" : "silent");
         say("pulse-word", word);

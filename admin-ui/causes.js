@@ -63,7 +63,8 @@ function describeProblem(findings) {
  */
 function phraseProblem({ code, problem, summary }) {
     const text = summary ?? problem;
-    return code === "member_silent" ? text.replace("does not respond", "is unreachable") : text;
+    if (code !== "member_silent") return text;
+    return text.replace("does not respond; it is", "is").replace("does not respond", "is unreachable");
 }
 
 /**

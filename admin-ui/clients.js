@@ -1,6 +1,6 @@
 // The clients' half of the verdict. Each node decides whether its clients are failing; this only adds up. Pure.
 
-import { duration, percent, plural, rate } from "./format.js";
+import { duration, percent } from "./format.js";
 
 // How long a bad state outlasts its last sign.
 export const holdMs = 5000;
@@ -32,16 +32,6 @@ export function listFailures(nodes) {
 }
 
 /**
- * Returns the nodes that count their requests: "all", all that are "responding", or only "some" of these.
- * @param {ClusterNode[]} nodes
- * @param {number} counted
- */
-function findScope(nodes, counted) {
-    if (counted === nodes.length) return "all";
-    return counted < nodes.filter((node) => node.status).length ? "some" : "responding";
-}
-
-/**
  * Returns null if no node counts requests, as before 0.4.0. `before` is the previous result, which keeps the words steady.
  * @param {ClusterNode[]} nodes
  * @param {?ClientVerdict} before
@@ -55,7 +45,7 @@ export function judgeClients(nodes, before, now) {
     const failed = sum(counts, "failed_per_second");
     const served = sum(counts, "served_per_second");
     const all = failed + served;
-    const rates = { all, served, failed, counted: counts.length, scope: findScope(nodes, counts.length), amount: "" };
+    const rates = { all, served, failed, amount: "" };
     const times = counts.flatMap((count) => count.failing_ms ?? []);
     if (times.length === 0) return rates;
     const failures = listFailures(nodes);
@@ -95,20 +85,12 @@ export function isHint(clients, causes) {
 }
 
 /**
- * Returns the figures that follow the headline.
+ * Returns a sentence about the requests that fail.
  * @param {ClientVerdict} clients
  */
-export function describeClients({ all, failed, counted, scope, amount, cause, failingMs }) {
+export function describeFailures({ all, failed, amount, cause, failingMs }) {
     // "Most" outlasts its share, which would contradict it.
-    const isOutlasting = amount === "most" && 2 * failed < all;
-    const share = amount === "all" || isOutlasting ? "" : ` (${percent(failed / all)} of ${rate(all)}/s)`;
-    if (amount) return `: ${cause.id}, for ${duration(failingMs / 1000)}${share}`;
-    const load = all === 0 ? "no client requests" : `${rate(all)} requests/s`;
-    const failing = failed > 0 ? `, ${rate(failed)}/s failing` : "";
-    if (scope === "all") return `, ${load}${all > 0 ? failing || ", none failing" : ""}`;
-    const ending = counted === 1 ? "s" : "";
-    if (scope === "some") return `. ${plural(counted, "node")} report${ending} ${load}${failing}`;
-    const others = counted === 1 ? "The remaining node" : "The others";
-    if (all === 0) return `. ${others} ${counted === 1 ? "is" : "are"} up and idle`;
-    return `. ${others} ${failed === 0 ? "serve" : "get"}${ending} ${load}${failing}`;
+    const hasShare = amount === "some" || (amount === "most" && 2 * failed >= all);
+    const subject = hasShare ? `${percent(failed / all)} of the requests` : "Requests";
+    return `${subject} have been failing for ${duration(failingMs / 1000)} with status ${cause.status} (${cause.reason}).`;
 }

@@ -1,4 +1,4 @@
-// The last failover: a sentence on the overview, and its steps in History.
+// The last failover: its steps in History, and a sentence for the overview.
 
 import { element, say } from "./dom.js";
 import { number, wholeMilliseconds } from "./format.js";
@@ -43,7 +43,7 @@ const acts = {
     answers: "responds to its first command",
 };
 /** @type {Record<string, string>} */
-const shortActs = { last_contact: "last message", commits: "first commit", answers: "first response" };
+const shortActs = { last_contact: "last heartbeat", commits: "first commit", answers: "first response" };
 /** @type {Record<string, string>} */
 const roles = { leads: "leader", commits: "leader", answers: "leader", follows: "follower" };
 
@@ -93,8 +93,8 @@ const formatGap = (ms) => (ms < 1000 || ms >= 10000 ? wholeMilliseconds(ms) : `$
 function failoverWords({ before, leader, time, without_leader_ms: lostMs }, hasTime) {
     if (time === undefined) return `Node ${leader} took over from node ${before}.`;
     const when = hasTime ? ` at ${formatTime(time)}` : "";
-    const again = before === leader ? "again " : "";
-    return `Node ${before} became unreachable${when}. Node ${leader} led ${again}${formatGap(lostMs)} later.`;
+    const elected = before === leader ? "was elected again" : `node ${leader} was elected`;
+    return `Node ${before} became unreachable${when}, and ${elected} ${formatGap(lostMs)} later.`;
 }
 
 /**
@@ -161,7 +161,9 @@ const addDrawing = (id) =>
     );
 
 export class FailoverPanel {
-    constructor() {
+    /** @param {(summary: {term: number, time: string, words: string}) => void} onLoad */
+    constructor(onLoad) {
+        this.onLoad = onLoad;
         this.whole = addDrawing("failover-picture");
         this.magnified = addDrawing("failover-election");
         /** @type {?Api.Failover} */
@@ -198,14 +200,15 @@ export class FailoverPanel {
         addNames(found.names);
         const isFirst = this.found === null;
         const away = found.nodes
-            .filter(({ state }) => absenceWords[state])
-            .map(({ id, state }) => `; node ${id}: ${absenceWords[state]}`);
+            .filter(({ id, state }) => absenceWords[state] && id !== found.before)
+            .map(({ id, state }) => ` Node ${id} is not shown (${absenceWords[state]}).`);
         this.found = found;
         this.moments = orderSteps(found);
-        element("failover-line").hidden = element("failover").hidden = false;
-        say("failover-time", found.time ? formatTime(found.time) : "");
-        say("failover-words", named(failoverWords(found)));
-        say("failover-more", named(`${failoverWords(found, true)} Term ${number(found.term)}${away.join("")}.`));
+        element("failover").hidden = false;
+        const time = found.time ? formatTime(found.time) : "";
+        this.onLoad({ term: found.term, time, words: named(failoverWords(found)) });
+        const term = `That began term ${number(found.term)}.`;
+        say("failover-more", named(`${failoverWords(found, true)} ${term}${away.join("")}`));
         const rows = this.moments.map((one) => [
             makeNumeric(wholeMilliseconds(one.after)),
             named(`node ${one.by}`),

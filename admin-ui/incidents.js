@@ -46,7 +46,6 @@ export function addFailingOperations(banner, operations) {
     const lastError = `The last error was ${duration(operations.agoMs / 1000)} ago.`;
     const hasAlarm = !["fine", "checking"].includes(banner.state);
     if (hasAlarm) return { ...banner, notes: [`The ${failure}. ${lastError}`, ...banner.notes] };
-    const headline = `Nodes are up, but the ${failure}`;
-    const sentence = `${lastError} ${banner.sentence}`;
-    return { ...banner, tone: "warn", mark: "!", state: "operation-fails", headline, sentence };
+    const headline = `The nodes are up, but the ${failure}`;
+    return { ...banner, tone: "warn", mark: "!", state: "operation-fails", headline, sentence: lastError };
 }

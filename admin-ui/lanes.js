@@ -8,9 +8,10 @@ import { shortName } from "./names.js";
 import { circle, draw, label, path, rect, scale, setSize } from "./svg.js";
 
 // The height of a lane, the top and height of its cells, and the baseline of their text.
-const lane = { height: 38, top: 9, cell: 20, text: 23 };
+const lane = { height: 42, top: 15, cell: 18, text: 28 };
 const cellPx = 20;
 const axisHeight = 14;
+const letterPx = 6.2;
 const termColours = 6;
 const wideForMs = 4000;
 
@@ -30,6 +31,10 @@ export class LogLanes {
         this.slider.addEventListener("keydown", (event) => this.onKey(event));
         this.slider.addEventListener("click", (event) => this.onClick(event));
         element("nodes").addEventListener("click", (event) => event.target.closest(".lane") && this.onClick(event));
+        // A click on a lane also moves the focus to the slider.
+        const showButtons = () => (element("log-buttons").hidden = false);
+        this.slider.addEventListener("focus", showButtons);
+        element("log-legend").addEventListener("toggle", showButtons);
         for (const button of element("log-tools").querySelectorAll("button")) button.title = button.ariaLabel;
         const tools = { older: () => this.move(-0.5), newer: () => this.move(0.5), first: () => this.goFirst(), follow: () => this.follow(), wider: () => this.zoom(2), closer: () => this.zoom(0.5) };
         for (const [name, act] of Object.entries(tools)) element(`log-${name}`).onclick = act;
@@ -58,7 +63,7 @@ export class LogLanes {
         this.tellSlider();
         setAttribute(element("log-follow"), "aria-pressed", this.view === null);
         const { each } = window;
-        say("log-scale", each === 1 ? "one cell is one entry" : `one cell is ${number(each)} entries`);
+        say("log-scale", each === 1 ? "one cell is one entry" : `showing ${number(each * this.cells())} entries`);
     }
 
     // Keeps the wider scale for a while, because the lag jumps under load.
@@ -145,7 +150,7 @@ export class LogLanes {
         const [svg, status] = [this.findLane(node.id), node.known];
         if (!svg) return;
         setSize(svg, this.width, lane.height);
-        draw(svg, status ? this.shapes(node, status, conflictFrom(this.reference, status)) : [path("unknown", `M0 ${lane.top + lane.cell / 2}H${this.width}`)]);
+        draw(svg, status ? this.shapes(node, status, conflictFrom(this.reference, status)) : [label("remark", 0, lane.text, "not known")]);
     }
 
     shapes(node, status, conflict) {
@@ -183,12 +188,15 @@ export class LogLanes {
 
     words(found) {
         const shapes = [];
-        let term = 0;
+        let [term, hasLabel] = [0, false];
         for (const piece of found) {
             const x = this.x(piece.from - 1);
-            const wide = this.x(piece.to) - x > 22;
+            const space = this.x(found.findLast((one) => one.term === piece.term).to) - x;
+            // After one full label, the number is enough for a short term.
+            const words = [`term ${number(piece.term)}`, hasLabel && number(piece.term)].find((one) => one && space > letterPx * one.length + 2);
             if (piece.term !== term && term !== 0) shapes.push(rect("turn", x - 1, lane.top - 2, 2, lane.cell + 4));
-            if (piece.term !== term && wide) shapes.push(label("in", x + 4, lane.text, `${this.px >= cellPx || this.x(piece.to) - x < 60 ? "" : "term "}${number(piece.term)}`));
+            if (piece.term !== term && words) shapes.push(label("in", x + 3, lane.text, words));
+            hasLabel ||= Boolean(words);
             term = piece.term;
         }
         return shapes;
@@ -199,11 +207,14 @@ export class LogLanes {
         const { top, cell } = lane;
         const shapes = [];
         const seen = (index) => index >= low && index <= high && index > 0;
-        if (this.reference && status.last_index < this.reference.last_index && this.x(this.reference.last_index) - this.x(status.last_index) > 3)
-            shapes.push(path("missing", `M${this.x(status.last_index) + 2} ${top + cell / 2}H${this.x(this.reference.last_index)}`));
+        const [held, end] = [this.x(status.last_index), this.x(this.last())];
+        if (end - held > 3) shapes.push(path("missing", `M${held + (end - held > 60 ? 54 : 2)} ${top + cell / 2}H${end}`));
+        if (end - held > 60) shapes.push(label("remark", held + 6, lane.text, "missing"));
         if (seen(status.commit_index)) {
             const x = this.x(status.commit_index);
-            shapes.push(path("commit", `M${x} ${top - 7}v${cell + 9}M${x} ${top - 7}h-6l2 2l-2 2h6`));
+            const words = `committed up to ${number(status.commit_index)}`;
+            const isLeft = x > letterPx * words.length + 4 || x > this.width / 2;
+            shapes.push(path("commit", `M${x} 2V${top + cell + 2}`), label("committed", x + (isLeft ? -4 : 4), top - 4, words, isLeft ? "end" : "start"));
         }
         if (seen(status.applied_index)) shapes.push(circle("applied", this.x(status.applied_index) - Math.min(5, this.px / 2), top + cell - 4, 2));
         const peer = findPeer(this.reference, node.id);
@@ -218,12 +229,12 @@ export class LogLanes {
     // The labels stay at their cells while the log moves.
     drawAxis() {
         const { low, cells, each } = this.shown;
-        const step = Math.ceil(Math.max(90, 12 * number(low).length) / (this.px * each));
+        const step = Math.ceil(Math.max(120, 60 + 9 * number(low).length) / (this.px * each));
         const shapes = [];
-        const margin = Math.floor((4 * number(this.shown.high).length) / cellPx);
+        const margin = Math.floor((20 + 4 * number(this.shown.high).length) / cellPx);
         for (let cell = (cells - 1 - 2 * margin) % step + margin; cell < cells - margin; cell += step) {
             const offset = cell * each + Math.ceil(each / 2);
-            shapes.push(["text", { x: (offset - 0.5) * this.px, y: 11 }, number(low + offset)]);
+            if (low + offset <= this.last()) shapes.push(["text", { x: (offset - 0.5) * this.px, y: 11 }, `entry ${number(low + offset)}`]);
         }
         setSize(element("lanes-axis"), this.width, axisHeight);
         draw(element("lanes-axis"), shapes);

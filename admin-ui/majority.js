@@ -14,12 +14,6 @@ export const needed = (list) => Math.floor(list.length / 2) + 1;
 
 export const canVote = ({ status }) => status && !["waiting", "removed"].includes(status.role);
 
-// Returns the highest commit index, or null.
-export function findCommit(nodes) {
-    const told = nodes.filter(canVote).map((node) => node.status.commit_index);
-    return told.length > 0 ? Math.max(...told) : null;
-}
-
 // Returns how many of these nodes a majority can spare: below 0, they are none.
 export function countSpare(configuration, ids) {
     return Math.min(...listsOf(configuration).map((list) => list.filter((id) => ids.includes(id)).length - needed(list)));
@@ -35,11 +29,11 @@ export const findPeer = (status, id) => (status?.role === "leader" ? status.peer
 
 export const isHeard = (peer) => peer.last_contact_ms <= heardWithinMs;
 
-// Returns "" if the leader reaches a majority.
+// Returns a clause, or "" if the leader reaches a majority.
 export function leaderWords(configuration, leader) {
     const heard = (leader?.status.peers ?? []).filter(isHeard).map((peer) => peer.id);
     if (!leader || countSpare(configuration, [leader.id, ...heard]) >= 0) return "";
-    return `Node ${leader.id} leads, but reached ${heard.length === 0 ? "no follower" : `only ${nameNodes(heard, "node")}`} in the last second.`;
+    return `Node ${leader.id} reached ${heard.length === 0 ? "no follower" : `only ${nameNodes(heard, "node")}`} in the last second`;
 }
 
 // The verdict counts the voters. This adds what a partition could mean: the nodes that do not respond may still be working.
@@ -48,5 +42,5 @@ export function majorityWords(configuration, nodes) {
     const lists = listsOf(configuration);
     const away = nodes.filter((node) => !canVote(node) && lists.flat().includes(node.id)).map((node) => node.id);
     const count = lists.map((list) => `${needed(list)} of ${list.length}`).join(" and ");
-    return `A majority is ${count}.${countSpare(configuration, away) >= 0 ? ` ${nameNodes(away)} could form one if they are running.` : ""}`;
+    return `A majority is ${count} ${lists.flat().length === 1 ? "voter" : "voters"}.${countSpare(configuration, away) >= 0 ? ` If ${nameNodes(away, "node")} are only cut off, they may still serve clients.` : ""}`;
 }

@@ -11,6 +11,7 @@ import { needed } from "./majority.js";
 import { withNames } from "./names.js";
 import { makeCommand, showDialog } from "./parts.js";
 import { may } from "./principal.js";
+import { isStopped } from "./verdict.js";
 
 /** @typedef {import("./actions.js").Action} Action */
 
@@ -53,14 +54,15 @@ export class NodeMenus {
     listItems(id) {
         if (!may("admin")) return [];
         const member = this.describe(id);
+        const obstacle = isStopped(this.cluster) ? "Needs a majority" : "";
         /** @param {Action} action */
-        const offer = (action) =>
-            action.isPossible(member)
-                ? [{ words: `${action.verb} …`, danger: action.isDangerous, act: () => this.run(action, id) }]
-                : [];
-        const replace = actions.remove.isPossible(member) ? [{ words: "Replace …", act: () => this.replace(id) }] : [];
+        const offer = (action) => {
+            const item = { words: `${action.verb} …`, danger: action.isDangerous, act: () => this.run(action, id) };
+            return action.isPossible(member) ? [{ ...item, obstacle: action === actions.snapshot ? "" : obstacle }] : [];
+        };
+        const replace = { words: "Replace …", act: () => this.replace(id), obstacle };
         const harmless = [actions.transfer, actions.promote, actions.snapshot].flatMap(offer);
-        return [...harmless, ...replace, ...offer(actions.remove)];
+        return [...harmless, ...(actions.remove.isPossible(member) ? [replace] : []), ...offer(actions.remove)];
     }
 
     /**

@@ -29,8 +29,8 @@ const acts = {
 // Why a node has no steps in a trace or a failover.
 /** @type {Record<string, string>} */
 export const absenceWords = {
-    untraced: "no record",
-    unrecorded: "no record",
+    untraced: "steps unknown",
+    unrecorded: "steps unknown",
     silent: "unreachable",
     unsupported: "older version",
     refused: "rejected the request",

@@ -8,6 +8,7 @@ import { saveFile } from "./download.js";
 import { nameNodes, shellQuote } from "./format.js";
 import { makeCommand } from "./parts.js";
 import { may, principal } from "./principal.js";
+import { isStopped } from "./verdict.js";
 
 const tickMs = 1000;
 
@@ -79,7 +80,9 @@ export class OperateBox {
         const isCompose = Boolean(findCompose(this.cluster.nodes));
         // A disabled field is also hidden.
         for (const input of this.inputs) input.disabled = !isAdding || isCompose || input.id === (isEtcd ? "member-id" : "member-name");
-        element("join").hidden = !isAdding;
+        this.submit.disabled = isAdding && isStopped(this.cluster);
+        element("add-stopped").hidden = !this.submit.disabled;
+        element("join").hidden = !isAdding || this.submit.disabled;
         // With etcd's options, the new member needs the settings that etcdctl prints, so the page sends nothing. Under compose,
         // the script does it all.
         this.submit.hidden = element("operate-exchange").hidden = isAdding && (isEtcd || isCompose);
@@ -95,7 +98,7 @@ export class OperateBox {
 
     async ask() {
         const [action, target] = [actions[this.action.value], this.describeTarget()];
-        if (this.view.busy || this.submit.hidden || !(await confirmAction(action, target))) return;
+        if (this.view.busy || this.submit.hidden || this.submit.disabled || !(await confirmAction(action, target))) return;
         const request = action.request(target);
         const started = performance.now();
         let loaded = "";

@@ -9,6 +9,8 @@ const uncertainMs = 1200;
 const startMs = 2000;
 // After a longer pause between updates, as in a hidden tab, a node may have been ready in between.
 const pauseMs = 5000;
+// Stopping all nodes takes at most this long. Docker waits 10 s for each.
+const togetherMs = 30000;
 
 /**
  * `downtimes` has a list for each node's ID. A moment is judged by the voters that the last node to stop knew.
@@ -31,6 +33,20 @@ export function findOutages(downtimes) {
         Object.assign(last, { to: times[at + 1], ids: voters.filter((id) => ids.includes(id) || last.ids.includes(id)) });
     }
     return outages.filter(({ from, to, ids, voters }) => to - from > uncertainMs || ids.length === voters.length);
+}
+
+/**
+ * Returns true if all voters stopped together, which is taken for a restart: nodes do not record why they stopped.
+ * `voters` are those whose downtimes are known.
+ * @param {Outage} outage
+ * @param {number[]} voters
+ * @param {Map<number, Downtime[]>} downtimes
+ */
+export function isRestart({ from, to }, voters, downtimes) {
+    const stops = voters.map((id) => downtimes.get(id)?.find((one) => one.from < to && from < one.to));
+    if (stops.includes(undefined)) return false;
+    const lastMs = Math.max(...stops.map((one) => one.from));
+    return stops.every((one) => lastMs < one.to && lastMs - one.from < togetherMs);
 }
 
 /** The periods in which a majority ran, but no node was ready. Nodes do not record them, so only an open page has them. */

@@ -133,9 +133,15 @@ export function makeMenu(listItems) {
  * @param {MenuItem} item
  * @param {() => void} close
  */
-function makeMenuItem({ words, act, danger }, close) {
-    const item = makeButton(words, close, danger ? "danger" : "");
-    item.addEventListener("click", act);
+function makeMenuItem({ words, act, danger, obstacle }, close) {
+    const choose = () => {
+        close();
+        act();
+    };
+    // Unlike `disabled`, aria-disabled leaves the item to the arrow keys, so a screen reader reaches the reason.
+    const item = obstacle
+        ? make("button", { type: "button", "aria-disabled": "true" }, words, make("small", {}, obstacle))
+        : makeButton(words, choose, danger ? "danger" : "");
     return Object.assign(item, { role: "menuitem", tabIndex: -1 });
 }
 

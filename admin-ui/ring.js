@@ -84,7 +84,7 @@ function drawNode({ id, x, y, isHigh }, { most, radius, letters }, kind) {
     // On the side away from the middle, where no arrow ends.
     if (kind === "unreachable") shapes.push(path("cross", `M${x < width / 2 ? x - radius - 1 : x + radius - 7} ${y - radius - 1}l8 8m0 -8l-8 8`));
     // The longer words would leave the wider rings.
-    const role = (most > 5 ? { pre_candidate: "seeking", unreachable: "", follower: "" } : { pre_candidate: "seeks votes" })[kind] ?? kind;
+    const role = (most > 5 ? { pre_candidate: "candidate", unreachable: "", follower: "" } : { pre_candidate: "candidate" })[kind] ?? kind;
     const name = shortName(id, letters);
     const word = name === shortId(id) ? role : name;
     // Outside of the ring, where no arrow runs.

@@ -1,12 +1,14 @@
 // The time axis that the timeline and the charts share.
 
 import { element } from "./dom.js";
+import { roundDuration } from "./format.js";
 import { label, path, rect, scale } from "./svg.js";
 
 const minuteMs = 60000;
 export const dayMs = 1440 * minuteMs;
-// Maps a range in minutes to its number of divisions.
-const spans = new Map([[1, 4], [5, 5], [15, 3], [60, 4], [360, 3], [1440, 4]]);
+export const shortestMs = 4000;
+// The number of divisions of a range in minutes, where it is not four.
+const divisions = new Map([[5, 5], [15, 3], [360, 3]]);
 const right = 10;
 
 /** @type {?number} */
@@ -22,14 +24,14 @@ export function clockTime(atMs, digits = 8) {
 }
 
 /**
- * Returns the chosen range, or the shortest one that covers `oldestMs`.
+ * Returns the chosen range, or one that begins shortly before `oldestMs`. Its quarters are round.
  * @param {number} oldestMs
  */
 export function spanMs(oldestMs) {
     const choice = /** @type {HTMLSelectElement} */ (element("time-span"));
-    const fitting = [...spans.keys()].find((minutes) => performance.now() - oldestMs < minutes * minuteMs);
-    const wanted = Number(choice.value) || fitting;
-    return (wanted ?? 1440) * minuteMs;
+    const quarter = Math.max(shortestMs, performance.now() - oldestMs) / 4;
+    const unit = 1000 * ([3600, 900, 300, 60, 15, 5].find((seconds) => 4000 * seconds <= quarter) ?? 1);
+    return Number(choice.value) * minuteMs || Math.min(dayMs, 4 * unit * Math.ceil(quarter / unit));
 }
 
 // A time axis across the svg, from `span` ago until now.
@@ -56,15 +58,12 @@ export class Axis {
      */
     marks(height, hasAges = true) {
         const isNarrow = this.width < 480;
-        const parts = isNarrow && (this.span <= 5 * minuteMs || this.width < 320) ? 2 : spans.get(this.span / minuteMs);
+        const parts = isNarrow ? 2 : (divisions.get(this.span / minuteMs) ?? 4);
         const digits = this.span > (isNarrow ? 5 : 15) * minuteMs ? 5 : 8;
         return Array.from({ length: parts + 1 }, (_, at) => {
             const atMs = this.now - this.span * (1 - at / parts);
             const [x, anchor] = [this.x(atMs), at === parts ? "end" : at === 0 ? "start" : "middle"];
-            const seconds = Math.round((this.now - atMs) / 1000);
-            const longAge = seconds < 3600 ? `${seconds / 60} min` : `${seconds / 3600} h`;
-            const age = seconds < 60 ? `${seconds} s` : longAge;
-            const words = at === parts ? "now" : `−${age}`;
+            const words = at === parts ? "now" : `−${roundDuration(Math.round((this.now - atMs) / 1000))}`;
             const caption = hasAges || at === parts ? words : clockTime(atMs, digits);
             return [
                 path("rule", `M${x} 0V${height}`),
@@ -81,7 +80,9 @@ export class Axis {
     shade(outages, height) {
         return outages
             .filter(({ to }) => to > this.now - this.span)
-            .map(({ from, to }) => rect("downtime", this.x(from) - 1, 0, this.x(to) - this.x(from) + 2, height));
+            .map(({ from, to, isRestart }) =>
+                rect(`downtime${isRestart ? " restart" : ""}`, this.x(from) - 1, 0, this.x(to) - this.x(from) + 2, height),
+            );
     }
 
     // Returns the time under the pointer, or null.

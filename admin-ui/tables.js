@@ -1,7 +1,7 @@
 // The table of nodes: one row for each, with its log lane and its menu, and Raft's details behind a click.
 
 import { element, isWebAddress, make, setAttribute, setChildren, setNumber, setPlain, setText } from "./dom.js";
-import { bytes, duration, milliseconds, number, percent, wholeMilliseconds } from "./format.js";
+import { bytes, duration, milliseconds, number, percent, plural, wholeMilliseconds } from "./format.js";
 import { conflictFrom, findReference } from "./logs.js";
 import { findPeer, isHeard } from "./majority.js";
 import { hasName, nodeName, shortName } from "./names.js";
@@ -13,7 +13,7 @@ const repairedForMs = 8000;
 const phone = matchMedia("(max-width: 699px)");
 const roleTones = { leader: "accent", waiting: "warn", candidate: "warn", pre_candidate: "warn", unreachable: "bad" };
 
-const columns = { node: "Node", role: "Role", lag: "Lag", disk: "Disk", log: "Log", menu: make("span", { class: "unseen" }, "Actions") };
+const columns = { node: "Node", role: "Role", lag: "Lag", disk: "Disk used", log: "Log", menu: make("span", { class: "unseen" }, "Actions") };
 
 // The roles are spelt out because a table that is laid out as a grid would otherwise lose them.
 function makeRow(contents, isHead = false) {
@@ -36,14 +36,14 @@ const details = {
     "Last entry": ({ status }) => status?.last_index,
     Committed: ({ status }) => status?.commit_index,
     Applied: ({ status }) => status?.applied_index,
-    Match: ({ peer }) => peer?.match_index,
-    Next: ({ peer }) => peer?.next_index,
-    Mode: ({ peer }) => peer?.state,
+    "Match index": ({ peer }) => peer?.match_index,
+    "Next index": ({ peer }) => peer?.next_index,
+    "Replication state": ({ peer }) => peer?.state,
     "Last contact": ({ peer }) => peer && wholeMilliseconds(peer.last_contact_ms),
     "Round trip": ({ status, isSelf, round_trip_ms: ms }) => (status && !isSelf ? milliseconds(ms) : null),
     "Disk write, p50": ({ status }) => status && milliseconds(status.disk_write_ms?.p50),
     "Disk write, p99": ({ status }) => status && milliseconds(status.disk_write_ms?.p99 || null),
-    Storage: ({ status }) => status && bytes(status.storage_bytes),
+    "Disk used": ({ status }) => status && bytes(status.storage_bytes),
     "Snapshot up to": ({ status }) => status && (status.snapshot?.index ?? "none"),
     Uptime: ({ status }) => status && duration(status.uptime_seconds),
     Version: ({ status }) => status?.version,
@@ -55,19 +55,18 @@ function countLag({ known, peer }, reference) {
     return last === null || !reference ? null : Math.max(0, reference.commit_index - last);
 }
 
-// Returns [words, tone, note] for how well the node keeps up with the reference log.
+// Returns [words, tone] and perhaps a note, for how well the node keeps up with the reference log.
 function describeLag({ id, known, peer, reachable, lag, conflict, isRepaired }, reference) {
-    const note = !known ? "" : known.last_index === 0 ? "empty log" : `last ${number(known.last_index)}`;
-    const behind = lag > 0 ? `${number(lag)} behind` : "";
-    if (conflict > 0) return [`✕ ${number(known.last_index - conflict + 1)} in conflict`, "bad", note];
-    if (peer?.state === "snapshot" && reachable) return [`gets a snapshot, ${percent((peer.snapshot_percent ?? 0) / 100)}`, "warn", ""];
-    if (!reachable) return [behind || "–", behind ? "bad" : "idle", note];
-    if (peer && !isHeard(peer)) return [behind || "no contact", "bad", `silent for ${peer.match_index ? "" : "over "}${duration(peer.last_contact_ms / 1000)}`];
-    if (isRepaired) return ["✓ repaired", "fine", note];
-    if (behind) return [behind, peer?.state === "probe" ? "warn" : "idle", note];
-    if (reference?.role !== "leader") return ["no leader", "idle", note];
-    if (id === reference.id) return [reference.peers.length > 0 ? "up to date" : "only member", "idle", note];
-    return [peer ? "up to date" : "–", "idle", note];
+    const behind = lag > 0 ? `${plural(lag, "entry", "entries")} behind` : "";
+    if (conflict > 0) return [`✕ ${number(known.last_index - conflict + 1)} in conflict`, "bad"];
+    if (peer?.state === "snapshot" && reachable) return [`gets a snapshot, ${percent((peer.snapshot_percent ?? 0) / 100)}`, "warn"];
+    if (!reachable) return [behind || "–", behind ? "bad" : "idle"];
+    if (peer && !isHeard(peer)) return [behind || "no contact", "bad", `last contact ${peer.match_index ? "" : "over "}${duration(peer.last_contact_ms / 1000)} ago`];
+    if (isRepaired) return ["✓ repaired", "fine"];
+    if (behind) return [behind, peer?.state === "probe" ? "warn" : "idle"];
+    if (reference?.role !== "leader") return ["–", "idle"];
+    if (id === reference.id) return [reference.peers.length > 0 ? "up to date" : "only member", "idle"];
+    return [peer ? "up to date" : "–", "idle"];
 }
 
 export class NodeTable {
@@ -87,7 +86,7 @@ export class NodeTable {
             const standing = troubleWords(node.status) || standingWords(configuration, node.id);
             const conflict = node.known ? conflictFrom(reference, node.known) : 0;
             const lag = countLag({ ...node, peer }, reference);
-            this.fillRow({ ...node, peer, standing, conflict, lag, silence: silences.describe(node.id), isSelf: node.id === selfId }, reference);
+            this.fillRow({ ...node, peer, standing, conflict, lag, silence: silences.measure(node.id), isSelf: node.id === selfId }, reference);
         }
         setChildren(element("nodes").tBodies[0], [...this.rows.values()].flatMap(({ row, more }) => [row, more]));
     }
@@ -101,10 +100,10 @@ export class NodeTable {
         const lane = makeSvg("svg", { class: "lane", "aria-hidden": "true", preserveAspectRatio: "none" });
         const menu = makeMenu(() => this.listItems(id));
         const row = makeRow({
-            node: [make("div", {}, toggle, make("small", { class: "here" })), make("small", { class: "node-url" })],
+            node: [make("div", {}, toggle), make("small", { class: "node-url" })],
             role: [makeTag(""), make("small", { class: "absence" }), make("small")],
             lag: [make("span"), make("small"), make("progress", { max: "100", "aria-hidden": "true" })],
-            disk: [make("span"), make("small")],
+            disk: make("span"),
             log: lane,
             menu,
         });
@@ -116,20 +115,19 @@ export class NodeTable {
     fillRow(node, reference) {
         const parts = this.rows.get(node.id);
         const { id, status, reachable, conflict, peer } = node;
-        const [[title, url], [tag, absence, standing], [lag, note, bar], [storage, latency]] = [...parts.row.cells].map((cell) => cell.children);
+        const [[, url], [tag, absence, standing], [lag, note, bar], [storage]] = [...parts.row.cells].map((cell) => cell.children);
         const role = status?.role ?? "unreachable";
         if (reachable && conflict === 0 && parts.hadConflict) parts.repairedMs = performance.now();
         if (reachable) parts.hadConflict = conflict > 0;
-        const [words, tone, remark] = describeLag({ ...node, isRepaired: performance.now() - parts.repairedMs < repairedForMs }, reference);
+        const [words, tone, remark = ""] = describeLag({ ...node, isRepaired: performance.now() - parts.repairedMs < repairedForMs }, reference);
         parts.node = node;
         setAttribute(parts.row, "data-role", role);
         setAttribute(parts.row, "data-state", !reachable ? "silent" : conflict > 0 ? "conflict" : node.lag > 0 ? "behind" : "fine");
-        setPlain(parts.toggle.firstChild, hasName(id) ? shortName(id, phone.matches || node.isSelf ? 11 : 16) : `node ${shortName(id)}`);
-        setText(title.lastChild, node.isSelf ? "this page" : "");
+        setPlain(parts.toggle.firstChild, hasName(id) ? shortName(id, phone.matches ? 11 : 16) : `node ${shortName(id)}`);
         setPlain(url, node.client_url || `peer ${node.url}`);
-        setText(tag, reachable ? role.replace("pre_candidate", "seeks votes") : "unreachable");
+        setText(tag, reachable ? role.replace("pre_candidate", "candidate") : "unreachable");
         setAttribute(tag, "data-tone", roleTones[role] ?? "idle");
-        setText(absence, node.silence);
+        setText(absence, node.silence && `for ${node.silence}`);
         setText(standing, node.standing);
         standing.classList.toggle("alarm", troubleWords(status) !== "");
         setText(lag, words);
@@ -138,7 +136,6 @@ export class NodeTable {
         bar.hidden = peer?.state !== "snapshot" || !reachable;
         bar.value = peer?.snapshot_percent ?? 0;
         setText(storage, bytes(status?.storage_bytes));
-        setText(latency, status ? `p99 ${milliseconds(status.disk_write_ms?.p99 || null)}` : "");
         for (const part of parts.menu.children) setAttribute(part, "aria-label", `Actions for node ${nodeName(id)}`);
         parts.menu.hidden = this.listItems(id).length === 0;
         if (!parts.more.hidden) fillDetails(parts);

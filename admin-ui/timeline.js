@@ -1,9 +1,9 @@
 // The events of the last day, as a lane for each node and as a list. Nodes report ages, so their clocks may differ.
 
-import { element, make, say, setText } from "./dom.js";
+import { element, make, say, setAttribute, setText } from "./dom.js";
 import { nameNodes, number, roundDuration, wholeMilliseconds } from "./format.js";
 import { labelLanes, nodeName, withNames } from "./names.js";
-import { findOutages, Standstills } from "./outages.js";
+import { findOutages, isRestart, Standstills } from "./outages.js";
 import { Axis, clockTime, dayMs, followPointer, spanMs } from "./span.js";
 import { circle, draw, label, makeSvg, rect, setSize } from "./svg.js";
 
@@ -19,12 +19,12 @@ const [kept, keptBefore] = [{ events: 1024, ms: dayMs }, { events: 256, ms: dayM
 
 const words = {
     started: () => "started",
-    pre_candidate: () => "seeks votes for an election",
+    pre_candidate: () => "tries to start an election",
     candidate: (event) => `starts an election in term ${number(event.term)}`,
     leader: (event) => `leads in term ${number(event.term)}${event.followers?.length ? `, followed by ${nameNodes(event.followers, "node")}` : ""}`,
     follows: (event) => `follows node ${event.subject} in term ${number(event.term)}`,
     no_leader: ({ by, subject }) => (by === subject ? "steps down" : `loses its leader, node ${subject}`),
-    members: ({ change }) => (change ? `was ${change}` : "sees a change of members"),
+    members: ({ change }) => (change ? `was ${change}` : "has a new list of members"),
     snapshot: (event) => `has a snapshot up to index ${number(event.subject)}${event.count > 1 ? `, the newest of ${number(event.count)}` : ""}`,
     disk_full: () => "has a full disk",
     disk_stalled: () => "has a stalled disk",
@@ -58,9 +58,25 @@ function tell(event) {
     return `${(words[event.kind] ?? (() => event.kind.replaceAll("_", " ")))(event)}${after}`;
 }
 
-function sayRecent(row, atMs, text) {
-    say(`${row}-time`, clockTime(atMs));
-    say(`${row}-words`, `${text[0].toUpperCase()}${text.slice(1)}.`);
+const capitalize = (text) => `${text[0].toUpperCase()}${text.slice(1)}.`;
+
+// A dead leader is found unreachable only after a timeout, when the election is over. Returns the event, moved to just
+// before the first node lost that leader. `all` is sorted.
+function dateLoss(event, all, heirs) {
+    if (event.kind !== "silent") return event;
+    const { subject, atMs } = event;
+    const before = all.filter((one) => one.atMs <= atMs && one.atMs > atMs - newLeaderMs);
+    const alive = before.findLastIndex((one) => one.by === subject || (["follows", "answers"].includes(one.kind) && one.subject === subject));
+    const loss = before.slice(alive + 1).find((one) => one.kind === "no_leader" && one.subject === subject);
+    const isTransfer = before.some((one) => heirs.get(one.term)?.subject === subject && one.term >= loss?.term);
+    return loss && !isTransfer ? { ...event, atMs: loss.atMs - 1, isLoss: true } : event;
+}
+
+// Returns true if the event is a step of the election that `won` ended. A voter may be in the new term when it loses its leader.
+function isPartOf(won, { kind, term, atMs, subject }) {
+    if (Math.abs(won.atMs - atMs) >= sameStartMs) return false;
+    if (kind === "follows") return term === won.term;
+    return term < won.term || (term === won.term && (kind === "candidate" || (kind === "no_leader" && subject !== won.id)));
 }
 
 export class TimeLine {
@@ -74,6 +90,7 @@ export class TimeLine {
         this.runs = new Map(); // id -> {name, earlier}: its current run, and the events of earlier ones
         this.outages = [];
         this.standstills = new Standstills();
+        this.failover = null; // {term, time, words}
         this.told = "";
         this.svg = makeSvg("svg", { role: "img", class: "time", preserveAspectRatio: "none", "aria-label": "What happened to each node; the list below has the same events" });
         element("time").append(this.svg);
@@ -103,6 +120,11 @@ export class TimeLine {
         this.downtimes.set(id, [...(this.downtimes.get(id) ?? []).filter(({ to }) => to < firstMs), ...downtimes]);
         this.byNode.set(id, [...earlier, ...events]);
         this.since.set(id, Math.min(since, earlier[0]?.atMs ?? since, this.downtimes.get(id)[0]?.from ?? since));
+    }
+
+    takeFailover(summary) {
+        this.failover = summary;
+        this.tellAll();
     }
 
     // Returns the stops of a node, and the starts whose events it has lost.
@@ -151,12 +173,13 @@ export class TimeLine {
         const lost = new Map(); // id -> since when it knows no leader
         this.events = new Map(ids.map((id) => [id, []]));
         all.sort((a, b) => a.atMs - b.atMs);
+        const dated = all.filter(({ atMs }) => atMs > oldest).map((event) => dateLoss(event, all, heirs)).sort((a, b) => a.atMs - b.atMs);
         const changes = new Set(); // Every node reports each change of members.
         const isNamed = ({ atMs }) => all.some((one) => one.change && Math.abs(one.atMs - atMs) < sameStartMs);
         // The first leader that is lost led before.
         const first = all.find(({ kind }) => ["leader", "no_leader", "takes_over"].includes(kind));
         this.ledFirst = first?.kind === "leader" ? 0 : first?.subject;
-        for (const event of all.filter(({ atMs }) => atMs > oldest)) {
+        for (const event of dated) {
             const { atMs, kind, by, subject } = event;
             const heir = heirs.get(event.term);
             // A transfer is neither a lost leader nor an election.
@@ -174,7 +197,7 @@ export class TimeLine {
                 silent.set(about, atMs);
                 // A new leader also reports nodes that stopped long ago.
                 const find = (wanted) => this.events.get(by)?.findLast((one) => one.kind === wanted);
-                event.isOld = atMs - find("leader")?.atMs < newLeaderMs && find("no_leader")?.subject !== subject;
+                event.isOld = !event.isLoss && atMs - find("leader")?.atMs < newLeaderMs && find("no_leader")?.subject !== subject;
             }
             if (kind === "no_leader") lost.set(about, atMs);
             if (["started", "ran", "answers"].includes(kind)) event.silentMs = atMs - silent.get(about);
@@ -211,7 +234,8 @@ export class TimeLine {
     update() {
         if (!this.nodes) return;
         this.gather(this.nodes.map(({ id }) => id));
-        this.outages = [...findOutages(this.downtimes), ...this.standstills.periods].filter(({ to }) => to > performance.now() - dayMs).sort((a, b) => a.to - b.to);
+        const stops = findOutages(this.downtimes).map((one) => ({ ...one, isRestart: isRestart(one, this.listRecorded(one), this.downtimes) }));
+        this.outages = [...stops, ...this.standstills.periods].filter(({ to }) => to > performance.now() - dayMs).sort((a, b) => a.to - b.to);
         this.draw();
         this.tellAll();
     }
@@ -295,13 +319,17 @@ export class TimeLine {
         return `${clockTime(atMs)}: ${told.filter(Boolean).join("; ") || "nothing was recorded"}.`;
     }
 
+    // Returns the voters whose downtimes are known. Those of a node that is gone, down or replaced are not.
+    listRecorded({ voters, to }) {
+        return voters.filter((id) => this.since.get(id) < to);
+    }
+
     describeOutage(outage) {
         const { from, to, ids, voters } = outage;
         if (ids.length === 0) return this.standstills.isOpen(outage) ? "no node has been ready since then" : `no node was ready for at least ${length(to - from)}`;
         const who = ids.length === 1 || ids.length < voters.length ? nameNodes(ids, "node") : ids.length > 2 ? `all ${ids.length} voters` : "both voters";
-        // The downtimes of a node that is gone, down or replaced are unknown.
-        const isPartial = voters.some((id) => !(this.since.get(id) < to));
-        return `${who} ${ids.length > 1 ? "were" : "was"} down, no majority for ${isPartial ? "at least " : ""}${to - from < shortestToldMs ? wholeMilliseconds(to - from) : length(to - from)}`;
+        const time = `${this.listRecorded(outage).length < voters.length ? "at least " : ""}${to - from < shortestToldMs ? wholeMilliseconds(to - from) : length(to - from)}`;
+        return `${who} ${ids.length > 1 ? "were" : "was"} down${outage.isRestart ? "" : ", so there was no majority"} for ${time}`;
     }
 
     tellAll() {
@@ -311,12 +339,13 @@ export class TimeLine {
             return [...others, ...snapshots.slice(-1).map((event) => ({ ...event, count: snapshots.length }))].map((event) => ({ ...event, id }));
         });
         const past = this.outages.filter((outage) => !this.standstills.isOpen(outage));
-        all.push(...past.map((outage) => ({ ...outage, id: 0, kind: "outage", atMs: outage.to, title: this.standstills.hasEnded(outage) ? "Outage ends:" : "Outage:" })));
+        all.push(...past.map((outage) => ({ ...outage, id: 0, kind: "outage", atMs: outage.to, title: outage.isRestart ? "Restart:" : this.standstills.hasEnded(outage) ? "Outage ends:" : "Outage:" })));
         all.sort((a, b) => b.atMs - a.atMs);
         // An election is one row.
         const elections = all.filter(({ kind }) => kind === "leader").map((event) => Object.assign(event, { followers: [] }));
-        const newest = all.filter(({ kind, atMs, term, id }) => {
-            const won = echoes.has(kind) && elections.find((one) => Math.abs(one.atMs - atMs) < sameStartMs && (kind === "follows" ? term === one.term : term < one.term + (kind === "candidate")));
+        const newest = all.filter((event) => {
+            const { kind, id } = event;
+            const won = echoes.has(kind) && elections.find((one) => isPartOf(one, event));
             if (won && kind === "follows") won.followers = [...new Set([...won.followers, id])].sort((a, b) => a - b);
             return !won;
         }).slice(0, sentencesShown);
@@ -325,7 +354,7 @@ export class TimeLine {
         if (key !== this.told) {
             this.told = key;
             const describe = (event) => (event.kind === "outage" ? [event.title, this.describeOutage(event)] : [`node ${event.id}`, tell(event)]).map((text) => withNames(text));
-            const makeItem = ({ kind }, [who, what]) => make("li", { class: alarms.has(kind) ? "alarm" : "" }, make("span", { class: "ago" }), make("b", {}, who), ` ${what}`);
+            const makeItem = (event, [who, what]) => make("li", { class: alarms.has(event.kind) && !event.isRestart ? "alarm" : "" }, make("span", { class: "ago" }), make("b", {}, who), ` ${what}`);
             list.replaceChildren(...newest.map((event) => makeItem(event, describe(event))));
         }
         const ago = ({ atMs }) => {
@@ -334,12 +363,24 @@ export class TimeLine {
         };
         for (const [at, event] of newest.entries()) setText(list.children[at].firstChild, `${clockTime(event.atMs)}, ${ago(event)}`);
         element("time-none").hidden = newest.length > 0;
+        this.showRecent(newest);
+    }
+
+    // The overview has one line: the last event, or the failover or outage that it belongs to.
+    showRecent(newest) {
         // The loss of a leader is news until the node has another.
-        const last = newest.find(({ kind, id, atMs }) => kind !== "outage" && (!echoes.has(kind) || (kind === "no_leader" && this.lostMs(id) <= atMs)));
+        const news = newest.filter(({ kind, id, atMs }) => kind !== "outage" && (!echoes.has(kind) || (kind === "no_leader" && this.lostMs(id) <= atMs)));
+        const last = news.find(({ kind }) => kind !== "snapshot") ?? news[0];
         const outage = this.outages.at(-1);
-        element("outage-line").hidden = !outage;
-        element("last-event").hidden = !last;
-        if (outage) sayRecent("outage", outage.from, this.describeOutage(outage));
-        if (last) sayRecent("last", last.atMs, `node ${last.id} ${tell({ ...last, followers: [] })}`);
+        const isOngoing = outage && this.standstills.isOpen(outage);
+        const isFailover = !isOngoing && last?.kind === "leader" && last.term === this.failover?.term;
+        const isOutage = !isFailover && outage && !(last?.atMs > outage.to + newLeaderMs);
+        element("recent").hidden = !last && !outage;
+        const show = (title, time, words) => Object.entries({ title, time, words }).forEach(([part, text]) => say(`recent-${part}`, text));
+        if (isFailover) show("Last failover", this.failover.time, this.failover.words);
+        else if (isOutage) show(outage.isRestart ? "Last restart" : "Outage", clockTime(outage.from), capitalize(this.describeOutage(outage)));
+        else if (last) show("Last event", clockTime(last.atMs), capitalize(`node ${last.id} ${tell({ ...last, followers: [] })}`));
+        element("recent-title").classList.toggle("alarm", Boolean(isOutage && !outage.isRestart));
+        setAttribute(element("recent-link"), "href", isFailover ? "#/failover" : "#/history");
     }
 }

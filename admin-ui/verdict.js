@@ -1,6 +1,6 @@
 // Turns a response of GET /v1/cluster into a verdict. Pure. Figures stay out of the headline, which screen readers announce.
 
-import { coverPause, describeClients, holdMs, isHint, judgeClients } from "./clients.js";
+import { coverPause, describeFailures, holdMs, isHint, judgeClients } from "./clients.js";
 import { bytes, listWords, nameNodes, number, plural, wholeMilliseconds } from "./format.js";
 import { addFailingOperations, findFailingOperations } from "./incidents.js";
 import { canVote, countSpare, findLeader, leaderWords, listsOf } from "./majority.js";
@@ -30,25 +30,28 @@ export function judge(cluster, selfId, led = 0, before = null, now = 0) {
     return { tone, state, headline, sentence, notes, error, operations, fullMs, readyMs, hasReadyNode: Object.values(readyMs).includes(now), clients: covered };
 }
 
-// Adds the clients, the operations and the doctor to the verdict on the nodes. causes is null until the doctor responds.
-// isBarred: the token may not run the doctor. since: the duration of an outage, as "for 40 s".
-export function conclude(verdict, causes, isBarred = false, since = "") {
-    return addFailingOperations(addClients(verdict, causes, isBarred, since), verdict.operations);
+// Returns true if no write and no change of members can succeed until more voters are back.
+export function isStopped({ nodes, leader }) {
+    const configuration = newestConfiguration(nodes);
+    return leader === 0 && configuration !== null && countSpare(configuration, nodes.filter(canVote).map(({ id }) => id)) < 0;
 }
 
-function addClients(verdict, causes, isBarred, since) {
-    const { state, headline } = verdict;
-    const clients = isHint(verdict.clients, causes) ? { ...verdict.clients, amount: "" } : verdict.clients;
-    const isServing = !["halted", "none-ready"].includes(state) && !stopped.includes(state);
-    // Between the calls of a failing operation, the load would read "none failing".
-    const showsLoad = isServing && !(verdict.operations && clients?.scope === "all");
-    const figures = clients && (clients.amount || clients.failed > 0 || showsLoad) ? describeClients(clients) : "";
+// Adds the clients, the operations and the doctor to the verdict on the nodes. causes is null until the doctor responds.
+// isBarred: the token may not run the doctor. since: the duration of an outage, as "40 s".
+export function conclude(verdict, causes, isBarred = false, since = "") {
+    const onset = since && `${verdict.state === "majority-lost" ? "Writes stopped" : "This began"} ${since} ago: `;
+    return addFailingOperations(addClients({ ...verdict, sentence: onset + verdict.sentence }, causes, isBarred), verdict.operations);
+}
+
+function addClients(verdict, causes, isBarred) {
+    const { state, headline, sentence, clients } = verdict;
     const nodes = addCauses(verdict, causes && causes.filter(({ id }) => id !== "clients_failing"), isBarred);
-    if (!clients?.amount) return { ...nodes, figures: `${since && ` ${since}`}${figures}` };
-    const words = `${state === "fine" ? "Nodes are up, but" : `${headline}, and`} ${clients.amount} requests fail`;
-    const failing = { ...verdict, figures, headline: words, tone: nodes.tone === "bad" || clients.amount !== "some" ? "bad" : "warn" };
-    if (since && stopped.includes(state)) failing.sentence = `No ${state === "no-leader" ? "leader" : "majority"} ${since}. ${verdict.sentence.split(/(?<=\.) /)[0]}`;
-    return state === "fine" ? { ...failing, state: "failing", sentence: "" } : failing;
+    if (!clients?.amount || isHint(clients, causes)) return nodes;
+    const tone = nodes.tone === "bad" || clients.amount !== "some" ? "bad" : "warn";
+    if (["majority-lost", "no-leader"].includes(state)) return { ...verdict, tone }; // The failures follow from these.
+    const failing = `${clients.amount} requests fail`;
+    if (state === "fine") return { ...verdict, tone, state: "failing", headline: `The nodes are up, but ${failing}`, sentence: describeFailures(clients) };
+    return { ...verdict, tone, headline: `${headline}, and ${failing}`, sentence: `${sentence} ${describeFailures(clients)}` };
 }
 
 function addCauses(verdict, causes, isBarred) {
@@ -64,7 +67,7 @@ function addCauses(verdict, causes, isBarred) {
 }
 
 // Returns the worst state that applies. ready: the IDs of the nodes that are ready.
-function findState({ nodes, leader, term }, configuration, own, led, isFull, ready) {
+function findState({ nodes, leader }, configuration, own, led, isFull, ready) {
     if (own?.role === "removed")
         return ["warn", "removed", `Node ${own.id} was removed`, "It is no longer a member of the cluster: it rejects commands, and its own log ends with its removal."];
     const up = nodes.filter(canVote).map((node) => node.id);
@@ -73,33 +76,33 @@ function findState({ nodes, leader, term }, configuration, own, led, isFull, rea
     const voters = listsOf(configuration).flat();
     const unready = nodes.filter(({ id }) => voters.includes(id) && up.includes(id) && !ready.includes(id));
     const safety = unready.length > 0
-        ? `${countWords(configuration, ready, "ready")}. Node ${unready[0].id} reports: “${unready[0].status.not_ready.replaceAll("`", "")}”.`
-        : `${counted}: ${spare > 0 ? `survives the loss of ${number(spare)} more` : "one more failure stops writes"}.`;
+        ? `${countWords(configuration, ready, "ready")}, and node ${unready[0].id} reports: “${unready[0].status.not_ready.replaceAll("`", "")}”.`
+        : `${counted}, so ${spare > 0 ? `the cluster survives the loss of ${number(spare)} more` : "one more failure stops writes"}.`;
     const away = nodes.filter((node) => !node.status || (voters.includes(node.id) && !canVote(node))).map((node) => node.id);
     const missing = describeAbsence(nodes.filter(({ id }) => away.includes(id)));
     if (spare < 0)
-        return ["bad", "majority-lost", "Majority lost", `${counted}: writes need ${number(-spare)} more. Reads with consistency=stale still work.`];
+        return ["bad", "majority-lost", "The cluster has lost its majority", `${counted}, so only stale reads work.`];
     if (findHalted(nodes).length > 0) return ["bad", "halted", ...describeHalt(nodes, away.length > 0 ? ` ${missing}.` : "")];
     const differing = findDivergence(nodes);
-    if (differing !== "") return ["bad", "diverged", "Replicas differ", `${differing} ${safety}`];
+    if (differing !== "") return ["bad", "diverged", "The nodes have different data", differing];
     if (leader === 0 && nodes.some((node) => node.id === led && node.reachable))
-        return ["idle", "moving", "Leader is changing", `Node ${led} led until a moment ago, and the next leader is being elected. Writes wait until then.`];
-    if (leader === 0) return ["warn", "no-leader", "No leader", `${counted}: term ${number(term)} has no leader, and an election may be in progress.`];
+        return ["idle", "moving", "The leader is changing", `Node ${led} led until a moment ago, and writes wait for the next leader.`];
+    if (leader === 0) return ["warn", "no-leader", "The cluster has no leader", `${counted}, so an election may be in progress.`];
     const deaf = leaderWords(configuration, nodes.find((node) => node.id === leader && node.status?.role === "leader"));
     if (deaf !== "")
-        return ["warn", "deaf", "The leader cannot reach a majority", `${deaf} It cannot commit, and will step down if this lasts. From this node, ${counted}.`];
+        return ["warn", "deaf", "The leader cannot reach a majority", `${deaf}, so it cannot commit, and will step down if this lasts.`];
     if (ready.length === 0) return ["bad", "none-ready", "No node is ready", `${safety}${away.length > 0 ? ` ${missing}.` : ""}`];
     const quota = findLeader(nodes)?.status.state;
     if (isFull && quota) {
         const sizes = `${bytes(quota.bytes)} of the ${bytes(quota.max_bytes)} quota`;
-        return ["bad", "full", "Storage full", `${sizes}: no data can be added.${away.length > 0 ? ` ${missing}.` : ""}`];
+        return ["bad", "full", "The storage is full", `${sizes} are used, so no data can be added.${away.length > 0 ? ` ${missing}.` : ""}`];
     }
     if (away.length > 0) return ["warn", "unreachable", missing, `${safety}${away.includes(leader) ? ` Node ${leader} is the last known leader.` : ""}`];
     if (nodes.some(({ status }) => status?.disk?.error)) return ["warn", "disk", "A data directory is not writable", safety];
     if (diskNotes(nodes).length > 0) return ["warn", "disk", "A disk is full or stalled", safety];
     if (unready.length > 0) return ["warn", "unready", `${nameNodes(unready.map(({ id }) => id))} ${unready.length === 1 ? "is" : "are"} not ready`, safety];
-    const margin = spare > 0 ? `Survives the loss of ${plural(spare, "voter")}.` : "No fault tolerance.";
-    return ["fine", "fine", `${nodes.length} of ${plural(nodes.length, "node")} up`, margin];
+    const margin = spare > 0 ? `The cluster survives the loss of ${plural(spare, "voter")}.` : "Writes stop if a single voter fails.";
+    return ["fine", "fine", ["The only node is up", "Both nodes are up"][nodes.length - 1] ?? `All ${nodes.length} nodes are up`, margin];
 }
 
 // Returns a sentence without its full stop. A node that responds is absent if it is empty, or takes itself for removed.
@@ -144,7 +147,8 @@ function countWords(configuration, up, quality = "reachable") {
     const [voters, outgoing] = listsOf(configuration);
     const count = (ids) => ids.filter((id) => up.includes(id)).length;
     const share = (ids, noun) => `${count(ids)} of ${plural(ids.length, noun)}`;
-    return `${outgoing ? `${share(voters, "new voter")} and ${share(outgoing, "old voter")}` : share(voters, "voter")} ${quality}`;
+    if (outgoing) return `${share(voters, "new voter")} and ${share(outgoing, "old voter")} are ${quality}`;
+    return `${share(voters, "voter")} ${count(voters) === 1 ? "is" : "are"} ${quality}`;
 }
 
 function waiting(status, selfId) {
@@ -153,16 +157,16 @@ function waiting(status, selfId) {
     const notes = missing.map(({ id, url, why }) => `${id > 0 ? `node ${id} at ` : ""}${url}: ${why}`);
     const own = missing.find(({ id }) => id === selfId);
     // The node's own reason advises options of raftd. Under compose, the doctor has the command.
-    const sentence = status?.compose ? `The cluster does not accept node ${selfId} with this volume.` : `Node ${selfId}: ${own?.why}.`;
-    if (own) return { tone: "warn", state: "kept-out", headline: "Cannot rejoin the cluster", sentence, notes: [] };
-    return { tone: "idle", state: "waiting", headline: "Waiting to form a cluster", sentence: `Node ${selfId} ${whom}`, notes };
+    const sentence = status?.compose ? `The cluster does not accept node ${selfId} with this volume.` : `Node ${selfId} reports: “${own?.why}”.`;
+    if (own) return { tone: "warn", state: "kept-out", headline: "This node cannot rejoin the cluster", sentence, notes: [] };
+    return { tone: "idle", state: "waiting", headline: "The cluster has not formed yet", sentence: `Node ${selfId} ${whom}`, notes };
 }
 
 function diskWords({ id, status }) {
-    if (status?.disk?.error) return `node ${id}: cannot write to its data directory (${status.disk.error})`;
-    if (status?.disk?.lacks_inodes) return `node ${id}: its disk is full (too few free inodes)`;
-    if (status?.disk?.full) return `node ${id}: its disk is full (${bytes(status.disk.free_bytes)} free)`;
-    return status?.disk?.stalled ? `node ${id}: its disk is stalled (a write has taken ${wholeMilliseconds(status.disk.oldest_write_ms)} so far)` : "";
+    if (status?.disk?.error) return `Node ${id} cannot write to its data directory (${status.disk.error}).`;
+    if (status?.disk?.lacks_inodes) return `The disk of node ${id} is full (too few free inodes).`;
+    if (status?.disk?.full) return `The disk of node ${id} is full (${bytes(status.disk.free_bytes)} free).`;
+    return status?.disk?.stalled ? `The disk of node ${id} is stalled (a write has taken ${wholeMilliseconds(status.disk.oldest_write_ms)} so far).` : "";
 }
 
 function diskNotes(nodes) {
@@ -183,7 +187,7 @@ function describeHalt(nodes, missing) {
 
 function findDivergence(nodes) {
     const out = nodes.filter((node) => node.status?.diverged).map((node) => node.id);
-    if (out.length > 0) return `${nameNodes(out)}: out of service until repaired by a snapshot.`;
+    if (out.length > 0) return `${nameNodes(out)} ${out.length === 1 ? "is" : "are"} out of service until a snapshot repairs the data.`;
     const hashed = nodes.flatMap(({ id, status }) => (status?.state_hash ? { id, ...status.state_hash } : []));
     for (const { index, hash } of hashed) {
         const same = hashed.filter((one) => one.index === index);

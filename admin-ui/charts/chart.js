@@ -1,6 +1,6 @@
 // One chart: its title, the current values or those under the pointer, and lines between two axes.
 
-import { make, setAttribute, setPlain, setText } from "../dom.js";
+import { make, setAttribute, setText } from "../dom.js";
 import { bytes, latency, number, percent, rate } from "../format.js";
 import { shortName } from "../names.js";
 import { Axis, clockTime, followPointer } from "../span.js";
@@ -12,7 +12,7 @@ import { most } from "./series.js";
  * `median` is the field of a second value.
  * @typedef {{name: string, field: string, median?: string, isAlarm?: boolean, onClick?: () => void}} Line
  */
-/** @typedef {{title: string, unit: Unit, lines: Line[], nothing?: string}} Design */
+/** @typedef {{title: string, unit: Unit, lines: Line[], nothing?: string, namesLeaders?: boolean}} Design */
 
 /**
  * @typedef {object} Unit
@@ -83,11 +83,12 @@ export class Chart {
      * @param {Design} design
      * @param {boolean} isSmall Whether the chart is in the overview's strip, which has no median.
      */
-    constructor(id, { title, unit, lines, nothing }, isSmall) {
+    constructor(id, { title, unit, lines, nothing, namesLeaders }, isSmall) {
         this.title = title;
         this.unit = unit;
         this.lines = lines;
         this.nothing = nothing;
+        this.namesLeaders = namesLeaders;
         this.isSmall = isSmall;
         this.svg = makeSvg("svg", { role: "img", class: "time", "aria-label": title });
         this.aside = make("span", { class: "hint" });
@@ -100,8 +101,7 @@ export class Chart {
         this.quota = make("span", { class: "quota" });
         const figures = make("span", { class: "values" }, ...this.values, this.quota);
         const caption = make("figcaption", {}, make("span", { class: "title" }, title), this.aside, figures);
-        this.gaps = make("p", { class: "gaps" });
-        this.figure = make("figure", { id, class: "chart" }, caption, this.svg, this.gaps);
+        this.figure = make("figure", { id, class: "chart" }, caption, this.svg);
         followPointer(this.svg);
     }
 
@@ -109,9 +109,9 @@ export class Chart {
      * `view.leaders` are the events in which a node became leader, newest first.
      * @param {{steps: Row[], span: number, height: number, outages: Outage[], leaders: TimelineEvent[]}} view
      * @param {number} quota The limit of the first line, or 0.
-     * @param {string} gaps
+     * @param {boolean} hasGaps Whether the requests of some node are missing.
      */
-    update({ steps, span, height, outages, leaders }, quota, gaps) {
+    update({ steps, span, height, outages, leaders }, quota, hasGaps) {
         const peak = most(steps.flatMap((step) => this.lines.map(({ field }) => step[field])));
         const lowFields = this.lines.map(({ field, median }) => (!this.isSmall && median) || field);
         const positive = steps.flatMap((step) => lowFields.map((field) => step[field])).filter((value) => value > 0);
@@ -135,7 +135,7 @@ export class Chart {
         const toShare = (value) => (low > 0 ? Math.log(Math.max(value, low) / low) / Math.log(high / low) : value / high);
         /** @param {number} value */
         const y = (value) => height - (height - top) * toShare(value);
-        this.empty = (!gaps && this.nothing) || "No data for this period";
+        this.empty = (!hasGaps && this.nothing) || "No data for this period";
         setSize(this.svg, axis.width, height + 22);
         const isQuotaInRange = quota > 0 && quota <= high;
         const drawQuota = () => [
@@ -149,7 +149,7 @@ export class Chart {
                 label("when", axis.left - 8, y(value) + 4, words, "end"),
             ]),
             ...axis.marks(height + 4, false),
-            ...drawLeaders(leaders, axis, height),
+            ...drawLeaders(leaders, axis, height, this.namesLeaders),
             ...this.lines.flatMap((line, at) => drawLine(steps, line, at, axis, y, this.isSmall)),
             ...(isQuotaInRange ? drawQuota() : []),
             ...(peak === null ? [label("when", (axis.left + right) / 2, top + 18, this.empty, "middle")] : []),
@@ -158,7 +158,6 @@ export class Chart {
         const atMs = axis.pointed();
         const pointed = atMs === null ? null : (steps.find((step) => step.atMs >= atMs) ?? steps.at(-1));
         this.drawn = { atMs, peak, quota, step: pointed };
-        setPlain(this.gaps, gaps);
     }
 
     /**
@@ -191,15 +190,16 @@ export class Chart {
  * @param {TimelineEvent[]} leaders
  * @param {Axis} axis
  * @param {number} height
+ * @param {boolean} hasLabels
  */
-function drawLeaders(leaders, axis, height) {
+function drawLeaders(leaders, axis, height, hasLabels) {
     let free = axis.width;
     return leaders.flatMap(({ atMs, by }) => {
-        const [x, words] = [axis.x(atMs), `node ${shortName(by)} leads`];
+        const [x, words] = [axis.x(atMs), `node ${shortName(by)} elected`];
         const width = 6.5 * words.length;
         const left = Math.max(axis.left, Math.min(x - width / 2, axis.width - width));
         const mark = path("elected", `M${x} ${top - 2}V${height}`);
-        if (left + width > free) return [mark];
+        if (!hasLabels || left + width > free) return [mark];
         free = left - 8;
         return [mark, label("when", left, top - 5, words)];
     });

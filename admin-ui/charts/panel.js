@@ -2,18 +2,20 @@
 
 import { listFailures } from "../clients.js";
 import { element, make, say, setAttribute, setPlain } from "../dom.js";
-import { bytes, nameNodes, number, percent, roundDuration } from "../format.js";
+import { nameNodes, number, roundDuration } from "../format.js";
 import { findLeader } from "../majority.js";
 import { makeButton, makeNumeric, makeTable, showDialog } from "../parts.js";
-import { clockTime } from "../span.js";
+import { clockTime, shortestMs } from "../span.js";
 import { scale } from "../svg.js";
 import { Chart, units } from "./chart.js";
 import { most, Series, stepLengthMs } from "./series.js";
 
 /** @typedef {import("./series.js").Row} Row */
-/** @typedef {{box: HTMLElement, span: number, steps: ?Row[], charts: Map<string, Chart>}} Group */
+/** @typedef {{box: HTMLElement, gaps: HTMLElement, span: number, steps: ?Row[], charts: Map<string, Chart>}} Group */
 
 const minuteMs = 60000;
+// Until the user chooses a range, the overview begins with the oldest sample, but at most this long ago.
+const automaticMs = 5 * minuteMs;
 const glanceSpans = new Map([
     [minuteMs, "1 min"],
     [5 * minuteMs, "5 min"],
@@ -34,6 +36,7 @@ function showFailures() {
 const charts = {
     rate: {
         title: "Requests",
+        namesLeaders: true,
         unit: units.rate,
         lines: [
             { name: "Served", field: "servedRate" },
@@ -67,14 +70,12 @@ const charts = {
         title: "Size on disk",
         unit: units.bytes,
         lines: [
-            { name: "Store", field: "storage_bytes" },
+            { name: "Disk used", field: "storage_bytes" },
             { name: "Snapshot", field: "snapshot_bytes" },
         ],
     },
 };
 
-// Only the node that served a request has it in these charts.
-const ofClients = ["rate", "latency", "log"];
 const noticedMs = 10000; // Until a stop is recorded.
 
 export class ChartPanel {
@@ -103,7 +104,7 @@ export class ChartPanel {
             names.map((name) => [name, new Chart(`${prefix}-${name}`, charts[name], prefix === "glance")]),
         );
         /** @type {Group} */
-        const group = { box: element(id), span: 0, steps: null, charts: byName };
+        const group = { box: element(id), gaps: element(`${prefix}-gaps`), span: 0, steps: null, charts: byName };
         group.box.append(...[...group.charts.values()].map((chart) => chart.figure));
         new ResizeObserver(() => requestAnimationFrame(() => this.draw())).observe(group.box);
         return group;
@@ -120,10 +121,12 @@ export class ChartPanel {
         const [cluster, historySpan] = [this.cluster, this.timeline.span()];
         /** @type {Api.Status[]} */
         const statuses = cluster.nodes.flatMap((node) => node.status ?? []);
-        const isYoung = statuses.every((status) => status.uptime_seconds * 1000 < minuteMs);
-        Object.assign(this.glance, { span: this.chosenSpan || (isYoung ? minuteMs : 5 * minuteMs), steps: null });
+        const ages = cluster.nodes.map(({ id }) => performance.now() - this.series.listTimes(id, automaticMs)[0] || 0);
+        const isFull = most(ages) > automaticMs - 2 * stepLengthMs(automaticMs);
+        const span = this.chosenSpan || (isFull ? automaticMs : most([shortestMs, ...ages]));
+        Object.assign(this.glance, { span, steps: null });
         Object.assign(this.history, { span: historySpan, steps: null });
-        for (const [span, button] of this.buttons) setAttribute(button, "aria-pressed", span === this.glance.span);
+        for (const [own, button] of this.buttons) setAttribute(button, "aria-pressed", own === span);
         // The leader enforces its own quota.
         /** @type {ClusterNode | undefined} */
         const leader = findLeader(cluster.nodes);
@@ -140,9 +143,8 @@ export class ChartPanel {
         }
         this.glance.charts.get("size").figure.hidden = has.state;
         this.sampled = this.series.readNow();
-        this.hasState = has.state;
         const stepLength = roundDuration(stepLengthMs(historySpan) / 1000);
-        say("charts-step", `Steps of ${stepLength}: rates are averages, other values maxima`);
+        say("charts-step", `A point covers ${stepLength}: the average of a rate, or the peak of another value.`);
         this.draw();
     }
 
@@ -159,7 +161,6 @@ export class ChartPanel {
         for (const group of [this.glance, this.history]) {
             for (const chart of group.charts.values()) if (chart.drawn) chart.showValues(now);
         }
-        this.showFigures(now);
         const rows = listFailures(cluster.nodes).map((one) => [
             one.id,
             makeNumeric(units.rate.format(one.per_second)),
@@ -167,23 +168,6 @@ export class ChartPanel {
         ]);
         const table = makeTable(["Response", "Now", "Total"], rows, "No request has failed.");
         if (table.textContent !== failures.textContent) failures.replaceChildren(table);
-    }
-
-    /**
-     * On a phone, three figures stand in for the charts, which are below the first screen.
-     * @param {Row} now
-     */
-    showFigures(now) {
-        const { servedRate, failedRate, state_bytes: used, storage_bytes: stored } = now;
-        const { latency_p99_ms: write, read_latency_p99_ms: read } = now;
-        const share = this.quota > 0 && used !== null ? `${percent(used / this.quota)} of quota` : "";
-        const figures = [
-            [units.rate.format(servedRate), failedRate > 0 ? `${units.rate.format(failedRate)} failed` : ""],
-            [units.time.format(most([write, read])), ""],
-            this.hasState ? [bytes(used), share] : [bytes(stored), "on disk"],
-        ];
-        const cells = element("glance-figures").querySelectorAll("dd");
-        for (const [at, cell] of cells.entries()) setPlain(cell, figures.flat()[at]);
     }
 
     /**
@@ -205,22 +189,23 @@ export class ChartPanel {
             const isMemberWithoutSamples = times.length === 0 && this.cluster.nodes.some((node) => node.id === id);
             if (stop || isMemberWithoutSamples) ends.set(id, times.find((ms) => ms > stop.atMs) ?? Infinity);
         }
-        return [false, true].flatMap((isBack) => {
+        const parts = [false, true].flatMap((isBack) => {
             const ids = [...ends.keys()].filter((id) => isFinite(ends.get(id)) === isBack);
             if (ids.length === 0) return [];
             const until = isBack ? ` before ${clockTime(most(ids.map((id) => ends.get(id))))}` : "";
-            return `The chart omits ${nameNodes(ids, "node")}${until}.`;
-        }).join(" ");
+            return `${nameNodes(ids, "node")}${until}`;
+        });
+        return parts.length > 0 ? `The charts omit the requests to ${parts.join(", and those to ")}.` : "";
     }
 
     /**
      * The strip fills the rest of the window, apart from its captions and the footer.
      * @param {Group} group
      */
-    findHeight({ box }) {
+    findHeight({ box, gaps }) {
         if (box === this.history.box) return 120;
         const isStrip = innerWidth >= 900 && document.body.dataset.place === "overview";
-        const rest = (innerHeight - box.getBoundingClientRect().top - scrollY) / scale() - 144;
+        const rest = (innerHeight - box.getBoundingClientRect().top - scrollY - gaps.offsetHeight) / scale() - 144;
         return isStrip ? Math.round(Math.min(520, Math.max(64, rest))) : 64;
     }
 
@@ -234,11 +219,12 @@ export class ChartPanel {
                 .flat()
                 .filter(({ kind, atMs }) => kind === "leader" && atMs > fromMs)
                 .sort((a, b) => b.atMs - a.atMs);
-            const view = { ...group, height: this.findHeight(group), outages, leaders };
             const gaps = this.describeGaps(fromMs, group.span);
+            setPlain(group.gaps, gaps);
+            const view = { ...group, height: this.findHeight(group), outages, leaders };
             for (const [name, chart] of group.charts) {
                 if (chart.figure.hidden) continue;
-                chart.update(view, name === "state" ? this.quota : 0, ofClients.includes(name) ? gaps : "");
+                chart.update(view, name === "state" ? this.quota : 0, gaps !== "");
             }
         }
         this.showNow(this.cluster, this.clients);

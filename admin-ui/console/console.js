@@ -23,6 +23,7 @@ const slowMs = 500;
 const retryMs = 2000;
 const historyKept = 20;
 const historyLabel = 60;
+const retryHint = "The idempotency key makes this retry safe. Remove it if you change the command.";
 
 const kinds = {
     propose: {
@@ -60,6 +61,7 @@ export class Console {
         /** @type {Record<Kind, string[][]>} */
         this.operations = { propose: [], query: [] };
         this.operationsDueMs = 0;
+        this.isStopped = false; // The cluster has no majority.
         /** @type {{kind: Kind, text: string}[]} */
         this.history = []; // What was sent, newest first.
         /** @type {Kind} */
@@ -132,6 +134,13 @@ export class Console {
         if (isOwn && performance.now() >= this.operationsDueMs) this.loadOperations();
     }
 
+    /** @param {boolean} isStopped */
+    disableCommands(isStopped) {
+        if (isStopped === this.isStopped) return;
+        this.isStopped = isStopped;
+        this.update();
+    }
+
     // Called when the stream ends, because the node may come back with another program.
     expireOperations() {
         this.operationsDueMs = 0;
@@ -158,6 +167,8 @@ export class Console {
         say("console-words", kinds[kind].words);
         say("console-label", `${kinds[kind].noun}: ${this.examples.language}`);
         say("console-send", kinds[kind].verb);
+        element("console-send").toggleAttribute("disabled", this.isStopped && kind === "propose");
+        element("console-stopped").hidden = !this.isStopped;
         setPlain(element("motion-offer"), this.first?.words ?? "Write a command for your state machine above.");
         element("console").dataset.kind = kind;
         const buttons = examples.map(([name, text]) => makeButton(name, () => this.offer(text, true), "small mono"));
@@ -234,6 +245,7 @@ export class Console {
     }
 
     /**
+     * Returns the request without an idempotency key, so that its curl command can be edited and run again.
      * @param {Kind} kind
      * @param {string} body
      * @param {boolean} isTraced
@@ -243,8 +255,7 @@ export class Console {
         const level = this.consistency.value;
         const consistency = level === "linearizable" ? "" : `?consistency=${level}`;
         if (kind === "query") return { method: "POST", path: `v1/query${consistency}`, body };
-        const headers = { "Idempotency-Key": this.attempt.key };
-        return { method: "POST", path: `v1/propose${isTraced ? "?trace=true" : ""}`, headers, body };
+        return { method: "POST", path: `v1/propose${isTraced ? "?trace=true" : ""}`, body };
     }
 
     // Shows the request that the form would send. Once one was sent, that one stays beside its response.
@@ -252,7 +263,6 @@ export class Console {
         if (this.history.length > 0) return;
         const body = this.makeBody(this.kind, this.text.value, false);
         if (body === null) return;
-        this.useKeyFor(body);
         this.view.showRequest(this.makeRequest(this.kind, body, this.slowly.checked));
     }
 
@@ -286,7 +296,7 @@ export class Console {
      * @param {boolean} isTraced
      */
     async send(kind, text, isTraced) {
-        if (this.view.busy) return;
+        if (this.view.busy || (this.isStopped && kind === "propose")) return;
         const body = this.makeBody(kind, text, true);
         if (body === null) return;
         const { isEtcd } = this.examples;
@@ -294,19 +304,19 @@ export class Console {
         if (isCommand) this.useKeyFor(body);
         const request = this.makeRequest(kind, body, isTraced);
         this.remember(kind, text);
-        const isHarmless = text === harmlessCommand.text;
-        const commandHint = isHarmless ? harmlessCommand.words : "Its idempotency key keeps it from being applied twice.";
-        const hint = isCommand ? commandHint : "";
-        this.view.showRequest(request, isEtcd ? `With curl, keys and values are base64. ${hint}` : hint);
+        const sent = isCommand ? { ...request, headers: { "Idempotency-Key": this.attempt.key } } : request;
+        const harmlessHint = isCommand && text === harmlessCommand.text ? harmlessCommand.words : "";
+        const hint = isEtcd ? "With curl, keys and values are base64." : harmlessHint;
+        this.view.showRequest(request, hint);
         this.view.decode = isEtcd ? (/** @type {string} */ json) => decodeResponse(json, body) : null;
-        say("console-request", "Request, as it was sent");
         // The previous response would be mistaken for this one's.
         const slow = setTimeout(() => this.view.show("idle", "in progress", "", ""), slowMs);
         element("console-rows").hidden = true;
         let result = "";
         /** @param {Response} response */
         const read = async (response) => (result = await response.text());
-        const response = await this.view.send(request, isCommand, read, () => clearTimeout(slow));
+        const response = await this.view.send(sent, isCommand, read, () => clearTimeout(slow));
+        if (isCommand && this.view.isUnknown) this.view.showRequest(sent, `${hint} ${retryHint}`);
         const isInLog = isCommand && response && (response.ok || this.view.isRecorded);
         if (isInLog) this.attempt.doneMs ??= performance.now();
         if (response?.ok && this.examples.isSql) showResult(members(result).result);

@@ -129,7 +129,7 @@ export class DataPanel {
         if (this.lostMs === null) return;
         const ago = (performance.now() - Math.min(this.lostMs, this.recordedMs)) / 1000;
         const outage = `This node has had no leader for ${roundDuration(ago)}.`;
-        say("data-words", `${outage} These are its own data: newer writes may be missing.`);
+        say("data-words", `${outage} Its data may lack newer writes, and cannot be changed now.`);
     }
 
     stopPolls() {

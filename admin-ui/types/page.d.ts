@@ -36,10 +36,6 @@ interface ClientVerdict {
     all: number;
     served: number;
     failed: number;
-    /** The number of nodes that count their requests. */
-    counted: number;
-    /** Those nodes: "all", all that are "responding", or only "some" of these. */
-    scope: string;
     /** "" unless clients are failing; then "some", "most" or "all". */
     amount: string;
     cause?: Failure & { id: string };
@@ -61,6 +57,8 @@ interface Downtime {
 /** A period without a majority, or without a ready node. `ids` are the voters that were down. */
 interface Outage extends Downtime {
     ids: number[];
+    /** Whether all voters were stopped together, as for a restart of the cluster. */
+    isRestart?: boolean;
 }
 
 /** An event of the timeline. `by` is the node that reported it. */
@@ -90,4 +88,6 @@ interface MenuItem {
     words: string;
     act: () => void;
     danger?: boolean;
+    /** Why the item is disabled; "" if it is not. */
+    obstacle?: string;
 }

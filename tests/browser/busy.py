@@ -41,7 +41,7 @@ window.updates = 0; window.drawings = 0;
 const parse = JSON.parse;
 JSON.parse = (...given) => { const value = parse(...given); if (value && value.nodes) window.updates += 1; return value; };
 addEventListener('DOMContentLoaded', () => new MutationObserver(() => { window.drawings += 1; })
-    .observe(document.getElementById('figure-commit'), { childList: true, characterData: true, subtree: true }));
+    .observe(document.getElementById('lanes-slider'), { attributeFilter: ['aria-valuemax'] }));
 """
 
 # What a processor's time is worth at the moment: a document of some hundred lines is made, laid out and removed.

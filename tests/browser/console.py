@@ -25,11 +25,8 @@ class Console(PageCase):
                     command = self.browser.run_async(BUILD_COMMAND, text)
                     printed = subprocess.run([shell], input=(PRINT_BODY + command).encode(), capture_output=True, check=True).stdout
                     self.assertEqual(text.encode(), printed)
-        keys = set()
-        for text in ("1", "2"):
-            self.browser.type_into("#console-text", text)
-            keys.add(self.browser.text("#console .curl code").split("Idempotency-Key: ")[1][:32])
-        self.assertEqual(2, len(keys), "each text has a key of its own")
+        self.browser.type_into("#console-text", "1")
+        self.assertEqual(f"curl {self.url}/v1/propose -d 1", self.browser.text("#console .curl code"))
         self.send("query", '{"op":"count"}')
         self.browser.click("#propose")
         self.browser.type_into("#console-text", "other")

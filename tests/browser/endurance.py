@@ -39,8 +39,8 @@ window.pump = async (picture, updates, step) => {
         say('cluster', { ...picture, term, nodes: picture.nodes.map((node) => (node.reachable ? node : { ...node, status: null })) });
         if (at % 10 === 0) say('events', { id: 1, late_ms: 3, told: { id: 1, events: Array.from({ length: 60 }, (_, one) =>
             ({ age_ms: one * 50000, kind: one % 2 ? 'leader' : 'no_leader', term, subject: 1 })) } });
-        const figure = document.getElementById('figure-commit');
-        while (figure.textContent !== String(commit)) await new Promise(soon);
+        const slider = document.getElementById('lanes-slider');
+        while (slider.ariaValueMax !== String(commit + 1)) await new Promise(soon);
     }
     return at;
 };

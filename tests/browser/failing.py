@@ -20,10 +20,11 @@ ADMIN, READ = "t0ken-of-the-role-admin", "t0ken-of-the-role-read"
 # In memory, the doctor finds no slow disk on a busy host. In a small file system it would find a full one.
 MEMORY = "/dev/shm" if os.access("/dev/shm", os.W_OK) and shutil.disk_usage("/dev/shm").free > 4 << 30 else None
 PUT = ("PUT", "/v1/kv/key", b"1")
-FINE = "^3 of 3 nodes up, [0-9.,]+ requests/s, none failing$"
-ALL_FAIL = "^Nodes are up, but all requests fail: {}, for [0-9]+ s$"
+FINE = "^All 3 nodes are up\n"
+ALL_FAIL = "^The nodes are up, but all requests fail\n"
 # A few may succeed, and after some have, the verdict does not return to "all" at once.
-MOST_FAIL = "(all|most) requests fail: {}, for [0-9]+ s"
+MOST_FAIL = "(all|most) requests fail"
+IDLE, SERVING = "0/s 0/s", "[1-9][0-9.,]*/s 0/s"
 CAUSES = "return [...document.querySelectorAll('.cause summary > :last-child')].map((one) => one.textContent)"
 
 
@@ -46,7 +47,8 @@ class FailingClients(PageCase):
         if tokens:
             self.browser.type_into("#token", READ)
             self.browser.click("#token-form button.primary")
-        self.wait_for_verdict(f"^{size} of {size} nodes? up.*, no client requests$")
+        self.wait_for_verdict("^(The only node is|All 3 nodes are) up")
+        self.wait_for_rates(IDLE)
 
     def tearDown(self):
         super().tearDown()
@@ -83,7 +85,12 @@ class FailingClients(PageCase):
                 thread.join()
 
     def wait_for_verdict(self, pattern):
-        wait_for(lambda: re.search(pattern, self.browser.text("h1")), PATIENCE, lambda: f"{pattern}, not {self.browser.text('h1')!r}")
+        wait_for(lambda: re.search(pattern, self.verdict()), PATIENCE, lambda: f"{pattern}, not {self.verdict()!r}")
+
+    def wait_for_rates(self, pattern):
+        """Waits for the rates of served and of failed requests."""
+        rates = lambda: self.browser.run("return [...document.querySelectorAll('#glance-rate b')].map((one) => one.textContent).join(' ')")  # noqa: E731
+        wait_for(lambda: re.fullmatch(pattern, rates()), PATIENCE, lambda: f"{pattern}, not {rates()!r}")
 
     def wait_for_causes(self, pattern):
         causes = lambda: "\n".join(self.browser.run(CAUSES))  # noqa: E731
@@ -99,11 +106,12 @@ class FailingClients(PageCase):
         return done.returncode, done.stdout
 
     def assert_failing(self, cause, verdict=ALL_FAIL):
-        self.wait_for_verdict(verdict.format(cause))
+        status, reason = cause.split(", ")
+        self.wait_for_verdict(rf"(?s){verdict}.* failing for [0-9]+ s with status {status} \({reason}\)")
         self.assertEqual("bad", self.browser.run("return document.getElementById('banner').dataset.tone"))
         code, report = self.run_doctor()
         self.assertNotEqual(0, code)
-        self.assertRegex(report, MOST_FAIL.format(cause))
+        self.assertRegex(report, f"{MOST_FAIL}: {cause}, for [0-9]+ s")
 
     def keep_pictures(self, name):
         for width, height, dark in ((1280, 720, True), (390, 844, False), (1280, 720, False)) if self.pictures else ():
@@ -139,7 +147,7 @@ class FailingClients(PageCase):
         values = "return [...document.querySelectorAll('.piece .cell-value')].map((one) => one.textContent)"
         self.wait_until_equal(["5", '"5"', r'"\"5\""'], lambda: self.browser.run(values))
         self.assertEqual(0, self.run_raftctl("snapshot", "save", self.cluster.folder / "backup")[0])
-        self.wait_for_verdict(", no client requests$")
+        self.wait_for_rates(IDLE)
         self.keep_pictures("data")
         status = self.cluster.ask(1, "/v1/status")
         self.assertEqual((3, 0, 0), (status["clients"]["served"], status["clients"]["failed"], status["sample"]["reads"]))
@@ -158,15 +166,15 @@ class FailingClients(PageCase):
         self.cluster.kill(other)
         self.wait_for_words('#nodes [data-role="unreachable"] .absence', "for ")
         self.cluster.start(other)
-        self.wait_for_verdict("^3 of 3 nodes up")
+        self.wait_for_verdict("^All 3 nodes are up")
         wait_for(lambda: self.browser.text("#time-list").count(f"node {other} started") > 1, PATIENCE, "the record of the new process")
         self.let_draw()
-        self.assertEqual((True, ""), (has_requests(), self.browser.text("#glance-rate .gaps")))
-        self.open_page(place="#/")
-        self.wait_for_words("#glance-rate", f"The chart omits node {other} before ")
+        self.assertEqual((True, ""), (has_requests(), self.browser.text("#glance-gaps")))
+        self.open_page(place="?minutes=5#/")
+        self.wait_for_words("#glance-gaps", f"The charts omit the requests to node {other} before ")
         self.cluster.kill(other)
         self.open_page(place="#/")
-        self.wait_for_words("#glance-rate", f"The chart omits node {other}")
+        self.wait_for_words("#glance-gaps", f"The charts omit the requests to node {other}")
         self.keep_pictures("share")
 
     def test_a_new_leader_does_not_restart_the_silence_of_a_dead_node(self):
@@ -179,8 +187,7 @@ class FailingClients(PageCase):
         for node_id in (3, 2, 1):
             self.cluster.kill(node_id)
         self.cluster.start(1)
-        self.open_page(self.cluster.url(1), place="#/")
-        self.wait_for_words('#nodes [data-key="1"]', "p99 –")
+        self.open_page(self.cluster.url(1), place="?minutes=5#/")
         self.wait_for_words("#glance-latency", "No data for this period")
         wait_for(lambda: read_silence() >= 5, PATIENCE, "some seconds of silence")
         self.cluster.start(2)
@@ -188,7 +195,7 @@ class FailingClients(PageCase):
         self.wait_for_causes("Start node 3 if stopped. To check, run on its machine: ps -f -C raftd")
         self.wait_for_pictures(10)
         self.assertGreater(read_silence(), 5)
-        self.wait_for_words("#glance-rate", "The chart omits node 3. The chart omits nodes 1 and 2 before ")
+        self.wait_for_words("#glance-gaps", "The charts omit the requests to node 3, and those to nodes 1 and 2 before ")
         self.keep_pictures("silence")
 
     def test_a_full_quota_without_clients_has_a_duration_and_a_remedy(self):
@@ -196,13 +203,13 @@ class FailingClients(PageCase):
         with self.connect(1) as connection:
             for number in range(4):
                 self.request(connection, "PUT", f"/v1/kv/{number}", b"1" * 300_000)
-        self.wait_for_verdict("^Storage full for (over )?[0-9]+ s, no client requests$")
+        self.wait_for_verdict("^The storage is full\nThis began (over )?[0-9]+ s ago: ")
         self.wait_for_words(".cause summary", "Delete data; or give each node more memory")
 
     def test_a_share_of_invalid_commands_is_a_hint(self):
         self.start(3)
         self.enterContext(self.sending(*PUT))
-        self.wait_for_verdict(FINE)
+        self.wait_for_rates(SERVING)
         self.wait_for_state("fine")
         self.browser.run("const { dataset } = document.getElementById('banner'); window.states = new Set();"
                          "setInterval(() => states.add(dataset.state), 20)")
@@ -210,7 +217,8 @@ class FailingClients(PageCase):
             wait_for(lambda: "some requests fail: 422" in self.run_doctor()[1], PATIENCE, "the doctor reports the errors")
             self.assertEqual(0, self.run_doctor()[0])
             wait_for(lambda: "1 hint" in self.browser.text("body"), PATIENCE, "the page has the hint")
-            self.wait_for_verdict("^3 of 3 nodes up, [0-9.,]+ requests/s, [0-9.]+/s failing$")
+            self.wait_for_rates(r"\S+ (?!0/s)\S+")
+            self.wait_for_verdict(FINE)
             self.assertTrue(self.browser.run("return document.getElementById('doctor').hidden"))
         wait_for(lambda: self.browser.run("return document.getElementById('hints').hidden"), PATIENCE, "the end of the hint")
         self.wait_for_pictures(3)
@@ -221,21 +229,21 @@ class FailingClients(PageCase):
         self.wait_for_state("fine")
         self.record_headlines()
         with self.sending(*PUT), self.sending("GET", "/v1/kv/missing", None), self.sending(*PUT, {"If-None-Match": "*"}):
-            self.wait_for_verdict(FINE)
+            self.wait_for_rates(SERVING)
             with self.connect(self.own) as connection:
                 for request in (("GET", "/wp-login.php", None), ("GET", "/.env", None), ("POST", "/v1/propose", b"<?php")):
                     self.request(connection, *request)
-            self.wait_for_verdict("^3 of 3 nodes up, [0-9.,]+ requests/s, 0.[0-9]/s failing$")
+            self.wait_for_rates(r"\S+ 0\.[0-9]/s")
             self.assertEqual(0, self.run_doctor()[0])
-            self.wait_for_verdict(FINE)
+            self.wait_for_rates(SERVING)
             self.keep_pictures("fine")
-        self.assertEqual(["3 of 3 nodes up"], self.browser.run("return window.headlines"))
+        self.assertEqual(["All 3 nodes are up"], self.browser.run("return window.headlines"))
         with self.sending(*PUT, {"Host": "db.example.com"}):
             self.assert_failing("421, unknown host name")
         followers = [node_id for node_id in self.cluster.ports if node_id != self.own]
         # A large value makes sure that the write takes longer than its timeout on any machine.
         with self.sending("PUT", "/v1/kv/key?timeout=1ms", b"1" * 500_000, pause=0.2, nodes=followers):
-            self.assert_failing("504, timed out", f"^Nodes are up, but {MOST_FAIL}")
+            self.assert_failing("504, timed out", f"^The nodes are up, but {MOST_FAIL}")
 
     def test_inserts_that_break_a_constraint_are_no_writes(self):
         self.start(1, "--machine", str(pathlib.Path(self.raftd).resolve().parent / "machines" / "sqlite.so"))
@@ -255,7 +263,7 @@ class FailingClients(PageCase):
     def test_overload_is_one_cause_and_so_is_a_lost_majority(self):
         self.start(3, "--max-queued-commands", "2")
         with self.sending(*PUT, clients=48, pause=0):
-            self.wait_for_verdict("^Nodes are up, but (most|some) requests fail: 429, overloaded")
+            self.wait_for_verdict("^The nodes are up, but (most|some) requests fail\n.* 429 .overloaded")
             self.wait_for_causes("Send fewer requests at once.*")
             wait_for(lambda: "has hit the limit queue" in self.browser.text(".cause"), PATIENCE, "the limit within that cause")
             self.assertIn("requests fail: 429, overloaded", self.run_doctor()[1])
@@ -268,10 +276,10 @@ class FailingClients(PageCase):
             self.assertNotRegex(self.browser.text("#doctor"), "DELETE|--replace|Replace")
             self.keep_pictures("missing")
             self.cluster.kill(second)
-            self.wait_for_verdict("^Majority lost, and all requests fail: 50[34], ")
-            self.assertEqual(["0/s", "–"], [self.browser.text(f"#glance-{chart} b") for chart in ("rate", "latency")])
+            self.wait_for_verdict("^The cluster has lost its majority\nWrites stopped (over )?[0-9]+ s ago")
+            self.wait_for_rates(r"0/s (?!0/s)\S+")
+            self.wait_until_equal("–", lambda: self.browser.text("#glance-latency b"))
             self.wait_for_causes(rf"Start 1 of the stopped voters \(node {first}, node {second}\): .*")
-            self.assertRegex(self.browser.text("#sentence"), "^No majority for (over )?[0-9]+ s")
             self.assertEqual(2, self.browser.text("#nodes").count("unreachablefor "))
             self.browser.click(".cause summary")
             self.keep_pictures("majority")
@@ -279,7 +287,7 @@ class FailingClients(PageCase):
     def test_a_quota_that_expiring_keys_free_again_and_again_does_not_flicker(self):
         self.start(3, "--max-state-bytes", "1MiB")
         with self.sending("PUT", "/v1/kv/key-{}?ttl=1s", b"1" * 100_000):
-            self.assert_failing("507, storage full", f"^Storage full, and {MOST_FAIL}")
+            self.assert_failing("507, storage full", f"^The storage is full, and {MOST_FAIL}")
             self.wait_for_causes("Delete data, or raise the quota.*")
             self.browser.click(".cause summary")
             self.browser.run("window.cause = document.querySelector('.cause')")
@@ -287,9 +295,9 @@ class FailingClients(PageCase):
             count_served = lambda: sum(self.cluster.ask(node_id, "/v1/status")["clients"]["served"] for node_id in self.cluster.ports)  # noqa: E731
             before = count_served()
             wait_for(lambda: count_served() > before + 44, PATIENCE, "that the quota was freed and filled four times")
-            self.assertEqual(["Storage full, and most requests fail"], self.browser.run("return window.headlines"))
+            self.assertEqual(["The storage is full, and most requests fail"], self.browser.run("return window.headlines"))
             self.assertTrue(self.browser.run("return cause.isConnected && cause.open"))
             self.keep_pictures("quota")
-        self.wait_for_verdict("^3 of 3 nodes up, no client requests$")
+        self.wait_for_verdict(FINE)
         self.wait_for_state("fine")
         self.assertEqual(0, self.run_doctor()[0])

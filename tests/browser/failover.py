@@ -18,10 +18,10 @@ def split_time(sentence):
 
 class FailoverOfCluster(ClusterPage):
     def summary(self):
-        return f"{self.browser.text('#failover-time')} {self.browser.text('#failover-words')}"
+        return f"{self.browser.text('#recent-time')} {self.browser.text('#recent-words')}"
 
     def banner_text(self):
-        return self.summary() if self.browser.run(IS_VISIBLE, "#failover-line") else ""
+        return self.summary() if self.browser.text("#recent-title") == "Last failover" else ""
 
     def wait_for_new_leader(self):
         current_leader = lambda: self.cluster.leader(self.followers)  # noqa: E731
@@ -37,7 +37,7 @@ class FailoverOfCluster(ClusterPage):
     def test_dead_leader_has_one_wording_on_all_tabs(self):
         self.cluster.kill(self.leader)
         self.wait_for_words("h1", f"Node {self.leader} is unreachable")
-        self.wait_for_words("#failover-words", f"Node {self.leader} became unreachable")
+        self.wait_for_words("#recent-words", f"Node {self.leader} became unreachable")
         self.wait_for_words("#time-list", "unreachable")
         self.wait_for_words("#findings", f"Start node {self.leader}")
         self.browser.run("for (const one of document.querySelectorAll('details:not(.evidence)')) one.open = true")
@@ -52,15 +52,15 @@ class FailoverOfCluster(ClusterPage):
         self.cluster.kill(old_leader)
         summary = wait_for(self.banner_text, PATIENCE, "the sentence on the page that was open")
         new_leader = self.wait_for_new_leader()
-        self.assertRegex(summary, rf"^[0-9:]{{8}} Node {old_leader} became unreachable\. Node {new_leader} led {DURATION} later\.$")
-        self.browser.click("#failover-line a")
+        self.assertRegex(summary, rf"^[0-9:]{{8}} Node {old_leader} became unreachable, and node {new_leader} was elected {DURATION} later\.$")
+        self.browser.click("#recent a")
         wait_for(lambda: self.browser.run(IS_VISIBLE, "#failover-picture svg"), PATIENCE, "the drawing")
         link = self.browser.run("return location.href")
         self.cluster.propose(new_leader, 1)
         self.browser.go("about:blank")
         self.browser.go(link)
         wait_for(lambda: self.browser.run(IS_VISIBLE, "#failover-picture svg"), PATIENCE, "the drawing for another reader")
-        (first, first_time), (second, second_time) = split_time(summary), split_time(self.summary())
+        (first, first_time), (second, second_time) = split_time(summary), split_time(wait_for(self.banner_text, PATIENCE, "the line"))
         self.assertEqual(first, second)
         self.assertIn((second_time - first_time) % 86400, (0, 1, 86399), "reckoned anew from an age, it may fall into the next second")
         steps = self.steps()
@@ -73,7 +73,7 @@ class FailoverOfCluster(ClusterPage):
         self.assertEqual("0 ms", self.rows("failover-table")[contact]["After"])
         self.assertLess(steps.index((f"node {new_leader}", "leads")), steps.index((f"node {other}", f"follows node {new_leader}")))
         self.wait_for_words("#failover", "last contact, ")
-        self.assertIn(f"node {old_leader}: unreachable", self.browser.text("#failover-more"))
+        self.assertIn(f"Node {old_leader} became unreachable at ", self.browser.text("#failover-more"))
         axe = find_axe()
         for width, dark in ((1440, False), (1440, True), (1024, False), (1024, True), (390, False), (390, True)):
             with self.subTest(width=width, dark=dark):
@@ -92,7 +92,7 @@ class FailoverOfCluster(ClusterPage):
         self.cluster.kill(self.leader)
         self.cluster.kill(self.followers[1])
         self.wait_for_state("majority-lost")
-        self.wait_for_words("#figure-leader", "none")
+        self.assertEqual([], self.leaders())
         self.open_page()
         self.browser.run("document.getElementById('data').scrollIntoView()")
         cells = "return [...document.querySelectorAll('#data .piece .cell-key')].filter((one) => one.checkVisibility()).map((one) => one.textContent)"
@@ -117,7 +117,7 @@ class FailoverOfCluster(ClusterPage):
         self.cluster.kill(self.leader)
         wait_for(self.banner_text, PATIENCE, "the sentence")
         self.cluster.propose(self.wait_for_new_leader(), 1)
-        self.browser.click("#failover-line a")
+        self.browser.click("#recent a")
         self.wait_for_step("responds to its first command")
 
     def test_timeline_keeps_the_leadership_of_a_restarted_node(self):

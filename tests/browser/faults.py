@@ -2,6 +2,7 @@
 
 import http.client
 import json
+import re
 import shlex
 import threading
 import time
@@ -55,7 +56,7 @@ class FaultyCluster(ClusterPage):
         return self.browser.run(
             "const row = document.querySelector(`#nodes tr[data-key='${arguments[0]}']`);"
             "return row && { state: row.dataset.state, lag: row.querySelector('.column-lag span').textContent,"
-            " note: row.querySelector('.column-lag small').textContent,"
+            " commit: row.querySelector('.committed')?.textContent,"
             " runs: row.querySelectorAll('.cells').length, conflicts: row.querySelectorAll('.conflict').length }", node_id,
         )
 
@@ -71,21 +72,21 @@ class FaultyCluster(ClusterPage):
         self.assertLess(sum(at > ended for at in self.browser.run("return window.drawn")), PICTURES_UNTIL_GONE)
 
     def test_a_leader_that_is_killed_is_seen_and_so_is_the_next_without_a_reload(self):
-        wait_for(lambda: self.browser.text("#figure-leader") == f"node {self.leader}", PATIENCE, "the leader on a follower's page")
+        self.wait_until_equal([self.leader], self.leaders)
         self.browser.run("window.same = true")
         self.wait_until_gone(self.leader, self.cluster.kill)
-        names = [f"node {node_id}" for node_id in self.followers]
-        wait_for(lambda: self.browser.text("#figure-leader") in names, PATIENCE, "the new leader")
+        [leader] = wait_for(self.leaders, PATIENCE, "the new leader")
         self.assertTrue(self.browser.run("return window.same"))
-        self.await_event(f"{self.browser.text('#figure-leader')} leads in term ")
-        self.await_event(f"node {self.leader} becomes unreachable")
+        self.await_event(f"node {leader} leads in term ")
+        loss = f"node {self.leader} becomes unreachable"
+        wait_for(lambda: re.search(f"node {leader} leads in term.*{loss}", str(self.events())), PATIENCE, lambda: f"newest first: {self.events()}")
         self.wait_for_state("unreachable")
         self.assert_quiet_console()
 
     def test_the_charts_of_a_page_that_is_opened_later_show_what_was_before(self):
         own = next(node_id for node_id in self.cluster.ports if node_id != self.cluster.leader())
         self.open_page(self.cluster.url(own), place="")
-        self.wait_for_words("#invitation a[href='#/console']", "In slow motion")
+        self.wait_for_words("#invitation a[href='#/console']", "Watch a write")
         self.browser.go("about:blank")
         looks = lambda node_id: self.cluster.ask(node_id, "/v1/events")["samples"]["commit_index"]  # noqa: E731
         wait_for(lambda: all(looks(node_id)[-1:] > [0] for node_id in self.cluster.ports), PATIENCE, "a look before")
@@ -108,11 +109,11 @@ class FaultyCluster(ClusterPage):
         paused = self.followers[1]
         self.cluster.propose(self.leader, 5)
         last = self.cluster.ask(self.leader, "/v1/status")["last_index"]
-        self.wait_until_equal(f"last {last}", lambda: self.lane(paused)["note"])
+        self.wait_until_equal(f"committed up to {last}", lambda: self.lane(paused)["commit"])
         self.wait_until_gone(paused, self.cluster.pause)
         self.assertEqual("silent", self.lane(paused)["state"])
         self.cluster.propose(self.leader, 12)
-        wait_for(lambda: self.lane(paused)["lag"] == "12 behind", PATIENCE, "that it lags")
+        wait_for(lambda: self.lane(paused)["lag"] == "12 entries behind", PATIENCE, "that it lags")
         self.keep_picture("paused")
         self.cluster.go_on(paused)
         wait_for(lambda: self.lane(paused)["state"] == "fine", PATIENCE, "that it is repaired")
@@ -227,7 +228,7 @@ class FaultyCluster(ClusterPage):
         self.browser.click("#sure-yes")
         self.assertTrue(self.take_outcome(70).startswith("200 OK"), self.browser.text(self.outcome_box))
         wait_for(lambda: self.role(node_id) == "follower", PATIENCE, "the new voter")
-        self.wait_for_words("#headline", "4 of 4 nodes up")
+        self.wait_for_words("#headline", "All 4 nodes are up")
         wait_for(lambda: self.lane(node_id)["state"] == "fine", PATIENCE, "its log")
 
     def test_an_entry_is_chosen_by_keyboard_and_its_content_is_read_back_to_the_last_digit(self):

@@ -2,6 +2,7 @@
 
 from unittest import mock
 
+import stand_in
 from accessible import find_axe, violations
 from page_case import PageCase
 from webdriver import PATIENCE, wait_for
@@ -12,9 +13,19 @@ const [rates, done] = arguments;
 import(`${location.origin}/charts/chart.js`).then(({ Chart, units }) => {
     const chart = new Chart("rates", { title: "Rates", unit: units.rate, lines: [{ name: "Reads", field: "rate" }] }, true);
     const steps = rates.map((rate, at) => ({ rate, atMs: performance.now() - 1000 * (rates.length - at) }));
-    chart.update({ steps, span: 60000, height: 64, outages: [], leaders: [] }, 0, "");
+    chart.update({ steps, span: 60000, height: 64, outages: [], leaders: [] }, 0, false);
     done(chart.svg.querySelector(".dots").getAttribute("d").split("M").length - 1);
 }).catch((error) => done(String(error)));
+"""
+IS_RESTART = """
+const [list, done] = arguments, downtimes = new Map(list);
+import(`${location.origin}/outages.js`).then(({ findOutages, isRestart }) => isRestart(findOutages(downtimes)[0], [1, 2, 3], downtimes))
+    .catch(String).then(done);
+"""
+# Returns the share of a chart's width that lies before its line.
+EMPTY_SHARE = """
+const [base, line] = [".base", ".line-0"].map((part) => document.querySelector(`#${arguments[0]} ${part}`).getBBox());
+return line.width > 0 ? (line.x - base.x) / base.width : 1;
 """
 
 
@@ -75,6 +86,41 @@ class HistoryOfNodes(PageCase):
                 self.keep_picture(f"history-{width}-{'dark' if dark else 'light'}")
         self.assert_quiet_console()
 
+    def list_events(self) -> list[str]:
+        rows = self.browser.run("return [...document.querySelectorAll('#time-list li')].map((row) => row.textContent)")
+        return [row.partition(" ago")[2] for row in rows]
+
+    def test_the_loss_of_a_leader_precedes_the_election_although_it_is_found_later(self) -> None:
+        def make(age_ms: int, kind: str, term: int, subject: int) -> dict[str, object]:
+            return {"age_ms": age_ms, "kind": kind, "term": term, "subject": subject}
+
+        # Node 2 learns of the loss from the request for its vote, and its ages are a little late.
+        events = {1: [make(9200, "no_leader", 2, 3), make(9000, "leader", 3, 1), make(6000, "silent", 3, 3)],
+                  2: [make(8950, "no_leader", 3, 3), make(8900, "follows", 3, 1)]}
+        transfer = {1: [make(9200, "takes_over", 2, 3), *events[1]], 2: events[2][1:]}
+        elected, lost = "node 1 leads in term 3, followed by node 2", "node 3 becomes unreachable"
+        self.stand_in.state = "unreachable"
+        for recorded, newest in (events, [elected, lost]), (transfer, ["node 3 is unreachable", elected]):
+            with self.subTest(newest), mock.patch("stand_in.make_events", lambda node: recorded[node["id"]]):
+                self.open_page(place="#/history")
+                self.wait_until_equal(newest, lambda: self.list_events()[:2])
+
+    def test_only_a_stop_of_all_voters_together_is_a_restart(self) -> None:
+        self.open_page()
+        for stops, is_restart in (([(0, 90), (5, 91), (20, 92)], True), ([(0, 900), (5, 900), (800, 900)], False),
+                                  ([(0, 90), (5, 91), (500, 501)], False), ([(0, 4), (2, 8), (5, 9)], False)):
+            downtimes = [[node_id, [{"from": 1000 * begin, "to": 1000 * end, "voters": [1, 2, 3]}]] for node_id, (begin, end) in enumerate(stops, 1)]
+            with self.subTest(stops):
+                self.assertEqual(is_restart, self.browser.run_async(IS_RESTART, downtimes))
+
+    def test_the_charts_of_a_young_cluster_fill_their_width(self) -> None:
+        self.stand_in.samples = 20
+        make_events = stand_in.make_events
+        with mock.patch("stand_in.make_events", lambda node: [{**make_events(node)[0], "age_ms": 19_000}]):
+            self.open_page()
+            for chart, most in ("glance-size", 0.1), ("chart-size", 0.25):
+                wait_for(lambda: self.browser.run(EMPTY_SHARE, chart) < most, PATIENCE, f"that {chart} begins at its left edge")  # noqa: B023
+
     def test_a_change_of_members_is_named_in_its_lane(self):
         event = {"age_ms": 900_000, "kind": "members", "term": 3, "subject": 9, "member": 3, "change": "promoted"}
         with mock.patch("stand_in.make_events", lambda node: [event]):
@@ -87,7 +133,7 @@ class HistoryOfNodes(PageCase):
         rows = ("const rows = {}; for (const one of document.querySelectorAll('#time .when'))"
                 " (rows[one.getAttribute('y')] ??= []).push(one.getBoundingClientRect());"
                 "return Object.values(rows).map((row) => Math.min(...row.slice(1).map(({ left }, at) => left - row[at].right)))")
-        for minutes in ("1", "5", "15", "60", "360", "1440"):
+        for minutes in ("0", "1", "5", "15", "60", "360", "1440"):
             with self.subTest(minutes):
                 self.select_span(minutes)
                 self.let_draw()

@@ -43,18 +43,14 @@ class LivePage(PageCase):
         def told():
             cluster = self.ask_cluster()
             leader, nodes = cluster["leader"], cluster["nodes"]
-            return {"nodes": {node["id"]: (node["client_url"], node["reachable"]) for node in nodes}, "leaders": [leader],
-                    "figure": f"node {leader}"}
+            return {"nodes": {node["id"]: (node["client_url"], node["reachable"]) for node in nodes}, "leaders": [leader]}
 
         def shown():
             rows = self.rows()
             return {"nodes": {row["key"]: (row["Node"][row["Node"].index("http"):], row["role"] != "unreachable") for row in rows},
-                    "leaders": self.leaders(), "figure": self.browser.text("#figure-leader")}
+                    "leaders": self.leaders()}
 
         wait_for(lambda: told() == shown(), PATIENCE, lambda: f"{told()}, not {shown()}")
-
-    def leaders(self):
-        return [row["key"] for row in self.rows() if row["role"] == "leader"]
 
     def test_every_node_tells_the_same_on_its_own_page(self):
         leader = self.ask_cluster()["leader"]
@@ -95,9 +91,9 @@ class LivePage(PageCase):
         command, query = self.make_pair(VALUE)
         self.send("propose", command)
         first = json.loads(self.browser.text("#console pre"))
-        answer = json.loads(run_in_shell(self.browser.text("#console .curl code")))
-        if self.stand_in is None:  # The line carries the key of the proposal that it ran: a retry is applied once.
-            self.assertEqual({**first, "duplicate": True}, answer)
+        line = self.browser.text("#console .curl code")
+        for text in (line.replace("1e2", "1e3"), line):  # It can be edited, and run again.
+            self.assertGreater(json.loads(run_in_shell(text))["index"], first["index"])
         self.send("query", query)
         self.assertEqual(squeeze(VALUE), squeeze(value_in(run_in_shell(self.browser.text("#console .curl code")))))
 
@@ -172,8 +168,8 @@ class LivePage(PageCase):
         self.choose_on_node(target, "Make leader …")
         self.browser.click("#sure-yes")
         self.wait_for_words("#action-outcome", f"Node {target} leads now.")
-        wait_for(lambda: self.browser.text("#figure-leader") == f"node {target}", PATIENCE, "the new leader on the page")
-        self.assertNotIn("No leader", self.browser.run("return window.headlines"))
+        self.wait_until_equal([target], self.leaders)
+        self.assertNotIn("The cluster has no leader", self.browser.run("return window.headlines"))
         self.assert_quiet_console()
 
     def test_a_text_that_is_not_json_is_refused_in_words(self):

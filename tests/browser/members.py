@@ -13,10 +13,10 @@ class Nodes(PageCase):
         self.stand_in.state = "unreachable"
         self.open_page(place="#/")
         self.wait_for_advice()
-        for words in ("Voted for", "Match", "Next", "not committed"):
+        for words in ("Voted for", "Match index", "Next index", "not committed"):
             self.assertNotIn(words, self.browser.run(VISIBLE_TEXT))
         self.browser.click('#ring [data-id="2"]')
-        self.assertRegex(self.browser.run(VISIBLE_TEXT), r"(?s)Voted for\s+node 1.*Match\s+\d.*Next\s+\d")
+        self.assertRegex(self.browser.run(VISIBLE_TEXT), r"(?s)Voted for\s+node 1.*Match index\s+\d.*Next index\s+\d")
         for node_id, items in ((1, ["Take snapshot …"]), (2, ["Make leader …", "Take snapshot …"]), (3, [])):
             self.assertEqual([*items, "Replace …", "Remove …"], self.open_menu(node_id))
             self.browser.press("\ue00c")
@@ -29,7 +29,7 @@ class Nodes(PageCase):
         self.browser.press("\ue00c")
         self.choose_on_node(2, "Remove …")
         self.wait_for_words("#sure-warning", "Node 3 is unreachable, so the remaining voters would have no majority")
-        self.assertFalse(self.browser.run("return document.getElementById('sure-yes').checkVisibility()"))
+        self.assertTrue(self.browser.run("return document.getElementById('sure-yes').disabled"))
         self.browser.press("\ue00c")
         self.choose_on_node(3, "Remove …")
         self.wait_for_words("#sure-warning", "If one more fails, writes stop")
@@ -42,6 +42,28 @@ class Nodes(PageCase):
         self.browser.click(".cause summary")
         self.wait_for_words(".finding code", "df -h DIR")
         self.assertIsNone(self.browser.run("return document.querySelector('#findings .copy')"), "a placeholder is not offered to copy")
+
+    def test_actions_that_need_a_majority_are_disabled_and_state_the_reason(self) -> None:
+        controls = "#operate .primary, #console-send, #motion-start, #data [name=new], #data [name=import]"
+        list_disabled = lambda: self.browser.run("return [...document.querySelectorAll(arguments[0])].map((one) => one.disabled)", controls)  # noqa: E731
+        self.stand_in.state = "majority-lost"
+        self.open_page()
+        self.wait_until_equal([True] * 5, list_disabled)
+        for selector, words in (("#add-node:not([href])", "no majority"), ("#add-stopped", "lost its majority"),
+                                ("#console-stopped", "need a majority"), ("#data-words", "cannot be changed")):
+            self.wait_for_words(selector, words)
+        self.assertFalse(self.is_visible("#join"))
+        self.wait_for_advice()
+        self.assertEqual(["Take snapshot …", "Replace …Needs a majority", "Remove …Needs a majority"], self.open_menu(1))
+        self.browser.click(":popover-open button:last-child")
+        self.assertFalse(self.is_visible("#sure"))
+        self.browser.press("\ue00c")
+        self.browser.click("#query")
+        self.assertFalse(self.browser.run("return document.getElementById('console-send').disabled"), "a stale query works")
+        self.browser.click("#propose")
+        self.stand_in.state = "no-leader"  # A request outlasts an election.
+        self.wait_until_equal([False] * 5, list_disabled)
+        self.wait_for_words("#add-node[href]", "Add a node")
 
     def test_failover_is_drawn_in_proportion_and_a_short_election_is_magnified(self):
         steps = [("last_contact", 3, 0), ("asks_for_votes", 0, 1000), ("votes", 1, 1002), ("leads", 0, 1010), ("answers", 0, 60000)]

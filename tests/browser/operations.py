@@ -123,10 +123,10 @@ class Operations(PageCase):
         self.call("propose", "deposit", amount=-1)
         self.log_in("admin")
         self.wait_for_column("counts", deposit=["1", "1", "0"])
-        self.wait_for_words("#headline", "3 of 3 nodes up")  # A refusal is no failure.
+        self.wait_for_words("#headline", "All 3 nodes are up")  # A refusal is no failure.
         self.assertEqual("deposit", self.browser.text("#operation-rows .mono"))
         self.call("propose", "withdraw", note="")
-        self.wait_for_words("#headline", "Nodes are up, but the operation “withdraw” fails")
+        self.wait_for_words("#headline", "The nodes are up, but the operation “withdraw” fails")
         self.assertEqual("withdraw", self.browser.text("#operation-rows .mono"))
         url, raftctl = self.cluster.url(self.follower), pathlib.Path(self.raftd).with_name("raftctl")
         environment = {**os.environ, "RAFTCTL_TOKEN": TOKENS["admin"]}
@@ -159,12 +159,12 @@ class Operations(PageCase):
         self.log_in("read")
         self.wait_for_words("#operations", "ValueError")
         self.wait_for_column("buttons", withdraw=[], balance=["Console"])
-        self.wait_for_words("#sources", "Code ")
+        self.wait_for_words("#sources", "Source checksum ")
         self.program.write_text(PROGRAM + "# Edited.\n")
         other = self.follower % 3 + 1
         self.cluster.kill(other)
         self.cluster.start(other)
-        self.wait_for_words("#sources", "The code differs")
+        self.wait_for_words("#sources", "The nodes run different code")
         self.change_view(360, 900, True)
         self.assert_no_sideways_scroll()
         self.keep_picture("service-sources")

@@ -133,7 +133,7 @@ class PageCase(LoggedTest):
         self.wait_for_state("silent")
         before = self.href()
         self.browser.run("for (const clock of [Date, performance]) { const now = clock.now.bind(clock); clock.now = () => now() + 40000; }")
-        old = "status, ([45][0-9] s|[0-9]+ min)"
+        old = "status that is ([45][0-9] s|[0-9]+ min)"
         wait_for(lambda: self.href() != before or re.search(old, self.browser.text("#sentence")), PATIENCE, "that it is long ago")
 
     def href(self):
@@ -168,6 +168,22 @@ class PageCase(LoggedTest):
             " ...Object.fromEntries([...row.cells].map((cell, at) => [heads[at].textContent, cell.textContent])) }))",
             table,
         )
+
+    def leaders(self):
+        return [row["key"] for row in self.rows() if row["role"] == "leader"]
+
+    def verdict(self):
+        """Returns the banner's two lines."""
+        return self.browser.run("return ['headline', 'sentence'].map((id) => document.getElementById(id).textContent).join('\\n')")
+
+    def is_visible(self, selector):
+        return self.browser.run("return document.querySelector(arguments[0]).checkVisibility()", selector)
+
+    def click_log_button(self, name):
+        """The buttons appear once the logs or their legend have been used."""
+        self.browser.click("#log-legend summary")
+        self.browser.click("#log-legend summary")
+        self.browser.click(f"#log-{name}")
 
     def send(self, kind, text):
         """Sends a command or a query from the Console. Returns its outcome, problem and answer."""

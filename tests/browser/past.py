@@ -29,7 +29,7 @@ class PastOfCluster(ClusterPage):
         self.assertEqual(2, len(events), events)
         self.keep_picture("past-silent")
         self.assert_quiet_console()
-        self.assertFalse(self.browser.run("return document.getElementById('outage-line').checkVisibility()"), "a majority always ran")
+        self.assertNotRegex(self.browser.text("#time-list"), "Outage|Restart", "a majority always ran")
         self.check_restart_of_all_nodes(f"node {self.leader} leads")
 
     def check_restart_of_all_nodes(self, earlier_event):
@@ -41,17 +41,17 @@ class PastOfCluster(ClusterPage):
         self.wait_for_state("silent")
         for node_id in self.cluster.ports:
             self.cluster.start(node_id)
-        self.wait_for_words("#outage-line", "All 3 voters were down")
+        self.await_event("Restart: all 3 voters were down")
         self.await_event(earlier_event)
         self.open_page()
-        self.wait_for_words("#outage-line", "All 3 voters were down")
-        self.await_event("Outage ends")
+        self.await_event("Restart: all 3 voters were down")
+        self.assertNotIn("Outage", self.browser.text("body"))
         self.assertEqual(1, self.browser.run("return document.querySelectorAll('#time .downtime').length"))
         removed = self.followers[1]
         self.cluster.ask(wait_for(self.cluster.leader, PATIENCE, "a leader"), f"/v1/members/{removed}", method="DELETE")
         self.await_event(f"node {removed} was removed")
         self.assertEqual(1, sum("was removed" in event for event in self.events()), self.events())
-        self.assertIn("All 3 voters were down", self.browser.text("#outage-line"))
+        self.assertIn("all 3 voters were down", self.browser.text("#time-list"))
         self.assertIn(f"node {removed}", self.browser.text("#time"))
         self.assertEqual([[1, 2, 3]], [one["voters"] for one in self.cluster.ask(self.leader, "/v1/events")["downtimes"]])
         outages = self.browser.run_async(

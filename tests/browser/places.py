@@ -51,24 +51,24 @@ class Places(PageCase):
         self.open_page(place="")
         wait_for(lambda: self.browser.text("#findings h3"), PATIENCE, "what to do")
         self.assertIn("systemctl restart raftd", self.browser.text("#findings"))
-        self.assertIn("Node ", self.browser.text("#last-event"))
-        for element_id, text in (("headline", "Node 3 is unreachable"), ("figure-leader", "node 1"), ("nodes", "unreachable")):
+        self.assertIn("Node ", self.browser.text("#recent"))
+        for element_id, text in (("headline", "Node 3 is unreachable"), ("nodes", "leader"), ("nodes", "unreachable")):
             with self.subTest(element_id):
                 self.assertTrue(self.browser.run(IS_IN_VIEWPORT, element_id))
                 self.assertIn(text, self.browser.text(f"#{element_id}"))
         picture = picture_fine(100)
         picture["nodes"][0]["status"]["state"] = {"bytes": 21_702_979, "max_bytes": 20 << 20, "full": True}
         verdict = self.browser.run_async("import(`${location.origin}/verdict.js`).then(({ judge }) => arguments[1](judge(arguments[0], 1)))", picture)
-        self.assertEqual(("bad", "Storage full"), (verdict["tone"], verdict["headline"]))
+        self.assertEqual(("bad", "The storage is full"), (verdict["tone"], verdict["headline"]))
         self.assertIn("20.7 MiB of the 20.0 MiB quota", verdict["sentence"])
 
     @mock.patch("stand_in.make_findings", lambda picture: {**picture, "findings": [make_finding("hint", 1)]})
-    def test_a_healthy_verdict_is_one_line_and_opens_its_hints_on_demand(self):
+    def test_a_healthy_verdict_has_two_lines_and_opens_its_hints_on_demand(self):
         self.open_page(place="")
         self.wait_for_words("#hints", "1 hint")
         for width in (1280, 900):
             self.change_view(width, 900, False)
-            self.assertLess(self.browser.run("return document.getElementById('banner').offsetHeight"), 56, width)
+            self.assertLess(self.browser.run("return document.getElementById('banner').offsetHeight"), 68, width)
         self.browser.click("#hints")
         self.wait_for_words("#findings", "The disk of node 1 is slow")
         self.browser.click(".cause summary")
@@ -80,7 +80,7 @@ class Places(PageCase):
         findings = [make_finding("warning", node_id) for node_id in (1, 2, 3)]
         with mock.patch("stand_in.make_findings", lambda picture: {**picture, "findings": findings}):
             self.open_page(place="#/data", width=390, height=500)
-            self.wait_for_words("#banner", "3 of 3 nodes up, with 1 warning")
+            self.wait_for_words("#banner", "All 3 nodes are up, with 1 warning")
             self.wait_for_words("#finding-links", "The disk of node 1 is slow (also nodes 2 and 3)")
             self.browser.click("#finding-links li:last-child a")
             self.wait_until_equal("disk_slow/1", lambda: self.browser.run("return document.activeElement.dataset.name"))
@@ -92,7 +92,7 @@ class Places(PageCase):
     def test_last_event_reports_the_loss_of_the_leader(self):
         self.stand_in.state = "no-leader"
         self.open_page(place="")
-        self.wait_for_words("#last-event", "loses its leader")
+        self.wait_for_words("#recent", "loses its leader")
 
     def test_each_view_is_readable_and_the_navigation_bar_is_sticky(self):
         axe = find_axe()

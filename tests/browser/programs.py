@@ -100,19 +100,19 @@ class Programs(PageCase):
         crash_and_start(versioned.replace('"first"', '"second"'))
         self.wait_for_words('#banner[data-tone="bad"]', "No node is ready")
         self.wait_for_words("#sentence", "the version of the state machine has changed")
-        self.wait_for_words("#outage-line", "No node has been ready since then")
-        self.wait_for_words("#time-list", "Outage: all 3 voters were down")
+        self.wait_for_words("#recent", "No node has been ready since then")
+        self.wait_for_words("#time-list", "Restart: all 3 voters were down")
         durations: set[str] = set()
 
         def has_lasted() -> bool:  # The first duration already includes the time without a leader.
-            durations.update(re.findall(r"\d+ s", self.browser.text("#clients"))[:1])
+            durations.update(re.findall(r"\d+ s", self.browser.text("#sentence"))[:1])
             return len(durations) > 4
 
         wait_for(has_lasted, PATIENCE, "a duration beyond that of a start")
         self.assertNotRegex(self.browser.text("body"), "urvives the loss|Outage ends")
         self.keep_picture("none-ready")
         crash_and_start(versioned)
-        self.wait_for_words("#sentence", "Survives the loss of 1 voter")
+        self.wait_for_words("#sentence", "survives the loss of 1 voter")
         self.wait_for_words("#time-list", "no node was ready for at least")
         self.wait_for_words("#time-list", "Outage ends")
 

@@ -10,7 +10,7 @@ LONG = [f"etcd-production-europe-west4-{at}.internal" for at in range(9)]
 
 # Returns the parts of the cluster that are not wholly on the first screen, or that something covers.
 HIDDEN_PARTS = """
-const parts = document.querySelectorAll(`#nodes [data-key] :is(.disclose, .tag, .column-lag span, .lane, [aria-haspopup])${arguments[0]}`);
+const parts = document.querySelectorAll(`#nodes [data-key] :is(.disclose, .tag, .column-lag span, [aria-haspopup])${arguments[0]}`);
 const isSeen = (part) => {
     const { left, top, right, bottom, width, height } = part.getBoundingClientRect();
     const hit = document.elementFromPoint(left + width / 2, top + height / 2);
@@ -59,7 +59,7 @@ class Rows(PageCase):
     def assert_on_first_screen(self, size, width, height, dark=False):
         self.change_view(width, height, dark)
         self.assertEqual(size, len(self.rows()))
-        self.assertEqual([], self.browser.run(HIDDEN_PARTS, ", #ring, .node-url, #nodes td.column-disk" if width > 1000 else ""))
+        self.assertEqual([], self.browser.run(HIDDEN_PARTS, ", .lane, #ring, .node-url, #nodes td.column-disk" if width > 1000 else ""))
         self.assertLessEqual(self.boxes("#nodes")[0]["bottom"], height)
         self.assert_no_sideways_scroll("main")
 
@@ -74,7 +74,7 @@ class Rows(PageCase):
                         verdict, cluster = self.boxes("#banner, #picture")
                         self.assertLess(cluster["top"] - verdict["bottom"], 20, "the cluster is directly below the verdict")
                         self.assertLess(max(row["height"] for row in self.boxes("#nodes [data-key]")), 72)
-                        below = "#glance-figures" if width < 700 else "#doctor" if dead else "#glance-charts"
+                        below = "#doctor" if dead else "#glance-rate"
                         self.assertTrue(0 < self.boxes(below)[0]["bottom"] <= height, below)
                         self.keep_picture(f"rows-{size}-{len(dead)}-dead-{width}")
 
@@ -82,7 +82,7 @@ class Rows(PageCase):
         clients = make_clients(1, 9, 754_000, (422, "invalid_command", "rejected by the state machine"))
         for dead in ((), (3,), (2, 3)):
             self.open_picture(make_picture(3, dead, clients=clients))
-            self.wait_for_words("h1", "most requests fail")
+            self.wait_for_words("h1", "lost its majority" if len(dead) == 2 else "most requests fail")
             self.wait_for_advice()
             for width, height in ((1280, 720), (390, 844)):
                 with self.subTest(dead=dead, width=width):
@@ -99,6 +99,7 @@ class Rows(PageCase):
                 self.assertEqual(size, len(set(names)))
                 for width in (1440, 1024, 390):
                     self.change_view(width, 900, True)
+                    self.browser.run("document.getElementById('log-legend').open = arguments[0]", width == 390)
                     self.assert_no_sideways_scroll("main")
                     for selector in ("#nodes td.column-role", "#nodes td.column-lag", ".lane, #lanes-axis"):
                         self.assertEqual(1, len({(box["left"], box["width"]) for box in self.boxes(selector)}), (selector, width))
@@ -124,7 +125,7 @@ class Rows(PageCase):
 
     def test_a_click_on_a_lane_shows_the_entry_also_below_open_details(self):
         self.open_page(place="#/")
-        self.browser.click("#log-older")
+        self.click_log_button("older")
         self.browser.click('#nodes [data-key="1"] .disclose')
         self.browser.click("#nodes .more dl")
         self.assertFalse(self.browser.run("return document.getElementById('entry').checkVisibility()"))
@@ -134,9 +135,22 @@ class Rows(PageCase):
         self.browser.press("\ue012")
         self.wait_for_words("#entry-title", f"Entry {index - 1:,}")
 
+    def test_the_logs_have_labels_and_no_buttons_until_they_are_used_and_are_folded_on_a_phone(self) -> None:
+        self.open_picture(make_picture(3, log_terms=[{"from": 1, "term": 3}]))
+        self.assertRegex(self.browser.text(".lane"), "^term 3committed up to [0-9,]+$")
+        self.assertRegex(self.browser.text("#lanes-axis"), "^(entry [0-9,]+)+$")
+        self.assertEqual([True, False, False], [self.is_visible(part) for part in (".lane", ".lane .applied", "#log-older")])
+        self.change_view(390, 844, False)
+        self.assertFalse(self.is_visible(".lane"))
+        self.browser.click("#log-legend summary")
+        self.wait_until_equal([True, True], lambda: [self.is_visible(part) for part in (".lane", "#log-older")])
+        self.open_page(place="#/")
+        self.browser.click(".lane")
+        self.wait_until_equal(True, lambda: self.is_visible("#log-older"))
+
     def test_members_with_the_options_of_etcd_have_names_and_client_urls_and_need_no_id(self):
         self.open_picture(make_picture(3, [3], ["alpha", "beta", "<b>gamma"], open_urls=[], machine="etcd"), "#/operate")
-        self.assertEqual(["alphathis pagehttps://alpha:2379", "betahttps://beta:2379", "<b>gammahttps://<b>gamma:2379"],
+        self.assertEqual(["alphahttps://alpha:2379", "betahttps://beta:2379", "<b>gammahttps://<b>gamma:2379"],
                          [row["Node"] for row in self.rows()])
         self.assertIn("<b>gamma", self.browser.text("#ring"))
         self.assertEqual("Actions for node beta", self.browser.run("return document.querySelector('[data-key=\"2\"] [aria-haspopup]').ariaLabel"))

@@ -131,10 +131,9 @@ class Screenshots(PageCase):
                 time.sleep(CHART_SECONDS)
             self.open_page(cluster.url(followers[0]), height=640, place="#/")
             self.wait_for_state("fine")
-            self.browser.run("document.querySelector('#glance-span button').click()")
-            self.take("healthy", 640, "requests/s, none failing", "Survives the loss of 1 voter")
+            self.take("healthy", 640, "Served[1-9]", "survives the loss of 1 voter", "committed up to")
             cluster.kill(leader)
-            self.take("dead-node", "#doctor", f"Node {leader} is unreachable. The others serve", f"Start node {leader}")
+            self.take("dead-node", "#doctor", f"Node {leader} is unreachable", f"Start node {leader}")
             self.browser.run("location.hash = '#/history'")
             self.take("history", "#failover", f"Node {leader} became unreachable", "requests votes", "no leader for")
 

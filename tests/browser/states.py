@@ -11,63 +11,41 @@ from live import squeeze
 from stand_in import PAGE, PICTURES, make_cure, make_step
 from webdriver import PATIENCE, wait_for
 
+ONE_MORE = "2 of 3 voters are reachable, so one more failure stops writes."
+SURVIVES = "The cluster survives the loss of 1 voter."
+ELECTION = "3 of 3 voters are reachable, so an election may be in progress."
+DEAF = ("deaf", "The leader cannot reach a majority",
+        "Node 1 reached no follower in the last second, so it cannot commit, and will step down if this lasts.")
+# The state, the headline, and the line below it without the duration of an outage.
 STATES = {
-    "fine": ("fine", "3 of 3 nodes up", "Survives the loss of 1 voter."),
-    "unreachable": (
-        "unreachable", "Node 3 is unreachable",
-        "2 of 3 voters reachable: one more failure stops writes.",
-    ),
-    "lost-disk": (
-        "unreachable", "Node 3 has no data",
-        "2 of 3 voters reachable: one more failure stops writes.",
-    ),
-    "no-leader": ("no-leader", "No leader", "3 of 3 voters reachable: term 5 has no leader, and an election may be in progress."),
-    "majority-lost": (
-        "majority-lost", "Majority lost",
-        "1 of 3 voters reachable: writes need 1 more. Reads with consistency=stale still work.",
-    ),
-    "failing": ("failing", "Nodes are up, but all requests fail", ""),
-    "waiting": ("waiting", "Waiting to form a cluster", "Node 1 waits for 2 other nodes and keeps trying:"),
-    "conflict": ("fine", "3 of 3 nodes up", "Survives the loss of 1 voter."),
-    "alone": ("findings", "1 of 1 node up, with 1 warning", "No fault tolerance."),
-    "catching-up": ("fine", "6 of 6 nodes up", "Survives the loss of 2 voters."),
-    "extremes": (
-        "deaf", "The leader cannot reach a majority",
-        "Node 1 leads, but reached no follower in the last second. It cannot commit, and will step down if this lasts. "
-        "From this node, 3 of 3 voters reachable.",
-    ),
-    "disk-full": ("disk", "A disk is full or stalled", "3 of 3 voters reachable: survives the loss of 1 more."),
-    "seven": ("fine", "7 of 7 nodes up", "Survives the loss of 3 voters."),
-    "partition": (
-        "majority-lost", "Majority lost",
-        "2 of 5 voters reachable: writes need 1 more. Reads with consistency=stale still work.",
-    ),
-    "transfer": ("no-leader", "No leader", "3 of 3 voters reachable: term 4 has no leader, and an election may be in progress."),
-    "deaf-leader": (
-        "deaf", "The leader cannot reach a majority",
-        "Node 1 leads, but reached no follower in the last second. It cannot commit, and will step down if this lasts. "
-        "From this node, 3 of 3 voters reachable.",
-    ),
+    "fine": ("fine", "All 3 nodes are up", SURVIVES),
+    "unreachable": ("unreachable", "Node 3 is unreachable", ONE_MORE),
+    "lost-disk": ("unreachable", "Node 3 has no data", ONE_MORE),
+    "no-leader": ("no-leader", "The cluster has no leader", ELECTION),
+    "majority-lost": ("majority-lost", "The cluster has lost its majority", "1 of 3 voters is reachable, so only stale reads work."),
+    "failing": ("failing", "The nodes are up, but all requests fail", "Requests have been failing for 40 s with status 401 (unknown token)."),
+    "waiting": ("waiting", "The cluster has not formed yet", "Node 1 waits for 2 other nodes and keeps trying:"),
+    "conflict": ("fine", "All 3 nodes are up", SURVIVES),
+    "alone": ("findings", "The only node is up, with 1 warning", "Writes stop if a single voter fails."),
+    "catching-up": ("fine", "All 6 nodes are up", "The cluster survives the loss of 2 voters."),
+    "extremes": DEAF,
+    "disk-full": ("disk", "A disk is full or stalled", "3 of 3 voters are reachable, so the cluster survives the loss of 1 more."),
+    "seven": ("fine", "All 7 nodes are up", "The cluster survives the loss of 3 voters."),
+    "partition": ("majority-lost", "The cluster has lost its majority", "2 of 5 voters are reachable, so only stale reads work."),
+    "transfer": ("no-leader", "The cluster has no leader", ELECTION),
+    "deaf-leader": DEAF,
     "joint": (
         "unreachable", "Node 3 is unreachable",
-        "3 of 3 new voters and 2 of 3 old voters reachable: one more failure stops writes.",
+        "3 of 3 new voters and 2 of 3 old voters are reachable, so one more failure stops writes.",
     ),
     "removed": (
         "removed", "Node 1 was removed",
         "It is no longer a member of the cluster: it rejects commands, and its own log ends with its removal.",
     ),
-    "empty": ("fine", "3 of 3 nodes up", "Survives the loss of 1 voter."),
-    "diverged": (
-        "diverged", "Replicas differ",
-        "Nodes 1, 2 and 3 report different state hashes at index 1,284,000. "
-        "3 of 3 voters reachable: survives the loss of 1 more.",
-    ),
+    "empty": ("fine", "All 3 nodes are up", SURVIVES),
+    "diverged": ("diverged", "The nodes have different data", "Nodes 1, 2 and 3 report different state hashes at index 1,284,000."),
     "halted": ("halted", "All 3 nodes are halted", "The state machine fails at entry 1,284,001."),
-    "out-of-service": (
-        "diverged", "Replicas differ",
-        "Node 3: out of service until repaired by a snapshot. "
-        "3 of 3 voters reachable: survives the loss of 1 more.",
-    ),
+    "out-of-service": ("diverged", "The nodes have different data", "Node 3 is out of service until a snapshot repairs the data."),
 }
 
 
@@ -93,12 +71,23 @@ class DesignedStates(PageCase):
                     self.change_view(width, 900, dark)
                     self.wait_until_equal(state, self.state)
                     self.assertEqual(headline, self.browser.text("#headline"))
-                    self.assertEqual(sentence, self.browser.text("#sentence"))
+                    self.assertEqual(sentence, self.browser.text("#sentence").rpartition(" ago: ")[2])
                     self.assertEqual([], self.browser.run(COVERED))
                     self.assert_no_sideways_scroll()
                     self.assert_readable()
                     self.assert_quiet_console()
                     self.keep_picture(f"{name}-{width}-{'dark' if dark else 'light'}")
+
+    def test_the_dot_shows_only_the_connection(self) -> None:
+        read_dot = lambda: self.browser.run("return getComputedStyle(document.querySelector('.dot')).backgroundColor")  # noqa: E731
+        self.open_page()
+        self.wait_for_state("fine")
+        live = read_dot()
+        for state, is_live in ("majority-lost", True), ("silent", False):
+            self.stand_in.state = state
+            self.wait_for_state(state)
+            self.assertEqual(is_live, read_dot() == live)
+        self.browser.take_log("browser")
 
     def test_a_leader_that_hands_over_is_no_alarm_until_nobody_follows_it_for_a_second(self):
         self.open_page(still=True)
@@ -110,7 +99,7 @@ class DesignedStates(PageCase):
         self.assert_readable()
         self.pass_time(1000)
         self.wait_for_state("no-leader")
-        self.assertEqual(["3 of 3 nodes up", "Leader is changing", "No leader"], self.browser.run("return window.headlines"))
+        self.assertEqual(["All 3 nodes are up", "The leader is changing", "The cluster has no leader"], self.browser.run("return window.headlines"))
 
     def findings(self):
         return self.browser.run("return [...document.querySelectorAll('.finding')].map((one) => ({ text: one.textContent,"
@@ -222,14 +211,10 @@ class DesignedStates(PageCase):
                     ".filter((one) => one.getBBox().width > one.previousElementSibling.getBBox().width - 6)"
                     ".map((one) => one.textContent)")
         self.assertEqual([], self.browser.run(spilling))
-        self.assertEqual(["node …3789this pagehttp://localhost:8001", "node …0789http://localhost:8002", "node …8206http://localhost:8003"],
+        self.assertEqual(["node …3789http://localhost:8001", "node …0789http://localhost:8002", "node …8206http://localhost:8003"],
                          [row["Node"] for row in self.rows()])
         self.browser.click('#nodes [data-key="935518206"] .disclose')
         self.wait_for_words("#nodes .more:not([hidden])", "http://172.18.0.4:8001\nID\n935518206")
-        self.change_view(1024, 768, False)
-        lines = ("return new Set([...document.querySelectorAll('.figures div')].filter((one) => one.checkVisibility())"
-                 ".map((one) => one.getBoundingClientRect().top)).size")
-        self.assertEqual(1, self.browser.run(lines), "the figures are in one line")
 
     def test_what_users_have_stored_is_no_name_of_a_node(self):
         self.stand_in.state = "discovered"
@@ -309,7 +294,7 @@ class DesignedStates(PageCase):
         self.wait_for_state("fine")
         self.wait_for_words('#banner[data-tone="idle"]', "This login cannot see warnings.")
         self.stand_in.state = "failing"
-        self.wait_for_words('#banner[data-tone="bad"]', "Nodes are up, but all requests fail: 401, unknown token")
+        self.wait_for_words('#banner[data-tone="bad"]', "401 (unknown token)")
         self.stand_in.state = "unreachable"
         for principal, words in ((unlimited, "Start node 3"), (limited, "Advice needs a login that is not limited.")):
             self.stand_in.principal = principal
@@ -323,16 +308,16 @@ class DesignedStates(PageCase):
         self.record_headlines()
         self.browser.run("const end = performance.now() + 2500; while (performance.now() < end);")
         self.wait_for_pictures(20)
-        self.assertEqual(["3 of 3 nodes up"], self.browser.run("return window.headlines"))
+        self.assertEqual(["All 3 nodes are up"], self.browser.run("return window.headlines"))
         self.assertEqual(1, self.stand_in.count("/v1/cluster/watch"))
 
     def test_who_can_still_reach_a_majority_is_told_in_words(self):
         for state, words in (
-            ("fine", "A majority is 2 of 3."),
-            ("unreachable", "A majority is 2 of 3."),
-            ("partition", "A majority is 3 of 5. Nodes 3, 4 and 5 could form one if they are running."),
-            ("joint", "A majority is 2 of 3 and 2 of 3."),
-            ("no-leader", "Arrows show votes. A majority is 2 of 3."),
+            ("fine", "A majority is 2 of 3 voters."),
+            ("unreachable", "A majority is 2 of 3 voters."),
+            ("partition", "A majority is 3 of 5 voters. If nodes 3, 4 and 5 are only cut off, they may still serve clients."),
+            ("joint", "A majority is 2 of 3 and 2 of 3 voters."),
+            ("no-leader", "Arrows show votes. A majority is 2 of 3 voters."),
             ("waiting", ""),
         ):
             with self.subTest(state):
@@ -355,7 +340,7 @@ class DesignedStates(PageCase):
         self.stand_in.state = "restored"
         self.open_page()
         self.browser.click("#nodes .disclose")
-        torn = ("return [...document.querySelectorAll('#nodes .column-lag small, #nodes dd, #figure-commit')]"
+        torn = ("return [...document.querySelectorAll('#nodes dd')]"
                 ".filter((one) => /[0-9]{10}$/.test(one.textContent.replaceAll(',', ''))"
                 " && one.checkVisibility()).filter((one) => { const range = document.createRange(); range.selectNodeContents(one);"
                 " const lines = [...range.getClientRects()].map((line) => line.top); return one.scrollWidth > one.clientWidth"
@@ -370,7 +355,8 @@ class DesignedStates(PageCase):
         self.stand_in.state = "restored"
         self.open_page()
         self.browser.run("for (let at = 0; at < 40; at += 1) document.getElementById('log-wider').click()")
-        self.assertEqual("one cell is 256 entries", self.browser.text("#log-scale"))
+        shown = int(re.sub("[^0-9]", "", self.browser.text("#log-scale")))
+        self.assertTrue(4000 < shown <= 8000, f"the log has 4,001 entries, and {shown} are shown")
 
     def test_on_the_largest_screens_drawings_grow_with_the_letters(self):
         self.open_page(width=3840, height=2160)
@@ -378,7 +364,7 @@ class DesignedStates(PageCase):
         wait_for(lambda: self.browser.run("return document.querySelectorAll('.lane .cells').length") > 0, PATIENCE, "the lanes")
         self.assertGreater(self.browser.run(height, ".lane text"), 18)
         self.assertGreater(self.browser.run(height, "#time .who"), 18)
-        self.browser.click("#log-older")  # What is drawn stands still.
+        self.click_log_button("older")  # What is drawn stands still.
         wait_for(lambda: self.browser.run("return document.querySelectorAll('.lane .cells').length") > 0, PATIENCE, "the lanes")
         self.browser.run(  # The entry under the pointer is the one that is chosen.
             "const box = document.querySelector('.lane .cells').getBoundingClientRect(), [x, y] = [box.left + 4, box.top + 4];"
@@ -402,14 +388,14 @@ class DesignedStates(PageCase):
             "const done = arguments[arguments.length - 1];"
             "fetch('v1/cluster').then((answer) => answer.json()).then((picture) => {"
             " let text = ''; for (let at = 1; at <= 50; at += 1) {"
-            "  picture.nodes[0].status.commit_index = 2000000 + at; text += `event: cluster\\ndata: ${JSON.stringify(picture)}\\n\\n`; }"
+            "  picture.nodes[0].status.last_index = 2000000 + at; text += `event: cluster\\ndata: ${JSON.stringify(picture)}\\n\\n`; }"
             " const real = window.fetch; let drawings = 0;"
             " window.fetch = (path, how) => String(path).endsWith('watch') ? Promise.resolve(new Response(new ReadableStream({ start(out) {"
             "  out.enqueue(new TextEncoder().encode(text)); } }), { headers: { 'Raft-Node': '1' } })) : real(path, how);"
-            " const figure = document.getElementById('figure-commit');"
-            " new MutationObserver(() => { drawings += 1; if (figure.textContent === '2000050') {"
+            " const slider = document.getElementById('lanes-slider');"
+            " new MutationObserver(() => { drawings += 1; if (slider.ariaValueMax === '2000050') {"
             "  window.fetch = real; setTimeout(() => done(drawings), 100); } })"
-            "  .observe(figure, { childList: true, characterData: true, subtree: true });"
+            "  .observe(slider, { attributeFilter: ['aria-valuemax'] });"
             " Object.defineProperty(document, 'hidden', { value: false, configurable: true });"
             " document.dispatchEvent(new Event('visibilitychange')); })")
         self.assertEqual(1, drawings)
@@ -427,9 +413,10 @@ class DesignedStates(PageCase):
         self.stand_in.state = "silent"
         self.wait_for_state("silent")
         self.assertEqual("Node 1 is unreachable", self.browser.text("#headline"))
-        self.assertRegex(self.browser.text("#sentence"), r"^Below is its last status, [0-9]+ s old\.")
+        self.assertRegex(self.browser.text("#sentence"), r"^This page keeps reconnecting, and shows a status that is [0-9]+ s old\.")
         self.assertEqual([row["key"] for row in before], [row["key"] for row in self.rows()])
         self.assertIn("past", self.browser.run("return document.getElementById('picture').className"))
+        self.assertEqual("disconnected", self.browser.text("#pulse"))
         links = self.browser.run("return [...document.querySelectorAll('#others a')].map((link) => link.href)")
         self.assertEqual(["http://localhost:8002/#/all", "http://localhost:8003/#/all"], links)
         self.assertFalse(self.browser.run("return [...document.querySelectorAll('#time text')].some((one) => one.textContent === 'now'"
@@ -620,17 +607,16 @@ class DesignedStates(PageCase):
         self.open_page()
         self.browser.run("for (const one of document.querySelectorAll('#nodes .disclose')) one.click()")
         seen = self.browser.run_async(  # As a frame shows it, though each drawing takes long.
-            "const done = arguments[0]; const digits = (one) => Number(one.textContent);"
+            "const done = arguments[0];"
             "const cell = (row, name) => Number([...row.querySelectorAll('dt')].find((one) => one.textContent === name)?.nextSibling.textContent);"
             "document.getElementById('ring').getAttribute = () => { const end = performance.now() + 20; while (performance.now() < end); };"
             "new MutationObserver((_, seen) => { seen.disconnect(); done({"
-            " commit: digits(document.getElementById('figure-commit')),"
             " rows: [...document.querySelectorAll('#nodes .more')].map((row) => ['Committed', 'Applied', 'Last entry'].map((dt) => cell(row, dt))),"
-            " notes: [...document.querySelectorAll('.column-lag small')].map((one) => one.textContent) }); })"
-            ".observe(document.getElementById('figure-commit'), { childList: true, characterData: true, subtree: true })")
-        commit = seen["commit"]
+            " notes: [...document.querySelectorAll('.lane .committed')].map((one) => one.textContent) }); })"
+            ".observe(document.getElementById('lanes-slider'), { attributeFilter: ['aria-valuemax'] })")
+        commit = seen["rows"][1][0]
         self.assertEqual([[commit, commit, commit + 20], [commit, commit, commit + 20], [commit, commit - 5, commit + 10]], seen["rows"])
-        self.assertEqual([f"last {commit + 20:,}", f"last {commit + 20:,}", f"last {commit + 10:,}"], seen["notes"])
+        self.assertEqual([f"committed up to {commit:,}"] * 3, seen["notes"])
 
     def test_a_leader_that_does_not_know_yet_that_it_leads_or_no_longer_does_is_waited_for(self):
         for state in ("elected", "deposed"):
@@ -639,9 +625,9 @@ class DesignedStates(PageCase):
                 self.open_page(still=True)
                 self.stand_in.state = state
                 self.wait_for_pictures(3, leader=3)
-                self.assertEqual("node 1", self.browser.text("#figure-leader"))
+                self.assertEqual([1], self.leaders())
                 self.pass_time(1000)
-                wait_for(lambda: self.browser.text("#figure-leader") == "node 3", PATIENCE, "that the page waits no longer")
+                wait_for(lambda: self.leaders() != [1], PATIENCE, "that the page waits no longer")
 
     def test_a_follower_far_behind_widens_the_scale_until_it_is_in_sight(self):
         self.stand_in.state = "catching-up"
@@ -649,14 +635,14 @@ class DesignedStates(PageCase):
         wait_for(lambda: len(self.lanes()) == 6, PATIENCE, "the lanes")
         self.assertEqual("behind", self.lanes()[2]["state"])
         self.assertGreater(len(self.lanes()[2]["terms"]), 0)
-        self.assertRegex(self.browser.text("#log-scale"), "^one cell is [0-9]+ entries$")
+        self.assertRegex(self.browser.text("#log-scale"), "^showing [0-9,]+ entries$")
         self.assertEqual("gets a snapshot, 42%", self.lanes()[5]["note"])
 
     def test_scrolling_back_stays_where_it_is_until_the_end_is_followed_again(self):
         self.open_page()
-        axis = "return [...document.querySelectorAll('#lanes-axis text')].map((label) => label.textContent.replaceAll(',', ''))"
+        axis = "return [...document.querySelectorAll('#lanes-axis text')].map((label) => label.textContent.replace(/[^0-9]/g, ''))"
         self.wait_for_pictures(3)
-        self.browser.click("#log-older")
+        self.click_log_button("older")
         back = self.browser.run(axis)
         self.wait_for_pictures(4)
         self.assertEqual(back, self.browser.run(axis))
@@ -716,6 +702,7 @@ class DesignedStates(PageCase):
         command = '{"op":"put","key":"a","value":1}'
         self.stand_in.state = "silent"
         self.send("propose", command)
+        retry = self.browser.text("#console .curl code")
         self.stand_in.state = "fine"
         self.browser.click("#console button.primary")
         wait_for(lambda: self.browser.text("#console .outcome").startswith("200 OK"), PATIENCE, "the retry")
@@ -723,7 +710,8 @@ class DesignedStates(PageCase):
         first, second, third = [key for key in self.stand_in.keys][-3:]
         self.assertEqual(first, second)
         self.assertNotEqual(second, third)
-        self.assertIn(f"-H 'Idempotency-Key: {third}'", self.browser.text("#console .curl code"))
+        self.assertIn(f"-H 'Idempotency-Key: {first}'", retry)
+        self.assertNotIn("Idempotency-Key", self.browser.text("#console .curl code"))
         self.browser.take_log("browser")
 
     def test_each_action_asks_first_and_sends_what_its_curl_line_says(self):
@@ -755,7 +743,7 @@ class DesignedStates(PageCase):
     def test_the_page_of_a_removed_node_tells_who_leads_and_leads_to_the_others(self):
         self.stand_in.state = "removed"
         self.open_page()
-        self.assertEqual("node 2", self.browser.text("#figure-leader"))
+        self.assertEqual([2], self.leaders())
         self.browser.run("window.link = document.querySelector('#others a')")
         self.wait_for_pictures(3)
         self.assertTrue(self.browser.run("return link.isConnected && link.checkVisibility() && link.href === 'http://localhost:8002/#/all'"))
@@ -845,10 +833,10 @@ class DesignedStates(PageCase):
         self.open_page()
         self.wait_for_state("fine")
         self.wait_for_pictures(2)  # The first drawing after /v1/whoami adds the nodes' menus.
-        places = ("return [...document.querySelectorAll('#nodes th, #nodes td, .figures div, section')].map((cell) => {"
+        places = ("return [...document.querySelectorAll('#nodes th, #nodes td, section')].map((cell) => {"
                   " const box = cell.getBoundingClientRect(); return [box.x, box.y, box.width, box.height]; })")
-        before, commit = self.browser.run(places), self.browser.text("#figure-commit")
-        wait_for(lambda: self.browser.text("#figure-commit") != commit, PATIENCE, "a newer picture")
+        before, commit = self.browser.run(places), self.browser.text(".committed")
+        wait_for(lambda: self.browser.text(".committed") != commit, PATIENCE, "a newer picture")
         wait_for(lambda: self.browser.text("#glance-rate b") != "–", PATIENCE, "a rate")
         self.assertEqual(before, self.browser.run(places))
 
@@ -932,7 +920,8 @@ class PureParts(PageCase):
             one["why"] = "belongs to a cluster already"
         others.insert(0, {"id": 1, "url": "http://node1:8001", "why": "start this node with --replace, or bring its old data directory back"})
         told = self.call("verdict.js", "judge", picture, 1)
-        self.assertEqual(["warn", "Cannot rejoin the cluster", "Node 1: start this node with --replace, or bring its old data directory back."],
+        self.assertEqual(["warn", "This node cannot rejoin the cluster",
+                          "Node 1 reports: “start this node with --replace, or bring its old data directory back”."],
                          [told["tone"], told["headline"], told["sentence"]])
 
     def test_a_leader_that_died_has_not_handed_over(self):
@@ -968,4 +957,4 @@ class PureParts(PageCase):
 
     def test_in_joint_consensus_the_scarcer_side_decides(self):
         self.assertEqual("majority-lost", self.judge([1, 4, 5], [1, 2, 3], [1, 4, 5])["state"])
-        self.assertIn("Survives the loss of 1 voter", self.judge([1, 4, 5], [1, 2, 3], [1, 2, 3, 4, 5])["sentence"])
+        self.assertIn("survives the loss of 1 voter", self.judge([1, 4, 5], [1, 2, 3], [1, 2, 3, 4, 5])["sentence"])

@@ -10,13 +10,13 @@ from webdriver import PATIENCE, wait_for
 
 FULL = (507, "storage_full", "storage full")
 OVERLOADED = (429, "overloaded", "overloaded")
-# Judges one update a second. Returns the tone, the headline and the figures of each.
+# Judges one update a second. Returns the tone, the two lines and the rate of failures of each.
 JUDGE = """
 const [pictures, causes, done] = arguments;
 import(`${location.origin}/verdict.js`).then(({ judge, conclude }) => {
     let before = null;
     done(pictures.map((picture, at) => conclude((before = judge(picture, 1, 0, before, 1000 * at)), causes))
-        .map(({ tone, headline, figures }) => [tone, headline, figures]));
+        .map(({ tone, headline, sentence, clients }) => [tone, headline, sentence, clients?.failed]));
 }).catch((error) => done(String(error)));
 """
 NOTES = """
@@ -78,75 +78,78 @@ class Verdicts(PageCase):
         one_fails = make_picture(make_clients(100))
         one_fails["nodes"][1]["status"]["clients"] = make_clients(70, 30, 0, OVERLOADED)
         no_leader = make_clients(0, 9, 25_000, (503, "no_leader", "no leader"))
+        fine = "All 3 nodes are up\nThe cluster survives the loss of 1 voter."
+        one_more = "2 of 3 voters are reachable, so one more failure stops writes."
+        lost = "The cluster has lost its majority\n1 of 3 voters is reachable, so only stale reads work."
         for picture, tone, words in (
-            (make_picture(make_clients(100)), "fine", "3 of 3 nodes up, 300 requests/s, none failing"),
-            (make_picture(make_clients(0)), "fine", "3 of 3 nodes up, no client requests"),
-            (make_picture(make_clients(100, 0.1)), "fine", "3 of 3 nodes up, 300 requests/s, 0.3/s failing"),
-            (make_picture(None), "fine", "3 of 3 nodes up"),
-            (mixed, "fine", "3 of 3 nodes up. 2 nodes report 200 requests/s"),
-            (PICTURES["failing"](9), "bad", "Nodes are up, but all requests fail: 401, unknown token, for 40 s"),
-            (make_picture(make_clients(50, 50, 3000)), "bad", "Nodes are up, but most requests fail: 401, unknown token, for 3 s (50% of 300/s)"),
-            (one_fails, "warn", "Nodes are up, but some requests fail: 429, overloaded, for 0 s (10% of 300/s)"),
-            (PICTURES["unreachable"](9), "warn", "Node 3 is unreachable. The others serve 200 requests/s"),
-            (make_picture(make_clients(0), "unreachable"), "warn", "Node 3 is unreachable. The others are up and idle"),
-            (make_picture(make_clients(0), "lost-disk"), "warn", "Node 3 has no data, no client requests"),
+            (make_picture(make_clients(100)), "fine", fine),
+            (make_picture(make_clients(100, 0.1)), "fine", fine),
+            (make_picture(None), "fine", fine),
+            (mixed, "fine", fine),
+            (PICTURES["failing"](9), "bad",
+             "The nodes are up, but all requests fail\nRequests have been failing for 40 s with status 401 (unknown token)."),
+            (make_picture(make_clients(50, 50, 3000)), "bad",
+             "The nodes are up, but most requests fail\n50% of the requests have been failing for 3 s with status 401 (unknown token)."),
+            (one_fails, "warn",
+             "The nodes are up, but some requests fail\n10% of the requests have been failing for 0 s with status 429 (overloaded)."),
+            (PICTURES["unreachable"](9), "warn", f"Node 3 is unreachable\n{one_more}"),
             (make_picture(make_clients(0, 9, 3000), "unreachable"), "bad",
-             "Node 3 is unreachable, and all requests fail: 401, unknown token, for 3 s"),
-            (make_picture(make_clients(38), "majority-lost"), "bad", "Majority lost"),
-            (make_picture(make_clients(0, 0.5), "majority-lost"), "bad", "Majority lost. The remaining node gets 0.5 requests/s, 0.5/s failing"),
-            (make_picture(no_leader, "majority-lost"), "bad", "Majority lost, and all requests fail: 503, no leader, for 25 s"),
+             f"Node 3 is unreachable, and all requests fail\n{one_more} Requests have been failing for 3 s with status 401 (unknown token)."),
+            (make_picture(make_clients(0, 0.5), "majority-lost"), "bad", lost),
+            (make_picture(no_leader, "majority-lost"), "bad", lost),
         ):
             with self.subTest(words):
-                (found, headline, figures), = self.judge(picture)
-                self.assertEqual((tone, words), (found, headline + figures))
+                (found, headline, sentence, _), = self.judge(picture)
+                self.assertEqual((tone, words), (found, f"{headline}\n{sentence}"))
 
     def test_operations_with_a_recent_error_are_named_although_no_request_fails_now(self):
         def make_service(**ages_ms):
             return make_picture(make_clients(100), operations=[{"op": op, "errors": {"ago_ms": age}} for op, age in ages_ms.items()])
 
-        self.assertEqual([["warn", "Nodes are up, but the operation “pay” fails", ""],
-                          ["warn", "Nodes are up, but the operations “a”, “b”, “c” and 2 more fail", ""],
-                          ["fine", "3 of 3 nodes up", ", 300 requests/s, none failing"]],
-                         self.judge(make_service(pay=299_000, old=300_000), make_service(e=0, d=0, c=0, b=0, a=0), make_service(pay=300_000)))
-        for severity, headline in ("warning", "3 of 3 nodes up, with 1 warning"), ("problem", "3 of 3 nodes up, with 1 problem"):
-            self.assertEqual(headline, self.judge(make_service(pay=0), causes=[{"id": "any", "severity": severity}])[0][1])
+        verdicts = self.judge(make_service(pay=299_000, old=300_000), make_service(e=0, d=0, c=0, b=0, a=0), make_service(pay=300_000))
+        self.assertEqual([["warn", "The nodes are up, but the operation “pay” fails"],
+                          ["warn", "The nodes are up, but the operations “a”, “b”, “c” and 2 more fail"],
+                          ["fine", "All 3 nodes are up"]], [verdict[:2] for verdict in verdicts])
+        for severity in "warning", "problem":
+            headline = self.judge(make_service(pay=0), causes=[{"id": "any", "severity": severity}])[0][1]
+            self.assertEqual(f"All 3 nodes are up, with 1 {severity}", headline)
         with_dead_node = make_picture(make_clients(100), "unreachable", operations=[{"op": "pay", "errors": {"ago_ms": 0}}])
-        self.assertIn("The others serve", self.judge(with_dead_node)[0][2])
+        self.assertEqual("Node 3 is unreachable", self.judge(with_dead_node)[0][1])
 
     def test_only_ready_voters_count_whatever_the_reason(self):
         fine, one, none = make_picture(None), make_picture(None), make_picture(None, not_ready="any reason")
         one["nodes"][1]["status"]["not_ready"] = "any `reason`"
-        self.assertEqual([["bad", "No node is ready", ""], ["warn", "Node 2 is not ready", ""], ["fine", "3 of 3 nodes up", ""],
-                          ["bad", "No node is ready", ""]], self.judge(none, one, fine, make_picture(None, "unreachable", not_ready="any reason")))
+        verdicts = self.judge(none, one, fine, make_picture(None, "unreachable", not_ready="any reason"))
+        self.assertEqual([["bad", "No node is ready"], ["warn", "Node 2 is not ready"], ["fine", "All 3 nodes are up"], ["bad", "No node is ready"]],
+                         [verdict[:2] for verdict in verdicts])
         for node in one["nodes"]:
             node["status"]["clients"] = make_clients(100)
         self.enterContext(mock.patch.dict(PICTURES, fine=lambda _: one))
         self.open_page(place="#/")
-        self.wait_until_equal("2 of 3 voters ready. Node 2 reports: “any reason”.", lambda: self.browser.text("#sentence"))
+        self.wait_until_equal("2 of 3 voters are ready, and node 2 reports: “any reason”.", lambda: self.browser.text("#sentence"))
 
     def test_the_failure_rate_of_an_outage_covers_the_pauses_between_timeouts(self):
         rates = [2, 2, 2, 0, 0] * 2 + [0] * 12
         verdicts = self.judge(*(make_picture(make_clients(0, rate), "majority-lost") for rate in rates))
-        shown = [figures.rpartition(", ")[2].removesuffix("/s failing") for _, _, figures in verdicts]
-        self.assertEqual((["2.0", "2.0", "2.0", "1.6", "1.3"] * 2, ""), (shown[:10], shown[-1]))
+        shown = [round(failed, 1) for *_, failed in verdicts]
+        self.assertEqual(([2, 2, 2, 1.6, 1.3] * 2, 0), (shown[:10], shown[-1]))
         recovered = self.judge(make_picture(make_clients(0, 2), "majority-lost"), make_picture(make_clients(0)))
-        self.assertEqual(", no client requests", recovered[1][2])
+        self.assertEqual(0, recovered[1][3])
 
-    def test_the_verdict_and_the_charts_have_the_same_figures_in_each_drawing(self):
+    def test_all_charts_have_the_same_figures_in_each_drawing(self):
         clients = make_clients(100, 1)
         self.enterContext(mock.patch.dict(PICTURES, load=lambda _: make_picture(clients)))
         self.stand_in.state = "load"
         self.open_page()
-        parts = "#clients, #glance-figures div:first-child dd, #glance-rate b, #chart-rate b"
+        parts = "#glance-rate b, #chart-rate b"
         self.browser.run("const read = () => [...document.querySelectorAll(arguments[0])].map((one) => one.textContent);"
                          "new MutationObserver(() => (window.figures = read()))"
-                         ".observe(document.getElementById('clients'), { childList: true })", parts)
+                         ".observe(document.querySelector('#glance-rate b'), { childList: true })", parts)
         for served, failed in ((200, 2), (7, 1), (150, 3)):
             clients.update(make_clients(served, failed))
             rates = [f"{3 * served}/s", f"{3 * failed}.0/s"]
-            verdict = f", {3 * (served + failed)} requests/s, {rates[1]} failing"
-            self.wait_for_words("#clients", verdict)
-            self.assertEqual([verdict, rates[0], f"{rates[1]} failed", *rates, *rates], self.browser.run("return window.figures"))
+            self.wait_for_words("#glance-rate b", rates[0])
+            self.assertEqual([*rates, *rates], self.browser.run("return window.figures"))
 
     def test_an_outage_from_before_the_page_was_opened_has_a_duration(self):
         silent = {"age_ms": 200_000, "kind": "silent", "term": 3, "subject": 3}
@@ -159,7 +162,7 @@ class Verdicts(PageCase):
         ):
             with self.subTest(name), mock.patch("stand_in.make_events", lambda node: change(make_events(node))):
                 self.open_page(place="#/", still=True)
-                self.wait_for_words("h1", f"Majority lost for {since}")
+                self.wait_for_words("#sentence", f"Writes stopped {since} ago")
                 self.assertEqual(["unreachablefor over 9 s", f"unreachablefor over {third}"], [row["Role"] for row in self.rows()[1:]])
 
     def test_the_time_without_a_ready_node_includes_the_election(self) -> None:
@@ -171,7 +174,7 @@ class Verdicts(PageCase):
         self.wait_for_state("no-leader")
         self.pass_time(3000)
         self.stand_in.state = "unready"
-        self.wait_for_words("h1", "No node is ready for over 3 s")
+        self.wait_for_words("#sentence", "This began over 3 s ago: 0 of 3 voters are ready")
 
     def test_silent_nodes_keep_their_durations_when_the_leader_is_lost(self):
         self.stand_in.state = "unheard"
@@ -180,7 +183,7 @@ class Verdicts(PageCase):
         self.stand_in.state = "majority-lost"
         self.wait_for_state("majority-lost")
         self.pass_time(3000)
-        self.wait_for_words("h1", "Majority lost for 3 s")
+        self.wait_for_words("#sentence", "Writes stopped 3 s ago")
         self.assertEqual(["3 s", "over 51 s"], [row["Role"].partition("for ")[2] for row in self.rows()[1:]])
 
     def test_a_node_that_only_the_leader_reaches_has_a_growing_silence(self):
@@ -202,11 +205,13 @@ class Verdicts(PageCase):
         self.pass_time(120_000)
         self.stand_in.state = "unreachable"
         self.set_hidden(False)
-        self.wait_for_words("#glance-rate", "The chart omits node 3.")
+        self.wait_for_words("#glance-gaps", "The charts omit the requests to node 3.")
+        self.assertEqual(1, self.browser.text("#glance").count("omit"))
 
     def test_the_charts_fill_the_window_and_have_clock_times_and_the_changes_of_leader(self):
+        self.stand_in.samples = 300
         self.open_page(place="#/", height=800)
-        self.wait_for_words("#glance-rate", "node 1 leads")
+        self.wait_for_words("#glance-rate", "node 1 elected")
         self.assertRegex(self.browser.text("#glance-rate svg"), r"(\d\d:\d\d:\d\d){2}now")
         bottom = "return document.querySelector('footer').getBoundingClientRect().bottom"
         wait_for(lambda: 750 < self.browser.run(bottom) <= 800, PATIENCE, "the page ends with the window")
@@ -225,8 +230,8 @@ class Verdicts(PageCase):
         self.assertEqual(["banner"], self.browser.run(shown))
 
     def test_most_is_not_shown_with_a_share_below_half(self):
-        *_, (_, headline, figures) = self.judge(*(make_picture(make_clients(100 - failed, failed, 9000)) for failed in (80, 10)))
-        self.assertEqual("Nodes are up, but most requests fail: 401, unknown token, for 9 s", headline + figures)
+        *_, (_, _, sentence, _) = self.judge(*(make_picture(make_clients(100 - failed, failed, 9000)) for failed in (80, 10)))
+        self.assertEqual("Requests have been failing for 9 s with status 401 (unknown token).", sentence)
 
     def test_a_share_or_a_quota_that_wavers_changes_the_headline_once(self):
         def share(*percents):
@@ -237,17 +242,17 @@ class Verdicts(PageCase):
 
         rejected, served = make_clients(18, 82, 9000, FULL), make_clients(100)
         for pictures, headlines in (
-            (share(49, 51, 49, 52, 48, 51, 49), ["Nodes are up, but some requests fail", "Nodes are up, but most requests fail"]),
-            (share(100, 97, 100, 96, 100, 100), ["Nodes are up, but all requests fail", "Nodes are up, but most requests fail"]),
-            (share(80, *[10] * 5), ["Nodes are up, but most requests fail", "Nodes are up, but some requests fail"]),
-            ([quota(at % 3 == 0, served) for at in range(9)], ["Storage full"]),
-            ([quota(at % 8 == 0, rejected) for at in range(12)], ["Storage full, and most requests fail"]),
-            ([quota(at == 0, served) for at in range(6)], ["Storage full", "3 of 3 nodes up"]),
+            (share(49, 51, 49, 52, 48, 51, 49), ["The nodes are up, but some requests fail", "The nodes are up, but most requests fail"]),
+            (share(100, 97, 100, 96, 100, 100), ["The nodes are up, but all requests fail", "The nodes are up, but most requests fail"]),
+            (share(80, *[10] * 5), ["The nodes are up, but most requests fail", "The nodes are up, but some requests fail"]),
+            ([quota(at % 3 == 0, served) for at in range(9)], ["The storage is full"]),
+            ([quota(at % 8 == 0, rejected) for at in range(12)], ["The storage is full, and most requests fail"]),
+            ([quota(at == 0, served) for at in range(6)], ["The storage is full", "All 3 nodes are up"]),
         ):
             with self.subTest(headlines):
-                self.assertEqual(headlines, list_changes([headline for _, headline, _ in self.judge(*pictures)]))
+                self.assertEqual(headlines, list_changes([headline for _, headline, *_ in self.judge(*pictures)]))
 
-    def test_figures_change_outside_the_live_region_and_the_verdict_stays_one_line(self):
+    def test_figures_change_outside_the_live_region_and_the_banner_keeps_two_lines(self):
         clients = make_clients(18, 82, 9000, FULL)
         state = {"bytes": 1 << 20, "max_bytes": 1 << 20, "full": True}
         with mock.patch.dict(PICTURES, full=lambda _: make_picture(clients, state=state)):
@@ -255,13 +260,13 @@ class Verdicts(PageCase):
             self.open_page(place="#/", height=720)
             self.record_headlines()
             clients.update(make_clients(9, 91, 10_000, FULL))
-            self.wait_for_words("h1", "Storage full, and most requests fail: 507, storage full, for 10 s (91% of 300/s)")
+            self.wait_for_words("#sentence", "91% of the requests have been failing for 10 s with status 507 (storage full).")
             self.assertEqual(1, len(self.browser.run("return window.headlines")))
-            self.assertIsNone(self.browser.run("return document.getElementById('clients').closest('[aria-live]')"))
+            self.assertIsNone(self.browser.run("return document.getElementById('sentence').closest('[aria-live]')"))
             for name, state_name in (("full", "full"), ("failing", "failing"), ("unreachable", "unreachable"), ("partition", "majority-lost")):
                 self.stand_in.state = name
                 self.wait_for_state(state_name)
-                self.assertLessEqual(self.browser.run("return document.getElementById('banner').offsetHeight"), 56, name)
+                self.assertLessEqual(self.browser.run("return document.getElementById('banner').offsetHeight"), 68, name)
 
     def test_nodes_of_an_earlier_release_get_no_claim_about_their_clients(self):
         def make_old(state, make=self.stand_in.picture):
@@ -274,7 +279,7 @@ class Verdicts(PageCase):
         self.open_page(place="#/")
         self.wait_for_state("fine")
         self.wait_for_words("#glance-latency b", "3.10 ms")
-        self.assertEqual(["3 of 3 nodes up", "–"], [self.browser.text(part) for part in ("h1", "#glance-rate b")])
+        self.assertEqual(["All 3 nodes are up", "–"], [self.browser.text(part) for part in ("h1", "#glance-rate b")])
         self.assert_quiet_console()
 
     def test_the_captions_of_the_strip_keep_apart_and_its_charts_line_up(self):
@@ -296,7 +301,7 @@ class Verdicts(PageCase):
     def test_failures_are_listed_by_code_on_a_click(self):
         self.stand_in.state = "failing"
         self.open_page(place="#/", width=390)
-        self.wait_for_words("#glance-figures", "/s failed")
+        self.wait_for_words("#glance-rate button", "300/s")
         self.browser.click("#glance-rate button")
         self.assertEqual([["401, unknown token", "300/s", "12,000"]],
                          [[row[label] for label in ("Response", "Now", "Total")] for row in self.rows("failures")])
@@ -347,7 +352,7 @@ class Advice(PageCase):
             self.stand_in.state = "backups"
             self.open_page(place="#/")
             self.wait_for_words("#backup", "not set up")
-            self.wait_for_words('#banner[data-tone="fine"]', "nodes up")
+            self.wait_for_words('#banner[data-tone="fine"]', "nodes are up")
             status["backup"] = {"index": 0, "time": 0}
             self.wait_for_words("#backup", "none known")
             status["backup"] = {"index": 7, "time": 1_800_000_000 - 13 * 3600 - 70}
@@ -395,7 +400,7 @@ class Advice(PageCase):
         with mock.patch.dict(PICTURES, hit=lambda _: make_picture(make_clients(100), limits=limits)):
             self.stand_in.state = "hit"
             self.pass_time(3000)
-            wait_for(lambda: self.browser.text("#headline") == "3 of 3 nodes up, with 1 warning", PATIENCE, "the warning")
+            wait_for(lambda: self.browser.text("#headline") == "All 3 nodes are up, with 1 warning", PATIENCE, "the warning")
 
 
 class CurrentValues(PageCase):
