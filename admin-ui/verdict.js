@@ -51,7 +51,8 @@ function addClients(verdict, causes, isBarred) {
     if (["majority-lost", "no-leader"].includes(state)) return { ...verdict, tone }; // The failures follow from these.
     const failing = `${clients.amount} requests fail`;
     if (state === "fine") return { ...verdict, tone, state: "failing", headline: `The nodes are up, but ${failing}`, sentence: describeFailures(clients) };
-    return { ...verdict, tone, headline: `${headline}, and ${failing}`, sentence: `${sentence} ${describeFailures(clients)}` };
+    const isExplained = state === "full" && clients.cause.status === 507;
+    return { ...verdict, tone, headline: `${headline}, and ${failing}`, sentence: isExplained ? sentence : `${sentence} ${describeFailures(clients)}` };
 }
 
 function addCauses(verdict, causes, isBarred) {

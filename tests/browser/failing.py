@@ -287,7 +287,8 @@ class FailingClients(PageCase):
     def test_a_quota_that_expiring_keys_free_again_and_again_does_not_flicker(self):
         self.start(3, "--max-state-bytes", "1MiB")
         with self.sending("PUT", "/v1/kv/key-{}?ttl=1s", b"1" * 100_000):
-            self.assert_failing("507, storage full", f"^The storage is full, and {MOST_FAIL}")
+            self.wait_for_verdict(f"^The storage is full, and {MOST_FAIL}")
+            self.assertRegex(self.run_doctor()[1], f"{MOST_FAIL}: 507, storage full")
             self.wait_for_causes("Delete data, or raise the quota.*")
             self.browser.click(".cause summary")
             self.browser.run("window.cause = document.querySelector('.cause')")

@@ -259,8 +259,8 @@ class Verdicts(PageCase):
             self.stand_in.state = "full"
             self.open_page(place="#/", height=720)
             self.record_headlines()
-            clients.update(make_clients(9, 91, 10_000, FULL))
-            self.wait_for_words("#sentence", "91% of the requests have been failing for 10 s with status 507 (storage full).")
+            state["bytes"] = 2 << 20
+            self.wait_for_words("#sentence", "2.0 MiB of the 1.0 MiB quota are used")
             self.assertEqual(1, len(self.browser.run("return window.headlines")))
             self.assertIsNone(self.browser.run("return document.getElementById('sentence').closest('[aria-live]')"))
             for name, state_name in (("full", "full"), ("failing", "failing"), ("unreachable", "unreachable"), ("partition", "majority-lost")):
