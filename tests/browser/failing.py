@@ -89,7 +89,8 @@ class FailingClients(PageCase):
 
     def wait_for_rates(self, pattern):
         """Waits for the rates of served and of failed requests."""
-        rates = lambda: self.browser.run("return [...document.querySelectorAll('#glance-rate b')].map((one) => one.textContent).join(' ')")  # noqa: E731
+        script = "return [...document.querySelectorAll('#glance-rate b')].map((one) => one.textContent).join(' ')"
+        rates = lambda: self.browser.run(script)  # noqa: E731
         wait_for(lambda: re.fullmatch(pattern, rates()), PATIENCE, lambda: f"{pattern}, not {rates()!r}")
 
     def wait_for_causes(self, pattern):

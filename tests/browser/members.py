@@ -45,7 +45,8 @@ class Nodes(PageCase):
 
     def test_actions_that_need_a_majority_are_disabled_and_state_the_reason(self) -> None:
         controls = "#operate .primary, #console-send, #motion-start, #data [name=new], #data [name=import]"
-        list_disabled = lambda: self.browser.run("return [...document.querySelectorAll(arguments[0])].map((one) => one.disabled)", controls)  # noqa: E731
+        script = "return [...document.querySelectorAll(arguments[0])].map((one) => one.disabled)"
+        list_disabled = lambda: self.browser.run(script, controls)  # noqa: E731
         self.stand_in.state = "majority-lost"
         self.open_page()
         self.wait_until_equal([True] * 5, list_disabled)
