@@ -148,8 +148,9 @@ class FailingClients(PageCase):
         values = "return [...document.querySelectorAll('.piece .cell-value')].map((one) => one.textContent)"
         self.wait_until_equal(["5", '"5"', r'"\"5\""'], lambda: self.browser.run(values))
         self.assertEqual(0, self.run_raftctl("snapshot", "save", self.cluster.folder / "backup")[0])
-        self.wait_for_rates(IDLE)
         self.keep_pictures("data")
+        self.browser.click("#places a")
+        self.wait_for_rates(IDLE)
         status = self.cluster.ask(1, "/v1/status")
         self.assertEqual((3, 0, 0), (status["clients"]["served"], status["clients"]["failed"], status["sample"]["reads"]))
         with self.sending(*PUT):
