@@ -3,8 +3,32 @@
 #include "server/members/urls.h"
 #include "server/replies/findings.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 /* Each dead node costs the one that is asked some seconds. */
-enum { ASK_MS = 10000 };
+enum { ASK_MS = 10000, STATUS_MS = 1000 };
+
+static long parse_port(const char *url) {
+    const char *colon = strrchr(url, ':');
+    return colon != NULL ? strtol(colon + 1, NULL, 10) : 0;
+}
+
+/* Returns true if clients know the node at this loopback URL by another loopback port, as with a container's published
+ * port. To them, the URL may be another node's. Invalidates the client's last response. */
+static bool is_port_mapped(const struct ctl *ctl, const char *url) {
+    if (!url_is_loopback(url)) {
+        return false;
+    }
+    const struct raftclient_request request = {
+        .size = sizeof request, .method = "GET", .path = "/v1/status", .node_url = url, .attempt_ms = STATUS_MS};
+    const struct raftclient_answer *answer = raftclient_call(ctl->client, &request);
+    cJSON *status = answer->status == 200 ? response_json_parse(answer->body, answer->body_size) : NULL;
+    const char *client_url = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(status, "client_url"));
+    const bool is_mapped = client_url != NULL && url_is_loopback(client_url) && parse_port(client_url) != parse_port(url);
+    cJSON_Delete(status);
+    return is_mapped;
+}
 
 int doctor_run(struct ctl *ctl) {
     struct raftclient_request request = {
@@ -21,18 +45,21 @@ int doctor_run(struct ctl *ctl) {
     if (code != CTL_DONE) {
         return code;
     }
+    char node_url[RAFTCLIENT_URL_MAX + 1];
+    snprintf(node_url, sizeof node_url, "%s", answer->node_url);
     cJSON *value = response_json_parse(answer->body, answer->body_size);
     if (!ctl->options->json) {
-        /* In a container, a loopback address is not the one at which the reader knows this node. */
-        const bool has_url = !url_is_loopback(answer->node_url);
-        printf("as seen from node %s%s%s:\n", response_json_label(value, answer->node).text, has_url ? ", " : "",
-               has_url ? answer->node_url : "");
+        printf("as seen from node %s", response_json_label(value, answer->node).text);
+        if (!is_port_mapped(ctl, node_url)) {
+            printf(", %s", node_url);
+        }
+        printf(":\n");
     }
     bool shown = findings_show(value, findings_choose_form(stdout, ctl->options->evidence),
                                ctl->options->json ? NULL : stdout, &healthy);
     cJSON_Delete(value);
     if (!shown) {
-        return ctl_fail("the answer of %s is not a diagnosis", answer->node_url);
+        return ctl_fail("the answer of %s is not a diagnosis", node_url);
     }
     if (ctl->options->json && !ctl_line(answer->body, answer->body_size)) {
         return CTL_FAILED;

@@ -201,7 +201,7 @@ class UnderCompose(AdviceCase):
 
     def test_a_warning_shows_its_command_and_the_folder_is_named_only_with_one(self):
         resize = "server/package/resize.sh 5"
-        self.open_with([{**make_problem([make_step(resize, "add a voter")], "even_voters"), "severity": "warning"}], compose={})
+        self.open_with([{**make_problem([make_step(resize, remark="add a voter")], "even_voters"), "severity": "warning"}], compose={})
         self.assertRegex(self.browser.run(VISIBLE_TEXT, "#doctor"), f"(?s){resize}.*Run the commands")
         self.assertEqual(resize, self.copy(".cure"))
         self.open_with([{**make_problem([{"words": "wait"}, make_step(resize, "then")], "even_voters"), "severity": "warning"}], compose={})

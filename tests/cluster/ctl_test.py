@@ -33,6 +33,11 @@ class CtlTest(ClusterTest):
         heading, *rows = [re.split(r" {2,}", line) for line in table.splitlines()]
         return [dict(zip(heading, row)) for row in rows]
 
+    def test_doctor_omits_a_loopback_address_that_clients_know_by_another_port(self) -> None:
+        self.begin(1, extra=["--client-url", f"http://localhost:{free_ports(1)[0]}"])
+        done = subprocess.run([RAFTCTL, "--endpoints", self.endpoints, "doctor"], capture_output=True, text=True, check=False)
+        self.assertEqual("as seen from node 1:", done.stdout.partition("\n")[0])
+
     def test_propose_query_and_watch(self):
         cluster = self.begin()
         first = self.json("propose", put("a", 1))
@@ -136,7 +141,7 @@ class CtlTest(ClusterTest):
         self.assertEqual(code, FAILED)
         self.assertIn(dead.number, [finding["node"] for finding in said["findings"]])
         text, _ = ctl("doctor", endpoints=self.endpoints, code=FAILED)
-        self.assertRegex(text, r"^as seen from node \d:\n", "a loopback address may be another node's outside a container")
+        self.assertRegex(text, r"^as seen from node \d, http://127\.0\.0\.1:\d+:\n")
         self.assertIn(f"PROBLEM  node {dead.number} does not respond\n         evidence: ", text)
         self.assertIn("         do:       ", text)
         self.assertIn("2 of 3 nodes can be reached", self.ctl("status"))

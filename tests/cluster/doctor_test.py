@@ -125,7 +125,7 @@ class Doctor(ClusterTest):
         self.addCleanup(stranger.kill)
         wait_for(stranger.ready, "the stranger is ready")
         other = self.expect(leader, ("other_cluster", patient.number))["other_cluster", patient.number]
-        self.assertIn("answers as node 9 of cluster", other["evidence"])
+        self.assertIn("responds as node 9 of cluster", other["evidence"])
         self.expect(stranger, ("one_voter", None))
 
     def test_a_terminal_gets_the_evidence_on_request(self):
@@ -187,7 +187,7 @@ class Doctor(ClusterTest):
         shutil.rmtree(second.directory)  # With half of the voters nobody is replaced.
         second.start()
         found = self.expect(first, ("no_leader", None), ("lost_disk", 2))
-        self.assertIn("1 of 2 voters answer", found["no_leader", None]["evidence"])
+        self.assertIn("1 of 2 voters respond", found["no_leader", None]["evidence"])
         self.assertIn("raftd recover", found["no_leader", None]["command"])
         self.assertIn("bring its old data directory back", found["lost_disk", 2]["command"])
 

@@ -46,7 +46,7 @@ class NamesTest(KubeadmTest):
         self.assertRegex(self.ctl(first, "status"), r"^node cp[23] leads")
         self.assertRegex(self.ctl(first, "failover"), r"^node cp4 fell silent.*; node cp[23] led(.*\n)+.* cp[23] +leads")
         doctor = self.ctl(first, "doctor", code=1)
-        self.assertIn("as seen from node cp2:", doctor)
+        self.assertIn("as seen from node cp2,", doctor)
         self.assertIn("node cp4 does not respond", doctor)
         self.assertNotRegex(doctor, r"systemctl|docker|node \d")
         wait_for(lambda: f"node cp4 ({third.peer_url}) does not respond" in first.log() + second.log(), "the log names the member")

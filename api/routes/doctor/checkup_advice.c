@@ -184,8 +184,13 @@ void checkup_advise(struct checkup_finding *found, struct service_command comman
 
 void checkup_advise_step(const struct checkup *checkup, struct checkup_finding *found, const char *words,
                          struct service_command command) {
-    found->step_count = 0;
-    checkup_add_step(found, checkup_is_under_compose(checkup) ? STEP_WORDS_LAST : STEP_PLAIN, command, "%s", words);
+    if (checkup_is_under_compose(checkup)) {
+        checkup_advise(found, command);
+        checkup_remark(found, "%s", words);
+    } else {
+        found->step_count = 0;
+        checkup_add_step(found, STEP_PLAIN, command, "%s", words);
+    }
 }
 
 void checkup_advise_there(const struct checkup *checkup, struct checkup_finding *found, enum service_action action) {

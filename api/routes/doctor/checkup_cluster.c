@@ -91,7 +91,14 @@ static bool advise_start_of_stopped_voters(const struct checkup *checkup, const 
         return false;
     }
     char words[CHECKUP_TEXT_SIZE];
-    checkup_say(words, "start %zu of the stopped voters (%s)", MIN(voters->majority - voters->here, stopped), names);
+    const size_t needed = voters->majority - voters->here;
+    if (needed >= stopped) {
+        checkup_say(words, "start %s", names);
+    } else if (needed == 1) {
+        checkup_say(words, "start one of the stopped voters (%s)", names);
+    } else {
+        checkup_say(words, "start at least %zu of the stopped voters (%s)", needed, names);
+    }
     checkup_say(found->problem, "too few voters are running, so nothing can be written");
     if (checkup_is_under_compose(checkup)) { /* If their volumes are lost, the next finding has the recovery. */
         checkup_advise(found, checkup_start_command(checkup, ids, stopped));
@@ -178,7 +185,7 @@ static void look_at_leader(const struct checkup *checkup, struct checkup_finding
     struct checkup_finding *found = checkup_add(findings, &finding_no_leader, 0);
     checkup_say(found->problem, "there is no leader, so nothing can be written");
     snprintf(found->evidence, sizeof found->evidence,
-             "node %s knows no leader in term %" PRIu64 "; %zu of %zu voters answer it",
+             "node %s knows no leader in term %" PRIu64 "; %zu of %zu voters respond to it",
              checkup_label(checkup, checkup->self).text, checkup->term, voters.here, voters.all);
     if (voters.refusing > 0) { /* They may have a leader. */
         checkup_say(found->problem, "node %s knows no leader, so nothing can be written there",

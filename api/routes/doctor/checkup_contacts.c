@@ -153,12 +153,12 @@ static void tell_stranger(const struct checkup *checkup, const struct checkup_no
     if (checkup_find(checkup, node->said_id) != NULL && strcmp(node->cluster_id, checkup->cluster_id) == 0) {
         checkup_say(found->problem, "node %s came back as node %s, or lost its address to it", node->label.text,
                     checkup_label(checkup, node->said_id).text);
-        checkup_say(found->evidence, "%s answers as node %s, which is a member too", node->url,
+        checkup_say(found->evidence, "%s responds as node %s, which is a member too", node->url,
                     checkup_label(checkup, node->said_id).text);
         checkup_advise_text(found, "start node %s with its own data directory", node->label.text);
     } else {
         checkup_say(found->problem, "another node responds at the address of node %s", node->label.text);
-        checkup_say(found->evidence, "%s answers as node %s of cluster %s; this is cluster %s", node->url,
+        checkup_say(found->evidence, "%s responds as node %s of cluster %s; this is cluster %s", node->url,
                     checkup_label(checkup, node->said_id).text, node->cluster_id[0] != '\0' ? node->cluster_id : "(none)",
                     checkup->cluster_id);
         checkup_advise_text(found, "correct the host name or port of %s, or the %s there", node->url,

@@ -300,7 +300,7 @@ START_TEST(nobody_who_leads_is_a_problem_with_its_reason) {
     judge();
     ck_assert_uint_eq(findings->count, 3);
     ck_assert_str_eq(findings->list[0].code, "no_leader");
-    says(findings->list[0].evidence, "1 of 3 voters answer");
+    says(findings->list[0].evidence, "1 of 3 voters respond");
     says(findings->list[0].problem, "perhaps it is cut off");
     ck_assert_ptr_eq(strstr(findings->list[0].command, "raftd doctor http://node2.test:8001 "), findings->list[0].command);
     says(findings->list[0].command, "start 1 more");
@@ -311,7 +311,7 @@ START_TEST(nobody_who_leads_is_a_problem_with_its_reason) {
     strcpy(checkup->nodes[2].why, "connection refused");
     checkup->nodes[2].failure = PEERS_REFUSED;
     judge();
-    says(findings->list[0].command, "start 1 of the stopped voters (node 2, node 3): systemctl start raftd");
+    says(findings->list[0].command, "start one of the stopped voters (node 2, node 3): systemctl start raftd");
     ck_assert_ptr_null(strstr(findings->list[0].command, "recover"));
     const struct event events[] = {{.kind = EVENT_STARTED}, {.kind = EVENT_NO_LEADER, .at_ms = 900000}};
     checkup_take_events(checkup, events, 2, 900000 + CHECKUP_LOST_MS - 1);
@@ -481,7 +481,7 @@ START_TEST(somebody_else_at_a_members_address_is_told_and_not_judged) {
     says(found("other_cluster", CHECKUP_PROBLEM, 2)->evidence, "ffffffffffffffffffffffffffffffff");
     given_a_healthy_cluster();
     checkup->nodes[1].said_id = 7;
-    says(found("other_cluster", CHECKUP_PROBLEM, 2)->evidence, "answers as node 7");
+    says(found("other_cluster", CHECKUP_PROBLEM, 2)->evidence, "responds as node 7");
     says(findings->list[0].command, "or the --id of the node there");
     checkup->nodes[1].said_id = 3; /* As identical nodes do that lose a disk. */
     says(found("other_cluster", CHECKUP_PROBLEM, 2)->problem, "node 2 came back as node 3");
@@ -673,7 +673,7 @@ START_TEST(who_refuses_is_no_voter_to_be_started) {
     judge();
     ck_assert_uint_eq(findings->count, 3);
     says(findings->list[0].problem, "node 1 knows no leader");
-    says(findings->list[0].evidence, "1 of 3 voters answer it; 2 are running, but");
+    says(findings->list[0].evidence, "1 of 3 voters respond to it; 2 are running, but");
     says(findings->list[0].command, "fix the rejected tokens or certificates");
     ck_assert_str_eq(findings->list[1].code, "refused");
     ck_assert_str_eq(findings->list[2].code, "refused");
@@ -763,11 +763,11 @@ static void disks_are_lost(size_t lost, size_t silent) {
 
 START_TEST(who_has_lost_its_disk_is_no_voter_that_answers) {
     disks_are_lost(1, 1);
-    says(findings->list[0].evidence, "1 of 3 voters answer");
+    says(findings->list[0].evidence, "1 of 3 voters respond");
     says(findings->list[0].command, "start 1 more of the voters with their data");
     says(finding_of("lost_disk")->command, "bring its old data directory back");
     disks_are_lost(2, 0);
-    says(findings->list[0].evidence, "1 of 3 voters answer");
+    says(findings->list[0].evidence, "1 of 3 voters respond");
     says(findings->list[0].command, "only if they are lost for good: raftd recover");
     disks_are_lost(1, 0);
     says(findings->list[0].command, "/readyz");
