@@ -123,11 +123,11 @@ export const actions = {
         follows: true,
     },
     snapshot: {
-        verb: "Take snapshot",
+        verb: "Compact log",
         isPossible: ({ isUp }) => isUp,
-        title: ({ id }) => `Take a snapshot on node ${id}?`,
+        title: ({ id }) => `Compact the log of node ${id}?`,
         words: () =>
-            "The node writes its state to disk and compacts its log. " +
+            "The node writes a snapshot to its own disk and compacts its log. " +
             "It keeps serving; a watch can no longer start at a compacted entry.",
         request: ({ id, isSelf }) => ({
             method: "POST",

@@ -264,7 +264,7 @@ class Page {
         for (const button of document.querySelectorAll("[data-writes]")) setAttribute(button, "disabled", isDisabled ? "" : null);
         setAttribute(element("add-node"), "href", isDisabled ? null : "#/operate");
         setAttribute(element("add-node"), "aria-disabled", isDisabled);
-        say("add-node", isDisabled ? "Add a node: no majority" : "Add a node");
+        say("add-node", isDisabled ? "Adding needs a majority" : "Add a node");
         this.console.disableCommands(isDisabled);
     }
 

@@ -103,7 +103,7 @@ export class DoctorPanel {
         });
         element("finding-links").hidden = serious.length === 0;
         this.hints.hidden = causes.length === serious.length;
-        setText(this.hints, plural(causes.length - serious.length, "hint"));
+        setText(this.hints, `${shown === causes ? "Hide" : "Show"} ${plural(causes.length - serious.length, "hint")}`);
         element("doctor").hidden = !isAlarm && shown.length === 0;
         if (this.findings) this.reveal(this.wanted);
     }

@@ -14,8 +14,19 @@ export function make(tag, attributes = {}, ...children) {
     return made;
 }
 
+// Returns the parts of a sentence, such that no line ends inside "node 3" or "5 s".
+export function bindNumbers(text) {
+    const parts = text.split(/\b((?:[Nn]odes?|term) \d{1,4}|\d{1,4} (?:ms|s|min|h))\b/);
+    return parts.map((part, at) => (at % 2 ? make("span", { class: "unbroken" }, part) : part));
+}
+
+function setSentence(target, text) {
+    if (target.textContent !== text) target.replaceChildren(...bindNumbers(text));
+}
+
 // Commands, and what somebody wrote, are shown as they are; elsewhere a long id is a name.
 export function setText(target, text) {
+    if (target.matches("p, h1, #recent-words")) return setSentence(target, withNames(text));
     if (target.tagName !== "CODE") return setPlain(target, target.tagName === "PRE" ? text : withNames(text));
     // Each flag gets a box, so that no line ends inside it.
     const parts = text.length < 2000 ? text.split(/(?<= )(-\S+)/) : [text];

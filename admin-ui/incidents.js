@@ -31,7 +31,7 @@ export function findFailingOperations(nodes) {
 function describeFailure(names) {
     const shown = names.slice(0, namesShown).map((name) => `“${name}”`);
     if (names.length > namesShown) shown.push(`${names.length - namesShown} more`);
-    return names.length === 1 ? `operation ${shown[0]} fails` : `operations ${listWords(shown)} fail`;
+    return names.length === 1 ? `operation ${shown[0]} has failed` : `operations ${listWords(shown)} have failed`;
 }
 
 /**

@@ -62,8 +62,10 @@ export class LogLanes {
         this.drawAxis();
         this.tellSlider();
         setAttribute(element("log-follow"), "aria-pressed", this.view === null);
-        const { each } = window;
-        say("log-scale", each === 1 ? "one cell is one entry" : `showing ${number(each * this.cells())} entries`);
+        const { each, low } = window;
+        const [isNewest, count] = [this.view === null && low > 0, number(each * this.cells())];
+        if (each === 1) say("log-scale", `${isNewest ? "the newest entries" : "entries"}, one in each cell`);
+        else say("log-scale", `${isNewest ? "the newest" : "showing"} ${count} entries`);
     }
 
     // Keeps the wider scale for a while, because the lag jumps under load.
@@ -188,15 +190,13 @@ export class LogLanes {
 
     words(found) {
         const shapes = [];
-        let [term, hasLabel] = [0, false];
+        let term = 0;
         for (const piece of found) {
             const x = this.x(piece.from - 1);
             const space = this.x(found.findLast((one) => one.term === piece.term).to) - x;
-            // After one full label, the number is enough for a short term.
-            const words = [`term ${number(piece.term)}`, hasLabel && number(piece.term)].find((one) => one && space > letterPx * one.length + 2);
+            const words = `term ${number(piece.term)}`;
             if (piece.term !== term && term !== 0) shapes.push(rect("turn", x - 1, lane.top - 2, 2, lane.cell + 4));
-            if (piece.term !== term && words) shapes.push(label("in", x + 3, lane.text, words));
-            hasLabel ||= Boolean(words);
+            if (piece.term !== term && space > letterPx * words.length + 2) shapes.push(label("in", x + 3, lane.text, words));
             term = piece.term;
         }
         return shapes;
@@ -208,8 +208,8 @@ export class LogLanes {
         const shapes = [];
         const seen = (index) => index >= low && index <= high && index > 0;
         const [held, end] = [this.x(status.last_index), this.x(this.last())];
-        if (end - held > 3) shapes.push(path("missing", `M${held + (end - held > 60 ? 54 : 2)} ${top + cell / 2}H${end}`));
-        if (end - held > 60) shapes.push(label("remark", held + 6, lane.text, "missing"));
+        if (end - held > 3) shapes.push(path("missing", `M${held + (end - held > 70 ? 64 : 2)} ${top + cell / 2}H${end}`));
+        if (end - held > 70) shapes.push(label("remark", held + 6, lane.text, node.reachable ? "missing" : "unknown"));
         if (seen(status.commit_index)) {
             const x = this.x(status.commit_index);
             const words = `committed up to ${number(status.commit_index)}`;

@@ -41,6 +41,6 @@ export function majorityWords(configuration, nodes) {
     if (configuration === null) return "";
     const lists = listsOf(configuration);
     const away = nodes.filter((node) => !canVote(node) && lists.flat().includes(node.id)).map((node) => node.id);
-    const count = lists.map((list) => `${needed(list)} of ${list.length}`).join(" and ");
-    return `A majority is ${count} ${lists.flat().length === 1 ? "voter" : "voters"}.${countSpare(configuration, away) >= 0 ? ` If ${nameNodes(away, "node")} are only cut off, they may still serve clients.` : ""}`;
+    const count = lists.length > 1 ? `${needed(lists[0])} new and ${needed(lists[1])} old` : needed(lists[0]);
+    return `A majority needs ${count} ${lists.flat().length === 1 ? "voter" : "voters"}.${countSpare(configuration, away) >= 0 ? ` If ${nameNodes(away, "node")} are only cut off, they may still serve clients.` : ""}`;
 }

@@ -9,8 +9,8 @@ const uncertainMs = 1200;
 const startMs = 2000;
 // After a longer pause between updates, as in a hidden tab, a node may have been ready in between.
 const pauseMs = 5000;
-// Stopping all nodes takes at most this long. Docker waits 10 s for each.
-const togetherMs = 30000;
+// Restarting all nodes takes at most this long. Docker waits up to 10 s for each to stop.
+const briefMs = 60000;
 
 /**
  * `downtimes` has a list for each node's ID. A moment is judged by the voters that the last node to stop knew.
@@ -36,17 +36,16 @@ export function findOutages(downtimes) {
 }
 
 /**
- * Returns true if all voters stopped together, which is taken for a restart: nodes do not record why they stopped.
- * `voters` are those whose downtimes are known.
+ * Returns true if all voters are known to have been down at once, and only briefly. That may have been a restart or a
+ * crash: nodes do not record why they stopped.
  * @param {Outage} outage
- * @param {number[]} voters
  * @param {Map<number, Downtime[]>} downtimes
  */
-export function isRestart({ from, to }, voters, downtimes) {
+export function isBriefStop({ from, to, voters }, downtimes) {
     const stops = voters.map((id) => downtimes.get(id)?.find((one) => one.from < to && from < one.to));
-    if (stops.includes(undefined)) return false;
+    if (to - from > briefMs || stops.includes(undefined)) return false;
     const lastMs = Math.max(...stops.map((one) => one.from));
-    return stops.every((one) => lastMs < one.to && lastMs - one.from < togetherMs);
+    return stops.every((one) => lastMs < one.to);
 }
 
 /** The periods in which a majority ran, but no node was ready. Nodes do not record them, so only an open page has them. */

@@ -53,13 +53,13 @@ export class Silences {
     }
 
     /**
-     * Returns "2 min 5 s", "over 2 min", or "".
+     * Returns "2 min 5 s", "at least 2 min", or "".
      * @param {number | string} key
      */
     measure(key) {
         const start = this.starts.get(key);
         if (!start) return "";
         const words = duration((this.now - start.atMs) / 1000);
-        return start.isExact ? words : `over ${words.split(" ", 2).join(" ")}`;
+        return start.isExact ? words : `at least ${words.split(" ", 2).join(" ")}`;
     }
 }

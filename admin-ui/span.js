@@ -80,8 +80,8 @@ export class Axis {
     shade(outages, height) {
         return outages
             .filter(({ to }) => to > this.now - this.span)
-            .map(({ from, to, isRestart }) =>
-                rect(`downtime${isRestart ? " restart" : ""}`, this.x(from) - 1, 0, this.x(to) - this.x(from) + 2, height),
+            .map(({ from, to, isBriefStop }) =>
+                rect(`downtime${isBriefStop ? " brief" : ""}`, this.x(from) - 1, 0, this.x(to) - this.x(from) + 2, height),
             );
     }
 

@@ -60,7 +60,7 @@ function describeLag({ id, known, peer, reachable, lag, conflict, isRepaired }, 
     const behind = lag > 0 ? `${plural(lag, "entry", "entries")} behind` : "";
     if (conflict > 0) return [`✕ ${number(known.last_index - conflict + 1)} in conflict`, "bad"];
     if (peer?.state === "snapshot" && reachable) return [`gets a snapshot, ${percent((peer.snapshot_percent ?? 0) / 100)}`, "warn"];
-    if (!reachable) return [behind || "–", behind ? "bad" : "idle"];
+    if (!reachable) return [behind || "–", behind ? "bad" : "idle", behind && "by its last known log"];
     if (peer && !isHeard(peer)) return [behind || "no contact", "bad", `last contact ${peer.match_index ? "" : "over "}${duration(peer.last_contact_ms / 1000)} ago`];
     if (isRepaired) return ["✓ repaired", "fine"];
     if (behind) return [behind, peer?.state === "probe" ? "warn" : "idle"];

@@ -1,9 +1,9 @@
 // The events of the last day, as a lane for each node and as a list. Nodes report ages, so their clocks may differ.
 
-import { element, make, say, setAttribute, setText } from "./dom.js";
+import { bindNumbers, element, make, say, setAttribute, setText } from "./dom.js";
 import { nameNodes, number, roundDuration, wholeMilliseconds } from "./format.js";
 import { labelLanes, nodeName, withNames } from "./names.js";
-import { findOutages, isRestart, Standstills } from "./outages.js";
+import { findOutages, isBriefStop, Standstills } from "./outages.js";
 import { Axis, clockTime, dayMs, followPointer, spanMs } from "./span.js";
 import { circle, draw, label, makeSvg, rect, setSize } from "./svg.js";
 
@@ -23,8 +23,8 @@ const words = {
     candidate: (event) => `starts an election in term ${number(event.term)}`,
     leader: (event) => `leads in term ${number(event.term)}${event.followers?.length ? `, followed by ${nameNodes(event.followers, "node")}` : ""}`,
     follows: (event) => `follows node ${event.subject} in term ${number(event.term)}`,
-    no_leader: ({ by, subject }) => (by === subject ? "steps down" : `loses its leader, node ${subject}`),
-    members: ({ change }) => (change ? `was ${change}` : "has a new list of members"),
+    no_leader: ({ by, subject }) => (by === subject ? "steps down" : `loses contact with the leader, node ${subject}`),
+    members: ({ change }) => (change ? `was ${change}` : "learns who the members are"),
     snapshot: (event) => `has a snapshot up to index ${number(event.subject)}${event.count > 1 ? `, the newest of ${number(event.count)}` : ""}`,
     disk_full: () => "has a full disk",
     disk_stalled: () => "has a stalled disk",
@@ -234,7 +234,7 @@ export class TimeLine {
     update() {
         if (!this.nodes) return;
         this.gather(this.nodes.map(({ id }) => id));
-        const stops = findOutages(this.downtimes).map((one) => ({ ...one, isRestart: isRestart(one, this.listRecorded(one), this.downtimes) }));
+        const stops = findOutages(this.downtimes).map((one) => ({ ...one, isBriefStop: isBriefStop(one, this.downtimes) }));
         this.outages = [...stops, ...this.standstills.periods].filter(({ to }) => to > performance.now() - dayMs).sort((a, b) => a.to - b.to);
         this.draw();
         this.tellAll();
@@ -281,7 +281,9 @@ export class TimeLine {
             const height = { leader: 16, follower: 4 }[kind] ?? 1.5;
             shapes.push(rect(`spell ${kind}`, begin, middle - height / 2, Math.max(1, end - begin), height));
             if (kind === "leader" && term > 0) reigns.push([begin, end, `term ${number(term)}`]);
-            if (kind === "silent" && end - begin > 90) shapes.push(label("outage", begin + 12, middle - 4, length(to - from)));
+            if (kind !== "silent") continue;
+            const text = [`unreachable for ${length(to - from)}`, `for ${length(to - from)}`].find((one) => 7 * one.length + 16 < end - begin);
+            if (text) shapes.push(label("outage", begin + 12, middle - 4, text));
         }
         // Where signs would overlap, alarms come first and snapshots last.
         const drawn = [];
@@ -292,7 +294,7 @@ export class TimeLine {
             const at = axis.x(atMs);
             if (drawn.some((other) => Math.abs(other - at) < chipWidth * (kind === "snapshot" ? 4 : 1))) continue;
             drawn.push(at);
-            if (kind === "members") changes.push([at, change ?? "members"]);
+            if (kind === "members") changes.push([at, change ?? "member list"]);
             shapes.push(circle("chip", at, middle, chipWidth / 2), label(alarms.has(kind) ? "alarm" : "sign", at, middle + 5, signs[kind]));
         }
         for (const [at, word] of changes) {
@@ -329,7 +331,7 @@ export class TimeLine {
         if (ids.length === 0) return this.standstills.isOpen(outage) ? "no node has been ready since then" : `no node was ready for at least ${length(to - from)}`;
         const who = ids.length === 1 || ids.length < voters.length ? nameNodes(ids, "node") : ids.length > 2 ? `all ${ids.length} voters` : "both voters";
         const time = `${this.listRecorded(outage).length < voters.length ? "at least " : ""}${to - from < shortestToldMs ? wholeMilliseconds(to - from) : length(to - from)}`;
-        return `${who} ${ids.length > 1 ? "were" : "was"} down${outage.isRestart ? "" : ", so there was no majority"} for ${time}`;
+        return `${who} ${ids.length > 1 ? "were" : "was"} down${outage.isBriefStop ? "" : ", so there was no majority"} for ${time}`;
     }
 
     tellAll() {
@@ -339,7 +341,7 @@ export class TimeLine {
             return [...others, ...snapshots.slice(-1).map((event) => ({ ...event, count: snapshots.length }))].map((event) => ({ ...event, id }));
         });
         const past = this.outages.filter((outage) => !this.standstills.isOpen(outage));
-        all.push(...past.map((outage) => ({ ...outage, id: 0, kind: "outage", atMs: outage.to, title: outage.isRestart ? "Restart:" : this.standstills.hasEnded(outage) ? "Outage ends:" : "Outage:" })));
+        all.push(...past.map((outage) => ({ ...outage, id: 0, kind: "outage", atMs: outage.to, title: outage.isBriefStop ? "Downtime:" : this.standstills.hasEnded(outage) ? "Outage ends:" : "Outage:" })));
         all.sort((a, b) => b.atMs - a.atMs);
         // An election is one row.
         const elections = all.filter(({ kind }) => kind === "leader").map((event) => Object.assign(event, { followers: [] }));
@@ -354,7 +356,7 @@ export class TimeLine {
         if (key !== this.told) {
             this.told = key;
             const describe = (event) => (event.kind === "outage" ? [event.title, this.describeOutage(event)] : [`node ${event.id}`, tell(event)]).map((text) => withNames(text));
-            const makeItem = (event, [who, what]) => make("li", { class: alarms.has(event.kind) && !event.isRestart ? "alarm" : "" }, make("span", { class: "ago" }), make("b", {}, who), ` ${what}`);
+            const makeItem = (event, [who, what]) => make("li", { class: alarms.has(event.kind) && !event.isBriefStop ? "alarm" : "" }, make("span", { class: "ago" }), make("b", {}, who), ...bindNumbers(` ${what}`));
             list.replaceChildren(...newest.map((event) => makeItem(event, describe(event))));
         }
         const ago = ({ atMs }) => {
@@ -371,16 +373,18 @@ export class TimeLine {
         // The loss of a leader is news until the node has another.
         const news = newest.filter(({ kind, id, atMs }) => kind !== "outage" && (!echoes.has(kind) || (kind === "no_leader" && this.lostMs(id) <= atMs)));
         const last = news.find(({ kind }) => kind !== "snapshot") ?? news[0];
-        const outage = this.outages.at(-1);
+        // Routine events replace a brief stop, but no outage.
+        const isUrgent = alarms.has(last?.kind) || last?.kind === "no_leader";
+        const outage = this.outages.findLast((one) => !(last?.atMs > one.to + newLeaderMs) || !(one.isBriefStop || isUrgent));
         const isOngoing = outage && this.standstills.isOpen(outage);
         const isFailover = !isOngoing && last?.kind === "leader" && last.term === this.failover?.term;
-        const isOutage = !isFailover && outage && !(last?.atMs > outage.to + newLeaderMs);
+        const isOutage = !isFailover && outage;
         element("recent").hidden = !last && !outage;
         const show = (title, time, words) => Object.entries({ title, time, words }).forEach(([part, text]) => say(`recent-${part}`, text));
         if (isFailover) show("Last failover", this.failover.time, this.failover.words);
-        else if (isOutage) show(outage.isRestart ? "Last restart" : "Outage", clockTime(outage.from), capitalize(this.describeOutage(outage)));
+        else if (isOutage) show(outage.isBriefStop ? "Last downtime" : "Outage", clockTime(outage.from), capitalize(this.describeOutage(outage)));
         else if (last) show("Last event", clockTime(last.atMs), capitalize(`node ${last.id} ${tell({ ...last, followers: [] })}`));
-        element("recent-title").classList.toggle("alarm", Boolean(isOutage && !outage.isRestart));
+        element("recent-title").classList.toggle("alarm", Boolean(isOutage && !outage.isBriefStop));
         setAttribute(element("recent-link"), "href", isFailover ? "#/failover" : "#/history");
     }
 }

@@ -39,7 +39,7 @@ export function isStopped({ nodes, leader }) {
 // Adds the clients, the operations and the doctor to the verdict on the nodes. causes is null until the doctor responds.
 // isBarred: the token may not run the doctor. since: the duration of an outage, as "40 s".
 export function conclude(verdict, causes, isBarred = false, since = "") {
-    const onset = since && `${verdict.state === "majority-lost" ? "Writes stopped" : "This began"} ${since} ago: `;
+    const onset = since && (verdict.state === "majority-lost" ? `This node has had no majority for ${since}: ` : `This began ${since} ago: `);
     return addFailingOperations(addClients({ ...verdict, sentence: onset + verdict.sentence }, causes, isBarred), verdict.operations);
 }
 

@@ -60,9 +60,9 @@ const charts = {
     },
     keys: { title: "Keys", unit: units.count, lines: [{ name: "Stored", field: "keys" }] },
     state: { title: "Data", unit: units.bytes, lines: [{ name: "Used", field: "state_bytes" }] },
-    waiting: { title: "Pending commands", unit: units.count, lines: [{ name: "Busiest node", field: "waiting" }] },
+    waiting: { title: "Pending commands", unit: units.count, lines: [{ name: "Most on one node", field: "waiting" }] },
     disk: {
-        title: "Disk writes",
+        title: "Disk write latency",
         unit: units.time,
         lines: [{ name: "Slowest node, p99", field: "disk_write_p99_ms", median: "disk_write_p50_ms" }],
     },
@@ -143,8 +143,11 @@ export class ChartPanel {
         }
         this.glance.charts.get("size").figure.hidden = has.state;
         this.sampled = this.series.readNow();
+        // Without a leader there are no samples of these, but the nodes still have their data.
+        this.sampled.state_bytes ??= most(statuses.map((status) => status.state?.bytes ?? null));
+        this.sampled.keys ??= most(statuses.map((status) => status.sample?.keys ?? null));
         const stepLength = roundDuration(stepLengthMs(historySpan) / 1000);
-        say("charts-step", `A point covers ${stepLength}: the average of a rate, or the peak of another value.`);
+        say("charts-step", `A point covers ${stepLength}. Rates are averages; all other values are peaks.`);
         this.draw();
     }
 

@@ -82,7 +82,7 @@ export class Console {
         this.text.addEventListener("keydown", (event) => {
             if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey)) return;
             event.preventDefault();
-            if (!event.repeat) this.form.requestSubmit();
+            if (!event.repeat && !this.form.querySelector(".primary:disabled")) this.form.requestSubmit();
         });
         this.text.addEventListener("input", () => {
             if (this.examples.isEtcd) return this.choose(findKind(this.text.value), true);

@@ -39,7 +39,8 @@ export class DataPanel {
         document.addEventListener("visibilitychange", () => this.follow());
         document.addEventListener("principal", () => this.onPrincipal());
         element("data-view").addEventListener("keydown", (/** @type {FieldKeyEvent} */ event) => {
-            if (takeSubmitKey(event)) event.target.form?.requestSubmit();
+            const { form } = event.target;
+            if (takeSubmitKey(event) && !form?.querySelector(".primary:disabled")) form?.requestSubmit();
         });
         setInterval(() => this.polls.size > 0 && this.view.tick?.(), tickMs);
     }

@@ -57,8 +57,8 @@ interface Downtime {
 /** A period without a majority, or without a ready node. `ids` are the voters that were down. */
 interface Outage extends Downtime {
     ids: number[];
-    /** Whether all voters were stopped together, as for a restart of the cluster. */
-    isRestart?: boolean;
+    /** Whether all voters were down at once, and only briefly. */
+    isBriefStop?: boolean;
 }
 
 /** An event of the timeline. `by` is the node that reported it. */

@@ -82,7 +82,7 @@ class TokenCluster(PageCase):
         self.assertFalse(self.browser.run("return document.querySelector('#nodes [aria-haspopup]').checkVisibility()"))
         self.browser.click("#token-other")
         self.sign_in("admin")
-        self.choose_on_node(2, "Take snapshot …")
+        self.choose_on_node(2, "Compact log …")
         self.browser.click("#sure-yes")
         self.wait_for_words("#action-outcome", "Node 2 has a new snapshot.")
         self.assertEqual([False, True], [self.cluster.ask(node_id, "/v1/status")["snapshot"] is not None for node_id in (1, 2)])

@@ -181,7 +181,7 @@ class FailingClients(PageCase):
 
     def test_a_new_leader_does_not_restart_the_silence_of_a_dead_node(self):
         def read_silence():
-            count, unit = re.search(r"for over (\d+) (s|min)", self.browser.text('#nodes [data-key="3"]')).groups()
+            count, unit = re.search(r"for at least (\d+) (s|min)", self.browser.text('#nodes [data-key="3"]')).groups()
             return int(count) * (60 if unit == "min" else 1)
 
         self.start(3)
@@ -205,7 +205,7 @@ class FailingClients(PageCase):
         with self.connect(1) as connection:
             for number in range(4):
                 self.request(connection, "PUT", f"/v1/kv/{number}", b"1" * 300_000)
-        self.wait_for_verdict("^The storage is full\nThis began (over )?[0-9]+ s ago: ")
+        self.wait_for_verdict("^The storage is full\nThis began (at least )?[0-9]+ s ago: ")
         self.wait_for_words(".cause summary", "Delete data; or give each node more memory")
 
     def test_a_share_of_invalid_commands_is_a_hint(self):
@@ -278,10 +278,10 @@ class FailingClients(PageCase):
             self.assertNotRegex(self.browser.text("#doctor"), "DELETE|--replace|Replace")
             self.keep_pictures("missing")
             self.cluster.kill(second)
-            self.wait_for_verdict("^The cluster has lost its majority\nWrites stopped (over )?[0-9]+ s ago")
+            self.wait_for_verdict("^The cluster has lost its majority\nThis node has had no majority for (at least )?[0-9]+ s")
             self.wait_for_rates(r"0/s (?!0/s)\S+")
             self.wait_until_equal("–", lambda: self.browser.text("#glance-latency b"))
-            self.wait_for_causes(rf"Start 1 of the stopped voters \(node {first}, node {second}\): .*")
+            self.wait_for_causes(rf"Start one of the stopped voters \(node {first}, node {second}\): .*")
             self.assertEqual(2, self.browser.text("#nodes").count("unreachablefor "))
             self.browser.click(".cause summary")
             self.keep_pictures("majority")

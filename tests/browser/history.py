@@ -1,5 +1,6 @@
 """Tests of the History view: the charts of the last day's samples at several widths, and the values under the pointer."""
 
+import re
 from unittest import mock
 
 import stand_in
@@ -16,11 +17,6 @@ import(`${location.origin}/charts/chart.js`).then(({ Chart, units }) => {
     chart.update({ steps, span: 60000, height: 64, outages: [], leaders: [] }, 0, false);
     done(chart.svg.querySelector(".dots").getAttribute("d").split("M").length - 1);
 }).catch((error) => done(String(error)));
-"""
-IS_RESTART = """
-const [list, done] = arguments, downtimes = new Map(list);
-import(`${location.origin}/outages.js`).then(({ findOutages, isRestart }) => isRestart(findOutages(downtimes)[0], [1, 2, 3], downtimes))
-    .catch(String).then(done);
 """
 # Returns the share of a chart's width that lies before its line.
 EMPTY_SHARE = """
@@ -105,13 +101,27 @@ class HistoryOfNodes(PageCase):
                 self.open_page(place="#/history")
                 self.wait_until_equal(newest, lambda: self.list_events()[:2])
 
-    def test_only_a_stop_of_all_voters_together_is_a_restart(self) -> None:
+    def open_with_downtimes(self, stops: list[tuple[int, int]]) -> None:
+        """Each node was down between two of the seconds that count from an hour ago. Its last event is much later."""
+        self.stand_in.downtimes = {node_id: [{"age_ms": 1000 * (3600 - end), "duration_ms": 1000 * (end - begin), "voters": [1, 2, 3]}]
+                                   for node_id, (begin, end) in enumerate(stops, 1)}
         self.open_page()
-        for stops, is_restart in (([(0, 90), (5, 91), (20, 92)], True), ([(0, 900), (5, 900), (800, 900)], False),
-                                  ([(0, 90), (5, 91), (500, 501)], False), ([(0, 4), (2, 8), (5, 9)], False)):
-            downtimes = [[node_id, [{"from": 1000 * begin, "to": 1000 * end, "voters": [1, 2, 3]}]] for node_id, (begin, end) in enumerate(stops, 1)]
-            with self.subTest(stops):
-                self.assertEqual(is_restart, self.browser.run_async(IS_RESTART, downtimes))
+        self.wait_for_words("#time-list", "were down")
+
+    def test_only_a_brief_stop_of_all_voters_is_no_outage(self) -> None:
+        for state, stops, title in (("fine", [(0, 40), (5, 41), (20, 42)], "Downtime"), ("fine", [(0, 900), (0, 900), (0, 900)], "Outage"),
+                                    ("fine", [(0, 40), (5, 41), (500, 501)], "Outage"),
+                                    ("unreachable", [(0, 40), (5, 41)], "Outage")):  # Node 3 ran then, and is down now.
+            with self.subTest(state=state, stops=stops):
+                self.stand_in.state = state
+                self.open_with_downtimes(stops)
+                self.wait_until_equal([title], lambda: re.findall("Downtime|Outage", " ".join(self.list_events())))
+
+    def test_routine_events_replace_a_brief_stop_on_the_overview_but_no_outage(self) -> None:
+        for seconds, title in (900, "Outage"), (10, "Last event"):
+            with self.subTest(title):
+                self.open_with_downtimes([(0, seconds)] * 3)
+                self.wait_for_words("#recent-title", title)
 
     def test_the_charts_of_a_young_cluster_fill_their_width(self) -> None:
         self.stand_in.samples = 20

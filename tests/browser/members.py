@@ -6,6 +6,16 @@ from page_case import PageCase
 VISIBLE_TEXT = "return document.getElementById('picture').innerText"
 CENTRES = ("return [...document.querySelectorAll(`#${arguments[0]} .moment`)].map((one) => Number(one.getAttribute('cx')))"
            ".sort((a, b) => a - b)")
+# Returns whether Ctrl+Enter submits the editor of a key, and the Console. Nothing is sent.
+SUBMITS_BY_KEY = """
+return ["#data .save", "#console-send"].map((button) => {
+    const { form } = document.querySelector(button);
+    let isSubmitted = false;
+    form.requestSubmit = () => { isSubmitted = true; };
+    form.querySelector("textarea").dispatchEvent(new KeyboardEvent("keydown", { key: "Enter", ctrlKey: true, bubbles: true }));
+    return isSubmitted;
+});
+"""
 
 
 class Nodes(PageCase):
@@ -17,7 +27,7 @@ class Nodes(PageCase):
             self.assertNotIn(words, self.browser.run(VISIBLE_TEXT))
         self.browser.click('#ring [data-id="2"]')
         self.assertRegex(self.browser.run(VISIBLE_TEXT), r"(?s)Voted for\s+node 1.*Match index\s+\d.*Next index\s+\d")
-        for node_id, items in ((1, ["Take snapshot …"]), (2, ["Make leader …", "Take snapshot …"]), (3, [])):
+        for node_id, items in ((1, ["Compact log …"]), (2, ["Make leader …", "Compact log …"]), (3, [])):
             self.assertEqual([*items, "Replace …", "Remove …"], self.open_menu(node_id))
             self.browser.press("\ue00c")
         self.choose_on_node(2, "Replace …")
@@ -50,21 +60,23 @@ class Nodes(PageCase):
         self.stand_in.state = "majority-lost"
         self.open_page()
         self.wait_until_equal([True] * 5, list_disabled)
-        for selector, words in (("#add-node:not([href])", "no majority"), ("#add-stopped", "lost its majority"),
+        for selector, words in (("#add-node:not([href])", "needs a majority"), ("#add-stopped", "lost its majority"),
                                 ("#console-stopped", "need a majority"), ("#data-words", "cannot be changed")):
             self.wait_for_words(selector, words)
         self.assertFalse(self.is_visible("#join"))
         self.wait_for_advice()
-        self.assertEqual(["Take snapshot …", "Replace …Needs a majority", "Remove …Needs a majority"], self.open_menu(1))
+        self.assertEqual(["Compact log …", "Replace …Needs a majority", "Remove …Needs a majority"], self.open_menu(1))
         self.browser.click(":popover-open button:last-child")
         self.assertFalse(self.is_visible("#sure"))
         self.browser.press("\ue00c")
+        self.assertEqual([False, False], self.browser.run(SUBMITS_BY_KEY))
         self.browser.click("#query")
         self.assertFalse(self.browser.run("return document.getElementById('console-send').disabled"), "a stale query works")
         self.browser.click("#propose")
         self.stand_in.state = "no-leader"  # A request outlasts an election.
         self.wait_until_equal([False] * 5, list_disabled)
         self.wait_for_words("#add-node[href]", "Add a node")
+        self.assertEqual([True, True], self.browser.run(SUBMITS_BY_KEY))
 
     def test_failover_is_drawn_in_proportion_and_a_short_election_is_magnified(self):
         steps = [("last_contact", 3, 0), ("asks_for_votes", 0, 1000), ("votes", 1, 1002), ("leads", 0, 1010), ("answers", 0, 60000)]

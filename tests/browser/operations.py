@@ -126,7 +126,7 @@ class Operations(PageCase):
         self.wait_for_words("#headline", "All 3 nodes are up")  # A refusal is no failure.
         self.assertEqual("deposit", self.browser.text("#operation-rows .mono"))
         self.call("propose", "withdraw", note="")
-        self.wait_for_words("#headline", "The nodes are up, but the operation “withdraw” fails")
+        self.wait_for_words("#headline", "The nodes are up, but the operation “withdraw” has failed")
         self.assertEqual("withdraw", self.browser.text("#operation-rows .mono"))
         url, raftctl = self.cluster.url(self.follower), pathlib.Path(self.raftd).with_name("raftctl")
         environment = {**os.environ, "RAFTCTL_TOKEN": TOKENS["admin"]}
@@ -138,7 +138,7 @@ class Operations(PageCase):
         self.assertTrue(response["healthy"])
         self.assertIn("operation_fails", [finding["code"] for finding in response["findings"]])
         self.cluster.kill(self.follower % 3 + 1)
-        self.wait_for_words("#notes", "The operation “withdraw” fails.")
+        self.wait_for_words("#notes", "The operation “withdraw” has failed.")
         self.wait_for_words("#findings", 'the command "withdraw" fails')
 
     def test_operation_takes_two_lines_on_a_phone(self) -> None:
@@ -159,7 +159,7 @@ class Operations(PageCase):
         self.log_in("read")
         self.wait_for_words("#operations", "ValueError")
         self.wait_for_column("buttons", withdraw=[], balance=["Console"])
-        self.wait_for_words("#sources", "Source checksum ")
+        self.wait_for_words("#sources", "The nodes run the same code (checksum ")
         self.program.write_text(PROGRAM + "# Edited.\n")
         other = self.follower % 3 + 1
         self.cluster.kill(other)

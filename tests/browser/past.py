@@ -29,7 +29,7 @@ class PastOfCluster(ClusterPage):
         self.assertEqual(2, len(events), events)
         self.keep_picture("past-silent")
         self.assert_quiet_console()
-        self.assertNotRegex(self.browser.text("#time-list"), "Outage|Restart", "a majority always ran")
+        self.assertNotRegex(self.browser.text("#time-list"), "Outage|Downtime", "a majority always ran")
         self.check_restart_of_all_nodes(f"node {self.leader} leads")
 
     def check_restart_of_all_nodes(self, earlier_event):
@@ -41,10 +41,10 @@ class PastOfCluster(ClusterPage):
         self.wait_for_state("silent")
         for node_id in self.cluster.ports:
             self.cluster.start(node_id)
-        self.await_event("Restart: all 3 voters were down")
+        self.await_event("Downtime: all 3 voters were down")
         self.await_event(earlier_event)
         self.open_page()
-        self.await_event("Restart: all 3 voters were down")
+        self.await_event("Downtime: all 3 voters were down")
         self.assertNotIn("Outage", self.browser.text("body"))
         self.assertEqual(1, self.browser.run("return document.querySelectorAll('#time .downtime').length"))
         removed = self.followers[1]
@@ -69,6 +69,6 @@ class PastOfCluster(ClusterPage):
         self.await_event(f"node {new_leader} leads in term {term}, followed by nodes")
         events = self.events()
         events = events[:len(events) - before]
-        self.assertFalse([event for event in events if "loses its leader" in event or "starts an election" in event], events)
+        self.assertFalse([event for event in events if "loses contact" in event or "starts an election" in event], events)
         self.keep_picture("past-handed-over")
         self.assert_quiet_console()

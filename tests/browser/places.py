@@ -11,7 +11,7 @@ TAB, ENTER = "\ue004", "\ue007"
 VIEWS = {
     "#/": ["Cluster"],
     "#/data": ["Data"],
-    "#/console": ["Console", "In slow motion"],
+    "#/console": ["Console", "The steps of a write"],
     "#/history": ["Timeline", "Events", "Load"],
     "#/operate": ["Cluster", "Operate"],
 }
@@ -92,7 +92,7 @@ class Places(PageCase):
     def test_last_event_reports_the_loss_of_the_leader(self):
         self.stand_in.state = "no-leader"
         self.open_page(place="")
-        self.wait_for_words("#recent", "loses its leader")
+        self.wait_for_words("#recent", "loses contact with the leader")
 
     def test_each_view_is_readable_and_the_navigation_bar_is_sticky(self):
         axe = find_axe()

@@ -101,7 +101,7 @@ class Programs(PageCase):
         self.wait_for_words('#banner[data-tone="bad"]', "No node is ready")
         self.wait_for_words("#sentence", "the version of the state machine has changed")
         self.wait_for_words("#recent", "No node has been ready since then")
-        self.wait_for_words("#time-list", "Restart: all 3 voters were down")
+        self.wait_for_words("#time-list", "Downtime: all 3 voters were down")
         durations: set[str] = set()
 
         def has_lasted() -> bool:  # The first duration already includes the time without a leader.

@@ -110,6 +110,16 @@ class Rows(PageCase):
         hidden = self.browser.run("return [...document.querySelectorAll('#nodes .disclose span')].map((one) => one.scrollWidth - one.clientWidth)")
         self.assertEqual([0, 0, 0], hidden)
 
+    def test_names_are_whole_on_a_small_phone(self) -> None:
+        script = "return [...document.querySelectorAll('#nodes .disclose span')].map((one) => one.scrollWidth - one.clientWidth)"
+        for names in (), LONG:
+            self.open_picture(make_picture(3, [3], names))
+            for width in 320, 360, 390:
+                with self.subTest(names=bool(names), width=width):
+                    self.assert_on_first_screen(3, width, 740)
+                    self.assertEqual([0, 0, 0], self.browser.run(script))
+                    self.keep_picture(f"names-{len(names)}-{width}")
+
     def test_a_node_that_dies_turns_red_in_its_row_and_no_row_moves_within_the_cluster(self):
         def find_cells():
             top = self.boxes("#picture")[0]["top"]

@@ -148,7 +148,7 @@ class Screenshots(PageCase):
             cluster.ask(1, "/v1/propose", b'{"op":"withdraw","account":"bob"}')
         self.open_page(cluster.url(1), place="#/")
         self.wait_for_words("#hints", "hint")
-        self.take("failing-handler", "#operations", "the operation “withdraw” fails", "KeyError in withdraw")
+        self.take("failing-handler", "#operations", "the operation “withdraw” has failed", "KeyError in withdraw")
 
     def test_key_is_edited_and_write_is_watched(self) -> None:
         cluster = self.enterContext(Cluster(self.raftd, 3))

@@ -447,6 +447,7 @@ class StandIn:
         self.principal = {"name": "", "role": "admin", "credential": "none"}  # The response of /v1/whoami.
         self.failover = None  # The answer of GET /v1/failover; None: there was none.
         self.streams = 0  # Open now.
+        self.downtimes = {}  # By the ID of a node.
         self.samples = 0  # So many seconds each node tells of its past; 0: as a node that knows nothing of them.
         self.night = False  # Whether each tells of the last day.
         self.totals = {}  # By node: the time and the counters of its newest sample.
@@ -685,6 +686,8 @@ class _Handler(http.server.BaseHTTPRequestHandler):
 
     def make_past(self, node):
         told = {"id": node["id"], "events": make_events(node)}
+        if node["id"] in self.house.downtimes:
+            told["downtimes"] = self.house.downtimes[node["id"]]
         if self.house.samples:
             samples = told["samples"] = make_samples(self.house.samples, node["status"]["sample"])
             if node["id"] == 3:  # It came back half a minute ago, and got at once what it had missed.

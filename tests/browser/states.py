@@ -313,11 +313,11 @@ class DesignedStates(PageCase):
 
     def test_who_can_still_reach_a_majority_is_told_in_words(self):
         for state, words in (
-            ("fine", "A majority is 2 of 3 voters."),
-            ("unreachable", "A majority is 2 of 3 voters."),
-            ("partition", "A majority is 3 of 5 voters. If nodes 3, 4 and 5 are only cut off, they may still serve clients."),
-            ("joint", "A majority is 2 of 3 and 2 of 3 voters."),
-            ("no-leader", "Arrows show votes. A majority is 2 of 3 voters."),
+            ("fine", "A majority needs 2 voters."),
+            ("unreachable", "A majority needs 2 voters."),
+            ("partition", "A majority needs 3 voters. If nodes 3, 4 and 5 are only cut off, they may still serve clients."),
+            ("joint", "A majority needs 2 new and 2 old voters."),
+            ("no-leader", "Arrows show votes. A majority needs 2 voters."),
             ("waiting", ""),
         ):
             with self.subTest(state):
@@ -635,7 +635,7 @@ class DesignedStates(PageCase):
         wait_for(lambda: len(self.lanes()) == 6, PATIENCE, "the lanes")
         self.assertEqual("behind", self.lanes()[2]["state"])
         self.assertGreater(len(self.lanes()[2]["terms"]), 0)
-        self.assertRegex(self.browser.text("#log-scale"), "^showing [0-9,]+ entries$")
+        self.assertRegex(self.browser.text("#log-scale"), "^(showing|the newest) [0-9,]+ entries$")
         self.assertEqual("gets a snapshot, 42%", self.lanes()[5]["note"])
 
     def test_scrolling_back_stays_where_it_is_until_the_end_is_followed_again(self):
@@ -666,7 +666,7 @@ class DesignedStates(PageCase):
         self.stand_in.state = "unheard"
         self.open_page(still=True)
         self.assertEqual(["up to date", "up to date", "–"], [lane["note"] for lane in self.lanes()])
-        self.assertIn("for over 48 s", self.rows()[2]["Role"])
+        self.assertIn("for at least 48 s", self.rows()[2]["Role"])
 
     def test_what_is_kept_does_not_grow_with_the_updates(self):
         self.open_page()

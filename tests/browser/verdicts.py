@@ -107,8 +107,8 @@ class Verdicts(PageCase):
             return make_picture(make_clients(100), operations=[{"op": op, "errors": {"ago_ms": age}} for op, age in ages_ms.items()])
 
         verdicts = self.judge(make_service(pay=299_000, old=300_000), make_service(e=0, d=0, c=0, b=0, a=0), make_service(pay=300_000))
-        self.assertEqual([["warn", "The nodes are up, but the operation “pay” fails"],
-                          ["warn", "The nodes are up, but the operations “a”, “b”, “c” and 2 more fail"],
+        self.assertEqual([["warn", "The nodes are up, but the operation “pay” has failed"],
+                          ["warn", "The nodes are up, but the operations “a”, “b”, “c” and 2 more have failed"],
                           ["fine", "All 3 nodes are up"]], [verdict[:2] for verdict in verdicts])
         for severity in "warning", "problem":
             headline = self.judge(make_service(pay=0), causes=[{"id": "any", "severity": severity}])[0][1]
@@ -158,12 +158,12 @@ class Verdicts(PageCase):
         for name, change, since, third in (
             ("the last leader missed node 3", lambda events: [*events[:-1], silent, events[-1]], "9 s", "3 min"),
             ("an earlier leader did", lambda events: [{**silent, "term": 2}, *events], "9 s", "9 s"),
-            ("this node started in the outage", lambda events: [{**events[0], "age_ms": 9000}], "over 9 s", "9 s"),
+            ("this node started in the outage", lambda events: [{**events[0], "age_ms": 9000}], "at least 9 s", "9 s"),
         ):
             with self.subTest(name), mock.patch("stand_in.make_events", lambda node: change(make_events(node))):
                 self.open_page(place="#/", still=True)
-                self.wait_for_words("#sentence", f"Writes stopped {since} ago")
-                self.assertEqual(["unreachablefor over 9 s", f"unreachablefor over {third}"], [row["Role"] for row in self.rows()[1:]])
+                self.wait_for_words("#sentence", f"This node has had no majority for {since}:")
+                self.assertEqual(["unreachablefor at least 9 s", f"unreachablefor at least {third}"], [row["Role"] for row in self.rows()[1:]])
 
     def test_the_time_without_a_ready_node_includes_the_election(self) -> None:
         electing = make_picture(make_clients(100), "no-leader", not_ready="any reason")
@@ -174,17 +174,17 @@ class Verdicts(PageCase):
         self.wait_for_state("no-leader")
         self.pass_time(3000)
         self.stand_in.state = "unready"
-        self.wait_for_words("#sentence", "This began over 3 s ago: 0 of 3 voters are ready")
+        self.wait_for_words("#sentence", "This began at least 3 s ago: 0 of 3 voters are ready")
 
     def test_silent_nodes_keep_their_durations_when_the_leader_is_lost(self):
         self.stand_in.state = "unheard"
         self.open_page(place="#/", still=True)
-        self.wait_for_words('#nodes [data-key="3"]', "unreachable\nfor over 48 s")
+        self.wait_for_words('#nodes [data-key="3"]', "unreachable\nfor at least 48 s")
         self.stand_in.state = "majority-lost"
         self.wait_for_state("majority-lost")
         self.pass_time(3000)
-        self.wait_for_words("#sentence", "Writes stopped 3 s ago")
-        self.assertEqual(["3 s", "over 51 s"], [row["Role"].partition("for ")[2] for row in self.rows()[1:]])
+        self.wait_for_words("#sentence", "This node has had no majority for 3 s:")
+        self.assertEqual(["3 s", "at least 51 s"], [row["Role"].partition("for ")[2] for row in self.rows()[1:]])
 
     def test_a_node_that_only_the_leader_reaches_has_a_growing_silence(self):
         def make_cut(last):
