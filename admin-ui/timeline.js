@@ -301,7 +301,7 @@ export class TimeLine {
             const width = 7 * word.length + 14;
             const x = [at + 6, at - 6 - width].find((one) => one > axis.left && one + width < axis.width && !drawn.some((other) => other !== at && other > one - 8 && other < one + width + 8));
             if (!x) continue;
-            drawn.push(x + 8, x + width - 8);
+            drawn.push(x + 8, x + width / 2, x + width - 8);
             shapes.push(rect("chip", x, middle - chipWidth / 2, width, chipWidth), label("change", x + 3, middle + 4, word));
         }
         for (const [begin, end, text] of reigns) {

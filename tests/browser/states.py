@@ -71,7 +71,7 @@ class DesignedStates(PageCase):
                     self.change_view(width, 900, dark)
                     self.wait_until_equal(state, self.state)
                     self.assertEqual(headline, self.browser.text("#headline"))
-                    self.assertEqual(sentence, self.browser.text("#sentence").rpartition(" ago: ")[2])
+                    self.assertEqual(sentence, self.browser.text("#sentence").rpartition(" s: " if state == "majority-lost" else " ago: ")[2])
                     self.assertEqual([], self.browser.run(COVERED))
                     self.assert_no_sideways_scroll()
                     self.assert_readable()
