@@ -90,7 +90,8 @@ function describeSources(nodes) {
     const known = nodes.filter(({ status }) => status?.sources);
     const isMixed = known.some(({ status }) => status.query_sources || status.sources !== known[0].status.sources);
     if (known.length === 0) return { isMixed, words: "" };
-    if (!isMixed) return { isMixed, words: `The nodes run the same code (checksum ${known[0].status.sources.slice(0, 8)})` };
+    const checksum = known[0].status.sources.slice(0, 8);
+    if (!isMixed) return { isMixed, words: `The nodes run the same code (checksum ${checksum})` };
     const each = known.map(({ id, status }) => {
         const hashes = [status.sources, status.query_sources].filter(Boolean).map((hash) => hash.slice(0, 8));
         return `node ${id}: ${hashes.join(" and ")}`;
