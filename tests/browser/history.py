@@ -59,7 +59,7 @@ class HistoryOfNodes(PageCase):
         wait_for(lambda: len(self.chart_points("disk")) > 250, PATIENCE, "a day of points")
         self.assertIn("Point at a moment", pointer_text())
         self.assertRegex(self.browser.run("return document.getElementById('time-list').innerText"),
-                         r"[0-9]{2}:[0-9]{2}:[0-9]{2}, (6 h|5 h 59 min) ago\s*node 3 is reachable again after 59 min 5[0-9] s")
+                         r"[0-9]{2}:[0-9]{2}:[0-9]{2}, (6 h|5 h 59 min) ago\s*node 3 is reachable again after 1 h\n")
         self.browser.run("document.querySelector('#chart-disk svg').focus()")
         self.browser.press("\ue012")  # The left arrow.
         wait_for(lambda: self.browser.text("#chart-disk figcaption > .hint"), PATIENCE, "the time of the chosen moment")
@@ -70,7 +70,7 @@ class HistoryOfNodes(PageCase):
                     "const svg = document.querySelector('#chart-disk svg'); svg.scrollIntoView({ block: 'center' });"
                     "const box = svg.getBoundingClientRect(); return [box.left, box.top, box.width]")
                 gutter = 64
-                for hours_ago, words, value in ((6.5, "node 1 leads; node 2 follows; node 3 is unreachable (for 59 min", "–"),
+                for hours_ago, words, value in ((6.5, "node 1 leads; node 2 follows; node 3 is unreachable (for 1 h)", "–"),
                                                 (12, "node 3 leads; nodes 1 and 2 follow", "2.40 ms")):
                     self.browser.devtools("Input.dispatchMouseEvent", type="mouseMoved", y=top + 20,
                                           x=left + gutter + (svg_width - gutter - 10) * (1 - hours_ago / 24))
