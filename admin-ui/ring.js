@@ -16,7 +16,7 @@ const rings = [
     { most: 4, wide: 76, high: 68, radius: 18, letters: 12 },
     { most: 5, wide: 84, high: 88, radius: 18, letters: 10 },
     { most: 7, wide: 92, high: 112, radius: 17, letters: 9 },
-    { most: 9, wide: 96, high: 150, radius: 16, letters: 8 },
+    { most: 9, wide: 90, high: 150, radius: 16, letters: 8 },
     { most: Infinity, wide: 108, high: 190, radius: 11, letters: 0 },
 ];
 
