@@ -10,7 +10,7 @@ RANDOM_OBJECT := $(BUILD)/server/package/tarball/arc4random.o
 portable_libs = $(patsubst -lleveldb,-l:libleveldb.a -l:libstdc++.a -l:libsnappy.so.1 $(RANDOM_OBJECT),$(1)) -Wl,--exclude-libs,ALL
 
 # Debian's shared libcrypt needs glibc 2.36, too. It is under the LGPL, so its static library becomes a shared one again.
-# It has Debian's name and versions, so that either can take the other's place.
+# It has Debian's name and its current symbol versions, so that a state machine that is linked with Debian's can use it.
 PORTABLE_CRYPT := $(PORTABLE)/$(BUNDLED)/libcrypt.so.1
 $(PORTABLE_CRYPT): $(RANDOM_OBJECT) server/package/tarball/crypt.map
 	@mkdir -p $(@D)

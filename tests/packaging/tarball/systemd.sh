@@ -124,9 +124,10 @@ check "the script and the package do not mix"
 
 # -- From the package to the tarball, and back --
 run 'apt-get purge -y raftd; apt-get install -y ./raftd_*.deb; echo RAFTD_ID=1 >/etc/default/raftd
-    install -D -o raftd -m 400 /dev/null /etc/raftd/tokens; install -o raftd -m 400 /dev/null /etc/raftd/node.key'
+    install -d -o raftd -g raftd /srv/backups'
 expect OK 'raftctl --timeout 60s put color red'
-run "$(sed -n '/^systemctl stop raftd/,/systemctl enable/p' docs/install.md)" || fail "the move to the tarball"
+run "$(sed -n '/&& systemctl stop raftd/,/systemctl enable/p' docs/install.md)" || fail "the move to the tarball"
+expect '^raftd:raftd$' 'stat -c %U:%G /srv/backups'
 expect '^red$' 'grep -x RAFTD_ID=1 /etc/default/raftd && /usr/local/bin/raftctl --timeout 60s get color'
 run "$(grep -A1 '^/usr/local/share/raftd/install.sh --uninstall' docs/install.md)" || fail "the move to the package"
 expect '^red$' 'grep -x RAFTD_ID=1 /etc/default/raftd && /usr/bin/raftctl --timeout 60s get color'
