@@ -12,6 +12,7 @@ import urllib.parse
 import key_service
 from harness import DEADLINE, Cluster, ClusterTest, Node, wait_for
 from kv_stream import Stream
+from processes import list_children
 from raftctl import FAILED, ctl, url
 from replays import commit, list_commands
 
@@ -60,7 +61,8 @@ class ServiceKeysTest(ClusterTest):
             self.assert_readable(node)
         (self.folder / "broken").touch()
         for node in nodes:
-            os.kill(node.query({"op": "pid"}, "?consistency=stale").json()["result"], signal.SIGKILL)
+            for process in list_children(node.process):
+                os.kill(process, signal.SIGKILL)
         for node in nodes:
             wait_for(lambda node=node: "are sent to other nodes" in node.log(), "the node reports an outage")
         for node in nodes:
