@@ -155,11 +155,13 @@ class RandomTest(LoggedTest):
             response = comparison.request(*generator.request())
             header = response.get("header") or response.get("result", {}).get("header") or {}
             generator.revision = int(header.get("revision", generator.revision))
+        # The deletion of this key is the last event of every watch.
+        last_key = text(b"a/last")
+        comparison.request("/v3/kv/put", {"key": last_key})
+        comparison.request("/v3/kv/deleterange", {"key": last_key})
         for ours, theirs in watches:
-            try:
-                wait_for(lambda a=ours, b=theirs: len(a.events()) == len(b.events()), "as many events", 5)
-            except AssertionError:
-                pass
+            for watch in (ours, theirs):
+                wait_for(lambda watch=watch: any(kind == "DELETE" and kv["key"] == last_key for kind, kv, _ in watch.events()), "the last event")
             self.assertEqual(ours.events(), theirs.events())
             self.assertEqual(comparison.describe(0, ours.messages), comparison.describe(1, theirs.messages))
             ours.close()
