@@ -332,10 +332,10 @@ START_TEST(token_in_the_wrong_place_gets_warning) {
         "write t readwrite orders-service-prod",
         "write t s3backup2024prod db01prod02replica",
         "write t iOSAppProductionV2 s3BackupJobEuWest1",
-        "write " OTHER " i-0a1b2c3d4e5f67890",
-        "write " OTHER " 3f2a9c1e-5a7b-4d2f-8068-b9a8c7d6e5f4",
+        ("write " OTHER " i-0a1b2c3d4e5f67890"),
+        ("write " OTHER " 3f2a9c1e-5a7b-4d2f-8068-b9a8c7d6e5f4"),
         "# ask the sysadmin alice@example.com for a client-certificate first\npeer t",
-        "#write " SECRET " x\n# write " SECRET " x\n##write " SECRET "\n#certificate read x\npeer t",
+        ("#write " SECRET " x\n# write " SECRET " x\n##write " SECRET "\n#certificate read x\npeer t"),
         "certificate read 3f2a9c1e-5a7b-4d2f-8068-b9a8c7d6e5f4",
         "#write:a/,read:b/ u7Zc9EwK1rPpB4sD former\npeer t",
     };
