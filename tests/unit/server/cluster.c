@@ -142,9 +142,10 @@ void cluster_settle(struct cluster *cluster) {
                 size_t reading = reads->count;
                 uint64_t newest_read = reading > 0 ? reads->list[reading - 1].ticket : 0;
                 uint64_t moments = cluster->moments;
+                uint64_t writes = member->node->writes_begun;
                 node_turn(member->node, member_now_ms(member));
                 turned = true;
-                moved = moved || cluster->moments != moments;
+                moved = moved || cluster->moments != moments || member->node->writes_begun != writes;
                 moved = moved || member->node->applier.applied.index != applied || reads->count < reading;
                 /* A read that yields continues as a new one. */
                 moved = moved || (reading > 0 && reads->list[reads->count - 1].ticket != newest_read);
