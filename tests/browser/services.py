@@ -13,6 +13,17 @@ from webdriver import PATIENCE, wait_for
 
 BUTTONS = "return [...document.querySelectorAll('#data-view button')].filter((one) => one.checkVisibility()).map((one) => one.name)"
 
+# Collects the idempotency keys that the page sends in `sentKeys`.
+COLLECT_KEYS = """
+const real = fetch;
+window.sentKeys = new Set();
+window.fetch = (path, how) => {
+    const key = how?.headers?.["Idempotency-Key"];
+    if (key) sentKeys.add(key);
+    return real(path, how);
+};
+"""
+
 
 class Services(DataCase):
     machine = ARGUMENT
@@ -68,11 +79,11 @@ class Services(DataCase):
     def test_console_shows_code_and_data_of_a_refusal(self) -> None:
         self.log_in("write", "#/console")
         self.wait_for_words("#console-form", "refuse")
+        self.browser.run(COLLECT_KEYS)
         self.send("propose", '{"op":"refuse"}')
         self.wait_for_words("#console .result", 'Code: "taken". Data: {"by":"<b>Ada</b>","ticket":12345678901234567890}.')
         self.keep_picture("service-refusal")
-        first = self.browser.text("#console .curl code")
-        wait_for(lambda: self.send("propose", '{"op":"refuse"}') and self.browser.text("#console .curl code") != first, PATIENCE,
+        wait_for(lambda: self.send("propose", '{"op":"refuse"}') and self.browser.run("return sentKeys.size") > 1, PATIENCE,
                  "a new idempotency key, since the old one would repeat the refusal")
 
 
