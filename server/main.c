@@ -17,6 +17,7 @@
 #include "server/options/options.h"
 #include "server/raftd_run.h"
 #include "server/reactor.h"
+#include "server/subcommands/probe.h"
 #include "server/subcommands/recover.h"
 #include "server/subcommands/replay.h"
 #include "storage/storage.h"
@@ -103,6 +104,18 @@ static int run_inspect(const char *const *arguments, const char *const *environm
     return report_end(inspect_run(&request) ? EXIT_SUCCESS : EXIT_FAILURE);
 }
 
+static int run_probe(const char *const *arguments, const char *const *environment) {
+    struct probe_request request;
+    struct options_message message;
+    int code;
+    if (!is_to_run(probe_read(arguments, environment, &request, &message), help_probe, &message, &code)) {
+        return code;
+    }
+    prctl(PR_SET_DUMPABLE, 0); /* Keeps the token out of a core dump. */
+    probe_run(&request, stdout);
+    return report_end(EXIT_SUCCESS);
+}
+
 static int run_recover(const char *const *arguments, const char *const *environment) {
     struct recover_request request;
     struct options_message message;
@@ -178,6 +191,7 @@ static const struct {
 } subcommands[] = {{"health", run_health},
                    {"doctor", run_doctor},
                    {"inspect", run_inspect},
+                   {"probe", run_probe},
                    {"replay", run_replay},
                    {"recover", run_recover}};
 

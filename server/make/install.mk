@@ -29,6 +29,28 @@ $(BUILD)/raftctl.1: server/package/man/raftctl.1.in server/package/man/man.sh $(
 	server/package/man/man.sh $< $(BUILD)/raftctl $(VERSION) "$$(date -u -d @$(SOURCE_DATE_EPOCH) +%F)" >$@.new
 	mv $@.new $@
 
+$(BUILD)/raftd-node.8: server/package/man/raftd-node.8.in server/package/node/raftd-node
+$(BUILD)/raftd-bundle.1: server/package/man/raftd-bundle.1.in server/package/raftd-bundle
+$(BUILD)/raftd-node.8 $(BUILD)/raftd-bundle.1: server/package/man/man.sh VERSION
+	@mkdir -p $(@D)
+	EMULATOR= server/package/man/man.sh $(filter %.in,$^) $(filter %/$(basename $(@F)),$^) $(VERSION) \
+	    "$$(date -u -d @$(SOURCE_DATE_EPOCH) +%F)" >$@.new
+	mv $@.new $@
+
+# $(call install_script,SOURCE,TARGET)
+install_script = sed 's/^version=unreleased$$/version=$(VERSION)/' $(1) | install -D -m 755 /dev/stdin $(2)
+
+.PHONY: install-node-commands
+install-node-commands: $(BUILD)/raftd-node.8 $(BUILD)/raftd-bundle.1
+	$(call install_script,server/package/raftd-bundle,$(BIN_DIR)/raftd-bundle)
+	$(call install_script,server/package/node/raftd-node,$(DATA_DIR)/node/raftd-node)
+	install -m 644 $(wildcard server/package/node/*.sh) $(DATA_DIR)/node
+	ln -sf ../share/raftd/node/raftd-node $(BIN_DIR)/raftd-node
+	install -D -m 644 $(BUILD)/raftd-node.8 $(MAN_DIR)/man8/raftd-node.8
+	install -D -m 644 $(BUILD)/raftd-bundle.1 $(MAN_DIR)/man1/raftd-bundle.1
+	install -D -m 644 server/package/raftd-node.bash $(COMPLETION_DIR)/raftd-node
+	install -D -m 644 server/package/raftd-bundle.bash $(COMPLETION_DIR)/raftd-bundle
+
 include server/make/libraries.mk
 
 # Python searches the directory in a .pth file after the packages beside that file, so a version that pip has installed takes precedence.
@@ -39,7 +61,7 @@ install-python:
 	install -D -m 644 -t $(DATA_DIR)/python/raftd/machine api/python/raftd/machine/*.py
 	echo $(PREFIX)/share/raftd/python | install -D -m 644 /dev/stdin $(DESTDIR)$(PYTHON_SITE)/raftd.pth
 
-install: all $(BUILD)/raftd.8 $(BUILD)/raftctl.1 install-libraries install-python ## install programs, libraries, headers and manuals below PREFIX (/usr/local) and DESTDIR
+install: all $(BUILD)/raftd.8 $(BUILD)/raftctl.1 install-libraries install-python install-node-commands ## install programs, libraries, headers and manuals below PREFIX (/usr/local) and DESTDIR
 	install -d $(BIN_DIR) $(INCLUDE_DIR) $(DOC_DIR) $(MAN_DIR)/man8 $(MAN_DIR)/man1 $(COMPLETION_DIR) $(UNIT_DIR)
 	install -m 755 $(BUILD)/raftd $(BIN_DIR)/raftd
 	install -m 755 $(BUILD)/raftctl $(BIN_DIR)/raftctl
@@ -71,6 +93,8 @@ install: all $(BUILD)/raftd.8 $(BUILD)/raftctl.1 install-libraries install-pytho
 uninstall: uninstall-libraries ## remove what install installed
 	rm -f $(BIN_DIR)/raftd $(MAN_DIR)/man8/raftd.8 $(COMPLETION_DIR)/raftd $(UNIT_DIR)/raftd.service
 	rm -f $(BIN_DIR)/raftctl $(MAN_DIR)/man1/raftctl.1 $(COMPLETION_DIR)/raftctl $(DESTDIR)$(PYTHON_SITE)/raftd.pth
+	rm -f $(BIN_DIR)/raftd-node $(MAN_DIR)/man8/raftd-node.8 $(COMPLETION_DIR)/raftd-node
+	rm -f $(BIN_DIR)/raftd-bundle $(MAN_DIR)/man1/raftd-bundle.1 $(COMPLETION_DIR)/raftd-bundle
 	rm -rf $(INCLUDE_DIR) $(DOC_DIR) $(DATA_DIR) $(dir $(MACHINE_DIR))
 
 # The package has its own build directory, so that it leaves other builds unchanged. DEB_BUILD=build reuses the objects of `make`.
@@ -95,8 +119,9 @@ DIST ?= build/dist
 DIST_NAME = raftd_$(VERSION)_$(shell dpkg-architecture $(CROSS_COMPILE:%-=-t %) -q DEB_HOST_ARCH 2>/dev/null)
 include server/make/tarball.mk
 
-dist: tarball ## write the Debian package and the tarball to build/dist (DIST=)
+dist: tarball ## write the Debian package, the tarball and raftd-bundle to build/dist (DIST=)
 	install -D -m 644 -t $(DIST) build/$(DIST_NAME).deb build/$(DIST_NAME).tar.gz
+	$(call install_script,server/package/raftd-bundle,$(DIST)/raftd-bundle)
 
 dist-image: image ## write the image to build/dist, for docker load
 	mkdir -p $(DIST)

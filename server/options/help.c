@@ -44,6 +44,10 @@ const char help_replay[] = REPLAY
     "  --output FILE      write the final state as a backup, and print no commands\n"
     "\nExit codes:\n  0  the replay is complete\n  1  it failed, or the index cannot be replayed from this data\n  2  an invalid option";
 
+const char help_probe[] = "  raftd probe [--data-dir FOLDER | URL]\n"
+                          "\nPrints the state of a node for raftd-node. The output may change with each release, so use "
+                          "`raftctl status` or `raftd inspect` in your own scripts.";
+
 const char help_recover[] = RECOVER
     "\nUse it only if a majority of the nodes is lost for good: acknowledged writes may be lost. It prints a summary of the node's data, and waits "
     "for confirmation. Read docs/troubleshooting.md, \"When a majority is lost\", first.\n" DATA_DIR

@@ -191,6 +191,20 @@ static struct curl_slist *make_authorization(const char *token) {
     return size > 0 && (size_t)size < sizeof field ? curl_slist_append(NULL, field) : NULL;
 }
 
+static enum local_node_failure classify_failure(CURLcode code) {
+    switch (code) {
+    case CURLE_COULDNT_RESOLVE_HOST:
+        return LOCAL_NODE_UNRESOLVED;
+    case CURLE_COULDNT_CONNECT:
+    case CURLE_OPERATION_TIMEDOUT:
+        return LOCAL_NODE_UNREACHABLE;
+    case CURLE_PEER_FAILED_VERIFICATION:
+        return LOCAL_NODE_UNTRUSTED;
+    default:
+        return LOCAL_NODE_FAILED;
+    }
+}
+
 static void format_failure(const struct local_node *local, CURLcode code, long verified, const char *error,
                            struct local_node_response *response) {
     const char *why = error[0] != '\0' ? error : curl_easy_strerror(code);
@@ -214,6 +228,7 @@ void local_node_get(const struct local_node *local, const char *url, const char 
     inout_response->status = 0;
     inout_response->size = 0;
     inout_response->truncated = false;
+    inout_response->failure = LOCAL_NODE_FAILED;
     inout_response->body[0] = '\0';
     if (easy == NULL) {
         snprintf(inout_response->error, sizeof inout_response->error, "libcurl cannot be used");
@@ -252,6 +267,7 @@ void local_node_get(const struct local_node *local, const char *url, const char 
     inout_response->error[0] = '\0';
     if (code != CURLE_OK) {
         inout_response->status = 0;
+        inout_response->failure = classify_failure(code);
         format_failure(local, code, verified, error, inout_response);
     }
 }

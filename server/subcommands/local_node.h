@@ -1,4 +1,4 @@
-/* Locates the running node that `raftd health` and `raftd doctor` query, and sends it a GET request. */
+/* Locates the running node that `raftd health`, `doctor` and `probe` query, and sends it a GET request. */
 #ifndef RAFTD_LOCAL_NODE_H
 #define RAFTD_LOCAL_NODE_H
 
@@ -45,6 +45,13 @@ bool local_node_read(const char *name, const char *url, const char *const *envir
 bool local_node_set_credentials(const char *name, const struct local_node_credentials *credentials,
                                 struct local_node *local, struct options_message *out_message);
 
+enum local_node_failure {
+    LOCAL_NODE_FAILED,      /* None of the following. */
+    LOCAL_NODE_UNRESOLVED,  /* The host name has no address. */
+    LOCAL_NODE_UNREACHABLE, /* No connection, or no response in time. */
+    LOCAL_NODE_UNTRUSTED    /* The node's certificate is rejected. */
+};
+
 /* A response, with its body truncated to `capacity`. */
 struct local_node_response {
     long status; /* 0: no response; `error` has the reason. */
@@ -52,6 +59,7 @@ struct local_node_response {
     size_t capacity;
     size_t size;
     bool truncated;
+    enum local_node_failure failure; /* The kind of `error`. */
     char error[LOCAL_NODE_ERROR_SIZE];
 };
 

@@ -119,7 +119,8 @@ install_node() {
     if $is_upgrade; then
         echo "Upgraded to $version. A running node keeps its version until a restart: systemctl restart raftd"
     else
-        echo "Installed $version. Write its options to /etc/default/raftd, and start it: systemctl enable --now raftd"
+        echo "Installed $version. Next: raftd-node install BUNDLE. Or write its options to /etc/default/raftd, and start it:"
+        echo "    systemctl enable --now raftd"
     fi
     echo "The manual is in $prefix/share/doc/raftd."
 }

@@ -1,0 +1,123 @@
+# Finds out the state of nodes with `raftd probe`, whose facts server/subcommands/probe.h describes.
+# shellcheck shell=bash
+
+declare -A own  # The facts about this machine's node.
+declare -A node # The facts about the node that was probed last.
+stall_timeout_s=30
+
+# read_facts COMMAND...: fills `node` from the command's output. `voters` and `learners` list IDs, and `url_ID` has a URL.
+read_facts() {
+    local output name value
+    output=$("$@") || fail "raftd cannot be run" "Install the package or the tarball again."
+    node=([id]='' [cluster]='' [ready]=false [has_leader]=false [voters]='' [learners]='')
+    while read -r name value; do
+        case $name in
+        voter | learner)
+            [[ " ${node[${name}s]}" == *" ${value%% *} "* ]] || node[${name}s]+="${value%% *} "
+            node[url_${value%% *}]=${value#* }
+            ;;
+        *) node[$name]=$value ;;
+        esac
+    done <<<"$output"
+}
+
+probe_url() {
+    read_facts raftd probe "$1"
+}
+
+# Probes a node of the list. A response from another node counts as a failure.
+probe_node() {
+    probe_url "$(get_url "$1")"
+    if [[ ${node[state]} == running && ${node[id]} != "$1" ]]; then
+        read_facts printf '%s\n' "state misplaced" "reason node ${node[id]} responds in the place of node $1"
+    fi
+}
+
+# Fills `own` and `node`. Besides those of `raftd probe`, the state can be `empty`.
+probe_own_node() {
+    local name token_file=$RAFTCTL_TOKEN_FILE
+    if is_unit_active; then # It may hold the last copy in memory, even if its files are gone.
+        [[ -e $token_file ]] || token_file=
+        read_facts env "RAFTCTL_TOKEN_FILE=$token_file" "RAFTD_DATA_DIR=$data" "RAFTD_LISTEN=${environment[RAFTD_LISTEN]:-}" \
+            "RAFTD_TLS_CERT=${environment[RAFTD_TLS_CERT]:-}" raftd probe
+    elif is_directory_empty; then
+        read_facts printf '%s\n' "state empty" "reason its data directory is empty"
+    else
+        read_facts raftd probe --data-dir "$data"
+    fi
+    own=()
+    for name in "${!node[@]}"; do
+        own[$name]=${node[$name]}
+    done
+}
+
+is_own_state_known() {
+    [[ ${own[state]} == empty || ${own[state]} == running || ${own[state]} == stopped ]]
+}
+
+# Succeeds unless this machine's node is known to be in no cluster. A waiting node has files, too.
+has_data() {
+    ! is_own_state_known || [[ -n ${own[cluster]} ]]
+}
+
+# lists_id LIST ID
+lists_id() {
+    [[ " $1" == *" $2 "* ]]
+}
+
+# fail_probe ID CONSEQUENCE: explains why the last probe of that node has failed.
+fail_probe() {
+    local host advice
+    host=$(get_host "$1")
+    case ${node[state]} in
+    unresolved) advice="Add $host to the DNS or to /etc/hosts on all machines. If the name is wrong, run raftd-bundle $1=HOST, and install all bundles." ;;
+    unreachable) advice="Install its bundle on $host, check systemctl status raftd there, and open TCP port $(get_port "$1") in its firewall." ;;
+    untrusted) advice="Check the clock of this machine ($(date -u '+%F %T UTC')). Then run raftd-bundle, and install the new bundles on all machines." ;;
+    unauthorized) advice="The machines have different tokens. Run raftd-bundle, and install the new bundles on all machines." ;;
+    misplaced) advice="Check the address of $host, and which bundle it has." ;;
+    *) advice="Check that $host has its bundle, and read journalctl -u raftd there." ;;
+    esac
+    fail "node $1 at $(get_url "$1") cannot be checked, so $2: ${node[reason]}" "$advice"
+}
+
+# Fails if waiting cannot make the node that was probed last a voter of this node's cluster.
+check_can_join() {
+    [[ ${node[state]} == running && -n ${own[cluster]} && ${node[cluster]} != "${own[cluster]}" ]] || return 0
+    [[ -z ${node[cluster]} ]] ||
+        fail "$(get_host "$1") is in another cluster than this node" "Find out which one is in use: raftctl doctor"
+    ! lists_id "${own[voters]}" "$1" || fail "$(get_host "$1") is a voter, but has lost its data" "Run there: raftd-node join"
+}
+
+# wait_for_voters ID...: returns 0 once these nodes are ready voters of this node's cluster. Nodes that have a leader may
+# take any time to receive the data. Returns 1, and prints the reasons, if no missing node has had one for a while.
+wait_for_voters() {
+    local id reasons deadline=$((SECONDS + stall_timeout_s))
+    while true; do
+        reasons=()
+        for id in "$own_id" $(printf '%s\n' "$@" | grep -vx "$own_id"); do
+            if ((id == own_id)); then probe_own_node; else probe_node "$id"; fi
+            check_can_join "$id"
+            if ! ${node[ready]} || ! lists_id "${node[voters]}" "$id"; then
+                reasons+=("$(get_host "$id"): ${node[reason]:-it is not a voter yet}")
+                ! ${node[has_leader]} || deadline=$((SECONDS + stall_timeout_s))
+            fi
+        done
+        ((${#reasons[@]} > 0)) || return 0
+        if ((SECONDS > deadline)); then
+            printf '%s\n' "${reasons[@]}" >&2
+            return 1
+        fi
+        ! is_progress_due || printf 'Waiting for %s\n' "${reasons[@]}"
+        sleep 0.25
+    done
+}
+
+fail_stalled() {
+    fail "there has been no progress for $stall_timeout_s s" \
+        "Check that each machine reaches all of $(list_urls), and that the clocks are right." \
+        "journalctl -u raftd on the machines above has the details. Then repeat this command."
+}
+
+print_cluster() {
+    raftctl --endpoints "$(list_urls)" status || true
+}

@@ -1,0 +1,171 @@
+#include "server/subcommands/probe.h"
+
+#include "server/access/token_file.h"
+#include "server/base/command_line.h"
+#include "server/base/memory.h"
+#include "server/replies/response_json.h"
+#include "server/subcommands/inspect_report.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+enum { PROBE_TIMEOUT_MS = 10000, PROBE_BODY_MAX = 1 << 20 };
+
+/* The facts that a running and a stopped node have in common. Strings are borrowed. */
+struct facts {
+    const char *state;
+    const char *reason;
+    raft_node_id id;
+    const char *cluster_id;
+    bool is_ready;
+    bool has_leader;
+    bool has_snapshot;
+    bool is_contradicted;
+    struct raft_entry_id last;
+};
+
+enum options_end probe_read(const char *const *arguments, const char *const *environment, struct probe_request *out_request,
+                            struct options_message *out_message) {
+    const char *url = NULL;
+    *out_request =
+        (struct probe_request){.token_file = command_line_setting(environment, "RAFTCTL_TOKEN_FILE", COMMAND_LINE_PATH)};
+    const struct command_line_option options[] = {{"data-dir", &out_request->data_dir, NULL}};
+    const enum options_end end = options_read_few("probe [--data-dir FOLDER | URL]", arguments, options, 1, &url, out_message);
+    if (end != OPTIONS_RUN) {
+        return end;
+    }
+    return local_node_read("probe", url, environment, &out_request->node, out_message) ? OPTIONS_RUN : OPTIONS_WRONG;
+}
+
+/* -- Output -- */
+
+/* Keeps the text on one line, so that it cannot pass for another fact. */
+static void print_text(FILE *out, const char *name, const char *text) {
+    fprintf(out, "%s ", name);
+    response_json_print(text, out);
+    fputc('\n', out);
+}
+
+static void print_flag(FILE *out, const char *name, bool is_set) {
+    print_text(out, name, is_set ? "true" : "false");
+}
+
+static void print_state(FILE *out, const char *state, const char *reason) {
+    print_text(out, "state", state);
+    print_text(out, "reason", reason);
+}
+
+static void print_facts(FILE *out, const struct facts *facts) {
+    print_state(out, facts->state, facts->reason);
+    fprintf(out, "id %" PRIu64 "\n", facts->id);
+    print_text(out, "cluster", facts->cluster_id);
+    print_flag(out, "ready", facts->is_ready);
+    print_flag(out, "has_leader", facts->has_leader);
+    print_flag(out, "has_snapshot", facts->has_snapshot);
+    print_flag(out, "contradicted", facts->is_contradicted);
+    fprintf(out, "last_term %" PRIu64 "\nlast_index %" PRIu64 "\n", facts->last.term, facts->last.index);
+}
+
+static void print_member(FILE *out, bool is_voter, raft_node_id id, const char *url) {
+    fprintf(out, "%s %" PRIu64 " ", is_voter ? "voter" : "learner", id);
+    response_json_print(url, out);
+    fputc('\n', out);
+}
+
+/* -- A stopped node -- */
+
+static void print_report(FILE *out, const struct inspect_report *report) {
+    print_facts(out, &(struct facts){.state = "stopped",
+                                     .reason = "",
+                                     .id = report->state.identity.node_id,
+                                     .cluster_id = report->state.identity.cluster_id,
+                                     .has_snapshot = report->state.snapshot.length > 0,
+                                     .is_contradicted = report->contradicted_at != 0,
+                                     .last = report->state.last});
+    for (size_t i = 0; i < report->members.count; i++) {
+        const struct members_member *member = &report->members.list[i];
+        print_member(out, member->voter || member->outgoing, member->id, member->url);
+    }
+}
+
+static void probe_directory(const char *data_dir, FILE *out) {
+    struct inspect_report *report = inspect_report_make(data_dir);
+    if (report->sound) {
+        print_report(out, report);
+    } else {
+        print_state(out, "unreadable", report->why.text);
+    }
+    free(report);
+}
+
+/* -- A running node -- */
+
+static void print_members(FILE *out, const cJSON *status, const char *list, bool are_voters) {
+    const cJSON *member;
+    cJSON_ArrayForEach(member, response_json_array(response_json_object(status, "configuration"), list)) {
+        print_member(out, are_voters, response_json_uint64(member, "id"), response_json_text(member, "url"));
+    }
+}
+
+static void print_status(FILE *out, const cJSON *status) {
+    const char *reason = response_json_text(status, "not_ready");
+    print_facts(out, &(struct facts){.state = "running",
+                                     .reason = reason,
+                                     .id = response_json_uint64(status, "id"),
+                                     .cluster_id = response_json_text(status, "cluster_id"),
+                                     .is_ready = reason[0] == '\0',
+                                     .has_leader = response_json_object(status, "leader") != NULL,
+                                     .has_snapshot = response_json_object(status, "snapshot") != NULL,
+                                     .is_contradicted = response_json_uint64(status, "contradicted_at") != 0,
+                                     .last = {.term = response_json_uint64(status, "last_term"),
+                                              .index = response_json_uint64(status, "last_index")}});
+    print_members(out, status, "learners", false);
+    print_members(out, status, "outgoing", true);
+    print_members(out, status, "voters", true);
+}
+
+static void print_response(FILE *out, const struct local_node_response *response) {
+    static const char *const failures[] = {[LOCAL_NODE_FAILED] = "failed",
+                                           [LOCAL_NODE_UNRESOLVED] = "unresolved",
+                                           [LOCAL_NODE_UNREACHABLE] = "unreachable",
+                                           [LOCAL_NODE_UNTRUSTED] = "untrusted"};
+    if (response->status == 0) {
+        print_state(out, failures[response->failure], response->error);
+        return;
+    }
+    cJSON *body = response_json_parse(response->body, response->size);
+    if (response->status == 401 || response->status == 403) {
+        print_state(out, "unauthorized", response_json_text(body, "detail"));
+    } else if (response->status != 200 || response_json_uint64(body, "id") == 0) {
+        char reason[64];
+        snprintf(reason, sizeof reason, "the response (HTTP %ld) is not the status of a node", response->status);
+        print_state(out, "failed", reason);
+    } else {
+        print_status(out, body);
+    }
+    cJSON_Delete(body);
+}
+
+static void probe_running_node(const struct probe_request *request, FILE *out) {
+    char token[TOKENS_TOKEN_MAX + 1] = "";
+    struct tokens_message message;
+    if (request->token_file != NULL &&
+        token_file_read(request->token_file, false, token, sizeof token, &message) != TOKEN_FILE_READ) {
+        print_state(out, "unauthorized", message.text);
+        return;
+    }
+    char url[LOCAL_NODE_URL_SIZE + 16];
+    snprintf(url, sizeof url, "%s/v1/status", request->node.base);
+    struct local_node_response response = {.body = memory_alloc(PROBE_BODY_MAX), .capacity = PROBE_BODY_MAX};
+    local_node_get(&request->node, url, token[0] != '\0' ? token : NULL, PROBE_TIMEOUT_MS, &response);
+    print_response(out, &response);
+    free(response.body);
+}
+
+void probe_run(const struct probe_request *request, FILE *out) {
+    if (request->data_dir != NULL) {
+        probe_directory(request->data_dir, out);
+    } else {
+        probe_running_node(request, out);
+    }
+}
