@@ -199,10 +199,22 @@ static void log_repair(void *context, const char *line) {
     diagnostics_write(context, DIAGNOSTICS_WARNING, "storage", "%s", line);
 }
 
+/* With a bundle, replaces the cure at the end of a message about damaged data. */
+static void adapt_cure_to_bundle(char why[RAFTD_MESSAGE_SIZE]) {
+    struct service service;
+    char *cure = strstr(why, FAILURE_DAMAGED);
+    if (cure != NULL && service_detect_bundle(&service)) {
+        snprintf(cure, RAFTD_MESSAGE_SIZE - (size_t)(cure - why),
+                 FAILURE_DAMAGED ": if other nodes have it, run `raftd-node join`; otherwise keep it and use "
+                                 "`raftd-node restore` with a backup, such as the newest file in its snapshots/");
+    }
+}
+
 static enum raftd_end unusable(struct raftd *node, const char *part, const char *cause) {
     char why[RAFTD_MESSAGE_SIZE];
     snprintf(why, sizeof why, "%s", cause);
     dry_run_name_original(&node->dry_run, why, sizeof why);
+    adapt_cure_to_bundle(why);
     diagnostics_write(&node->diagnostics, DIAGNOSTICS_ERROR, part, "%s", why);
     struct service service;
     if (strstr(why, FAILURE_DAMAGED) != NULL && service_detect_compose(&service)) {
@@ -354,6 +366,13 @@ static enum raftd_end complete_dry_run(struct raftd *node) {
 
 /* It looks like a member of the cluster that it was to get into: it leads, is ready and takes writes. */
 static void warn_of_own_cluster(const struct raftd *node, const char *option) {
+    struct service service;
+    if (service_detect_bundle(&service)) { /* Each bundle sets --join, also for the survivor of a recovery. */
+        diagnostics_write(&node->diagnostics, DIAGNOSTICS_WARNING, "raftd",
+                          "this node is a cluster of one. If another machine does not join it by itself, run "
+                          "`raftd-node join` there");
+        return;
+    }
     const struct options *options = &node->options;
     const char *value = options->discover != NULL ? options->discover : options->join_url;
     diagnostics_write(&node->diagnostics, DIAGNOSTICS_WARNING, "raftd",

@@ -216,10 +216,10 @@ static bool start_io(struct reactor *reactor, struct storage_message *out_messag
     return true;
 }
 
-/* Returns the command that replaces this node under compose. Returns NULL elsewhere. */
+/* Returns the command that replaces this node under compose, or with a bundle. Returns NULL elsewhere. */
 static const char *format_replace_command(struct reactor *reactor) {
     struct service service;
-    if (!service_detect_compose(&service)) {
+    if (!service_detect_compose(&service) && !service_detect_bundle(&service)) {
         return NULL;
     }
     reactor->replace_command = service_format_command(&service, SERVICE_REPLACE, reactor->options->id, true);

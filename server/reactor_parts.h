@@ -53,7 +53,7 @@ struct reactor {
     uint64_t now_ms;         /* The time of the current turn, on either thread. */
     bool is_hung;            /* The standby has fallen silent in its last turn. */
 
-    struct service_command replace_command; /* For the node's log. Set only under compose. */
+    struct service_command replace_command; /* For the node's log. Set only under compose, or with a bundle. */
 
     struct start_progress progress; /* The standby's copy. */
     int wake_descriptor;            /* The disk's threads write here. */

@@ -296,6 +296,11 @@ static void write_helm(struct json_writer *writer) {
     }
 }
 
+static void write_bundle(struct json_writer *writer) {
+    struct service service;
+    json_write_optional_bool(writer, "bundle", service_detect_bundle(&service));
+}
+
 static void write_token_warnings(const struct tokens *tokens, struct json_writer *writer) {
     json_write_member_object_begin(writer, "token_warnings");
     for (enum token_warning_kind kind = 0; tokens != NULL && kind < TOKEN_WARNING_KINDS; kind++) {
@@ -393,6 +398,7 @@ static void write_members(const struct api *api, const struct node_status *statu
     write_open_urls(api, writer);
     write_compose(writer);
     write_helm(writer);
+    write_bundle(writer);
     write_option_warnings(api->options.option_warnings, writer);
     json_write_optional_text(writer, "url_problem", node_url_problem(api->node));
     write_token_warnings(api->options.tokens, writer);

@@ -14,6 +14,9 @@
 #define DATA_DIR  "/var/lib/raftd"
 #define BACK_UP   "raftctl snapshot save - >raftd-$(date +%s).snapshot"
 
+#define OWN_CGROUP    "/proc/self/cgroup"
+#define BUNDLE_MARKER "/etc/raftd/bundle/id"
+
 /* -- Detection -- */
 
 struct service service_parse_cgroup(const char *line) {
@@ -26,9 +29,9 @@ struct service service_parse_cgroup(const char *line) {
     return service;
 }
 
-static struct service read_own_unit(void) {
+static struct service read_unit(const char *cgroup_path) {
     char line[1024] = "";
-    FILE *file = fopen("/proc/self/cgroup", "re");
+    FILE *file = fopen(cgroup_path, "re");
     if (file != NULL) {
         while (strstr(line, ".service\n") == NULL && fgets(line, sizeof line, file) != NULL) {
         }
@@ -88,15 +91,38 @@ bool service_detect_helm(struct service *out_service) {
     return true;
 }
 
+static bool is_named_main_process(void) {
+    const char *main_process = getenv("SYSTEMD_EXEC_PID");
+    return main_process != NULL && strtol(main_process, NULL, 10) == getpid();
+}
+
+bool service_detect_bundle_at(const char *cgroup_path, const char *marker_path, struct service *out_service) {
+    /* Before version 248, systemd does not name the main process. */
+    const bool is_main_process = is_named_main_process() || getppid() == 1;
+    if (!is_main_process || access(marker_path, F_OK) != 0) {
+        return false;
+    }
+    const struct service service = read_unit(cgroup_path);
+    if (service.is_of_user || strcmp(service.unit, "raftd") != 0) {
+        return false;
+    }
+    *out_service = service;
+    out_service->has_bundle = true;
+    return true;
+}
+
+bool service_detect_bundle(struct service *out_service) {
+    return service_detect_bundle_at(OWN_CGROUP, BUNDLE_MARKER, out_service);
+}
+
 /* A process that a shell has started inherits the shell's unit or container, but is not what its manager restarts. */
 struct service service_detect(void) {
     struct service declared;
-    if (service_detect_compose(&declared) || service_detect_helm(&declared)) {
+    if (service_detect_compose(&declared) || service_detect_helm(&declared) || service_detect_bundle(&declared)) {
         return declared;
     }
-    const char *main_process = getenv("SYSTEMD_EXEC_PID");
-    if (main_process != NULL && strtol(main_process, NULL, 10) == getpid()) {
-        return read_own_unit();
+    if (is_named_main_process()) {
+        return read_unit(OWN_CGROUP);
     }
     if (getpid() != 1 && getppid() != 1) {
         return (struct service){.manager = SERVICE_NONE};
@@ -274,6 +300,12 @@ struct service_command service_format_command(const struct service *service, enu
     }
     if (service->manager == SERVICE_HELM) {
         return format_helm_command(service, action, id);
+    }
+    if (service->has_bundle && (action == SERVICE_REPLACE || action == SERVICE_REBUILD)) {
+        return (struct service_command){"raftd-node join", SERVICE_RUNNABLE};
+    }
+    if (service->has_bundle && action == SERVICE_RECOVER) {
+        return (struct service_command){"raftd-node recover", SERVICE_RUNNABLE};
     }
     struct service_command command = {.form = SERVICE_TEMPLATE};
     if (action == SERVICE_REPLACE || action == SERVICE_REBUILD) {

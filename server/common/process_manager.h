@@ -23,7 +23,7 @@ enum service_action {
     SERVICE_STOP,
     SERVICE_DISABLE,
     SERVICE_LOG,
-    /* The following actions depend on the manager only under compose and Helm. */
+    /* The following actions depend on the manager only under compose and Helm, and with a bundle. */
     SERVICE_REPLACE, /* Lets an empty node take the place of the member with its ID. */
     SERVICE_REBUILD, /* Moves the node's data aside, or under Helm deletes it, and then replaces the node. */
     SERVICE_RECOVER, /* Makes a new cluster from the node's data. */
@@ -41,6 +41,7 @@ struct service {
     enum service_manager manager;
     char unit[SERVICE_NAME_SIZE];    /* The unit of systemd, without ".service"; empty for other managers. */
     bool is_of_user;                 /* The unit belongs to `systemctl --user`. */
+    bool has_bundle;                 /* raftd-node has set the unit up, and must make all changes to it. */
     char project[SERVICE_NAME_SIZE]; /* The project of compose; empty if it is unknown. */
     bool is_compose_1;               /* That version has only the program docker-compose. */
     bool needs_token;                /* raftctl in a container needs the user's token. The caller sets this. */
@@ -68,6 +69,11 @@ struct service service_detect(void);
 bool service_detect_compose(struct service *out_service);
 /* The same for the Helm chart. Returns false if one of its names is missing or invalid. */
 bool service_detect_helm(struct service *out_service);
+/* Returns true, and sets the service, if this is the main process of the system unit raftd, and raftd-node has installed a
+ * bundle. Do not cache the result: a running node can get its first bundle. */
+bool service_detect_bundle(struct service *out_service);
+/* The same, with other paths for the process's cgroup and for the file that marks a bundle. */
+bool service_detect_bundle_at(const char *cgroup_path, const char *marker_path, struct service *out_service);
 /* Returns the unit of systemd in a line of /proc/self/cgroup. Its name is "UNIT" if it is missing or needs quotes. */
 struct service service_parse_cgroup(const char *line);
 

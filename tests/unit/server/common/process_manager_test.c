@@ -107,10 +107,57 @@ START_TEST(helm_declares_itself_with_valid_names) {
 }
 END_TEST
 
+static void name_main_process(pid_t pid) {
+    char number[24];
+    snprintf(number, sizeof number, "%d", (int)pid);
+    setenv("SYSTEMD_EXEC_PID", number, 1);
+}
+
+/* Returns true if a process in this cgroup has a bundle. */
+static bool detect_bundle(const char *cgroup, const char *marker_path) {
+    FILE *file = tmpfile();
+    ck_assert_ptr_nonnull(file);
+    ck_assert(fputs(cgroup, file) >= 0 && fflush(file) == 0);
+    char cgroup_path[64];
+    snprintf(cgroup_path, sizeof cgroup_path, "/proc/self/fd/%d", fileno(file));
+    struct service service = {0};
+    const bool has_bundle = service_detect_bundle_at(cgroup_path, marker_path, &service);
+    fclose(file);
+    ck_assert(service.has_bundle == has_bundle);
+    return has_bundle;
+}
+
+START_TEST(bundle_needs_its_marker_and_the_main_process_of_the_system_unit) {
+    const char *const unit = "2:cpu:/\n1:name=systemd:/system.slice/raftd.service\n";
+    name_main_process(getpid());
+    ck_assert(detect_bundle(unit, "/dev/null"));
+    ck_assert(!detect_bundle(unit, "/dev/null/missing"));
+    ck_assert(!detect_bundle("0::/system.slice/system-raftd.slice/raftd@2.service\n", "/dev/null"));
+    ck_assert(!detect_bundle("0::/user.slice/user@1000.service/app.slice/raftd.service\n", "/dev/null"));
+    ck_assert(!detect_bundle("0::/user.slice/session-1.scope\n", "/dev/null"));
+    name_main_process(getpid() + 1);
+    ck_assert(detect_bundle(unit, "/dev/null") == (getppid() == 1));
+}
+END_TEST
+
+START_TEST(bundle_commands_use_raftd_node) {
+    struct service service = {.manager = SERVICE_SYSTEMD, .unit = "raftd", .has_bundle = true};
+    assert_command(service_format_command(&service, SERVICE_REPLACE, 2, true), "raftd-node join");
+    assert_command(service_format_command(&service, SERVICE_REBUILD, 2, false), "raftd-node join");
+    assert_command(service_format_command(&service, SERVICE_RECOVER, 2, false), "raftd-node recover");
+    assert_command(service_format_command(&service, SERVICE_RESTART, 2, false), "systemctl restart raftd");
+    service.has_bundle = false;
+    assert_command(service_format_command(&service, SERVICE_REPLACE, 2, true), "raftd --id 2 --replace ...");
+    assert_command(service_format_command(&service, SERVICE_RECOVER, 2, false), "raftd recover --data-dir DIR");
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, helm_declares_itself_with_valid_names, 0, 6);
     tcase_add_test(tcase, compose_declares_itself_and_its_project);
     tcase_add_test(tcase, compose_commands_name_project_and_service);
+    tcase_add_test(tcase, bundle_needs_its_marker_and_the_main_process_of_the_system_unit);
+    tcase_add_test(tcase, bundle_commands_use_raftd_node);
     tcase_add_test(tcase, commands_name_the_unit);
     tcase_add_test(tcase, only_the_main_process_belongs_to_its_unit);
 }
