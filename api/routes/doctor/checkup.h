@@ -110,6 +110,7 @@ struct checkup_wait {
     char remedy[PROBLEM_DETAIL_SIZE]; /* The node's own advice if a cluster keeps it out; otherwise empty. */
     bool needs_replace;               /* That cluster knows the node with another data directory. */
     bool lacks_leader;                /* That cluster has no leader. */
+    bool has_empty_contact;           /* The node of its --join is in no cluster either. */
     raft_node_id member;              /* A member of that cluster; 0: none is known. */
     char member_url[MEMBERS_URL_SIZE];
 };
@@ -347,6 +348,12 @@ bool checkup_takes_part(const struct checkup *checkup, const struct checkup_node
 bool checkup_is_stopped(const struct checkup *checkup, const struct checkup_node *node);
 /* Returns true if the voters that can acknowledge writes are a majority without `patient`, as its replacement requires. */
 bool checkup_is_replaceable(const struct checkup *checkup, const struct checkup_node *patient);
+/* Returns the voter with the newest log among those that respond, or else this node. */
+raft_node_id checkup_find_survivor(const struct checkup *checkup);
+/* Returns the voter whose removal costs least: one that is down, or else the last follower. */
+raft_node_id checkup_find_spare_voter(const struct checkup *checkup);
+/* Returns a member that leads and cannot call this node, or NULL. */
+const struct checkup_node *checkup_find_blocked_leader(const struct checkup *checkup);
 /* Returns the URL at which the caller of the doctor reaches the node, or its peer URL if that is unknown. */
 const char *checkup_client_url(const struct checkup_node *node);
 /* Where --join of node `id` finds a member, best the leader. */
@@ -367,6 +374,8 @@ void checkup_cluster(const struct checkup *checkup, struct checkup_findings *fin
 void checkup_contacts(const struct checkup *checkup, struct checkup_findings *findings); /* Who reaches whom. */
 void checkup_nodes(const struct checkup *checkup, struct checkup_findings *findings);    /* Each by itself. */
 void checkup_removed(const struct checkup *checkup, const struct checkup_node *node, struct checkup_findings *findings);
+/* Returns the advice that removes the cause of a node's lost file, or "" if the cause is unknown. */
+const char *checkup_describe_undo(const struct checkup_node *node);
 void checkup_unstarted(const struct checkup *checkup, struct checkup_findings *findings);
 /* Advises to replace a member that has lost its data, for nodes that run with etcd's options. */
 void checkup_advise_adding_again(const struct checkup_node *node, struct checkup_finding *found);
@@ -394,6 +403,10 @@ bool checkup_is_under_helm(const struct checkup *checkup);
 bool checkup_has_remote_commands(const struct checkup *checkup);
 /* Under Helm, replaces the advice of a finding if it does not suit the chart. */
 void checkup_advise_for_helm(const struct checkup *checkup, struct checkup_finding *found);
+/* With a bundle, replaces the advice of a finding if it would bypass raftd-bundle or raftd-node. */
+void checkup_advise_for_bundle(const struct checkup *checkup, struct checkup_finding *found);
+/* Replaces the first occurrence of a phrase in a text, if there is one. */
+void checkup_replace_phrase(char text[CHECKUP_TEXT_SIZE], const char *phrase, const char *replacement);
 /* Returns the formatted command. */
 struct service_command checkup_format_command(enum service_form form, const char *format, ...)
     __attribute__((format(printf, 2, 3)));

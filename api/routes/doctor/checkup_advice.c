@@ -120,6 +120,16 @@ void checkup_name_variables(const struct checkup *checkup, char *text, size_t ca
 
 /* -- Steps -- */
 
+void checkup_replace_phrase(char text[CHECKUP_TEXT_SIZE], const char *phrase, const char *replacement) {
+    char *at = strstr(text, phrase);
+    if (at != NULL) {
+        char rest[CHECKUP_TEXT_SIZE];
+        checkup_say(rest, "%s", at + strlen(phrase));
+        *at = '\0';
+        text_append(text, CHECKUP_TEXT_SIZE, "%s%s", replacement, rest);
+    }
+}
+
 /* Appends `part`, after the separator if neither text is empty. */
 static void append_part(char *text, size_t capacity, const char *separator, const char *part) {
     text_append(text, capacity, "%s%s", text[0] != '\0' && part[0] != '\0' ? separator : "", part);

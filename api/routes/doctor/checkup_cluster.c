@@ -48,8 +48,7 @@ static void advise_other_view(const struct checkup *checkup, const struct checku
         voters->majority - voters->here - voters->refusing);
 }
 
-/* Returns the voter with the newest log among those that respond, or else this node. */
-static raft_node_id find_survivor(const struct checkup *checkup) {
+raft_node_id checkup_find_survivor(const struct checkup *checkup) {
     const struct checkup_node *best = checkup_find(checkup, checkup->self);
     for (const struct checkup_node *node = checkup->nodes; node < checkup->nodes + checkup->count; node++) {
         const bool is_newer =
@@ -70,7 +69,7 @@ static void warn_of_empty_cluster(const struct checkup *checkup, struct checkup_
         }
     }
     checkup_add_condition(found, "only if node 1, 2 or 3 still has its volume");
-    checkup_add_step(found, STEP_CONDITIONAL, checkup_command_for(checkup, find_survivor(checkup), SERVICE_RECOVER),
+    checkup_add_step(found, STEP_CONDITIONAL, checkup_command_for(checkup, checkup_find_survivor(checkup), SERVICE_RECOVER),
                      "otherwise they form an empty cluster, so run this instead");
 }
 
@@ -108,7 +107,8 @@ static bool advise_start_of_stopped_voters(const struct checkup *checkup, const 
     found->is_evident = true;
     checkup_advise_step(checkup, found, words, checkup_start_command(checkup, ids, stopped));
     if (checkup->leaderless_ms >= CHECKUP_LOST_MS) {
-        checkup_add_step(found, STEP_CONDITIONAL, checkup_command_for(checkup, find_survivor(checkup), SERVICE_RECOVER),
+        checkup_add_step(found, STEP_CONDITIONAL,
+                         checkup_command_for(checkup, checkup_find_survivor(checkup), SERVICE_RECOVER),
                          "only if their data is lost for good, stop all nodes, and recover the one with the newest log");
         checkup_remark(found, "first read " MAJORITY_DOCS);
     }
@@ -117,7 +117,7 @@ static bool advise_start_of_stopped_voters(const struct checkup *checkup, const 
 
 /* Under compose, a node that responds without its data has a new volume in the place of the old one, which is gone. */
 static void advise_recovery(const struct checkup *checkup, struct checkup_finding *found) {
-    const raft_node_id survivor = find_survivor(checkup);
+    const raft_node_id survivor = checkup_find_survivor(checkup);
     const struct service_command command = checkup_command_for(checkup, survivor, SERVICE_RECOVER);
     checkup_say(found->problem, "too many voters have lost their data, so nothing can be written");
     if (checkup_is_under_compose(checkup)) {
@@ -147,8 +147,7 @@ static void advise_on_missing_voters(const struct checkup *checkup, const struct
     advise_other_view(checkup, voters, found);
 }
 
-/* Returns a member that leads and cannot call this node, or NULL. */
-static const struct checkup_node *find_blocked_leader(const struct checkup *checkup) {
+const struct checkup_node *checkup_find_blocked_leader(const struct checkup *checkup) {
     const size_t self = (size_t)(checkup_find(checkup, checkup->self) - checkup->nodes);
     for (size_t i = 0; i < checkup->count; i++) {
         const struct checkup_node *node = &checkup->nodes[i];
@@ -166,7 +165,7 @@ static void advise_choice_of_cluster(const struct checkup *checkup, struct check
     if (checkup_is_under_compose(checkup)) { /* This may be the only copy. recover.sh refuses while any cluster serves. */
         checkup_add_step(found, STEP_CONDITIONAL, checkup_command_for(checkup, 0, SERVICE_STOP),
                          "if they lost their volumes and formed an empty cluster");
-        checkup_add_command(found, checkup_command_for(checkup, find_survivor(checkup), SERVICE_RECOVER));
+        checkup_add_command(found, checkup_command_for(checkup, checkup_find_survivor(checkup), SERVICE_RECOVER));
         checkup_add_step(found, STEP_CONDITIONAL, checkup_command_for(checkup, checkup->self, SERVICE_REBUILD),
                          "only if their cluster has your data, and is no incomplete restore");
         return;
@@ -193,7 +192,7 @@ static void look_at_leader(const struct checkup *checkup, struct checkup_finding
         text_append(found->evidence, sizeof found->evidence,
                     "; %zu are running, but a token or certificate is rejected between them", voters.refusing);
     }
-    const struct checkup_node *leader = find_blocked_leader(checkup);
+    const struct checkup_node *leader = checkup_find_blocked_leader(checkup);
     if (leader != NULL) {
         checkup_say(found->problem, "node %s leads, but cannot call node %s, so nothing can be written there",
                     leader->label.text, checkup_label(checkup, checkup->self).text);
@@ -269,8 +268,7 @@ static struct service_command format_start_command(const struct checkup *checkup
                                   machine_option(checkup));
 }
 
-/* Returns the voter whose removal costs least: one that is down, or else the last follower. */
-static raft_node_id find_spare_voter(const struct checkup *checkup) {
+raft_node_id checkup_find_spare_voter(const struct checkup *checkup) {
     raft_node_id id = 0;
     for (size_t i = 0; i < checkup->count; i++) {
         const struct checkup_node *node = &checkup->nodes[i];
@@ -311,7 +309,7 @@ static void advise_second_voter(const struct checkup *checkup, struct checkup_fi
 }
 
 static void advise_odd_voters(const struct checkup *checkup, struct checkup_finding *found) {
-    const raft_node_id spare = find_spare_voter(checkup);
+    const raft_node_id spare = checkup_find_spare_voter(checkup);
     const struct checkup_node *node = checkup_find(checkup, spare);
     if (checkup_is_under_compose(checkup)) {
         if (node != NULL && checkup_is_stopped(checkup, node)) {

@@ -3,9 +3,9 @@
  * advice, whose commands server/common/process_manager.c has already worded for the pods. */
 #include "api/routes/doctor/checkup.h"
 
+#include "api/routes/doctor/checkup_facts.h"
 #include "server/access/certificate_identity.h"
 #include "server/base/min_max.h"
-#include "server/base/text.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -14,67 +14,6 @@
 #define DELETES_DATA "this deletes its volume; the others have the data"
 #define NETWORK      "check the DNS of Kubernetes, and any NetworkPolicy"
 #define RENEWAL      "raftd reloads the Secrets; see " GUIDE "#use-tls"
-
-/* -- The situation -- */
-
-enum fact {
-    ALWAYS = 0,
-    /* Facts about the cluster. */
-    NO_MAJORITY = 1 << 0,      /* Rejected tokens or certificates do not explain it. The next three imply this one. */
-    VOTERS_SILENT = 1 << 1,    /* Some voters do not respond. */
-    VOTERS_ELSEWHERE = 1 << 2, /* Some voters are in another cluster. */
-    MAJORITY_LOST = 1 << 3,    /* Too many voters are empty, or there has been no leader for long. */
-    ALONE = 1 << 4,            /* No voter takes part. */
-    /* Facts about the node of the finding. */
-    SELF = 1 << 5,
-    EMPTY = 1 << 6,
-    ELSEWHERE = 1 << 7,
-    HEARD = 1 << 8,
-    LONG_SILENT = 1 << 9,
-    LEADS_ELSEWHERE = 1 << 10, /* Its cluster is another one, and has a leader. */
-    REPLACEABLE = 1 << 11,     /* There is a leader, and the other voters are a majority with the data. */
-    TOKEN_REJECTED = 1 << 12
-};
-
-static bool is_silent_voter(const struct checkup_node *node) {
-    return node->voter && !node->answered;
-}
-
-static unsigned find_cluster_facts(const struct checkup *checkup) {
-    const struct checkup_voters voters = checkup_voters(checkup);
-    unsigned facts = voters.here == 0 ? ALONE : 0;
-    if (voters.here < voters.majority && voters.elsewhere > 0) {
-        return facts | NO_MAJORITY | VOTERS_ELSEWHERE;
-    }
-    if (voters.here + voters.refusing >= voters.majority) {
-        return facts;
-    }
-    for (size_t i = 0; i < checkup->count; i++) {
-        facts |= is_silent_voter(&checkup->nodes[i]) ? VOTERS_SILENT : 0;
-    }
-    const bool is_lost = voters.all - voters.lost < voters.majority || checkup->leaderless_ms >= CHECKUP_LOST_MS;
-    return facts | NO_MAJORITY | (is_lost ? MAJORITY_LOST : 0);
-}
-
-/* Returns the ID of a node whose call to `node` had this result, or 0. */
-static raft_node_id find_caller(const struct checkup *checkup, const struct checkup_node *node, enum checkup_reach reach) {
-    for (size_t from = 0; from < checkup->count; from++) {
-        if (checkup->reach[from][node - checkup->nodes] == reach) {
-            return checkup->nodes[from].id;
-        }
-    }
-    return 0;
-}
-
-static unsigned find_node_facts(const struct checkup *checkup, const struct checkup_node *node) {
-    const bool is_elsewhere = checkup_is_elsewhere(checkup, node);
-    return (node->id == checkup->self ? SELF : 0) | (node->answered && node->cluster_id[0] == '\0' ? EMPTY : 0) |
-           (is_elsewhere ? ELSEWHERE : 0) | (checkup_is_heard(checkup, node->id) ? HEARD : 0) |
-           (checkup_may_be_lost(checkup, node->id) ? LONG_SILENT : 0) |
-           (is_elsewhere && node->said_leader != 0 ? LEADS_ELSEWHERE : 0) |
-           (checkup->leader != 0 && checkup_is_replaceable(checkup, node) ? REPLACEABLE : 0) |
-           (find_caller(checkup, node, CHECKUP_TOKEN_REFUSED) != 0 ? TOKEN_REJECTED : 0);
-}
 
 /* -- Commands -- */
 
@@ -105,7 +44,7 @@ static struct service_command describe_silent_voters(const struct checkup *check
     raft_node_id ids[CHECKUP_NODES_MAX];
     size_t count = 0;
     for (size_t i = 0; i < checkup->count; i++) {
-        if (is_silent_voter(&checkup->nodes[i])) {
+        if (checkup_is_silent_voter(&checkup->nodes[i])) {
             ids[count++] = checkup->nodes[i].id;
         }
     }
@@ -124,7 +63,7 @@ static raft_node_id find_another(const struct checkup *checkup) {
 }
 
 static struct service_command format_call(const struct checkup *checkup, const struct checkup_node *node) {
-    const raft_node_id caller = find_caller(checkup, node, CHECKUP_NOT_REACHED);
+    const raft_node_id caller = checkup_find_caller(checkup, node, CHECKUP_NOT_REACHED);
     char call[CHECKUP_TEXT_SIZE];
     checkup_say(call, "raftd health %s", node->url);
     return service_format_exec(&checkup->service, caller != 0 ? caller : checkup->self, call);
@@ -314,13 +253,7 @@ static void replace_phrases(char text[CHECKUP_TEXT_SIZE]) {
         {"give the clients the URLs of all nodes", "let the clients use the Service"},
     };
     for (size_t i = 0; i < sizeof phrases / sizeof phrases[0]; i++) {
-        char *at = strstr(text, phrases[i][0]);
-        if (at != NULL) {
-            char rest[CHECKUP_TEXT_SIZE];
-            checkup_say(rest, "%s", at + strlen(phrases[i][0]));
-            *at = '\0';
-            text_append(text, CHECKUP_TEXT_SIZE, "%s%s", phrases[i][1], rest);
-        }
+        checkup_replace_phrase(text, phrases[i][0], phrases[i][1]);
     }
 }
 
@@ -328,9 +261,8 @@ void checkup_advise_for_helm(const struct checkup *checkup, struct checkup_findi
     if (!checkup_is_under_helm(checkup)) {
         return;
     }
-    const struct checkup_node *node = checkup_find(checkup, found->node);
-    node = node != NULL ? node : checkup_find(checkup, checkup->self);
-    const unsigned facts = find_cluster_facts(checkup) | find_node_facts(checkup, node);
+    const struct checkup_node *node = checkup_find_subject(checkup, found);
+    const unsigned facts = checkup_find_facts(checkup, node);
     bool is_first = true;
     for (const struct cure *cure = cures; cure < cures + (sizeof cures / sizeof cures[0]); cure++) {
         if (strcmp(cure->kind->code, found->code) != 0 || (facts & cure->with) != cure->with ||

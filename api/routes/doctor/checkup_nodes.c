@@ -169,15 +169,21 @@ static void look_at_speed(const struct checkup *checkup, const struct checkup_no
     }
 }
 
+static bool has_lost_directory(const struct checkup_node *node) {
+    return strcmp(node->lost_file, DIRECTORY_DATABASE) == 0 || strcmp(node->lost_file, DIRECTORY_SNAPSHOTS) == 0;
+}
+
+const char *checkup_describe_undo(const struct checkup_node *node) {
+    if (strcmp(node->lost_file, DIRECTORY_LOCK) == 0) {
+        return "stop the other process";
+    }
+    return has_lost_directory(node) ? "after a move or a mount, undo that: the node resumes by itself" : "";
+}
+
 static void advise_after_backup(const struct checkup *checkup, const struct checkup_node *node,
                                 struct checkup_finding *found) {
-    const char *next = "then";
-    if (strcmp(node->lost_file, DIRECTORY_LOCK) == 0) {
-        checkup_remark(found, "stop the other process");
-    } else if (strcmp(node->lost_file, DIRECTORY_DATABASE) == 0 || strcmp(node->lost_file, DIRECTORY_SNAPSHOTS) == 0) {
-        checkup_remark(found, "after a move or a mount, undo that: the node resumes by itself");
-        next = "otherwise";
-    }
+    const char *next = has_lost_directory(node) ? "otherwise" : "then";
+    checkup_remark(found, "%s", checkup_describe_undo(node));
     if (!checkup_is_replaceable(checkup, node)) {
         checkup_remark(found,
                        "%s bring back a majority of healthy voters before you empty this node, or restore that backup "

@@ -123,6 +123,11 @@ static void translate_flag(const struct checkup *checkup, char why[PROBLEM_DETAI
     }
 }
 
+/* Returns true if a reason of rules_joining means that the node of --join is in no cluster. It may be this node. */
+static bool is_about_empty_contact(const char *why) {
+    return strcmp(why, "is not in a cluster yet either") == 0 || strstr(why, "is this node itself") == why;
+}
+
 /* Records what one reason in `waiting_for` means for the advice. The node's own reason has the form "REMEDY: CAUSE". */
 static void classify_reason(const cJSON *element, const char *why, struct checkup_node *node) {
     struct checkup_wait *wait = &node->wait;
@@ -130,6 +135,7 @@ static void classify_reason(const cJSON *element, const char *why, struct checku
     const char *original = response_json_text(element, "why");
     const char *cause = strstr(why, ": ");
     const bool needs_replace = strstr(original, MEMBERS_REPLACE_ADVICE) == original;
+    wait->has_empty_contact |= is_about_empty_contact(original);
     if ((id == node->said_id || needs_replace) && cause != NULL) {
         snprintf(wait->remedy, sizeof wait->remedy, "%.*s", (int)(cause - why), why);
         wait->needs_replace = needs_replace;

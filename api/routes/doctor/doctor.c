@@ -45,6 +45,7 @@ void checkup_judge(const struct checkup *checkup, struct checkup_findings *out_f
     worst_first(out_findings);
     for (size_t i = 0; i < out_findings->count; i++) {
         checkup_advise_for_helm(checkup, &out_findings->list[i]);
+        checkup_advise_for_bundle(checkup, &out_findings->list[i]);
         checkup_finish_advice(checkup, &out_findings->list[i]);
     }
 }

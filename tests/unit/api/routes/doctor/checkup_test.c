@@ -49,7 +49,7 @@ static void assert_runs_under_compose(const struct checkup_finding *finding) {
 
 #define PROGRAM                                                                                                            \
     "(cat|curl|df|docker|etcdctl|helm|iostat|journalctl|kubectl|mv|ping|ps|raftctl|systemctl|time|timedatectl) "           \
-    "|raftd (--|doctor|recover)|server/package/|RAFTD_REPLACE=true docker"
+    "|raftd (--|doctor|recover)|raftd-(bundle|node)|server/package/|RAFTD_REPLACE=true docker"
 
 /* The page shows a step as it is, so no command may hide in its words, and its form must be true. */
 static void assert_separates_words_and_commands(const struct checkup_finding *finding) {
@@ -59,7 +59,8 @@ static void assert_separates_words_and_commands(const struct checkup_finding *fi
         assert_lacks(step->words, "(^|: |; )(" PROGRAM ")| # ");
         assert_lacks(step->remark, "(^|: |; )(" PROGRAM ")| # ");
         assert_lacks(command, " # ");
-        const bool has_placeholder = matches(command, "[ -](CHART|CONTAINER|DIR|FILE|NAME|POD|UNIT|URL|\\.\\.\\.)([ ;]|$)");
+        const bool has_placeholder =
+            matches(command, "[ =-](CHART|CONTAINER|DIR|FILE|HOST|NAME|POD|UNIT|URL|\\.\\.\\.)([ .;]|$)");
         const enum service_form form = !matches(command, "^(" PROGRAM ")") ? SERVICE_WORDS
                                        : has_placeholder                   ? SERVICE_TEMPLATE
                                                                            : SERVICE_RUNNABLE;
@@ -99,6 +100,33 @@ static void judge_under_helm(void) {
     }
 }
 
+static void assert_suits_a_bundle(const struct checkup_finding *finding) {
+    const char *const options = "--(replace|cluster|join|restore)|RAFTD_(REPLACE|CLUSTER|JOIN|RESTORE)|raftd recover";
+    assert_lacks(finding->problem, options);
+    assert_lacks(finding->evidence, options);
+    assert_lacks(finding->command, options);
+    assert_lacks(finding->command, "mv |move (the|any) data|empty data directory|director(y|ies) back|stop all nodes, and");
+    assert_lacks(finding->command, "raftd --|--(advertise|tls-ca|tls-cert|token-file)|systemctl stop");
+    ck_assert_uint_lt(strlen(finding->command), CHECKUP_COMMAND_SIZE - 1);
+    for (const struct checkup_step *step = finding->steps; step < finding->steps + finding->step_count; step++) {
+        ck_assert_msg(!matches(step->command.text, "raftd-node") || matches(step->words, "on .*(machine|survivor|HOST)"),
+                      "no place: %s", finding->command);
+    }
+    if (matches(finding->command, "raftd-node create")) {
+        ck_assert_str_eq(checkup->cluster_id, "");
+    }
+}
+
+static void judge_with_bundle(void) {
+    checkup->service = (struct service){.manager = SERVICE_SYSTEMD, .unit = "raftd", .has_bundle = true};
+    checkup_judge(checkup, findings);
+    for (size_t i = 0; i < findings->count && !checkup->has_etcd_options; i++) {
+        assert_reads_at_a_glance(&findings->list[i]);
+        assert_separates_words_and_commands(&findings->list[i]);
+        assert_suits_a_bundle(&findings->list[i]);
+    }
+}
+
 /* Runs the doctor. Every cluster of these tests also checks the rules for all findings, under other managers, too. */
 static void judge(void) {
     const struct service service = checkup->service;
@@ -108,6 +136,7 @@ static void judge(void) {
         checkup_judge(checkup, findings);
         for (size_t i = 0; i < findings->count; i++) {
             assert_separates_words_and_commands(&findings->list[i]);
+            assert_lacks(findings->list[i].command, "raftd-(bundle|node)");
         }
     }
     checkup->service = (struct service){.manager = SERVICE_COMPOSE};
@@ -118,6 +147,7 @@ static void judge(void) {
         assert_runs_under_compose(&findings->list[i]);
     }
     judge_under_helm();
+    judge_with_bundle();
     checkup->service = service;
     checkup_judge(checkup, findings);
     for (size_t i = 0; i < findings->count; i++) {
@@ -1710,7 +1740,130 @@ START_TEST(helm_suits_every_limit_and_trouble) {
 }
 END_TEST
 
+/* -- With a bundle -- */
+
+static const char *advise_with_bundle(const char *code) {
+    judge_with_bundle();
+    return finding_of(code)->command;
+}
+
+static void empty_disk(raft_node_id id) {
+    struct checkup_node *node = &checkup->nodes[id - 1];
+    node->cluster_id[0] = '\0';
+    strcpy(node->role, "waiting");
+    memset(node->said_incarnation, 'f', STORAGE_INCARNATION_SIZE);
+}
+
+/* Node 1 is empty, and reports this reason about the node that it contacts. */
+static void given_a_waiting_node(raft_node_id contact, const char *why) {
+    given_a_healthy_cluster();
+    checkup->count = 1;
+    checkup->leader = 0;
+    checkup->cluster_id[0] = checkup->nodes[0].incarnation[0] = '\0';
+    checkup->nodes[0].member = checkup->nodes[0].voter = false;
+    char status[512];
+    snprintf(status, sizeof status,
+             "{\"id\":1,\"last_index\":0,\"role\":\"waiting\",\"waiting_for\":[{\"id\":%d,\"why\":\"%s\"}]}", (int)contact,
+             why);
+    take_status(0, 1, status, &(struct checkup_clock){0}, true);
+}
+
+START_TEST(bundle_joins_an_emptied_node_once_there_is_a_majority) {
+    given_a_healthy_cluster();
+    empty_disk(2);
+    assert_begins(advise_with_bundle("lost_disk"), "if its data is lost, on the machine of node 2: raftd-node join   # ");
+    checkup->leader = 0;
+    empty_disk(3);
+    assert_begins(advise_with_bundle("lost_disk"), "once the cluster has a leader, on the machine of node 2");
+    given_a_waiting_node(2, MEMBERS_REPLACE_ADVICE ": the cluster knows node 1 with another data directory");
+    assert_begins(advise_with_bundle("waiting"), "if its data is lost, on the machine of node 1: raftd-node join   # ");
+    assert_lacks(advise_with_bundle("waiting"), "create|restore");
+    end();
+}
+END_TEST
+
+START_TEST(bundle_offers_creation_only_if_the_contact_is_empty) {
+    given_a_waiting_node(2, "is not in a cluster yet either");
+    ck_assert(matches(advise_with_bundle("waiting"),
+                      "^if a disk is merely not mounted.*is new.*: raftd-node create;"
+                      ".*: raftd-node join;.*: raftd-node recover .*: raftd-node restore FILE$"));
+    given_a_waiting_node(1, "is this node itself: give --join the URL of another one");
+    says(advise_with_bundle("waiting"), "raftd-node create");
+    given_a_waiting_node(0, "connection refused");
+    says(advise_with_bundle("waiting"), "raftd-node join");
+    assert_lacks(advise_with_bundle("waiting"), "create|restore");
+    given_a_waiting_node(2, "was started with a different --cluster list than this node, or with none");
+    assert_lacks(advise_with_bundle("waiting"), "create|restore");
+    end();
+}
+END_TEST
+
+START_TEST(bundle_recovers_the_newest_log_only_when_the_majority_may_be_lost) {
+    nobody_leads(2);
+    assert_lacks(advise_with_bundle("no_leader"), "raftd-node");
+    checkup->leaderless_ms = CHECKUP_LOST_MS;
+    says(advise_with_bundle("no_leader"), "lost for good, on the machine of node 1: raftd-node recover;");
+    assert_begins(advise_with_bundle("no_leader"), "raftd doctor ");
+
+    given_a_healthy_cluster();
+    checkup->leader = 0;
+    checkup->nodes[checkup->count] = checkup->nodes[2];
+    checkup->nodes[3].id = checkup->nodes[3].said_id = 4;
+    checkup->count++;
+    empty_disk(3);
+    empty_disk(4);
+    checkup->nodes[1].last_index++;
+    says(advise_with_bundle("no_leader"), "lost for good, on the machine of node 2: raftd-node recover   # ");
+    says(advise_with_bundle("no_leader"), "does not follow by itself: raftd-node join");
+    end();
+}
+END_TEST
+
+START_TEST(bundle_gives_a_machine_up_only_after_a_long_silence) {
+    given_a_healthy_cluster();
+    not_answered(2, "connection refused", PEERS_REFUSED);
+    checkup->reach[2][1] = CHECKUP_NOT_REACHED;
+    checkup->peers[1][0].last_contact_ms = CHECKUP_LOST_MS - 1;
+    says(advise_with_bundle("member_silent"), "damaged data, on the machine of node 2: raftd-node join");
+    assert_lacks(advise_with_bundle("member_silent"), "raftd-bundle|remove");
+    checkup->peers[1][0].last_contact_ms = CHECKUP_LOST_MS;
+    says(advise_with_bundle("member_silent"),
+         "raftd-bundle 2=HOST; then, on HOST: raftd-node install HOST.bundle; raftd-node join; or remove it");
+    end();
+}
+END_TEST
+
+START_TEST(bundle_changes_certificates_tokens_and_options_in_the_folder) {
+    const char *const update = ": raftd-bundle; then, on each machine: raftd-node install HOST.bundle";
+    given_a_healthy_cluster();
+    checkup->nodes[0].certificate_expires_s = checkup->now_s + 60;
+    checkup->reach[2][1] = CHECKUP_TOKEN_REFUSED;
+    for (enum token_warning_kind kind = 0; kind < TOKEN_WARNING_KINDS; kind++) {
+        strcpy(checkup->nodes[0].token_warnings[kind], "line 3");
+    }
+    checkup->nodes[1].limits[LIMIT_QUEUE].hits = 1;
+    judge_with_bundle();
+    ck_assert_uint_eq(findings->count, TOKEN_WARNING_KINDS + 3);
+    for (size_t i = 0; i < findings->count; i++) {
+        says(findings->list[i].command, update);
+    }
+    assert_begins(advise_with_bundle("refused"), "to give all nodes the same tokens");
+    checkup->reach[2][1] = CHECKUP_NOT_TRUSTED;
+    assert_begins(advise_with_bundle("refused"), "to renew the certificates");
+    end();
+}
+END_TEST
+
+static void add_bundle_tests(TCase *tcase) {
+    tcase_add_test(tcase, bundle_joins_an_emptied_node_once_there_is_a_majority);
+    tcase_add_test(tcase, bundle_offers_creation_only_if_the_contact_is_empty);
+    tcase_add_test(tcase, bundle_recovers_the_newest_log_only_when_the_majority_may_be_lost);
+    tcase_add_test(tcase, bundle_gives_a_machine_up_only_after_a_long_silence);
+    tcase_add_test(tcase, bundle_changes_certificates_tokens_and_options_in_the_folder);
+}
+
 static void add_tests(TCase *tcase) {
+    add_bundle_tests(tcase);
     tcase_add_loop_test(tcase, compose_starts_a_killed_node_however_the_call_fails, 0, 4);
     tcase_add_test(tcase, helm_gives_a_volume_up_only_after_a_long_silence);
     tcase_add_test(tcase, helm_restores_only_when_the_majority_may_be_lost);

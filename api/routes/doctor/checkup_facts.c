@@ -1,0 +1,49 @@
+#include "api/routes/doctor/checkup_facts.h"
+
+const struct checkup_node *checkup_find_subject(const struct checkup *checkup, const struct checkup_finding *found) {
+    const struct checkup_node *node = checkup_find(checkup, found->node);
+    return node != NULL ? node : checkup_find(checkup, checkup->self);
+}
+
+bool checkup_is_silent_voter(const struct checkup_node *node) {
+    return node->voter && !node->answered;
+}
+
+static unsigned find_cluster_facts(const struct checkup *checkup) {
+    const struct checkup_voters voters = checkup_voters(checkup);
+    unsigned facts = voters.here == 0 ? ALONE : 0;
+    if (voters.here < voters.majority && voters.elsewhere > 0) {
+        return facts | NO_MAJORITY | VOTERS_ELSEWHERE;
+    }
+    if (voters.here + voters.refusing >= voters.majority) {
+        return facts;
+    }
+    for (size_t i = 0; i < checkup->count; i++) {
+        facts |= checkup_is_silent_voter(&checkup->nodes[i]) ? VOTERS_SILENT : 0;
+    }
+    const bool is_lost = voters.all - voters.lost < voters.majority || checkup->leaderless_ms >= CHECKUP_LOST_MS;
+    return facts | NO_MAJORITY | (is_lost ? MAJORITY_LOST : 0);
+}
+
+raft_node_id checkup_find_caller(const struct checkup *checkup, const struct checkup_node *node, enum checkup_reach reach) {
+    for (size_t from = 0; from < checkup->count; from++) {
+        if (checkup->reach[from][node - checkup->nodes] == reach) {
+            return checkup->nodes[from].id;
+        }
+    }
+    return 0;
+}
+
+static unsigned find_node_facts(const struct checkup *checkup, const struct checkup_node *node) {
+    const bool is_elsewhere = checkup_is_elsewhere(checkup, node);
+    return (node->id == checkup->self ? SELF : 0) | (node->answered && node->cluster_id[0] == '\0' ? EMPTY : 0) |
+           (is_elsewhere ? ELSEWHERE : 0) | (checkup_is_heard(checkup, node->id) ? HEARD : 0) |
+           (checkup_may_be_lost(checkup, node->id) ? LONG_SILENT : 0) |
+           (is_elsewhere && node->said_leader != 0 ? LEADS_ELSEWHERE : 0) |
+           (checkup->leader != 0 && checkup_is_replaceable(checkup, node) ? REPLACEABLE : 0) |
+           (checkup_find_caller(checkup, node, CHECKUP_TOKEN_REFUSED) != 0 ? TOKEN_REJECTED : 0);
+}
+
+unsigned checkup_find_facts(const struct checkup *checkup, const struct checkup_node *node) {
+    return find_cluster_facts(checkup) | find_node_facts(checkup, node);
+}
