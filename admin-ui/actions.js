@@ -1,5 +1,6 @@
 // The requests that change the cluster: when each is possible, what it causes, and the confirmation before it is sent.
 
+import { hasBundle } from "./bundle.js";
 import { findCompose, hasService, planRemoval } from "./compose.js";
 import { curlCommand, describeVariables } from "./curl.js";
 import { element, say } from "./dom.js";
@@ -67,6 +68,7 @@ export function describeMember(cluster, id, selfId) {
         compose,
         cleanup,
         helm: findHelm(nodes),
+        bundle: hasBundle(nodes),
     };
 }
 
@@ -145,7 +147,8 @@ export const actions = {
         warning: warnOfRemoval,
         isBarred: ({ isVoter, spare }) => isVoter && spare < 0,
         request: ({ id }) => ({ method: "DELETE", path: `v1/members/${id}` }),
-        done: ({ id, cleanup }) => `Node ${id} is no longer a member.${cleanup ? "" : " Stop its process when you like."}`,
+        done: ({ id, cleanup, bundle }) =>
+            `Node ${id} is no longer a member.${cleanup || bundle ? "" : " Stop its process when you like."}`,
         isDangerous: true,
     },
     add: {
@@ -165,7 +168,9 @@ export const actions = {
     download: {
         verb: "Download",
         title: () => "Download a backup from this node?",
-        words: () => "The file has the whole state, and is not encrypted.",
+        words: ({ bundle }) =>
+            "The file has the whole state, and is not encrypted." +
+            (bundle ? " To restore it, run raftd-node restore FILE on one machine, once all nodes are empty." : ""),
         request: () => ({ method: "GET", path: "v1/snapshot" }),
         options: ["-f", "-OJ"],
     },

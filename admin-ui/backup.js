@@ -1,5 +1,6 @@
 // The age of the last scheduled backup. Pure.
 
+import { hasBundle, inSecretsFolder } from "./bundle.js";
 import { duration, number } from "./format.js";
 import { findHelm } from "./helm.js";
 import { nodeName } from "./names.js";
@@ -14,6 +15,11 @@ export function describeBackup(nodes) {
     const [newest] = statuses.sort((a, b) => b.backup.time - a.backup.time);
     if (!newest && findHelm(nodes)) {
         return { text: "not known", title: "The nodes do not see the chart's backups: docs/kubernetes.md#back-up." };
+    }
+    if (!newest && hasBundle(nodes)) {
+        const change = `set RAFTD_BACKUP_DIR in the file options, ${inSecretsFolder}`;
+        const title = `For scheduled backups, ${change}. Then run raftd-bundle and raftd-node install.`;
+        return { text: "not set up", title };
     }
     if (!newest) return { text: "not set up", title: "For scheduled backups, start the nodes with --backup-dir." };
     const { index, time } = newest.backup;

@@ -5,6 +5,9 @@ import {
     makeStartCommand,
 } from "./actions.js";
 import { AnswerView } from "./answer.js";
+import {
+    bundleCommand, inSecretsFolder, installCommand, joinCommand, recoveryAdvice, retireCommand,
+} from "./bundle.js";
 import { inFolder, replaceCommand } from "./compose.js";
 import { element, make, say, setText } from "./dom.js";
 import { rebuildCommand } from "./helm.js";
@@ -93,6 +96,7 @@ export class NodeMenus {
         say("action-title", response?.ok ? action.done(named) : `${action.verb}: ${name}`);
         const isRemoved = response?.ok && action === actions.remove;
         if (isRemoved && member.cleanup) element("action-cleanup").append(...makeCleanup(member.cleanup));
+        if (isRemoved && member.bundle) element("action-cleanup").append(...makeRetirement(id));
     }
 
     /**
@@ -102,9 +106,10 @@ export class NodeMenus {
      */
     async replace(id) {
         const old = this.cluster.nodes.find((node) => node.id === id);
-        const { compose, helm } = this.describe(id);
+        const { compose, helm, bundle } = this.describe(id);
         const steps = helm ? makeHelmSteps(helm, id)
-            : compose ? makeComposeSteps(compose, id) : makeManualSteps(this.cluster, old);
+            : compose ? makeComposeSteps(compose, id)
+            : bundle ? makeBundleSteps(id) : makeManualSteps(this.cluster, old);
         const progress = make("p", { class: "note", role: "status" });
         let wasDown = false;
         this.onReplacementUpdate = () => {
@@ -131,7 +136,7 @@ export class NodeMenus {
      * @returns {[Tone, string]}
      */
     describeReplacement(old, wasDown) {
-        const { id, isUp, isVoter, others, running, compose, helm } = this.describe(old.id);
+        const { id, isUp, isVoter, others, running, compose, helm, bundle } = this.describe(old.id);
         const before = old.known?.incarnation;
         const now = this.cluster.nodes.find((node) => node.id === id)?.status?.incarnation;
         const isReplaced = isUp && before && before !== now;
@@ -149,7 +154,7 @@ export class NodeMenus {
         if (spare < 0) {
             const cure = compose || helm
                 ? "Follow the advice in the overview first."
-                : "Start them, or recover a survivor with raftd recover.";
+                : bundle ? `Start them. ${recoveryAdvice}` : "Start them, or recover a survivor with raftd recover.";
             return ["bad", `The other voters have no majority, so no node can be replaced. ${cure}`];
         }
         if (!isUp) return ["idle", "Waiting for the new node."];
@@ -163,6 +168,27 @@ function makeCleanup({ isFinal, command }) {
     const purpose = isFinal ? "delete its container and its volume" : "stop its container";
     const words = `To ${purpose}, run this ${inFolder}. ${describeRisk(command)}`;
     return [make("p", {}, words.trim()), makeCommand(command, "The command for the removed node")];
+}
+
+/** @param {number} id */
+function makeRetirement(id) {
+    return [
+        make("p", {}, "To retire its machine, run this there as root."),
+        makeCommand("systemctl disable --now raftd", "The command for the removed node"),
+        make("p", {}, `Then run this ${inSecretsFolder}.`),
+        makeCommand(retireCommand(id), "The command that drops the node from the bundles"),
+    ];
+}
+
+/** @param {number} id */
+function makeBundleSteps(id) {
+    return make("div", { class: "stack" },
+        make("p", {}, "If its data is lost or damaged, run this on its machine as root. It moves any data aside."),
+        makeCommand(joinCommand, "The command that replaces the node"),
+        make("p", {}, `For a new machine, run this ${inSecretsFolder}, with its name in the place of HOST.`),
+        makeCommand(bundleCommand(id), "The command that makes the bundle"),
+        make("p", {}, "Then stop the old node, copy the bundle to the new machine, and run this there as root."),
+        makeCommand(`${installCommand} && ${joinCommand}`, "The command for the new machine"));
 }
 
 /**

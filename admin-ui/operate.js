@@ -2,6 +2,7 @@
 
 import { actions, confirmAction, describeMember, describeProgress, describeRisk, findContact, giveUpMs, hasEtcdOptions, isLoopback, makeStartCommand } from "./actions.js";
 import { AnswerView } from "./answer.js";
+import { bundleCommand, hasBundle, inSecretsFolder, installCommand } from "./bundle.js";
 import { findCompose, inFolder, planAddition } from "./compose.js";
 import { element, say } from "./dom.js";
 import { saveFile } from "./download.js";
@@ -32,6 +33,7 @@ export class OperateBox {
         });
         document.addEventListener("principal", () => this.update());
         element("join-risk").before(makeCommand("", "The command that starts the new node", { id: "join-line" }));
+        element("join-install").append(makeCommand(installCommand, "The command for the new machine"));
         this.update();
     }
 
@@ -70,6 +72,9 @@ export class OperateBox {
             if (!command) return ["All five nodes of docker-compose.yml are members, so there is no further node to add.", ""];
             return [`Run this ${inFolder}. It adds ${nameNodes(ids, "node")}:`, command];
         }
+        if (hasBundle(this.cluster.nodes)) {
+            return [`Run this ${inSecretsFolder}, with the new machine's name in the place of HOST:`, bundleCommand()];
+        }
         if (hasEtcdOptions(this.cluster.nodes)) {
             if (!name || !url) return ["Enter the new member's name and peer URL to get the command that adds it.", ""];
             const words = ["etcdctl", "--endpoints", member.client_url || location.origin, "member", "add", name, "--peer-urls", url, ...more];
@@ -83,15 +88,16 @@ export class OperateBox {
         const [action, target] = [actions[this.action.value], this.describeTarget()];
         const [words, line] = this.describeJoin(target);
         const [isAdding, isEtcd] = [action === actions.add, hasEtcdOptions(this.cluster.nodes)];
-        const isManaged = Boolean(findCompose(this.cluster.nodes) ?? findHelm(this.cluster.nodes));
+        const isManaged = Boolean(findCompose(this.cluster.nodes) ?? findHelm(this.cluster.nodes)) || target.bundle;
         // A disabled field is also hidden.
         for (const input of this.inputs) input.disabled = !isAdding || isManaged || input.id === (isEtcd ? "member-id" : "member-name");
         this.submit.disabled = isAdding && isStopped(this.cluster);
         element("add-stopped").hidden = !this.submit.disabled;
         element("join").hidden = !isAdding || this.submit.disabled;
         // With etcd's options, the new member needs the settings that etcdctl prints, so the page sends nothing. Under compose
-        // and Helm, the command does it all.
+        // and Helm, and with a bundle, the commands do it all.
         this.submit.hidden = element("operate-exchange").hidden = isAdding && (isEtcd || isManaged);
+        element("join-install").hidden = !target.bundle;
         say("member-url-label", isEtcd ? "Peer URL" : "URL");
         say("action-words", this.action.selectedOptions[0].title);
         say("join-words", words);

@@ -1,5 +1,6 @@
 // Turns a response of GET /v1/cluster into a verdict. Pure. Figures stay out of the headline, which screen readers announce.
 
+import { hasBundle, namesOption, recoveryAdvice } from "./bundle.js";
 import { coverPause, describeFailures, holdMs, isHint, judgeClients } from "./clients.js";
 import { bytes, listWords, nameNodes, number, plural, wholeMilliseconds } from "./format.js";
 import { addFailingOperations, findFailingOperations } from "./incidents.js";
@@ -24,6 +25,7 @@ export function judge(cluster, selfId, led = 0, before = null, now = 0) {
     const readyMs = Object.fromEntries(cluster.nodes.filter(canVote).map(({ id, status }) => [id, status.not_ready ? before?.readyMs?.[id] : now]));
     const ready = cluster.nodes.map(({ id }) => id).filter((id) => now - readyMs[id] < readyHoldMs);
     const [tone, state, headline, sentence] = findState(cluster, configuration, own, led, isFull, ready);
+    if (state === "majority-lost" && hasBundle(cluster.nodes)) notes.push(recoveryAdvice);
     const error = state === "halted" ? findHalted(cluster.nodes)[0].status.machine_error : "";
     const covered = stopped.includes(state) ? coverPause(clients, before?.clients, now) : clients;
     const operations = findFailingOperations(cluster.nodes);
@@ -77,7 +79,7 @@ function findState({ nodes, leader }, configuration, own, led, isFull, ready) {
     const voters = listsOf(configuration).flat();
     const unready = nodes.filter(({ id }) => voters.includes(id) && up.includes(id) && !ready.includes(id));
     const safety = unready.length > 0
-        ? `${countWords(configuration, ready, "ready")}, and node ${unready[0].id} reports: “${unready[0].status.not_ready.replaceAll("`", "")}”.`
+        ? `${countWords(configuration, ready, "ready")}, and ${describeUnready(unready[0])}.`
         : `${counted}, so ${spare > 0 ? `the cluster survives the loss of ${number(spare)} more` : "one more failure stops writes"}.`;
     const away = nodes.filter((node) => !node.status || (voters.includes(node.id) && !canVote(node))).map((node) => node.id);
     const missing = describeAbsence(nodes.filter(({ id }) => away.includes(id)));
@@ -104,6 +106,11 @@ function findState({ nodes, leader }, configuration, own, led, isFull, ready) {
     if (unready.length > 0) return ["warn", "unready", `${nameNodes(unready.map(({ id }) => id))} ${unready.length === 1 ? "is" : "are"} not ready`, safety];
     const margin = spare > 0 ? `The cluster survives the loss of ${plural(spare, "voter")}.` : "Writes stop if a single voter fails.";
     return ["fine", "fine", ["The only node is up", "Both nodes are up"][nodes.length - 1] ?? `All ${nodes.length} nodes are up`, margin];
+}
+
+function describeUnready({ id, status }) {
+    if (status.bundle && namesOption(status.not_ready)) return `node ${id} waits for other nodes`;
+    return `node ${id} reports: “${status.not_ready.replaceAll("`", "")}”`;
 }
 
 // Returns a sentence without its full stop. A node that responds is absent if it is empty, or takes itself for removed.
@@ -158,6 +165,10 @@ function waiting(status, selfId) {
     const missing = status?.waiting_for ?? [];
     const whom = missing.length === 0 ? "is not in a cluster yet and keeps trying." : `waits for ${plural(missing.length, "other node")} and keeps trying:`;
     const notes = missing.map(({ id, url, why }) => `${id > 0 ? `node ${id} at ` : ""}${url}: ${why}`);
+    if (status?.bundle) {
+        const sentence = "It waits for raftd-node create, join or restore, unless it is new to a running cluster.";
+        return { tone: "warn", state: "waiting", headline: `Node ${selfId} is in no cluster yet`, sentence, notes: notes.filter((note) => !namesOption(note)) };
+    }
     const own = missing.find(({ id }) => id === selfId);
     // The node's own reason advises options of raftd. Under compose, the doctor has the command.
     const sentence = status?.compose ? `The cluster does not accept node ${selfId} with this volume.` : `Node ${selfId} reports: “${own?.why}”.`;

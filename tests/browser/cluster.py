@@ -24,6 +24,7 @@ class Cluster:
         self.processes = harness.Cluster(0, heartbeat=None, election=f"{ELECTION_SECONDS}s", extra=flags, program=raftd, parent=parent)
         self.folder = pathlib.Path(self.processes.directory)
         self.ports = dict(enumerate(free_ports(size), 1))
+        self.within = []  # The command through which `start` runs a node.
         self.nodes = {}  # The latest process of each ID.
 
     def __enter__(self):
@@ -48,7 +49,9 @@ class Cluster:
     def start(self, node_id, *how):
         if not how:
             how = ("--cluster", ",".join(f"{i}={self.url(i)}" for i in range(1, self.size + 1)))
-        self.nodes[node_id] = self.processes.add_node(node_id, *how, port=self.ports[node_id], folder=f"node{node_id}").start().process
+        node = self.processes.add_node(node_id, *how, port=self.ports[node_id], folder=f"node{node_id}")
+        node.within = self.within
+        self.nodes[node_id] = node.start().process
 
     def start_member(self, node_id, names, peer_ports):
         """Starts a node with etcd's options. `names` and `peer_ports` have those of all members, by the keys of `ports`."""

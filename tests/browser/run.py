@@ -21,6 +21,7 @@ import access  # noqa: E402
 import accessible  # noqa: E402
 import advice  # noqa: E402
 import auction  # noqa: E402
+import bundle  # noqa: E402
 import clicks  # noqa: E402
 import console  # noqa: E402
 import data  # noqa: E402
@@ -60,7 +61,7 @@ CLUSTERS = [drawing.Drawing, faults.FaultyCluster, past.PastOfCluster, failover.
             console.ConsoleOfMachines, etcd_members.EtcdMembers,
             access.TokenCluster, foreign.ForeignPages]
 CLUSTERS += [*data.CASES, failing.FailingClients, login.Login, operations.Operations, programs.Programs]
-CLUSTERS += [helm.UnderHelm, services.Services, services.Timers, auction.Auction, screenshots.Screenshots]
+CLUSTERS += [bundle.WithBundle, helm.UnderHelm, services.Services, services.Timers, auction.Auction, screenshots.Screenshots]
 
 
 def make_suite(browser, url, nodes, pictures):

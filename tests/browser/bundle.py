@@ -1,0 +1,83 @@
+"""The page of real nodes on machines that have a bundle."""
+
+import shutil
+
+from cluster import Cluster  # Also puts tests/cluster on the path.
+from page_case import PageCase
+
+from bundle_machine import BundleMachine
+from small_disks import can_mount
+
+VISIBLE_TEXT = "return document.querySelector(arguments[0]).innerText"
+BACKUP_HINT = "return document.querySelector('#backup').closest('[title]').title"
+MANUAL = r"--replace|RAFTD_REPLACE|--join|--cluster|--restore|raftd recover|Move its data"
+
+
+class WithBundle(PageCase):
+    def setUp(self):
+        if self.raftd is None:
+            self.skipTest("needs --raftd to start nodes of its own")
+        if not can_mount():
+            self.skipTest("file systems of its own take root, and the right to mount")
+        cluster = Cluster(self.raftd, 3)
+        machine = BundleMachine(cluster.folder)
+        machine.install_bundle()
+        cluster.within = machine.within
+        self.cluster = self.enterContext(cluster)
+        self.url = cluster.url(1)
+        self.open_page(self.url, place="#/")
+        self.wait_for_state("fine")
+
+    def check_view(self, name):
+        self.assertNotRegex(self.browser.run(VISIBLE_TEXT, "body"), MANUAL)
+        self.assert_no_sideways_scroll()
+        self.keep_picture(f"bundle-{name}")
+
+    def restart_empty(self, node_id):
+        self.cluster.kill(node_id)
+        shutil.rmtree(self.cluster.folder / f"node{node_id}")
+        self.cluster.start(node_id, "--join", self.cluster.url(node_id % 3 + 1))
+
+    def test_a_node_and_scheduled_backups_are_added_with_bundles(self):
+        self.assertIn("raftd-bundle", self.browser.run(BACKUP_HINT))
+        self.open_page(self.url, place="#/operate")
+        self.wait_for_words("#join-line", "raftd-bundle HOST")
+        text = self.browser.run(VISIBLE_TEXT, "#operate")
+        self.assertIn("raftd-node install HOST.bundle", text)
+        self.assertNotRegex(text, "curl|URL|Continue")
+        self.check_view("add")
+
+    def test_a_node_is_replaced_by_joining_while_the_others_have_a_majority(self):
+        self.choose_on_node(2, "Replace …")
+        self.wait_for_words("dialog[open] code", "raftd-node join")
+        self.wait_for_words("dialog[open]", "raftd-bundle 2=HOST")
+        self.check_view("replace")
+        self.cluster.kill(2)
+        self.cluster.kill(3)
+        self.wait_for_words("dialog[open]", "run raftd-node recover")
+        self.check_view("replace-barred")
+
+    def test_a_removed_node_is_retired(self):
+        self.choose_on_node(3, "Remove …")
+        self.browser.click("#sure-yes")
+        self.wait_for_words("#action-cleanup", "raftd-bundle 3=")
+        self.check_view("removed")
+
+    def test_disks_are_emptied_until_all_are_empty(self):
+        self.restart_empty(3)
+        self.wait_for_words(".cure", "raftd-node join")
+        self.check_view("one-empty")
+        self.restart_empty(2)
+        self.wait_for_words("#notes", "raftd-node recover")
+        self.wait_for_words(".cure", "raftd-node recover")
+        self.check_view("majority-empty")
+        self.restart_empty(1)
+        self.wait_for_words("#sentence", "raftd-node create, join or restore")
+        self.wait_for_words(".cure", "raftd-node restore FILE")
+        self.check_view("all-empty")
+
+    def test_an_emptied_node_advises_to_join(self):
+        self.restart_empty(1)
+        self.wait_for_state("waiting")
+        self.wait_for_words(".cure", "raftd-node join")
+        self.check_view("emptied")
