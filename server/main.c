@@ -188,12 +188,8 @@ static int run_replay(const char *const *arguments, const char *const *environme
 static const struct {
     const char *name;
     int (*run)(const char *const *arguments, const char *const *environment);
-} subcommands[] = {{"health", run_health},
-                   {"doctor", run_doctor},
-                   {"inspect", run_inspect},
-                   {"probe", run_probe},
-                   {"replay", run_replay},
-                   {"recover", run_recover}};
+} subcommands[] = {{"health", run_health}, {"doctor", run_doctor}, {"inspect", run_inspect},
+                   {"probe", run_probe},   {"replay", run_replay}, {"recover", run_recover}};
 
 /* With SIGHUP it reads certificates and tokens anew. */
 static enum raftd_end run_node(struct options *options) {

@@ -5,6 +5,9 @@
 #include "server/base/memory.h"
 #include "server/replies/response_json.h"
 #include "server/subcommands/inspect_report.h"
+#include "server/subcommands/scratch.h"
+
+#include "storage/leveldb/store_copy.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -19,7 +22,6 @@ struct facts {
     const char *cluster_id;
     bool is_ready;
     bool has_leader;
-    bool has_snapshot;
     bool is_contradicted;
     struct raft_entry_id last;
 };
@@ -30,7 +32,8 @@ enum options_end probe_read(const char *const *arguments, const char *const *env
     *out_request =
         (struct probe_request){.token_file = command_line_setting(environment, "RAFTCTL_TOKEN_FILE", COMMAND_LINE_PATH)};
     const struct command_line_option options[] = {{"data-dir", &out_request->data_dir, NULL}};
-    const enum options_end end = options_read_few("probe [--data-dir FOLDER | URL]", arguments, options, 1, &url, out_message);
+    const enum options_end end =
+        options_read_few("probe [--data-dir FOLDER | URL]", arguments, options, 1, &url, out_message);
     if (end != OPTIONS_RUN) {
         return end;
     }
@@ -61,7 +64,6 @@ static void print_facts(FILE *out, const struct facts *facts) {
     print_text(out, "cluster", facts->cluster_id);
     print_flag(out, "ready", facts->is_ready);
     print_flag(out, "has_leader", facts->has_leader);
-    print_flag(out, "has_snapshot", facts->has_snapshot);
     print_flag(out, "contradicted", facts->is_contradicted);
     fprintf(out, "last_term %" PRIu64 "\nlast_index %" PRIu64 "\n", facts->last.term, facts->last.index);
 }
@@ -72,14 +74,13 @@ static void print_member(FILE *out, bool is_voter, raft_node_id id, const char *
     fputc('\n', out);
 }
 
-/* -- A stopped node -- */
+/* -- A data directory -- */
 
 static void print_report(FILE *out, const struct inspect_report *report) {
     print_facts(out, &(struct facts){.state = "stopped",
                                      .reason = "",
                                      .id = report->state.identity.node_id,
                                      .cluster_id = report->state.identity.cluster_id,
-                                     .has_snapshot = report->state.snapshot.length > 0,
                                      .is_contradicted = report->contradicted_at != 0,
                                      .last = report->state.last});
     for (size_t i = 0; i < report->members.count; i++) {
@@ -88,7 +89,33 @@ static void print_report(FILE *out, const struct inspect_report *report) {
     }
 }
 
+static bool stop_at_command(void *has_command, const struct raft_entry *entry) {
+    *(bool *)has_command = entry->type == RAFT_COMMAND;
+    return entry->type != RAFT_COMMAND;
+}
+
+/* Returns true if the directory is known to have no snapshot and no command. Its node may be running. */
+static bool is_unused(const char *data_dir) {
+    struct scratch scratch;
+    if (!scratch_make(&scratch)) {
+        return false;
+    }
+    struct store_copy copy;
+    struct storage_message message;
+    bool is_scanned = false;
+    bool has_command = false;
+    if (store_copy_open(data_dir, scratch.path, (const char *const[]){NULL}, &copy, &message)) {
+        struct storage_state state;
+        storage_state(copy.storage, &state);
+        is_scanned = state.snapshot.length == 0 && store_copy_visit(&copy, 0, stop_at_command, &has_command, &message);
+    }
+    store_copy_close(&copy);
+    scratch_remove(&scratch);
+    return is_scanned && !has_command;
+}
+
 static void probe_directory(const char *data_dir, FILE *out) {
+    print_flag(out, "unused", is_unused(data_dir));
     struct inspect_report *report = inspect_report_make(data_dir);
     if (report->sound) {
         print_report(out, report);
@@ -115,7 +142,6 @@ static void print_status(FILE *out, const cJSON *status) {
                                      .cluster_id = response_json_text(status, "cluster_id"),
                                      .is_ready = reason[0] == '\0',
                                      .has_leader = response_json_object(status, "leader") != NULL,
-                                     .has_snapshot = response_json_object(status, "snapshot") != NULL,
                                      .is_contradicted = response_json_uint64(status, "contradicted_at") != 0,
                                      .last = {.term = response_json_uint64(status, "last_term"),
                                               .index = response_json_uint64(status, "last_index")}});

@@ -13,8 +13,10 @@
  *     failed        any other error
  *
  * `reason` explains an error, or why a running node is not ready. The first two states also have `id`, `cluster` (empty if
- * the node is in none), `ready`, `has_leader`, `has_snapshot`, `contradicted`, `last_term` and `last_index`, and a line
- * `voter ID URL` or `learner ID URL` for each member. */
+ * the node is in none), `ready`, `has_leader`, `contradicted`, `last_term` and `last_index`, and a line `voter ID URL` or
+ * `learner ID URL` for each member.
+ *
+ * A data directory also has `unused`, even if its node runs. That is true if it has no snapshot and no command. */
 #ifndef RAFTD_PROBE_H
 #define RAFTD_PROBE_H
 

@@ -56,6 +56,15 @@ copy_backup() {
         fail "the backup cannot be copied to ${restore_copy%/*}" "Free space there, and repeat this command."
 }
 
+# SQLite keeps changes beside a database file. The node checks for them, but it gets only a copy of the file.
+check_whole_file() {
+    local suffix
+    for suffix in -wal -journal; do
+        [[ $1 == - || ! -s $(realpath "$1")$suffix ]] || fail "$1 lacks the changes in $1$suffix, so nothing was changed" \
+            "Restore a copy from: sqlite3 $1 \"VACUUM INTO 'copy.db'\""
+    done
+}
+
 fail_restore_over_data() {
     fail "this node has data, which may be newer than the backup, so nothing was changed" \
         "After the loss of a majority, raftd-node recover keeps that data. To give it up, first run: raftd-node reset"
@@ -66,6 +75,7 @@ run_restore() {
     local id list=
     load_installed_bundle
     open_input "$1"
+    check_whole_file "$1"
     probe_own_node
     if has_data; then
         [[ -e $restore_copy && $(sha256sum <"$restore_copy") == "$(sha256sum <&3)" ]] || fail_restore_over_data

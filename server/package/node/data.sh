@@ -22,7 +22,7 @@ try_copy() {
 # Gives a complete copy its final name, which begins with $data.PURPOSE, and sets `copy` to it.
 commit_copy() {
     sync --file-system "$data.copying"
-    copy=$(mktemp -d "$data.$1.$(date -u +%Y%m%dT%H%M%SZ).XXX")
+    copy=$(mktemp -d "$data.$1.$(date -u +%Y%m%dT%H%M%SZ).XXXXXX")
     mv --no-target-directory "$data.copying" "$copy"
     sync "${data%/*}"
 }

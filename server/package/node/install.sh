@@ -156,15 +156,11 @@ is_default_cluster() {
     [[ ${own[voters]} == "1 " && -z ${own[learners]} && ${own[url_1]} == http://127.0.0.1:8001 ]]
 }
 
-has_no_commands() {
-    local commands
-    commands=$(raftd replay --data-dir "$data" 2>/dev/null | head -c 1) && [[ -z $commands ]] && ! ${own[has_snapshot]}
-}
-
 # A node without options may be in a cluster of its own, which must not get the name of a member.
 check_default_cluster() {
     if is_default_cluster; then
-        has_no_commands || fail "this machine runs a cluster of its own, which has data" \
+        read_facts raftd probe --data-dir "$data"
+        ${node[unused]} || fail "this machine runs a cluster of its own, which has data" \
             "To keep the data, run raftctl snapshot save FILE, and later raftd-node restore FILE instead of create." \
             "Then run raftd-node reset, and repeat this command."
     elif [[ -z ${environment[RAFTD_ID]:-} ]] && ! is_own_state_known; then

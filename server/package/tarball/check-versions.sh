@@ -4,6 +4,7 @@ set -euo pipefail
 declare -A newest=([GLIBC]=2.34 [GLIBCXX]=3.4.29 [CXXABI]=1.3.13 [GCC]=11.0)
 status=0
 while read -r file; do
+    [ "$(head -c 2 "$file")" != '#!' ] || continue
     versions=$("${CROSS_COMPILE:-}objdump" -p "$file" | awk '/^Version References:/ { inside = 1 } inside && /^ +0x/ { print $NF }')
     for version in $versions; do
         limit=${newest[${version%%_*}]:-}
