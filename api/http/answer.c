@@ -159,9 +159,22 @@ static struct MHD_Response *respond_from(const struct answer_source *source, siz
     return MHD_create_response_from_callback(size, SOURCE_BLOCK_BYTES, read_source, sending, close_source);
 }
 
+/* Returns a response that announces no body. HTTP allows a 304 to have the length of the body that it omits, but common
+ * clients then wait for those bytes. Before 1.0, libmicrohttpd cannot omit Content-Length, so it sends 0. */
+static struct MHD_Response *create_not_modified(void) {
+#if MHD_VERSION >= 0x01000000
+    return MHD_create_response_empty(MHD_RF_HEAD_ONLY_RESPONSE);
+#else
+    return MHD_create_response_from_buffer(0, NULL, MHD_RESPMEM_PERSISTENT);
+#endif
+}
+
 static struct MHD_Response *respond(struct request *request, const struct answer *answer, const struct fields *fields) {
     struct MHD_Response *response;
-    if (answer->source != NULL) {
+    if (answer->status == MHD_HTTP_NOT_MODIFIED) {
+        assert(answer->body == NULL && answer->source == NULL);
+        response = create_not_modified();
+    } else if (answer->source != NULL) {
         response = respond_from(answer->source, answer->size, request);
     } else if (answer->body != NULL) {
         response = MHD_create_response_from_buffer(answer->size, answer->body, MHD_RESPMEM_MUST_FREE);

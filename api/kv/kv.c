@@ -104,7 +104,6 @@ static struct representation represent_key(const struct request *request, const 
         kv_write_etag(0, response.version.etag); /* So that a client can wait for the key to appear. */
     } else {
         response.content_type = write_value(request, &entry, &response.body);
-        response.version.size = response.body.size;
         if (entry.modified > 0) {
             kv_write_etag(entry.modified, response.version.etag);
         } else { /* Below feature level 1, `hashmap` does not record changes. */
@@ -170,7 +169,7 @@ static void write_page(const struct kv_dialect *dialect, struct json_span result
 }
 
 static struct representation represent_list(const struct request *request, const struct node_query_result *result) {
-    struct representation response = {.content_type = ANSWER_JSON, .version.has_index = true};
+    struct representation response = {.content_type = ANSWER_JSON};
     struct json_writer *body = &response.body;
     json_write_object_begin(body);
     json_write_member_uint64(body, "index", result->index);
@@ -180,7 +179,6 @@ static struct representation represent_list(const struct request *request, const
     json_write_bytes(body, "\n", 1);
     const struct json_span page = {body->data + page_begin, body->size - page_begin};
     query_write_etag(page, response.version.etag);
-    response.version.size = strlen("{\"index\":") + page.size;
     check_match(request, 0, &response);
     return response;
 }

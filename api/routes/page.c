@@ -26,7 +26,7 @@ void page_handle(struct request *request) {
                              .status = cached ? MHD_HTTP_NOT_MODIFIED : MHD_HTTP_OK,
                              .content_type = asset->content_type,
                              .fixed_body = asset->begin,
-                             .size = (size_t)(asset->end - asset->begin), /* A 304 has the length, but no body. */
+                             .size = (size_t)(asset->end - asset->begin),
                              .etag = asset->etag,
                              .policy = policy,
                          });

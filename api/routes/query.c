@@ -51,31 +51,8 @@ void query_write_result(struct json_writer *writer, const struct node_query_resu
     json_write_object_end(writer);
 }
 
-static ssize_t read_nothing(void *context, uint64_t offset, char *bytes, size_t capacity) {
-    (void)context;
-    (void)offset;
-    (void)bytes;
-    (void)capacity;
-    return ANSWER_SOURCE_FAILED;
-}
-
-static void close_nothing(void *context) {
-    (void)context;
-}
-
-static size_t count_digits(uint64_t number) {
-    size_t digits = 1;
-    for (; number >= 10; number /= 10) {
-        digits++;
-    }
-    return digits;
-}
-
 static void respond_not_modified(struct request *request, const struct query_version *version, raft_index index) {
-    static const struct answer_source none = {.read = read_nothing, .close = close_nothing};
     answer_send(request, &(struct answer){.status = MHD_HTTP_NOT_MODIFIED,
-                                          .source = &none, /* A 304 has the length of the body that it omits. */
-                                          .size = version->size + (version->has_index ? count_digits(index) : 0),
                                           .index = index,
                                           .consistency = query_consistency_name(request->parameters.consistency),
                                           .etag = version->etag});
@@ -83,9 +60,8 @@ static void respond_not_modified(struct request *request, const struct query_ver
 
 static struct query_version describe_result(const struct request *request, const struct node_query_result *result) {
     (void)request;
-    struct query_version version = {.has_index = true};
+    struct query_version version = {0};
     write_etag(result->hash, version.etag);
-    version.size = strlen("{\"index\":,\"term\":,\"result\":}\n") + count_digits(result->term) + result->result.size;
     return version;
 }
 

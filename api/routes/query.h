@@ -22,9 +22,7 @@ enum { QUERY_ETAG_SIZE = sizeof "W/\"0123456789abcdef0123456789abcdef\"" };
 /* The facts about a result that a conditional request needs. */
 struct query_version {
     char etag[QUERY_ETAG_SIZE];
-    size_t size;    /* Bytes of the body that a 304 omits, without the digits of the index. */
-    bool has_index; /* The body contains the index, which may advance during a wait. */
-    bool missing;   /* The response is an error, such as 404. A 304 never replaces it. */
+    bool missing; /* The response is an error, such as 404. A 304 never replaces it. */
 };
 
 /* The form in which a route returns the result of its query. */

@@ -17,6 +17,9 @@ MANUAL = pathlib.Path(ROOT, "docs", "proxies.md").read_text(encoding="utf-8")
 NGINX = """daemon off; master_process off; pid {folder}/nginx.pid; events {{}}
 http {{ access_log off; client_body_temp_path {folder}/t; proxy_temp_path {folder}/t; fastcgi_temp_path {folder}/t;
 uwsgi_temp_path {folder}/t; scgi_temp_path {folder}/t; {servers} }}"""
+CACHE = """proxy_cache_path {folder}/cache keys_zone=pages:1m;
+server {{ listen 2379; location / {{ proxy_pass http://node1:8001; proxy_http_version 1.1; add_header Cache-Status $upstream_cache_status;
+proxy_cache pages; proxy_cache_revalidate on; proxy_cache_valid 1s; proxy_ignore_headers Cache-Control; }} }}"""
 
 
 def read_configuration(heading):
@@ -164,6 +167,21 @@ class ProxiesTest(ClusterTest):
         self.start_node(False)
         self.start_nginx(False, "location / {", "location / { gzip on; gzip_types *;")
         self.check_conditions_with_compression()
+
+    def test_nginx_serves_its_cached_body_whole_after_a_304(self):
+        self.start_node(False)
+        self.node.ask("PUT", "/v1/kv/a", "blue " * 1000)
+        self.url = f"http://127.0.0.1:{self.port}"
+        servers = CACHE.format(folder=self.folder)
+        self.start_proxy(NGINX.format(folder=self.folder, servers=servers), "/usr/sbin/nginx", "-e", "stderr", "-c")
+        for path in "/v1/kv/a", "/":
+            whole = self.node.ask("GET", path).body.decode("latin-1")
+
+            def revalidate(path=path):
+                head, _, body = self.curl(path, "-i").partition("\r\n\r\n")
+                return "Cache-Status: REVALIDATED" in head and [body]
+            self.assertEqual(wait_for(revalidate, "nginx has received a 304"), [whole])
+            self.assertEqual(self.curl(path), "200 " + whole)
 
     def test_haproxy_that_compresses(self):
         self.start_node(True)

@@ -382,6 +382,12 @@ bool reply_has(const struct reply *reply, const char *name, const char *value) {
     return reply_field(reply, name, found) != NULL && strcmp(found, value) == 0;
 }
 
+bool reply_announces_body(const struct reply *reply) {
+    char found[512];
+    return reply_field(reply, "Transfer-Encoding", found) != NULL ||
+           (reply_field(reply, "Content-Length", found) != NULL && strcmp(found, "0") != 0);
+}
+
 void reply_free(struct reply *reply) {
     free(reply->head);
     free(reply->body);

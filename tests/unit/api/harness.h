@@ -69,6 +69,8 @@ int silent_open(char out_url[MEMBERS_URL_SIZE]);
 /* A field's value, borrowed from a buffer inside `out`; NULL when the field is absent. */
 const char *reply_field(const struct reply *reply, const char *name, char out[512]);
 bool reply_has(const struct reply *reply, const char *name, const char *value);
+/* Returns true if a client could take the header to mean that a body follows. */
+bool reply_announces_body(const struct reply *reply);
 void reply_free(struct reply *reply);
 
 /* The answer is a problem of this code, in the right form and with that outcome (NULL: none); frees it. */

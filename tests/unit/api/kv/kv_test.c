@@ -391,24 +391,21 @@ START_TEST(a_dropped_result_never_confirms_a_condition) {
 }
 END_TEST
 
-START_TEST(a_304_has_the_length_of_the_body) {
+START_TEST(a_304_announces_no_body) {
     struct harness *harness = begin_at(HASHMAP, _i == 0 ? 0 : 1); /* Level 0 does not record changes. */
     expect(harness, "POST", "/v1/propose", "", "{\"op\":\"put\",\"key\":\"k\",\"value\":\"a\\nb\"}", 200, "");
     const char *target = _i < 2 ? KV "k" : KV "k?prefix";
     char condition[128];
     char request[256];
-    char length[512];
-    struct reply whole = get(harness, target);
     format_condition(harness, target, "If-None-Match", condition);
     (void)snprintf(request, sizeof request, "GET %s HTTP/1.1\r\nHost: localhost\r\n%s\r\n", target, condition);
     int client = client_open(harness);
     client_send_text(harness, client, request);
     struct reply reply = client_read_head(harness, client);
-    ck_assert(reply.status == 304 && reply_has(&reply, "Content-Length", reply_field(&whole, "Content-Length", length)));
+    ck_assert(reply.status == 304 && !reply_announces_body(&reply));
     expect(harness, "POST", "/v1/propose", "", "{\"op\":\"put\",\"key\":\"k\",\"value\":1}", 200, "");
     expect(harness, "GET", target, condition, NULL, 200, "1");
     reply_free(&reply);
-    reply_free(&whole);
     close(client);
     end(harness);
 }
@@ -453,7 +450,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, invalid_requests_do_not_reach_the_node);
     tcase_add_test(tcase, only_listed_pages_may_write);
     tcase_add_loop_test(tcase, a_dropped_result_never_confirms_a_condition, 0, 2);
-    tcase_add_loop_test(tcase, a_304_has_the_length_of_the_body, 0, 3);
+    tcase_add_loop_test(tcase, a_304_announces_no_body, 0, 3);
     tcase_add_test(tcase, a_wait_ends_only_with_another_version);
 }
 

@@ -47,9 +47,6 @@ START_TEST(a_file_that_has_not_changed_is_not_sent_again) {
     ck_assert_uint_eq(reply.status, 304);
     ck_assert(reply_has(&reply, "ETag", asset_find("/", 1)->etag));
     reply_free(&reply);
-    /* A length that it tells is that of the file: caches would take 0 for the file's own. */
-    char length[32];
-    snprintf(length, sizeof length, "%zu", (size_t)(asset_find("/", 1)->end - asset_find("/", 1)->begin));
     int client = client_open(harness);
     for (int i = 0; i < 2; i++) { /* And nothing follows that would be taken for the next answer. */
         char text[256];
@@ -57,7 +54,7 @@ START_TEST(a_file_that_has_not_changed_is_not_sent_again) {
         client_send_text(harness, client, text);
         reply = client_read_head(harness, client);
         ck_assert_uint_eq(reply.status, 304);
-        ck_assert(reply_has(&reply, "Content-Length", length));
+        ck_assert(!reply_announces_body(&reply));
         reply_free(&reply);
     }
     close(client);

@@ -27,11 +27,9 @@ START_TEST(a_result_has_an_etag_and_who_has_it_gets_304) {
     struct reply reply = get(harness, "/v1/query?q=1");
     char etag[512];
     char head[600];
-    char length[512];
     ck_assert_ptr_nonnull(reply_field(&reply, "ETag", etag));
     ck_assert_int_eq(strncmp(etag, "W/\"", 3), 0);
     ck_assert(reply_has(&reply, "Cache-Control", "no-store"));
-    ck_assert_ptr_nonnull(reply_field(&reply, "Content-Length", length));
     reply_free(&reply);
     snprintf(head, sizeof head, "If-None-Match: %s\r\n", etag);
     int client = client_open(harness);
@@ -42,8 +40,8 @@ START_TEST(a_result_has_an_etag_and_who_has_it_gets_304) {
     close(client);
     ck_assert(reply_has(&reply, "ETag", etag));
     ck_assert(reply_has(&reply, "Raft-Index", "40"));
-    ck_assert(reply_has(&reply, "Content-Length", length));
     ck_assert_uint_eq(reply.status, 304);
+    ck_assert(!reply_announces_body(&reply));
     reply_free(&reply);
     /* A body cannot be asked for under a condition. */
     reply = ask(harness, "POST", "/v1/query", head, "1");

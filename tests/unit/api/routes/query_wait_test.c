@@ -76,13 +76,11 @@ START_TEST(expired_wait_is_304_with_checked_index) {
     ck_assert(stream.call->cancelled);
     struct reply reply = client_read_head(harness, stream.client);
     ck_assert_uint_eq(reply.status, 304);
+    ck_assert(!reply_announces_body(&reply));
     ck_assert(reply_has(&reply, "Raft-Index", "30"));
     char etag[64];
     etag_of("\"old\"", etag);
     ck_assert(reply_has(&reply, "ETag", etag));
-    char length[16];
-    snprintf(length, sizeof length, "%zu", strlen("{\"index\":30,\"term\":7,\"result\":\"old\"}\n"));
-    ck_assert(reply_has(&reply, "Content-Length", length));
     reply_free(&reply);
     /* The connection stays usable. */
     client_send_text(harness, stream.client, "GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n");
