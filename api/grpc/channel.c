@@ -5,7 +5,6 @@
 
 #include <errno.h>
 #include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -42,8 +41,6 @@ static bool begin_tls(struct grpc_channel *channel, const struct grpc_identity *
 
 bool grpc_channel_open(struct grpc_channel *channel, int descriptor, const struct grpc_identity *identity,
                        struct tls *tls) {
-    int on = 1;
-    (void)setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     *channel =
         (struct grpc_channel){.descriptor = descriptor, .handshaking = tls != NULL, .readable = true, .writable = true};
     return tls == NULL || begin_tls(channel, identity, tls);

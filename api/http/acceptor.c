@@ -13,6 +13,8 @@
 #include <assert.h>
 #include <errno.h>
 #include <limits.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -383,6 +385,13 @@ static void dispatch_connection(struct acceptor *acceptor, const struct accepted
     }
 }
 
+/* Turns off Nagle's algorithm. GnuTLS sends its part of a handshake in several writes, and the certificate would wait a
+ * round trip for the acknowledgement of the first. A Unix socket rejects the option, and needs none. */
+static void set_no_delay(int descriptor) {
+    const int on = 1;
+    (void)setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+}
+
 /* Accepts one connection from the socket `out_accepted->listener`. Without capacity, closes the oldest pending connection
  * for it, or pauses if there is none or the queue of handshakes is the cause. Returns false if no connection was accepted.
  */
@@ -419,6 +428,7 @@ static void accept_some(struct acceptor *acceptor, size_t limit, uint64_t now_ms
     for (size_t i = 0; i < count; i++) {
         struct accepted_connection accepted = {.listener = (first + i) % count};
         for (size_t taken = 0; taken < limit && accept_one(acceptor, &accepted, now_ms); taken++) {
+            set_no_delay(accepted.descriptor);
             dispatch_connection(acceptor, &accepted, now_ms);
         }
     }

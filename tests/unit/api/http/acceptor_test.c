@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <string.h>
 #include <unistd.h>
@@ -117,6 +118,21 @@ START_TEST(detected_connection_is_handed_over_unread) {
     for (size_t i = 0; i < 3; i++) {
         close(clients[i]);
     }
+    tear_down();
+}
+END_TEST
+
+/* Otherwise the second write of a TLS handshake waits a round trip for the acknowledgement of the first. */
+START_TEST(connection_is_handed_over_without_nagles_algorithm) {
+    set_up(4);
+    int client = connect_and_send("GET /");
+    run_acceptor();
+    ck_assert_uint_eq(fixture.count, 1);
+    int no_delay = 0;
+    socklen_t size = sizeof no_delay;
+    ck_assert_int_eq(getsockopt(fixture.taken[0], IPPROTO_TCP, TCP_NODELAY, &no_delay, &size), 0);
+    ck_assert_int_ne(no_delay, 0);
+    close(client);
     tear_down();
 }
 END_TEST
@@ -322,6 +338,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, client_that_has_left_costs_no_handshake);
     tcase_add_test(tcase, waiting_handshakes_displace_no_pending_connection);
     tcase_add_test(tcase, detected_connection_is_handed_over_unread);
+    tcase_add_test(tcase, connection_is_handed_over_without_nagles_algorithm);
     tcase_add_test(tcase, pending_connection_is_closed_on_timeout_or_for_a_newer_one);
     tcase_add_loop_test(tcase, pending_connection_with_an_unread_request_is_not_closed_for_a_newer_one, 0, 2);
     tcase_add_test(tcase, without_capacity_accepting_pauses);
