@@ -329,23 +329,42 @@ static bool has_joined_line(struct json_span word, struct json_span rest) {
     return false;
 }
 
-/* Overwrites each word of the name that seems to be a token, and returns true if there is one. Some names are random too,
- * such as a UUID, so a random word counts only where a token is due: after a role, or if `token` is not random itself. */
+/* Returns true if the word is a token of the file, or has a generated one in it, as in old=TOKEN. */
+static bool holds_token(struct json_span word, const struct token_list *secrets) {
+    if (!token_slips_is_generated(word.data, word.size)) {
+        return token_lines_find(secrets, word) != NULL;
+    }
+    for (size_t i = 0; i < secrets->count; i++) {
+        const struct token *token = &secrets->tokens[i];
+        if (memmem(word.data, word.size, token->text, token->size) != NULL &&
+            token_slips_is_random(token->text, token->size)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Overwrites each word of the name that is a token of the file, or stands where a token is due. Any random word does so
+ * after a role, or if `token` is not random itself. A generated word also does once a role or a note has begun. Elsewhere
+ * it may be the ID of a device, so it stays. Returns true if a word was overwritten or looks generated. */
 static bool mask_secrets(char *name, struct json_span token, const struct token_list *secrets) {
     const bool lacks_token = !token_slips_is_random(token.data, token.size);
     bool follows_role = token_slips_ends_in_role(token.data, token.size);
-    bool has_secret = false;
+    bool has_name_ended = follows_role;
+    bool has_slip = false;
     struct json_span rest = json_span_of(name);
     for (struct json_span word = take_word(&rest); word.size > 0; word = take_word(&rest)) {
-        const bool is_secret = token_slips_is_generated(word.data, word.size) || token_lines_find(secrets, word) != NULL ||
-                               ((lacks_token || follows_role) && token_slips_is_random(word.data, word.size));
+        const bool is_generated = token_slips_is_generated(word.data, word.size);
+        const bool is_due = (lacks_token || follows_role) && token_slips_is_random(word.data, word.size);
         follows_role = token_slips_ends_in_role(word.data, word.size);
+        has_name_ended = has_name_ended || follows_role || word.data[0] == '#';
+        const bool is_secret = is_due || (is_generated && has_name_ended) || holds_token(word, secrets);
         if (is_secret) {
             memset(name + (word.data - name), '*', word.size);
-            has_secret = true;
         }
+        has_slip = has_slip || is_secret || is_generated;
     }
-    return has_secret;
+    return has_slip;
 }
 
 static void find_slips(struct token_lines *lines) {

@@ -15,7 +15,7 @@ struct token {
     size_t size;
     char text[TOKENS_TOKEN_MAX + 1]; /* The secret, or the certificate's name. Padded with zeros. */
     char name[TOKENS_NAME_MAX + 1];
-    char alias[TOKENS_NAME_MAX + 1]; /* The name, with asterisks for each word that seems to be a token. */
+    char alias[TOKENS_NAME_MAX + 1]; /* The name, with asterisks for each token that has slipped into it. */
 };
 
 struct token_list {

@@ -363,6 +363,42 @@ START_TEST(name_that_may_hold_a_token_gets_an_alias_and_still_identifies_the_cli
 }
 END_TEST
 
+#define HIDDEN "********************************"
+
+/* Checks the printed name of the token OTHER, and that its line gets the warning. */
+static void check_alias(const char *text, const char *expected) {
+    struct tokens *tokens = open_with(text);
+    char alias[TOKENS_NAME_MAX + 1];
+    tokens_format_alias(tokens, tokens_find(tokens, OTHER, strlen(OTHER)), alias);
+    ck_assert_str_eq(alias, expected);
+    tokens_close(tokens);
+    check_warning(text, TOKEN_WARNING_MISPLACED, "line 1");
+}
+
+START_TEST(name_that_only_looks_generated_keeps_its_text) {
+    check_alias("write " OTHER " " SECRET, SECRET);
+    check_alias("write " OTHER " device-" SECRET "\npeer e", "device-" SECRET);
+    check_alias("write:devices/ " OTHER " sensor " SECRET " # hall", "sensor " SECRET " # hall");
+}
+END_TEST
+
+START_TEST(token_of_the_file_is_hidden_in_any_name) {
+    check_alias("write " OTHER " " SECRET "\nadmin " SECRET, HIDDEN);
+    check_alias("write " OTHER " shop old=" SECRET "\nadmin " SECRET, "shop ****" HIDDEN);
+    check_alias("write " OTHER " shop '" OTHER "'", "shop **" HIDDEN);
+    check_alias("write " OTHER " shop s3cret\nadmin s3cret", "shop ******");
+}
+END_TEST
+
+START_TEST(generated_word_is_hidden_after_a_role_or_in_a_note) {
+    check_alias("write " OTHER " shopwrite " SECRET, "shopwrite " HIDDEN);
+    check_alias("write " OTHER " shopwrite search " SECRET, "shopwrite search " HIDDEN);
+    check_alias("write " OTHER " shopcommand:a b " SECRET " mailer", "shopcommand:a b " HIDDEN " mailer");
+    check_alias("write " OTHER " shopread:a/" SECRET, "***********" HIDDEN);
+    check_alias("write " OTHER " shop # old=" SECRET, "shop # ****" HIDDEN);
+}
+END_TEST
+
 START_TEST(prefix_like_pattern_gets_warning) {
     static const char *const doubtful[] = {"write:a/* t",   "write:\"a/\" t",     "write:a/;read:b/ t",
                                            "read:$TEAM/ t", "write:a/|read:b/ t", "certificate read:a/,write:'b/' shop"};
@@ -503,6 +539,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, error_names_line_ends_of_cr_alone);
     tcase_add_test(tcase, token_in_the_wrong_place_gets_warning);
     tcase_add_test(tcase, name_that_may_hold_a_token_gets_an_alias_and_still_identifies_the_client);
+    tcase_add_test(tcase, name_that_only_looks_generated_keeps_its_text);
+    tcase_add_test(tcase, token_of_the_file_is_hidden_in_any_name);
+    tcase_add_test(tcase, generated_word_is_hidden_after_a_role_or_in_a_note);
     tcase_add_test(tcase, prefix_like_pattern_gets_warning);
     tcase_add_test(tcase, limits_hold_at_their_edges);
     tcase_add_test(tcase, a_file_that_cannot_be_read_is_told);
