@@ -15,7 +15,7 @@
 #include "api/routes/snapshot.h"
 #include "api/routes/status.h"
 
-#define WAITING  (PARAMETER_TIMEOUT | PARAMETER_FORWARD)
+#define WAITING  (PARAMETER_TIMEOUT | PARAMETER_FORWARD | PARAMETER_PRETTY)
 #define QUERYING (WAITING | PARAMETER_CONSISTENCY | PARAMETER_MIN_INDEX)
 #define LISTING  (QUERYING | PARAMETER_WAIT | PARAMETER_LIMIT | PARAMETER_KEYS)
 #define WRITING  (WAITING | PARAMETER_SESSION | PARAMETER_TRACE)
@@ -76,25 +76,25 @@ const struct route route_table[] = {
     CHANGE("POST", "/v1/sessions", session_handle_open, SESSION, LIMITED_WRITE, WAITING, UNUSED),
     GET("/v1/sessions/{id}", session_handle_read, SESSION, LIMITED_WRITE, WAITING),
     CHANGE("DELETE", "/v1/sessions/{id}", session_handle_close, SESSION, LIMITED_WRITE, WAITING, NO_BODY),
-    CHANGE("POST", "/v1/snapshot", snapshot_handle_post, ADMIN, ADMIN, PARAMETER_TIMEOUT, UNUSED),
+    CHANGE("POST", "/v1/snapshot", snapshot_handle_post, ADMIN, ADMIN, PARAMETER_TIMEOUT | PARAMETER_PRETTY, UNUSED),
     GET("/v1/snapshot", snapshot_handle_get, ADMIN, ADMIN, PARAMETER_TIMEOUT),
     GET("/v1/status", status_handle, STATUS, LIMITED_READ, PARAMETER_PRETTY),
-    GET("/v1/whoami", whoami_handle, STATUS, OPERATION_READ, 0),
+    GET("/v1/whoami", whoami_handle, STATUS, OPERATION_READ, PARAMETER_PRETTY),
     GET("/v1/cluster", cluster_handle, STATUS, LIMITED_READ, PARAMETER_PRETTY),
     GET("/v1/cluster/watch", cluster_watch_handle, WATCH, MONITORING, 0),
     GET("/v1/doctor", doctor_handle, STATUS, READ, PARAMETER_STEPS | PARAMETER_PRETTY),
     GET("/v1/events", events_handle, STATUS, LIMITED_READ, PARAMETER_PRETTY),
-    GET("/v1/trace/{id}", trace_handle, STATUS, LIMITED_READ, 0),
+    GET("/v1/trace/{id}", trace_handle, STATUS, LIMITED_READ, PARAMETER_PRETTY),
     GET("/v1/failover", failover_handle, STATUS, LIMITED_READ, PARAMETER_PRETTY),
-    GET("/v1/tracebacks", tracebacks_handle, ADMIN, ADMIN, 0),
+    GET("/v1/tracebacks", tracebacks_handle, ADMIN, ADMIN, PARAMETER_PRETTY),
     GET("/v1/members", member_list_handle, STATUS, LIMITED_READ, PARAMETER_PRETTY),
     CHANGE("POST", "/v1/members", member_change_handle_add, ADMIN, ADMIN, PATIENT, WISH),
     CHANGE("PUT", "/v1/members", member_change_handle_put, ADMIN, ADMIN, PATIENT, WISH),
     CHANGE("POST", "/v1/members/{id}/promote", member_change_handle_promote, ADMIN, ADMIN, PATIENT, UNUSED),
-    CHANGE("POST", "/v1/members/{id}/snapshot", member_snapshot_handle, ADMIN, ADMIN, PARAMETER_TIMEOUT | PARAMETER_PATIENT,
-           UNUSED),
+    CHANGE("POST", "/v1/members/{id}/snapshot", member_snapshot_handle, ADMIN, ADMIN,
+           PARAMETER_TIMEOUT | PARAMETER_PATIENT | PARAMETER_PRETTY, UNUSED),
     CHANGE("DELETE", "/v1/members/{id}", member_change_handle_remove, ADMIN, ADMIN, PATIENT, NO_BODY),
-    GET("/v1/log", log_page_handle, STATUS, READ, PARAMETER_FROM | PARAMETER_LIMIT),
+    GET("/v1/log", log_page_handle, STATUS, READ, PARAMETER_FROM | PARAMETER_LIMIT | PARAMETER_PRETTY),
     GET("/v1/watch", watch_handle, WATCH, READ, PARAMETER_FROM),
     GET("/healthz", health_handle_healthz, MONITOR, NO_ROLE, 0),
     GET("/livez", health_handle_healthz, MONITOR, NO_ROLE, 0), /* Kubernetes' name. etcd's API has its own. */

@@ -321,7 +321,7 @@ const char *answer_choose_stream_type(const struct request *request) {
 
 void answer_written(struct request *request, const struct answer *answer, struct json_writer *writer) {
     struct answer whole = *answer;
-    if (request->parameters.pretty && answer->status == 200 && !request->refused) {
+    if (request->parameters.pretty && !request->refused && strcmp(answer->content_type, ANSWER_JSON) == 0) {
         indent_json(writer);
     }
     if ((request->v1 || (request->other_api == NULL && !is_to_peer(request))) &&

@@ -105,9 +105,9 @@ static const struct {
 
 static bool reject_unknown(enum kv_method method, const struct target_pair *pair, struct problem *out_problem) {
     static const char *const known[] = {
-        [KV_GET] = "GET takes prefix, limit, after, watch, meta, wait, consistency, min_index, timeout and forward",
-        [KV_PUT] = "PUT takes ttl, session, seq, trace, timeout and forward; the value is the body",
-        [KV_DELETE] = "DELETE takes prefix, all, session, seq, trace, timeout and forward"};
+        [KV_GET] = "GET takes prefix, limit, after, watch, meta, wait, consistency, min_index, pretty, timeout and forward",
+        [KV_PUT] = "PUT takes ttl, session, seq, trace, pretty, timeout and forward; the value is the body",
+        [KV_DELETE] = "DELETE takes prefix, all, session, seq, trace, pretty, timeout and forward"};
     const char *advice = known[method];
     for (size_t i = 0; i < sizeof foreign_parameters / sizeof foreign_parameters[0]; i++) {
         if (target_is(pair->name, pair->name_size, foreign_parameters[i].name)) {

@@ -1,6 +1,7 @@
 #include "api/kv/kv.h"
 
 #include "api/http/answer.h"
+#include "api/http/indent.h"
 #include "api/kv/stream.h"
 #include "api/routes/propose.h"
 #include "api/routes/query.h"
@@ -191,6 +192,9 @@ static struct query_version describe_list(const struct request *request, const s
 
 static void respond_with_list(struct request *request, const struct node_query_result *result) {
     struct representation response = represent_list(request, result);
+    if (request->parameters.pretty) { /* Only now, so that the ETag is the same. */
+        indent_json(&response.body);
+    }
     send_representation(request, &response, result->index);
 }
 
