@@ -127,7 +127,8 @@ static const char *const cures_of_unreachable[] = {
     [EXCHANGE_WRONG_HOST] = "; use the host name of its certificate in --endpoints",
     [EXCHANGE_NO_CERTIFICATE] = "; add --tls-cert and --tls-key",
     [EXCHANGE_KEY_USAGE] = "; the node's certificate and --tls-cert need keyUsage digitalSignature: reissue them",
-    [EXCHANGE_OWN_FILES] = "; --tls-cert and --tls-key must be a pair in PEM, unencrypted, and without an empty SAN",
+    [EXCHANGE_OWN_FILES] =
+        "; --tls-cert and --tls-key must be a pair in PEM, unencrypted, without an empty SAN or explicit curve parameters",
     [EXCHANGE_NO_AUTHORITY] = "; name its certificate authority with --tls-ca or RAFTCTL_TLS_CA",
 };
 

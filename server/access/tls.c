@@ -37,7 +37,8 @@ struct identity {
     gnutls_x509_crl_t *crls; /* Owned. */
     unsigned crl_count;
     int64_t expires_s;
-    uint64_t node_id; /* The result of tls_node; 0: none. */
+    uint64_t node_id;       /* The result of tls_node; 0: none. */
+    bool must_report_curve; /* An authority has explicit curve parameters, and that has not been logged yet. */
 };
 
 struct tls {
@@ -120,6 +121,23 @@ uint64_t tls_node(gnutls_x509_crt_t certificate) {
     }
 }
 
+/* Returns true if a key or certificate in `pem` spells out its curve. GnuTLS reports that only as an error in parsing. */
+static bool has_explicit_curve(const gnutls_datum_t *pem) {
+    /* The object identifier 1.2.840.10045.1.1 (prime-field) in DER. A named curve has no field type. */
+    static const unsigned char prime_field[] = {0x06, 0x07, 0x2A, 0x86, 0x48, 0xCE, 0x3D, 0x01, 0x01};
+    bool is_found = false;
+    for (char *at = (char *)pem->data; !is_found && (at = strstr(at, "-----BEGIN ")) != NULL; at++) {
+        const gnutls_datum_t rest = {(unsigned char *)at, pem->size - (unsigned)(at - (char *)pem->data)};
+        gnutls_datum_t der;
+        if (gnutls_pem_base64_decode2(NULL, &rest, &der) >= 0) {
+            is_found = memmem(der.data, der.size, prime_field, sizeof prime_field) != NULL;
+            explicit_bzero(der.data, der.size);
+            gnutls_free(der.data);
+        }
+    }
+    return is_found;
+}
+
 static const char *explain_import(int error) {
     return error == GNUTLS_E_X509_UNKNOWN_SAN ? TLS_EMPTY_SAN : gnutls_strerror(error);
 }
@@ -143,7 +161,8 @@ static bool take_chain(struct identity *identity, const gnutls_datum_t *pem, con
     bool good = count <= TLS_CHAIN_MAX || fail(out_message, "%s holds more than %d certificates", path, TLS_CHAIN_MAX);
     for (unsigned i = 0; i < count && good; i++) {
         error = gnutls_pcert_import_x509(&identity->chain[i], list[i], 0);
-        good = error >= 0 || fail(out_message, "%s: %s", path, gnutls_strerror(error));
+        good = error >= 0 ||
+               fail(out_message, "%s: %s", path, has_explicit_curve(pem) ? TLS_EXPLICIT_CURVE : gnutls_strerror(error));
         identity->chain_count += good ? 1 : 0;
     }
     for (unsigned i = 0; i < count; i++) {
@@ -166,6 +185,9 @@ static bool take_key(struct identity *identity, const gnutls_datum_t *pem, const
     size_t sizes[2] = {sizeof ids[0], sizeof ids[1]};
     int error = gnutls_privkey_init(&identity->key);
     error = error < 0 ? error : gnutls_privkey_import_x509_raw(identity->key, pem, GNUTLS_X509_FMT_PEM, NULL, 0);
+    if (error < 0 && has_explicit_curve(pem)) {
+        return fail(out_message, "%s: " TLS_EXPLICIT_CURVE, files->key);
+    }
     if (error < 0) {
         return fail(
             out_message,
@@ -215,6 +237,7 @@ static bool take_authority(struct identity *identity, const gnutls_datum_t *pem,
     if (error < 0) {
         return fail(out_message, "%s holds no CA certificate: %s", path, explain_import(error));
     }
+    identity->must_report_curve = has_explicit_curve(pem); /* No error, because the file may have other authorities. */
     int64_t expires_s = authority_expires_s(identity);
     identity->expires_s = expires_s < identity->expires_s ? expires_s : identity->expires_s;
     return gnutls_x509_trust_list_add_cas(identity->trusted, identity->authorities, identity->authority_count, 0) > 0 ||
@@ -388,6 +411,14 @@ static void warn_of_end(struct tls *tls, int64_t wall_s, const struct diagnostic
     }
 }
 
+static void report_curve(struct tls *tls, const struct diagnostics *diagnostics) {
+    if (tls->identity->must_report_curve) {
+        tls->identity->must_report_curve = false;
+        diagnostics_write(diagnostics, DIAGNOSTICS_WARNING, "tls", "an authority in %s cannot be used: " TLS_EXPLICIT_CURVE,
+                          tls->files.authority);
+    }
+}
+
 enum refreshed tls_refresh(struct tls *tls, uint64_t now_ms, int64_t wall_s, const struct diagnostics *diagnostics) {
     enum refreshed refreshed = read_again(tls, now_ms, diagnostics);
     struct identity *newest = tls->identity;
@@ -396,6 +427,7 @@ enum refreshed tls_refresh(struct tls *tls, uint64_t now_ms, int64_t wall_s, con
         newest->next = NULL;
     }
     warn_of_end(tls, wall_s, diagnostics);
+    report_curve(tls, diagnostics);
     return refreshed;
 }
 

@@ -70,6 +70,9 @@ struct tls_owner {
     bool alone; /* No other node is known: it may name nobody. */
 };
 
+#define TLS_EXPLICIT_CURVE                                                                                                 \
+    "an EC key has explicit curve parameters, as LibreSSL writes them by default, but TLS needs a named curve: make a "    \
+    "new key with `-pkeyopt ec_param_enc:named_curve`, and issue its certificate again"
 #define TLS_EMPTY_SAN                                                                                                      \
     "a SAN is empty, which GnuTLS cannot read: issue the certificate without it (in cfssl, \"hosts\":[] for [\"\"])"
 

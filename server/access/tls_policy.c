@@ -193,7 +193,8 @@ static int on_message(gnutls_session_t session, unsigned type, unsigned when, un
             "the client has ended the handshake: does it trust this port's certificate, for the host in its URL?";
     } else if (type == GNUTLS_HANDSHAKE_CERTIFICATE_PKT && incoming) {
         /* GnuTLS keeps no certificate that it cannot read, and on_client_certificate logs the other causes. */
-        handshake->failure = "the certificate or its key cannot be used, most likely because " TLS_EMPTY_SAN;
+        handshake->failure = "the certificate or its key cannot be used, most likely because " TLS_EMPTY_SAN
+                             "; or because " TLS_EXPLICIT_CURVE;
     } else if (type == GNUTLS_HANDSHAKE_CERTIFICATE_VERIFY && incoming) {
         /* etcd ignores the key usage. Before the hello, this mode would also turn off extensions that protect TLS 1.2. */
         gnutls_session_enable_compatibility_mode(session);
