@@ -101,7 +101,8 @@ public class Raft {
                     if (cluster != null) { // Another cluster has other commands at these indexes.
                         request.Headers.Add("Raft-Cluster", cluster);
                     }
-                    using (var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, silent.Token)) {
+                    using (var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, silent.Token))
+                    using (silent.Token.Register(response.Dispose)) {
                         if (!response.IsSuccessStatusCode) {
                             if (IsRefused(response)) { // 410: the log does not go back that far; query the state first.
                                 throw new RefusedException(await response.Content.ReadAsStringAsync());
@@ -109,7 +110,6 @@ public class Raft {
                             continue;
                         }
                         cluster = response.Headers.GetValues("Raft-Cluster").First();
-                        using (silent.Token.Register(response.Dispose))
                         using (var lines = new StreamReader(await response.Content.ReadAsStreamAsync())) {
                             string seen = last, data = null;
                             for (var line = await lines.ReadLineAsync(); line != null; line = await lines.ReadLineAsync()) {

@@ -24,7 +24,9 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
 import java.util.UUID;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -67,10 +69,10 @@ public class Raft {
         long end = System.nanoTime() + patience.toNanos();
         for (long pause = 20; System.nanoTime() < end; pause = Math.min(2 * pause, 1000)) {
             long wait = (long) (pause * (0.5 + Math.random() / 2));
+            HttpRequest request = request("/v1/" + what).header("Idempotency-Key", key).POST(HttpRequest.BodyPublishers.ofString(body)).build();
+            Future<HttpResponse<String>> attempt = http.sendAsync(request, BodyHandlers.ofString());
             try {
-                HttpRequest request = request("/v1/" + what).timeout(Duration.ofSeconds(6)).header("Idempotency-Key", key)
-                        .POST(HttpRequest.BodyPublishers.ofString(body)).build();
-                HttpResponse<String> response = http.send(request, BodyHandlers.ofString());
+                HttpResponse<String> response = attempt.get(6, TimeUnit.SECONDS); // A request's own timeout does not cover the body.
                 if (response.statusCode() == 200) {
                     return response.body().strip();
                 }
@@ -79,8 +81,10 @@ public class Raft {
                     throw new Refused(problem);
                 }
                 wait = response.headers().firstValueAsLong("Retry-After").orElse(0) * 1000 + wait;
-            } catch (IOException error) { // No response, or an incomplete one.
+            } catch (ExecutionException | TimeoutException error) { // No response, or an incomplete one.
                 problem = error.toString();
+            } finally {
+                attempt.cancel(true);
             }
             nextNode();
             Thread.sleep(wait);
@@ -126,6 +130,7 @@ public class Raft {
                         cluster = response.headers().firstValue("Raft-Cluster").orElse(null);
                         read(body, seen, event);
                     } else if (isRefused(response)) { // 410: the log does not go back that far; query the state first.
+                        closeAfterSilence(body);
                         throw new Refused(new String(body.readAllBytes(), UTF_8));
                     }
                 }
@@ -135,16 +140,20 @@ public class Raft {
         }
     }
 
+    private Future<?> closeAfterSilence(InputStream body) {
+        return alarm.schedule(() -> {
+            body.close();
+            return null;
+        }, SILENCE.toSeconds(), TimeUnit.SECONDS);
+    }
+
     /** Reads events until the stream ends, or is idle for longer than a live node ever is. */
     private void read(InputStream body, String[] seen, Consumer<String> event) throws IOException {
         BufferedReader lines = new BufferedReader(new InputStreamReader(body, UTF_8));
         String id = seen[0];
         String data = null; // Delivered when the empty line that ends the event arrives.
         for (;;) {
-            var silent = alarm.schedule(() -> {
-                body.close();
-                return null;
-            }, SILENCE.toSeconds(), TimeUnit.SECONDS);
+            Future<?> silent = closeAfterSilence(body);
             String line = lines.readLine();
             silent.cancel(false);
             if (line == null) {

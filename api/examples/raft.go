@@ -13,6 +13,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
@@ -25,6 +26,8 @@ import (
 	"strings"
 	"time"
 )
+
+const silence = 30 * time.Second // A node sends something at least every 15 s.
 
 // Raft is a client of one cluster, for one goroutine at a time.
 type Raft struct {
@@ -129,26 +132,31 @@ func (raft *Raft) stream(path, last string, event func(json.RawMessage)) error {
 		if cluster != "" { // Another cluster has other commands at these indexes.
 			request.Header.Set("Raft-Cluster", cluster)
 		}
-		if response, err := raft.HTTP.Do(request); err == nil {
+		ctx, cancel := context.WithCancel(context.Background())
+		silent := time.AfterFunc(silence, cancel)
+		var refused error
+		if response, err := raft.HTTP.Do(request.WithContext(ctx)); err == nil {
 			if response.StatusCode == 200 {
 				cluster = response.Header.Get("Raft-Cluster")
-				last = read(response.Body, last, event)
+				last = read(response.Body, silent, last, event)
 			} else if response.StatusCode != 429 && response.StatusCode < 500 { // 410: the log does not go back that far; query the state first.
 				text, _ := io.ReadAll(response.Body)
-				return Refused{string(text)}
+				refused = Refused{string(text)}
 			}
 			response.Body.Close()
+		}
+		silent.Stop()
+		cancel()
+		if refused != nil {
+			return refused
 		}
 		raft.nextNode()
 		time.Sleep(200 * time.Millisecond)
 	}
 }
 
-// read returns the id of the last event when the stream ends, or has been idle for longer than a live node ever is.
-func read(body io.ReadCloser, last string, event func(json.RawMessage)) string {
-	const silence = 30 * time.Second
-	silent := time.AfterFunc(silence, func() { body.Close() })
-	defer silent.Stop()
+// read returns the id of the last event when the stream ends. Each line restarts the timer.
+func read(body io.Reader, silent *time.Timer, last string, event func(json.RawMessage)) string {
 	seen := last
 	for reader := bufio.NewReader(body); ; silent.Reset(silence) {
 		line, err := reader.ReadBytes('\n')

@@ -34,6 +34,13 @@ def next_node() -> None:
     NODES.append(NODES.pop(0))
 
 
+def read_problem(error: urllib.error.HTTPError) -> str:
+    try:
+        return error.read().decode(errors="replace")
+    except (OSError, http.client.HTTPException):  # The body is incomplete.
+        return str(error)
+
+
 def call(what: str, body: str, key: str | None = None, seconds: float = 60) -> Any:
     """Returns the result of a command ("propose") or a query ("query"). Every attempt has the same key, so a command is applied once."""
     headers = {**HEADERS, "Idempotency-Key": key or str(uuid.uuid4())}
@@ -46,7 +53,7 @@ def call(what: str, body: str, key: str | None = None, seconds: float = 60) -> A
             with urllib.request.urlopen(request, timeout=6) as response:
                 return json.load(response).get("result")
         except urllib.error.HTTPError as error:
-            problem = error.read().decode(errors="replace")
+            problem = read_problem(error)
             if error.code != 429 and error.code < 500:
                 raise Refused(problem) from None
             wait = float(error.headers.get("Retry-After", 0))
@@ -84,7 +91,7 @@ def stream(path: str, last: str) -> Iterator[dict[str, Any]]:
                         last = seen
         except urllib.error.HTTPError as error:
             if error.code != 429 and error.code < 500:  # 410: the log does not go back that far; query the state first.
-                raise Refused(error.read().decode(errors="replace")) from None
+                raise Refused(read_problem(error)) from None
         except (OSError, http.client.HTTPException):
             pass
         next_node()

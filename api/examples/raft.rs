@@ -22,8 +22,9 @@ pub enum Failure {
     GaveUp(String),
 }
 
-fn agent(read: u64) -> ureq::Agent {
-    ureq::AgentBuilder::new().timeout_connect(Duration::from_secs(1)).timeout_read(Duration::from_secs(read)).build()
+fn agent(seconds: u64) -> ureq::Agent {
+    let silence = Duration::from_secs(seconds);
+    ureq::AgentBuilder::new().timeout_connect(Duration::from_secs(1)).timeout_read(silence).timeout_write(silence).build()
 }
 
 fn is_refused(status: u16) -> bool {

@@ -2,10 +2,13 @@
 
 import json
 import os
+import select
 import shutil
+import socket
 import subprocess
 import tempfile
 import threading
+import time
 import unittest
 
 from client_test import COUNTER
@@ -17,6 +20,12 @@ KILLS = 2
 CRATES = "/usr/share/cargo/registry"  # Of Debian's librust-ureq-dev.
 EXAMPLES = os.path.join(ROOT, "api", "examples")
 JVM_FLAGS = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]  # These programs end before the optimizing compiler pays off.
+HAS_TOOLS = {"raft.sh": shutil.which("curl"), "raft.py": True, "raft.mjs": shutil.which("node"), "raft.go": shutil.which("go"),
+             "Raft.java": shutil.which("javac"), "raft.rs": shutil.which("cargo") and os.path.isdir(CRATES),
+             "Raft.cs": shutil.which("mcs") and shutil.which("mono")}
+# The arguments and the input of each call. The large command does not fit into the buffers of a connection.
+FROZEN_CALLS = {"propose": (["propose"], "1\n"), "large propose": (["propose"], "1" + " " * 1_000_000 + "\n"), "query": (["query"], "null\n"),
+                "follow": (["follow", "null"], ""), "watch": (["watch", "1"], "")}
 # Calls the example's Main and exits without Mono's shutdown, which can fail an assertion while it aborts the I/O thread.
 MONO_ENTRY = """
 using System.Reflection;
@@ -31,7 +40,39 @@ static class Entry {
 """
 
 
+class FreezingNode:
+    """Stands in for a node that freezes after the first bytes of each response."""
+
+    def __init__(self, head):
+        self.head = head.encode()
+        self.listener = socket.create_server(("127.0.0.1", 0))
+        self.listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1400)  # As on Ethernet. On loopback, buffers would hold megabytes.
+        self.listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 16384)
+        self.port = self.listener.getsockname()[1]
+        self.connections = []
+        self.thread = threading.Thread(target=self.serve)
+        self.thread.start()
+
+    def serve(self):
+        while True:
+            try:
+                connection, _ = self.listener.accept()
+            except OSError:  # The listener was shut down.
+                return
+            self.connections.append(connection)
+            connection.recv(65536)
+            connection.sendall(self.head)
+
+    def close(self):
+        self.listener.shutdown(socket.SHUT_RDWR)
+        self.thread.join()
+        for each in [self.listener, *self.connections]:
+            each.close()
+
+
 class ScriptsTest(ClusterTest):
+    commands = {}  # By the client's name. Each is built once.
+
     def begin(self, name):
         cluster = self.cluster(extra=["--machine", COUNTER])
         path = os.path.join(cluster.directory, "tokens")
@@ -39,13 +80,18 @@ class ScriptsTest(ClusterTest):
         for node in cluster.nodes:
             node.arguments += ["--token-file", path]
             node.headers = bearer("r-1")
-        self.command = self.prepare(name)
+        self.command = self.get_command(name)
         self.urls = " ".join(f"http://127.0.0.1:{node.port}" for node in cluster.nodes)
         return cluster.start()
 
     def build(self, *command, **options):
         done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=600, check=False, **options)
         self.assertEqual(done.returncode, 0, done.stdout)
+
+    def get_command(self, name):
+        if name not in self.commands:
+            self.commands[name] = self.prepare(name)
+        return self.commands[name]
 
     def prepare(self, name):
         """What runs the client; those that are compiled are built first."""
@@ -76,7 +122,7 @@ class ScriptsTest(ClusterTest):
 
     def folder(self):
         folder = tempfile.mkdtemp(prefix="raftd-client-")
-        self.addCleanup(shutil.rmtree, folder)
+        self.addClassCleanup(shutil.rmtree, folder)
         return folder
 
     def start(self, *arguments, token="w-1", **options):
@@ -160,33 +206,75 @@ class ScriptsTest(ClusterTest):
         self.assertNotEqual(misled.returncode, 0)
         self.assertIn("wrong_cluster", error)
 
-    def test_each_has_a_test(self):
-        self.assertEqual(set(os.listdir(EXAMPLES)), {"raft.sh", "raft.py", "raft.mjs", "raft.go", "Raft.java", "raft.rs", "Raft.cs"})
+    def start_behind(self, port, node, call):
+        """Starts a call that tries `port` first. Returns the process."""
+        self.urls = f"http://127.0.0.1:{port} http://127.0.0.1:{node.port}"
+        arguments, line = FROZEN_CALLS[call]
+        process = self.start(*arguments)
+        self.addCleanup(process.stdout.close)
+        self.addCleanup(process.stderr.close)
+        with process.stdin:
+            process.stdin.write(line)
+        return process
 
-    @unittest.skipUnless(shutil.which("curl"), "there is no curl")
+    def start_freezing_node(self, status, node):
+        freezing = FreezingNode(f"HTTP/1.1 {status}\r\nRaft-Cluster: {node.status()['cluster_id']}\r\nContent-Length: 100\r\n\r\n{{")
+        self.addCleanup(freezing.close)
+        return freezing.port
+
+    def test_each_call_of_each_client_leaves_a_frozen_node(self):
+        """All run at once, because a stream leaves a node only after 30 s of silence."""
+        node, frozen = (self.cluster(1, extra=["--machine", COUNTER]).start().nodes[0] for _ in range(2))
+        self.assertEqual(node.propose(1).status, 200)
+        frozen.freeze()
+        self.addCleanup(frozen.thaw)
+        ports = {"no response": frozen.port, **{status: self.start_freezing_node(status, node) for status in ("200 OK", "410 Gone", "503 No leader")}}
+        cases = [("no response", call) for call in ("propose", "query", "follow", "watch")]
+        cases += [("200 OK", "propose"), ("200 OK", "follow"), ("503 No leader", "propose"), ("503 No leader", "follow")]
+        cases += [("410 Gone", "watch"), ("200 OK", "large propose")]
+
+        commands = {name: self.get_command(name) for name in HAS_TOOLS if HAS_TOOLS[name]}
+        processes = {}
+        for name, command in commands.items():
+            self.command = command
+            processes.update({(name, head, call): self.start_behind(ports[head], node, call) for head, call in cases})
+        deadline = time.monotonic() + 120
+        for (name, head, call), process in processes.items():
+            with self.subTest(client=name, frozen_after=head, call=call):
+                self.assertTrue(select.select([process.stdout], [], [], max(0, deadline - time.monotonic()))[0], "it still waits")
+                if head != "410 Gone":  # After a rejection, it may also exit.
+                    self.assertRegex(process.stdout.readline(), r'^\d+$|"index"')
+            if process.poll() is None:
+                os.killpg(process.pid, 9)
+            process.wait()
+
+    def test_each_has_a_test(self):
+        self.assertEqual(set(os.listdir(EXAMPLES)), set(HAS_TOOLS))
+
+    @unittest.skipUnless(HAS_TOOLS["raft.sh"], "there is no curl")
     def test_bash(self):
         self.check("raft.sh")
 
     def test_python(self):
         self.check("raft.py")
 
-    @unittest.skipUnless(shutil.which("node"), "there is no node")
+    @unittest.skipUnless(HAS_TOOLS["raft.mjs"], "there is no node")
     def test_javascript(self):
         self.check("raft.mjs")
 
-    @unittest.skipUnless(shutil.which("go"), "there is no go")
+    @unittest.skipUnless(HAS_TOOLS["raft.go"], "there is no go")
     def test_go(self):
         self.check("raft.go")
 
-    @unittest.skipUnless(shutil.which("javac"), "there is no javac")
+    @unittest.skipUnless(HAS_TOOLS["Raft.java"], "there is no javac")
     def test_java(self):
         self.check("Raft.java")
 
-    @unittest.skipUnless(shutil.which("cargo") and os.path.isdir(CRATES), "there is no cargo, or no librust-ureq-dev")
+    @unittest.skipUnless(HAS_TOOLS["raft.rs"], "there is no cargo, or no librust-ureq-dev")
     def test_rust(self):
         self.check("raft.rs")
 
-    @unittest.skipUnless(shutil.which("mcs") and shutil.which("mono"), "there is no mono")
+    @unittest.skipUnless(HAS_TOOLS["Raft.cs"], "there is no mono")
     def test_csharp(self):
         self.check("Raft.cs")
 
