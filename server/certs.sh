@@ -17,24 +17,29 @@ cd "$folder"
 export SSL_CERT_FILE=/dev/null # Signing needs none of the system's authorities, and loading them takes most of openssl's time.
 umask 077 # Keys are their owner's alone; certificates are everybody's.
 
+# LibreSSL, the openssl of macOS, by default names no curve, adds no extension, and signs with SHA-1.
 key() {
-    openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out "$1"
+    openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -pkeyopt ec_param_enc:named_curve -out "$1"
+}
+
+sign() { # OPTION...: signs the request on standard input, with the file `extensions`.
+    openssl x509 -req -sha256 -extfile extensions "$@" 2>openssl.log || {
+        cat openssl.log >&2
+        exit 1
+    }
 }
 
 if [ ! -e ca.pem ]; then
     key ca.key
-    openssl req -x509 -new -key ca.key -days 3650 -subj '/CN=raftd test authority' -addext keyUsage=critical,keyCertSign,cRLSign -out ca.pem
+    printf '%s\n' 'basicConstraints=critical,CA:TRUE' 'keyUsage=critical,keyCertSign,cRLSign' 'subjectKeyIdentifier=hash' >extensions
+    openssl req -new -key ca.key -subj '/CN=raftd test authority' | sign -signkey ca.key -days 3650 -out ca.pem
 fi
 id=1
 while [ "$id" -le "$nodes" ]; do
     key "node$id.key"
     printf '%s\n' "subjectAltName=URI:raftd://node/$id,DNS:localhost,DNS:node$id,IP:127.0.0.1,IP:::1$names" \
-        'extendedKeyUsage=serverAuth,clientAuth' 'keyUsage=critical,digitalSignature' >extensions
-    openssl req -new -key "node$id.key" -subj "/CN=raftd node $id" |
-        openssl x509 -req -CA ca.pem -CAkey ca.key -CAcreateserial -days 825 -extfile extensions -out "node$id.pem" 2>openssl.log || {
-        cat openssl.log >&2
-        exit 1
-    }
+        'extendedKeyUsage=serverAuth,clientAuth' 'keyUsage=critical,digitalSignature' 'authorityKeyIdentifier=keyid' >extensions
+    openssl req -new -key "node$id.key" -subj "/CN=raftd node $id" | sign -CA ca.pem -CAkey ca.key -CAcreateserial -days 825 -out "node$id.pem"
     # What this node needs and no more, for a container to mount.
     mkdir -p "node$id"
     cp "node$id.pem" "node$id/node.pem"

@@ -206,7 +206,7 @@ KINDS = {
                                     unusable("BEGIN line"), ("server", "peer")),
     "encrypted key": Kind(lambda m: convert(m.leaf(), key=lambda key: openssl("pkey", "-aes128", "-passout", "pass:secret", text=key)),
                           unusable("must be unencrypted")),
-    "P-521": Kind(lambda m: m.leaf(key=["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-521"])),
+    "P-521": Kind(lambda m: m.leaf(key=["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-521", "-pkeyopt", "ec_param_enc:named_curve"])),
     "Ed25519": Kind(lambda m: m.leaf(m.authority(key=["-newkey", "ed25519"]), key=["-newkey", "ed25519"])),
     "RSA-1024": Kind(lambda m: m.leaf(m.authority(key=["-newkey", "rsa:1024"]), key=["-newkey", "rsa:1024"])),
     "authority with RSA-512": Kind(lambda m: m.leaf(m.authority(key=["-newkey", "rsa:512"])), Outcome(peer="too short"), ("peer",)),

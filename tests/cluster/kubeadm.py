@@ -11,7 +11,7 @@ import subprocess
 import harness
 from harness import Answer, ClusterTest, free_ports, wait_for
 
-ECDSA = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"]
+ECDSA = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-pkeyopt", "ec_param_enc:named_curve"]
 RSA = ["-newkey", "rsa:2048"]
 
 

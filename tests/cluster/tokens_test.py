@@ -237,6 +237,7 @@ class TokensTest(ClusterTest):
         cluster = self.cluster(1)
         directory, address = cluster.directory, f"127.0.0.1:{cluster.nodes[0].port}"
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=node",
+                        "-pkeyopt", "ec_param_enc:named_curve",
                         "-keyout", "key", "-out", "certificate"], cwd=directory, check=True, capture_output=True)
         put_tokens(os.path.join(directory, "tokens"), TOKENS)
         os.symlink("tokens", os.path.join(directory, "link"))

@@ -198,7 +198,7 @@ class OptionsTest(node_logs.LoggedTest):
         return sorted((member.get("name", ""), *member["peerURLs"], *member.get("clientURLs", [])) for member in members)
 
     def make_certificates(self):
-        common = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2"
+        common = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -pkeyopt ec_param_enc:named_curve -nodes -days 2"
         for options in ("-keyout ca.key -out ca.pem -subj /CN=ca",
                         "-keyout member.key -out member.pem -subj /CN=member -CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE "
                         "-addext subjectAltName=IP:10.77.0.1,IP:127.0.0.1 -addext extendedKeyUsage=serverAuth,clientAuth"):

@@ -59,7 +59,7 @@ static inline void fake_tls_make_files(struct fake_tls *server) {
     copy_certificates(server->folder);
     snprintf(command, sizeof command,
              "{ cd %s && echo subjectAltName=IP:127.0.0.1 >e && openssl req -new -key node1.key -subj "
-             "/CN=x | openssl x509 -req -CA ca.pem -CAkey ca.key -CAcreateserial -extfile e -out late.pem; } "
+             "/CN=x | openssl x509 -req -sha256 -CA ca.pem -CAkey ca.key -CAcreateserial -extfile e -out late.pem; } "
              ">/dev/null 2>&1",
              server->folder);
     ck_assert_int_eq(system(command), 0);

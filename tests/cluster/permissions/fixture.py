@@ -117,6 +117,7 @@ class Fixture:
         """Creates a client certificate for the name: from the cluster's authority, or signed by itself."""
         authority = ["-CA", "ca.pem", "-CAkey", "ca.key"] if trusted else []
         subprocess.run(["openssl", "req", "-x509", "-config", "/dev/null", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                        "-pkeyopt", "ec_param_enc:named_curve",
                         "-subj", f"/CN={name}", "-addext", "extendedKeyUsage=clientAuth", *authority,
                         "-keyout", file + ".key", "-out", file + ".pem"], cwd=self.certificates, check=True, capture_output=True)
 

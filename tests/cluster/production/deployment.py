@@ -20,7 +20,8 @@ from name_servers import NameServers
 
 HAPROXY = "/usr/sbin/haproxy"
 BALANCER_ADDRESS = "10.77.0.254"
-NEW_KEY = ("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "365")
+NEW_KEY = ("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-pkeyopt", "ec_param_enc:named_curve",
+           "-nodes", "-days", "365")
 ADMIN_TOKEN = secrets.token_hex(16)
 DEADLINE = 45.0        # Seconds, without those that the host takes from the nodes.
 LAST_DEADLINE = 300.0  # Seconds, on any host.

@@ -102,7 +102,8 @@ class TlsTest(ReleaseTest):
         self.openssl("req", "-x509", "-subj", "/CN=authority", "-keyout", "ca.key", "-out", "ca.crt")
 
     def openssl(self, *arguments):
-        run("env", "-C", self.directory, "openssl", *arguments, "-days", "365", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes")
+        run("env", "-C", self.directory, "openssl", *arguments, "-days", "365", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+            "-pkeyopt", "ec_param_enc:named_curve", "-nodes")
 
     def issue(self, secret, names, uri):
         """Creates or renews a Secret, and returns its certificate in DER."""

@@ -27,11 +27,10 @@ static inline void run(const char *format, const char *argument) {
 /* Issues a certificate from the authority, with `lines` as its extensions. */
 static inline void issue_to(const char *subject, const char *name, const char *lines, const char *more) {
     char command[400];
-    snprintf(
-        command, sizeof command,
-        "printf '%s' >e; cp node2.key %s.key; openssl req -utf8 -new -key %s.key -subj '%s' | openssl x509 -req -CA ca.pem "
-        "-CAkey ca.key -CAcreateserial %s -extfile e -out %s.pem",
-        lines, name, name, subject, more, name);
+    snprintf(command, sizeof command,
+             "printf '%s' >e; cp node2.key %s.key; openssl req -utf8 -new -key %s.key -subj '%s' | "
+             "openssl x509 -req -sha256 -CA ca.pem -CAkey ca.key -CAcreateserial %s -extfile e -out %s.pem",
+             lines, name, name, subject, more, name);
     run("%s", command);
 }
 

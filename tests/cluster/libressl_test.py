@@ -1,11 +1,15 @@
-"""LibreSSL spells out the curve of an EC key by default, which TLS does not allow. The node names that cause and its cure."""
+"""LibreSSL, the openssl of macOS, by default spells out the curve of an EC key, and adds no extension to an authority. Our commands
+must not rely on OpenSSL's defaults, and the node names the cause if somebody else's have."""
 
+import os
 import pathlib
+import re
 import subprocess
 import tempfile
 import unittest
 
-from credentials import context_with, make_certs
+import manual
+from credentials import CERTS, context_with, make_certs
 from harness import ClusterTest, SecureClient, run_raftd, wait_for
 
 CAUSE = "an EC key has explicit curve parameters"
@@ -47,6 +51,17 @@ class ExplicitCurveTest(ClusterTest):
         wait_for(lambda: f"an authority in {authorities} cannot be used: {CAUSE}" in node.log(), "the warning")
         self.assertEqual(node.ask("GET", "/v1/status").status, 200)
         self.assertEqual(node.log().count(CURE), 1)
+
+
+class AuthorityTest(unittest.TestCase):
+    def test_commands_make_an_authority_without_a_configuration_file(self):
+        block = re.search(r"^```sh\n(openssl req .*?)^```$", manual.page("docs/kubernetes.md"), re.MULTILINE | re.DOTALL)[1]
+        for command in [CERTS, ".", "1"], ["bash", "-ec", block]:
+            with self.subTest(command[0]), tempfile.TemporaryDirectory() as folder:
+                subprocess.run(command, cwd=folder, env={**os.environ, "OPENSSL_CONF": os.devnull}, check=True, capture_output=True)
+                text = subprocess.check_output(["openssl", "x509", "-in", "ca.pem", "-noout", "-text"], cwd=folder, text=True)
+                self.assertEqual(text.count("CA:TRUE"), 1)
+                self.assertIn("Certificate Sign", text)
 
 
 if __name__ == "__main__":
