@@ -1,6 +1,7 @@
 # Three nodes with TLS. From the top of the tree:
 #
-#     make certs && sudo chown -R 8001 certs          # an authority and three nodes, to try it; 8001 is the user in the image
+#     server/certs.sh certs                                  # an authority and three nodes, to try it
+#     [ "$(uname)" != Linux ] || sudo chown -R 8001 certs    # 8001 is the user in the image
 #     docker compose -p raftd-tls -f server/package/docker-compose.tls.yml up -d --build
 #     curl --retry 5 --retry-all-errors --cacert certs/ca.pem https://localhost:8001/v1/status
 #

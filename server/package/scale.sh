@@ -70,7 +70,10 @@ if [ -n "$volume" ] && [ -z "$(list_containers)" ]; then
     wait_until_ready
 fi
 listed=$(list_containers)
-mapfile -t names < <(printf %s "$listed")
+names=()
+for name in $listed; do
+    names+=("$name")
+done
 count=${#names[@]}
 [ "$count" -gt 0 ] || [ "$wanted" -ge $expect ] || fail "project $project has no containers, and a new cluster needs $expect nodes"
 : >>.env || fail "cannot write $PWD/.env"

@@ -23,7 +23,7 @@ ask() { # PORT PATH [CURL ARGUMENT...]
 }
 
 build_image
-from_page 'make certs'
+from_page certs.sh
 for port in 8001 8002 8003; do
     until_true 60 "node on port $port is ready, by https" ask $port /readyz
 done

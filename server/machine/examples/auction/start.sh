@@ -49,4 +49,4 @@ trap stop_jobs EXIT
 make cluster PORT="${prefix}1" MACHINE="exec:node \"$app/auction.mjs\"" &
 node "$app/serve.mjs" 127.0.0.1 "$port" "$urls" &
 set +m
-wait -n
+wait -n # Only Linux gets this far, because `make` builds raftd.
