@@ -4,19 +4,52 @@ import os
 import re
 import subprocess
 
-from harness import ROOT
+from harness import ROOT, wait_for
 
 OUTPUT_LINE = re.compile(r"# ([\[{\d\"].*|[a-z]\S*)$")
+BEFORE_BUNDLES = "243c962a"  # 1.0.0, the last release whose guides set machines up by hand. Its recipes must keep working.
 
 
-def page(name, heading=None):
+def has_commit(commit):
+    return subprocess.run(f"git cat-file -e {commit}", shell=True, cwd=ROOT, capture_output=True, check=False).returncode == 0
+
+
+def page(name, heading=None, commit=None):
     """Returns the text of a page, or of its section with that heading. Removes the indentation of code blocks in lists."""
-    with open(os.path.join(ROOT, name), encoding="utf-8") as file:
-        text = file.read()
+    if commit is None:
+        with open(os.path.join(ROOT, name), encoding="utf-8") as file:
+            text = file.read()
+    else:
+        text = subprocess.run(["git", "show", f"{commit}:{name}"], cwd=ROOT, capture_output=True, encoding="utf-8", check=True).stdout
     text = re.sub(r"^   ```.*?^   ```$", lambda block: re.sub("^   ", "", block[0], flags=re.MULTILINE), text, flags=re.MULTILINE | re.DOTALL)
     if heading is None:
         return text
     return re.search(rf"^## {re.escape(heading)}\n(.*?)(?=^## |\Z)", text, re.MULTILINE | re.DOTALL)[1]
+
+
+def find_block(text, word):
+    """Returns the one `sh` block of the text that contains the word."""
+    block, = (block for block in re.findall(r"^```sh\n(.*?)^```$", text, re.MULTILINE | re.DOTALL) if word in block)
+    return block
+
+
+def list_shown_lines(block):
+    """Returns the output that a block shows in comments."""
+    return re.findall(r"^# (.*)", block, re.MULTILINE)
+
+
+def wait_for_lines(run, shown):
+    """Calls `run` until it returns the shown lines, apart from the values that differ between runs."""
+    def normalize(lines):
+        return [re.sub(r"^\S*/|(?<=complete: )\d+|(?<=index )\d+|(?<=cluster )[0-9a-f]+\b", "N", mask_varying(line)) for line in lines]
+
+    def matches():
+        printed = run()
+        if normalize(printed) != normalize(shown):
+            raise ValueError(printed)  # wait_for reports the last one.
+        return True
+    assert shown
+    wait_for(matches, f"the output is {shown}")
 
 
 def memory_mib():

@@ -1,4 +1,4 @@
-"""Migrates a running cluster from HTTP to HTTPS (docs/tls.md), one node at a time, under load."""
+"""Migrates a running cluster from HTTP to HTTPS (docs/by-hand.md), one node at a time, under load."""
 
 import http.client
 import itertools

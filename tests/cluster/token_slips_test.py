@@ -1,4 +1,4 @@
-"""Slips in the token file, and the manual's commands on files as editors save them."""
+"""Slips in the token file, and the commands from the manual of 1.0.0 on files as editors save them."""
 
 import os
 import pathlib
@@ -27,7 +27,8 @@ class TokenSlipsTest(ClusterTest):
         return self.node.ask("GET", "/v1/whoami", headers=bearer(token)).json().get("name")
 
     def run_recipe(self, heading, path):
-        command = re.search(r"^```sh\n(.*?)^```$", manual.page("docs/tokens.md", heading), re.MULTILINE | re.DOTALL)[1]
+        section = manual.page("docs/tokens.md", heading, manual.BEFORE_BUNDLES)
+        command = re.search(r"^```sh\n(.*?)^```$", section, re.MULTILINE | re.DOTALL)[1]
         subprocess.run(["sh", "-c", command.replace("/etc/raftd/tokens", str(path))], check=True, env={**os.environ, "LC_ALL": "C.UTF-8"})
 
     def test_token_in_a_name_is_reported_and_never_printed(self):
@@ -47,6 +48,7 @@ class TokenSlipsTest(ClusterTest):
                       [(finding["code"], finding["severity"], finding["evidence"]) for finding in doctor.json()["findings"]])
         self.assertNotIn(NEW, self.audit.read_text() + self.node.log() + dry_run.stderr + doctor.body.decode())
 
+    @unittest.skipUnless(manual.has_commit(manual.BEFORE_BUNDLES), "the clone lacks the release 1.0.0")
     def test_manual_adds_and_revokes_a_token_however_the_file_was_saved(self):
         self.start_node(f"admin {OTHER}\n")
         files = {

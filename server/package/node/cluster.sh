@@ -162,12 +162,22 @@ describe_own_data() {
     fi
 }
 
+# Succeeds if this machine's node is ready, or will be in a moment, as after its start, or while it joins by itself.
+becomes_ready() {
+    local deadline=$((SECONDS + progress_interval_s))
+    until ${own[ready]}; do
+        ((SECONDS <= deadline)) || return 1
+        sleep 0.25
+        probe_own_node
+    done
+}
+
 run_join() {
     load_installed_bundle
     find_ready_member
     probe_own_node
     if [[ ${own[state]} == running && ${own[cluster]} == "${member[cluster]}" ]]; then
-        if ${own[ready]}; then
+        if becomes_ready; then
             echo "Node $own_id is a ready member already."
             return
         elif lists_id "${member[learners]}" "$own_id"; then # An interrupted join goes on by itself.

@@ -87,7 +87,7 @@ check_clock() {
             "Check both clocks, run raftd-bundle again, and install the new bundle."
 }
 
-start_over="If this machine was set up by mistake, run: raftd-node reset && rm -r $etc $options"
+start_over="If this machine was set up by mistake, run: raftd-node reset && systemctl stop raftd && rm -r $etc $options"
 
 check_node_id() {
     local installed_id=

@@ -30,7 +30,7 @@ cmp "$work/here/build/$package" "$work/somewhere/further/away/build/$package" ||
 check "two builds in two places are the same $(stat -c %s "$work/here/build/$package") bytes"
 
 make -s checksums "DIST=$work/here/build"
-[ "$(cd "$work/here/build" && sha256sum -c SHA256SUMS | grep -c 'OK$')" = 2 ] || fail "the package and the tarball lack checksums"
+[ "$(cd "$work/here/build" && sha256sum -c SHA256SUMS | grep -c 'OK$')" = 3 ] || fail "the package, the tarball and raftd-bundle lack checksums"
 tar -xf "$work/here/build/${package%.deb}.tar.gz" -C "$work"
 # The second option ends the program once it has loaded the state machine.
 error=$("$work/${package%.deb}/bin/raftd" --machine sqlite --data-dir /dev/null/data 2>&1 || true)
@@ -69,7 +69,9 @@ sed -n 's/^\.B \(\\-\\-[a-z].*\)/\1/p' "$work/raftctl.1" | tr -d '\134' | sed 's
 diff <(grep -v '^--help$' "$work/ctl_options") "$work/ctl_manual" || fail "the manual of raftctl has other options than the program"
 check "and that of raftctl its, all $(wc -l <"$work/ctl_options")"
 if command -v groff >/dev/null; then
-    for page in raftd.8 raftctl.1; do
+    zcat "$root/usr/share/man/man8/raftd-node.8.gz" >"$work/raftd-node.8"
+    zcat "$root/usr/share/man/man1/raftd-bundle.1.gz" >"$work/raftd-bundle.1"
+    for page in raftd.8 raftctl.1 raftd-node.8 raftd-bundle.1; do
         warnings=$(groff -man -ww -Tutf8 "$work/$page" 2>&1 >/dev/null)
         [ -z "$warnings" ] || fail "$page: $warnings"
     done
@@ -83,7 +85,7 @@ completed() { # WORD...: what the last one can become
     PATH=$root/usr/bin:$PATH bash -c '
         . "$0/$1"
         COMP_WORDS=("$@") COMP_CWORD=$(($# - 1))
-        "_$(basename "$1")"
+        "_${1//-/_}"
         printf "%s\n" "${COMPREPLY[@]}"' "$root/usr/share/bash-completion/completions" "$@"
 }
 [ "$(completed raftd --data)" = --data-dir ] || fail "--data is not completed: $(completed raftd --data)"
@@ -103,6 +105,10 @@ for what in save export verify; do
 done
 [ "$(completed raftctl query --consistency le)" = lease ] || fail "the value of --consistency is not completed"
 check "that of raftctl knows its commands, and the options of each"
+[ "$(completed raftd-node re | xargs)" = "restore recover reset" ] || fail "the commands of raftd-node are not completed"
+[ "$(completed raftd-node install "$work/opti")" = "$work/options" ] || fail "the file of raftd-node install is not completed"
+[ "$(completed raftd-bundle --ne)" = --next-authority ] || fail "an option of raftd-bundle is not completed"
+check "that of raftd-node and raftd-bundle knows their commands and options"
 
 if command -v systemd-analyze >/dev/null; then
     sed "s|/usr/bin/raftd|$raftd|; /^Documentation=/d" "$root/usr/lib/systemd/system/raftd.service" >"$work/raftd.service"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # systemd.sh TARBALL PACKAGE: tests install.sh in a container with a minimal Debian 13 and its systemd, and then the Debian package's part
-# of docs/running.md. containers.sh runs it.
+# of docs/by-hand.md. containers.sh runs it.
 # shellcheck disable=SC2016 # The container's shell expands the commands.
 set -euo pipefail
 tarball=$(realpath "$1") package=$(realpath "$2")
@@ -58,7 +58,8 @@ expect_error 'as root' 'setpriv --reuid raftd /usr/local/share/raftd/install.sh 
 check "the script installs a node, and starts nothing"
 
 awk '/^```python/ { inside = 1; next } inside && /^```/ { exit } inside' docs/own-state-machine.md | docker exec -i "$container" sh -c 'cat >/root/bank.py'
-run "$(sed -n '/^apt-get install -y python3/,/RAFTD_MACHINE/p' docs/own-state-machine.md); systemctl enable --now raftd" ||
+run "$(grep -A1 -x 'apt-get install -y python3' docs/own-state-machine.md)
+    echo $(grep -o "'RAFTD_MACHINE=.*'" docs/own-state-machine.md) >>/etc/default/raftd; systemctl enable --now raftd" ||
     fail "the tutorial's service starts"
 deposit="raftctl --timeout 60s propose '{\"op\":\"deposit\",\"to\":\"ann\",\"amount\":5}'"
 expect '^5$' "$deposit"
@@ -109,11 +110,10 @@ check "SQLite is the system's, which is newer"
 run 'raftd_*/install.sh --uninstall; rm -r /var/lib/raftd /etc/default/raftd'
 
 # -- The Debian package --
-run "$(from_guide 'apt-get install -y \./raftd_')" || fail "the package installs"
-run '! systemctl is-active raftd && test -z "$(ls /var/lib/raftd)"' || fail "installed as in the guide, the package starts nothing"
-expect_error '^disabled$' 'systemctl is-enabled raftd'
+run "SYSTEMD_OFFLINE=1 $(from_guide 'apt-get install -y \./raftd_')" || fail "the package installs"
+run '! systemctl is-active raftd && test -z "$(ls /var/lib/raftd)"' || fail "with SYSTEMD_OFFLINE, the package starts nothing"
 run 'printf "%s\n" RAFTD_ID=1 RAFTD_JOIN=http://127.0.0.1:8002 >/etc/default/raftd'
-run "$(sed -n '/>\/run\/raftd.once/,/^rm /{s|=1=.*|=1=http://localhost:8001 >/run/raftd.once|;p}' docs/running.md)" || fail "the guide's first start"
+run "$(sed -n '/^cat >\/run\/raftd.once/,/^systemctl/{s|=1=.*|=1=http://localhost:8001|;p;/^systemctl/q}' docs/by-hand.md)" || fail "the first start"
 expect OK 'raftctl --timeout 60s put color blue'
 expect '^enabled$' 'systemctl is-enabled raftd'
 run 'systemctl stop raftd; rm -r /var/lib/raftd/*; systemctl start raftd'

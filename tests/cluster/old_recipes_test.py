@@ -1,4 +1,4 @@
-"""Runs the commands of docs/running.md, and of the operators' pages that build on it, and compares their output.
+"""Runs the recipes by hand from the guides of 1.0.0, which operators have copied, and compares their output.
 
 Each machine has a network namespace, and its own /etc, /var/lib, /run and /root. The scripts in stand-ins/ replace apt-get, scp and systemctl."""
 
@@ -13,7 +13,7 @@ import unittest
 
 import manual
 import network
-from harness import DEADLINE, RAFTD, wait_for
+from harness import DEADLINE, RAFTD
 from node_logs import LoggedTest
 from raftctl import RAFTCTL
 
@@ -22,17 +22,15 @@ NEW_NODE, DESK = 4, 5  # The desk is the operator's own computer.
 ENTER = 'for path in /etc /var/lib /run /root; do mount -n --bind "$0$path" $path; done; cd /root; exec bash -e -c ". ./.bashrc; $1"'
 
 
+def read_page(page, heading=None):
+    return manual.page(f"docs/{page}.md", heading, manual.BEFORE_BUNDLES)
+
+
 def find_block(page, word):
-    """Returns the one `sh` block of the page that contains the word."""
-    block, = (block for block in re.findall(r"^```sh\n(.*?)^```$", manual.page(f"docs/{page}.md"), re.MULTILINE | re.DOTALL) if word in block)
-    return block
+    return manual.find_block(read_page(page), word)
 
 
-def normalize(lines):
-    return [re.sub(r"(complete:|index|cluster) [0-9a-f]+\b", r"\1 N", manual.mask_varying(line)) for line in lines]
-
-
-class RunningTest(LoggedTest):
+class OldRecipesTest(LoggedTest):
     def setUp(self):
         self.network = network.Network(DESK)
         self.work = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="raftd-test-")))
@@ -69,16 +67,10 @@ class RunningTest(LoggedTest):
 
     def check_output(self, page, word):
         """Repeats a block on node1 until it prints what the page shows, because a change takes a moment to reach all nodes."""
-        self.wait_for_output(1, find_block(page, word), re.findall(r"^# (.*)", find_block(page, word), re.MULTILINE))
+        self.wait_for_output(1, find_block(page, word), manual.list_shown_lines(find_block(page, word)))
 
     def wait_for_output(self, number, commands, lines):
-        def matches():
-            printed = self.run_on(number, commands)
-            if normalize(printed) != normalize(lines):
-                raise ValueError(printed)  # wait_for reports the last one.
-            return True
-        self.assertTrue(lines)
-        wait_for(matches, f"{commands} prints {lines}")
+        manual.wait_for_lines(lambda: self.run_on(number, commands), lines)
 
     def make_certificates(self, numbers):
         self.run_on(DESK, find_block("running", "for id in").replace("in 1 2 3", "in " + " ".join(map(str, numbers))))
@@ -112,7 +104,7 @@ class RunningTest(LoggedTest):
         self.run_on(DESK, "cd raftd-secrets\n" + find_block("tokens", "/CN=reports"))
         self.follow("tokens", "certificate read", [1])
         block = find_block("tokens", "--cert reports.pem")
-        self.wait_for_output(DESK, "cd raftd-secrets\n" + block, re.findall(r"^# (.*)", block, re.MULTILINE))
+        self.wait_for_output(DESK, "cd raftd-secrets\n" + block, manual.list_shown_lines(block))
 
     def renew_certificates(self):
         self.follow("tls", "for id in", [DESK])
@@ -122,7 +114,7 @@ class RunningTest(LoggedTest):
 
     def replace_authority(self):
         """The later recipes then sign with the new authority, and nodes trust only that."""
-        self.run_on(DESK, re.search(r"```sh\n(.*?)```", manual.page("docs/tls.md", "Replace the authority"), re.DOTALL)[1])
+        self.run_on(DESK, re.search(r"```sh\n(.*?)```", read_page("tls", "Replace the authority"), re.DOTALL)[1])
         authority = self.path(DESK, "root/raftd-secrets/ca.pem").read_text(encoding="ascii")
         trusted = [self.path(number, "etc/raftd/ca.pem") for number in NODES]
         for path in trusted:
@@ -138,12 +130,12 @@ class RunningTest(LoggedTest):
         self.follow("running", "cat >tokens", [DESK])  # A repetition keeps the tokens and the authority.
         self.follow("members", "openssl req", [DESK])
         self.install(NEW_NODE)
-        self.run_on(NEW_NODE, re.search(r"`(mkdir .*)`", manual.page("docs/members.md", "Add a node"))[1])
-        for name in re.findall(r"`/(etc/\S+)`", manual.page("docs/members.md", "Add a node")):
+        self.run_on(NEW_NODE, re.search(r"`(mkdir .*)`", read_page("members", "Add a node"))[1])
+        for name in re.findall(r"`/(etc/\S+)`", read_page("members", "Add a node")):
             shutil.copy(self.path(1, name), self.path(NEW_NODE, name))
         self.follow("members", "RAFTD_JOIN", [NEW_NODE])
         block = find_block("members", "enable --now")
-        self.wait_for_output(NEW_NODE, block, re.findall(r"^# (.*)", block, re.MULTILINE))
+        self.wait_for_output(NEW_NODE, block, manual.list_shown_lines(block))
         self.check_output("members", "members remove")
         self.run_on(NEW_NODE, "systemctl stop raftd")
         self.follow("running", "mv /var/lib/raftd/", [3])
@@ -185,6 +177,8 @@ if __name__ == "__main__":
     if os.environ.get(network.INSIDE):
         os.umask(0o022)
         unittest.main()
+    elif not manual.has_commit(manual.BEFORE_BUNDLES):
+        print("skipped: the clone lacks the release 1.0.0")
     elif reason := network.why_not():
         print(f"skipped: {reason}")
     else:

@@ -1,0 +1,164 @@
+"""raftd-bundle under dash: its files, its arguments, and folders as editors and mishaps leave them. To test LibreSSL, put it first in PATH."""
+
+import os
+import pathlib
+import shutil
+import subprocess
+import tarfile
+import tempfile
+import unittest
+
+from harness import ROOT, run_raftd
+
+SCRIPT = os.path.join(ROOT, "server", "package", "raftd-bundle")
+HOSTS = ("node1", "node2", "node3")
+TOOLS = "awk cat chmod cmp cp date grep iconv mkdir mv od openssl rm sed sort tar touch tr wc".split()
+
+
+class BundleTest(unittest.TestCase):
+    def setUp(self):
+        self.work = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.folder = self.work / "Ann's \"secrets\" $HOME"
+        self.folder.mkdir()
+        self.environment = dict(os.environ)
+
+    def attempt(self, *arguments):
+        return subprocess.run([shutil.which("dash"), SCRIPT, *arguments], cwd=self.folder, env=self.environment, umask=0o022,
+                              capture_output=True, encoding="utf-8", check=False)
+
+    def run_script(self, *arguments):
+        done = self.attempt(*arguments)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return done.stdout
+
+    def read_folder(self):
+        return {path.name: path.read_bytes() for path in self.folder.iterdir()}
+
+    def read(self, name):
+        return (self.folder / name).read_text(encoding="utf-8")
+
+    def unpack(self, name):
+        target = pathlib.Path(tempfile.mkdtemp(dir=self.work))
+        with tarfile.open(self.folder / f"{name}.bundle") as archive:
+            for member in archive:
+                (target / member.name).write_bytes(archive.extractfile(member).read())
+        return target
+
+    def describe_certificate(self, name):
+        return subprocess.check_output(["openssl", "x509", "-noout", "-text", "-in", self.unpack(name) / "node.pem"], text=True)
+
+    def assert_node_starts(self, name, node_id, url):
+        done = run_raftd("--dry-run", "--data-dir", "data", "--id", str(node_id), "--advertise", url, "--token-file", "tokens",
+                         "--tls-cert", "node.pem", "--tls-key", "node.key", "--tls-ca", "trusted.pem", cwd=self.unpack(name))
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertNotRegex(done.stderr, "warning (tls|access|tokens)")
+
+    def assert_rejects(self, status, cause, *arguments):
+        before = self.read_folder()
+        done = self.attempt(*arguments)
+        self.assertIn(cause, done.stderr)
+        self.assertEqual((done.returncode, done.stdout), (status, ""))
+        self.assertEqual(self.read_folder(), before)
+
+    def test_bundles_start_nodes_and_only_the_owner_reads_the_folder(self):
+        self.run_script("node1:9001", "10.0.0.2", "[fd00::3]:9003", "--name", "balancer.example.com", "--name", "10.0.0.9")
+        self.assertEqual(self.read("nodes"), "1 node1:9001\n2 10.0.0.2:9001\n3 [fd00::3]:9003\n")
+        self.assert_node_starts("node1", 1, "https://node1:9001")
+        self.assert_node_starts("10.0.0.2", 2, "https://10.0.0.2:9001")
+        self.assert_node_starts("fd00--3", 3, "https://[fd00::3]:9003")
+        self.assertIn("IP Address:10.0.0.2, DNS:localhost, DNS:balancer.example.com, IP Address:10.0.0.9, URI:raftd://node/2",
+                      self.describe_certificate("10.0.0.2"))
+        self.assertEqual({path.stat().st_mode & 0o777 for path in self.folder.iterdir()}, {0o600})
+        self.assertNotIn(self.read("ca.key").splitlines()[1].encode(), self.read_folder()["node1.bundle"])
+        settings = subprocess.check_output(["sh", "-c", '. ./client.env; echo "$RAFTCTL_ENDPOINTS"; cat "$RAFTCTL_TOKEN_FILE"'],
+                                           cwd=self.folder, text=True)
+        self.assertEqual(settings, "https://node1:9001,https://10.0.0.2:9001,https://[fd00::3]:9003\n" + self.read("admin.token"))
+
+    def test_it_needs_only_posix_tools_and_gives_them_no_secret_as_an_argument(self):
+        tools, log = self.work / "tools", self.work / "arguments"
+        tools.mkdir()
+        for tool in TOOLS:
+            (tools / tool).write_text(f'#!/bin/sh\nprintf "%s\\n" "$*" >>{log}\nexec {shutil.which(tool)} "$@"\n')
+            (tools / tool).chmod(0o755)
+        self.environment["PATH"] = str(tools)
+        self.run_script(*HOSTS)
+        token = self.run_script("--token", "write", "shop", "--next-authority")
+        self.assertRegex(token, "^[0-9a-f]{32}\n$")
+        self.assertIn(f"write  {token.strip()}  shop\n", (self.unpack("node3") / "tokens").read_text())
+        self.assertIn("-cf node1.bundle", log.read_text())
+        for line in self.read("tokens").splitlines():
+            self.assertNotIn(line.split()[1], log.read_text())
+
+    def test_each_run_rewrites_all_bundles_and_keeps_the_secrets(self):
+        self.run_script(*HOSTS)
+        before = self.read_folder()
+        self.run_script("node2", "node4", "3=db3", "1=")
+        after = self.read_folder()
+        self.assertEqual(self.read("nodes"), "2 node2:8001\n3 db3:8001\n4 node4:8001\n")
+        self.assertEqual(sorted(name for name in after if name.endswith(".bundle")), ["db3.bundle", "node2.bundle", "node4.bundle"])
+        self.assertNotEqual(after["node2.bundle"], before["node2.bundle"])
+        self.assertGreater(int(after["serial"]), int(before["serial"]))
+        for name in "ca.key", "ca.pem", "tokens", "admin.token", "options":
+            self.assertEqual(after[name], before[name])
+
+    def test_lost_secrets_are_never_made_again(self):
+        self.run_script(*HOSTS)
+        for name in "ca.key", "ca.pem", "tokens":
+            (self.folder / name).rename(self.work / name)
+            self.assert_rejects(1, f"{name} is missing", *HOSTS)
+            (self.work / name).rename(self.folder / name)
+        (self.folder / "ca.key").write_bytes((self.unpack("node1") / "node.key").read_bytes())
+        self.assert_rejects(1, "openssl ca failed")
+
+    def test_bad_arguments_change_nothing(self):
+        self.assert_rejects(2, "has no list of nodes")
+        self.assert_rejects(2, "at least two hosts", "node1")
+        self.assert_rejects(2, "is not a host", "node1,node2,node3")
+        self.run_script(*HOSTS)
+        for host in "https://node4", "ops@node4", "../node4", "node 4", "10.0.0.256", "node4\nnode5", "$(id)", "":
+            self.assert_rejects(2, "is not a host", host)
+        self.assert_rejects(2, "no port from 1 to 65535", "node4:65536")
+        self.assert_rejects(2, "is not a node ID", "x=node4")
+        self.assert_rejects(2, "node2 is node 2 already", "3=node2")
+        self.assert_rejects(2, "at most 31", *(f"host{number}" for number in range(29)))
+        self.assert_rejects(2, "is not a host name", "--name", "a,URI:raftd://node/1")
+        self.assert_rejects(2, "is not a role", "--token", "shop", "write")
+        self.assert_rejects(2, "one line", "--token", "read", "shop\nadmin token")
+        self.assert_rejects(2, "usage", "--token", "write")
+        self.assert_rejects(2, "no option --port", "--port", "9001")
+
+    def test_options_that_raftd_node_manages_are_rejected(self):
+        self.run_script(*HOSTS)
+        for name in "DATA_DIR", "CLUSTER", "REPLACE", "RESTORE":
+            (self.folder / "options").write_text(f"  RAFTD_{name} = value\n")
+            self.assert_rejects(1, f"must not set RAFTD_{name}")
+        (self.folder / "options").write_text("# A comment\nexport RAFTD_MACHINE=etcd\n")
+        self.assert_rejects(1, "line 2 of the file options")
+
+    def test_edited_files_work_however_they_were_saved(self):
+        self.run_script(*HOSTS)
+        texts = {"tokens": self.read("tokens") + "read  0123456789abcdef  Zo\u00eb\n", "options": "RAFTD_MACHINE=etcd\n",
+                 "names": "balancer\n", "nodes": self.read("nodes")}
+        for encoding, line_end in ("utf-8", "\n"), ("utf-8-sig", "\r\n"), ("utf-16", "\r\n"), ("utf-8", "\r"):
+            with self.subTest(encoding=encoding, line_end=line_end):
+                for name, text in texts.items():
+                    (self.folder / name).write_bytes(text.rstrip().replace("\n", line_end).encode(encoding))
+                token = self.run_script("--token", "write", "shop").strip()
+                bundle = self.unpack("node2")
+                self.assertEqual((bundle / "tokens").read_bytes(), f"{texts['tokens']}write  {token}  shop\n".encode())
+                self.assertEqual((bundle / "options").read_bytes(), texts["options"].encode())
+                self.assertIn("DNS:balancer,", self.describe_certificate("node2"))
+
+    def test_each_step_to_a_new_authority_trusts_the_certificates_of_the_one_before(self):
+        self.run_script(*HOSTS)
+        steps = [self.unpack("node1")]
+        for _ in range(3):
+            self.run_script("--next-authority")
+            steps.append(self.unpack("node1"))
+        trusts = [[subprocess.run(["openssl", "verify", "-CAfile", truster / "trusted.pem", signed / "node.pem"], capture_output=True,
+                                  check=False).returncode == 0 for signed in steps] for truster in steps]
+        self.assertEqual(trusts, [[True, True, False, False], [True] * 4, [True] * 4, [False, False, True, True]])
+
+
+if __name__ == "__main__":
+    unittest.main()

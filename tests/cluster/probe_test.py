@@ -1,0 +1,61 @@
+"""`raftd probe`, whose facts raftd-node decides by. A node of unknown state must never look empty or unused."""
+
+import os
+import pathlib
+import subprocess
+import unittest
+
+from credentials import make_certs
+from harness import RAFTD, ClusterTest, free_ports, wait_for
+
+TOKEN = "5e2d9c4b1a7f4836b0c1d2e3f4a56789"
+
+
+def probe(*arguments, **environment):
+    output = subprocess.check_output([RAFTD, "probe", *arguments], env={**os.environ, **environment}, text=True)
+    return dict(line.split(" ", 1) for line in output.splitlines())
+
+
+class ProbeTest(ClusterTest):
+    def assert_facts(self, facts, **expected):
+        self.assertEqual({name: facts.get(name) for name in expected}, expected)
+
+    def test_a_node_from_its_first_start_to_damage(self):
+        cluster = self.cluster(1)
+        node = cluster.nodes[0]
+        url = f"http://127.0.0.1:{node.port}"
+        cluster.start()
+        status = node.status()
+        identity = {"id": "1", "cluster": status["cluster_id"], "voter": f"1 {status['url']}", "last_term": str(status["last_term"])}
+        self.assert_facts(probe(url), state="running", ready="true", has_leader="true", last_index=str(status["last_index"]), **identity)
+        self.assert_facts(probe("--data-dir", node.directory), state="unreadable", unused="true")
+
+        index = node.propose({"op": "put", "key": "color", "value": "blue"}).json()["index"]
+        self.assert_facts(probe("--data-dir", node.directory), unused="false")
+        self.assertEqual(node.ask("POST", "/v1/snapshot").status, 200)
+        node.stop()
+        self.assert_facts(probe(url), state="unreachable", cluster=None)
+        self.assert_facts(probe("--data-dir", node.directory), state="stopped", ready="false", unused="false", last_index=str(index), **identity)
+
+        pathlib.Path(node.directory, "identity").write_text("damaged")
+        self.assert_facts(probe("--data-dir", node.directory), state="unreadable", unused="false", cluster=None)
+
+    def test_a_waiting_node_is_in_no_cluster_and_needs_its_token_and_authority(self):
+        cluster = self.cluster(0)
+        certificates = pathlib.Path(make_certs(cluster.directory, 1))
+        (certificates / "tokens").write_text(f"admin {TOKEN}\npeer {TOKEN[::-1]}\n")
+        (certificates / "admin.token").write_text(TOKEN)
+        port, absent_port = free_ports(2)
+        url = f"https://127.0.0.1:{port}"
+        node = cluster.add_node(1, "--join", f"https://127.0.0.1:{absent_port}", "--advertise", url, port=port)
+        node.use_tls(*(str(certificates / name) for name in ("node1.pem", "node1.key", "ca.pem")))
+        node.use_tokens(str(certificates / "tokens"))
+        node.start()
+        wait_for(lambda: probe(url)["state"] == "untrusted", "the certificate is rejected")
+        self.assert_facts(probe(url, RAFTD_TLS_CA=certificates / "ca.pem"), state="unauthorized", cluster=None)
+        self.assert_facts(probe(url, RAFTD_TLS_CA=certificates / "ca.pem", RAFTCTL_TOKEN_FILE=certificates / "admin.token"),
+                          state="running", id="1", cluster="", ready="false", has_leader="false", voter=None)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,193 @@
+"""Follows the guides as printed, one after the other on the same cluster, while a client writes."""
+
+import re
+import unittest
+
+import manual
+from fleet import HOSTS, FleetTest, Writer
+
+
+class GuidesTest(FleetTest):
+    def follow(self, page, heading, word="", computer=None):
+        block = manual.find_block(manual.page(f"docs/{page}.md", heading), word)
+        return (computer or self.desk).run(block, reply="yes" if re.search("ssh -t|raftd-node recover", block) else None)
+
+    def check_output(self, page, heading, word, prelude=""):
+        """Repeats a block until it prints what the page shows, because a change takes a moment to reach all nodes."""
+        block = manual.find_block(manual.page(f"docs/{page}.md", heading), word)
+        manual.wait_for_lines(lambda: self.desk.attempt(prelude + block).output.splitlines(), manual.list_shown_lines(block))
+
+    def list_pids(self):
+        return [self.machines[host].get_pid() for host in HOSTS]
+
+    def set_up_cluster(self):
+        self.add_machines(*HOSTS)
+        self.follow("running", "Make the bundles")
+        self.follow("running", "Install the bundles")
+        self.wait_for_output(self.machines["node2"], "raftctl doctor", "raftd-node create")
+        self.assertIn("3 of 3 nodes can be reached", self.follow("running", "Create the cluster"))
+        self.assertEqual(list(self.list_voters()), [1, 2, 3])
+        self.assertEqual(self.follow("running", "Check it", "curl").splitlines()[-1], "hello")
+        self.assertEqual(self.machines["node3"].run("raftctl get greeting"), "hello")
+        self.wait_for_output(self.desk, "raftctl doctor", "node 1 leads")
+        self.writer = Writer(self.desk)
+
+    def add_token(self, heading):
+        """Returns the line that sets $token as the section's first block does."""
+        block = manual.find_block(manual.page("docs/tokens.md", heading), "--token")
+        return self.desk.run(block + "declare -p token").splitlines()[-1] + "\n"
+
+    def manage_tokens(self):
+        shop = self.add_token("Add an application")
+        self.check_output("tokens", "Add an application", "whoami", shop)
+        billing = self.add_token("Limit a token to prefixes")
+        self.follow("tokens", "Accept a certificate instead of a token", "openssl")
+        self.follow("running", "Install the bundles")
+        self.check_output("tokens", "Limit a token to prefixes", "curl", billing)
+        self.check_output("tokens", "Accept a certificate instead of a token", "curl")
+        self.desk.run("sed -i '/ shop$/d' tokens")
+        self.follow("tokens", "Revoke a token", "raftd-bundle")
+        self.check_output("tokens", "Revoke a token", "curl", shop)
+
+    def replace_own_tokens(self):
+        self.desk.run("cp admin.token ~/old.token; raftd-bundle --token peer nodes --token admin ops")
+        for edit in ("true", "sed -i '1 { h; d }; $ G' tokens", """sed -i "\\$d; /$(cat ~/old.token)/d" tokens"""):
+            self.desk.run(f"{edit}; raftd-bundle")
+            self.install(*HOSTS)
+            self.assert_nothing_lost()
+        self.assertEqual(self.desk.run("awk '$1 == \"peer\" { print $3 }' tokens"), "nodes")
+        self.wait_for_output(self.desk, "RAFTCTL_TOKEN_FILE=~/old.token raftctl members", "the token is unknown")
+        self.assertEqual(self.machines["node2"].run("raftctl get greeting"), "hello")
+
+    def wait_for_certificates(self):
+        for host in HOSTS:
+            serial = self.desk.run(f"tar -xOf {host}.bundle node.pem | openssl x509 -noout -serial")
+            self.wait_for_output(self.desk, f"openssl s_client {host}:8001 2>/dev/null | openssl x509 -noout -serial", serial)
+
+    def renew_certificates(self):
+        self.follow("tls", "Replace a certificate")
+        self.wait_for_certificates()
+        self.check_output("tls", "Connect a client", "curl")
+
+    def replace_authority(self):
+        self.desk.run("cp ca.pem ~/old.pem")
+        for step in 1, 2, 3:
+            self.assertIn(f"Step {step} of 3", self.follow("tls", "Replace the authority"))
+            self.wait_for_certificates()
+            self.assert_nothing_lost()
+        self.assertEqual(self.desk.attempt("curl --cacert ~/old.pem https://node1:8001/readyz").status, 60)
+        self.assertEqual(self.machines["node1"].read("/etc/raftd/ca.pem"), self.desk.read("ca.pem"))
+
+    def change_option(self):
+        pids = self.list_pids()
+        self.desk.run("echo RAFTD_ALLOW_HOST=balancer >>options; raftd-bundle --name balancer")
+        for _ in range(2):  # The reminder stays until the restart.
+            self.assertEqual(self.follow("running", "Install the bundles").count("systemctl restart raftd"), 3)
+        self.assertEqual(self.list_pids(), pids)
+        for host in HOSTS:
+            self.machines[host].run("systemctl restart raftd; until raftd health --ready https://localhost:8001; do sleep 0.1; done")
+        self.assertNotIn("restart", self.follow("running", "Install the bundles"))
+        self.wait_for_output(self.desk, "curl -K curlrc --connect-to balancer:443:node2:8001 https://balancer/v1/kv/greeting", "hello")
+
+    def test_tokens_certificates_and_options(self):
+        self.set_up_cluster()
+        pids = self.list_pids()
+        self.manage_tokens()
+        self.replace_own_tokens()
+        self.renew_certificates()
+        self.replace_authority()
+        self.assertEqual(self.list_pids(), pids)
+        self.change_option()
+        self.wait_for_health()
+        self.assert_nothing_lost()
+
+    def add_and_remove_node(self):
+        node4, = self.add_machines("node4")
+        self.assertNotIn("restart", self.follow("members", "Add a node", "raftd-bundle"))
+        self.check_output("members", "Add a node", "raftctl members")
+        self.assertIn("node4", self.machines["node1"].run("echo $RAFTCTL_ENDPOINTS"))
+        self.assert_nothing_lost()
+        self.follow("members", "Remove a node", "raftctl")
+        self.follow("members", "Remove a node", "raftd-bundle")
+        self.wait_for_health()
+        self.assertEqual(node4.get_pid(), 0)
+        self.assertFalse(self.desk.succeeds("ls node4.bundle"))
+
+    def replace_disk(self):
+        node3 = self.machines["node3"]
+        node3.lose_disk()
+        for machine in node3, self.machines["node1"]:
+            advice = self.wait_for_output(machine, "raftd doctor https://localhost:8001", "raftd-node join")
+            self.assertNotRegex(advice, "--replace|RAFTD_REPLACE")
+        self.follow("members", "Replace a dead node", "node3 sudo")
+        self.wait_for_health()
+
+        old_directories = node3.count_old_directories()
+        node3.run("systemctl stop raftd; echo damaged >/var/lib/raftd/identity; ! systemctl start raftd")
+        self.assertIn("Moved the old data", self.follow("members", "Replace a dead node", "node3 sudo"))
+        self.assertEqual(node3.count_old_directories(), old_directories + 1)
+        self.wait_for_health()
+        self.assert_nothing_lost()
+
+    def restore_backup(self):
+        in_backup = self.writer.list_acknowledged()
+        self.check_output("backup", "Take a backup", "snapshot save", "cd /tmp\n")
+        self.desk.run("raftctl del greeting")
+        block = manual.find_block(manual.page("docs/backup.md", "Restore a backup"), "raftd-node restore")
+        self.assertLessEqual(len(block.splitlines()), 4)
+        self.desk.run('rclone() { cp /tmp/raftd.snapshot "$3"; }\n' + block, reply="yes")
+        self.assertEqual(self.desk.run("raftctl get greeting"), "hello")
+        self.assertEqual(self.writer.find_lost() & in_backup, set())
+        self.desk.run(": >~/acknowledged")
+        self.wait_for_health()
+
+    def recover_survivor(self):
+        """Node 2 loses its disk, and node 3 is down, but comes back with its data."""
+        node1, node2, node3 = (self.machines[host] for host in HOSTS)
+        self.desk.run("raftctl transfer 1")  # The leader has every acknowledged write.
+        node3.crash()
+        node2.lose_disk()
+        self.wait_for_output(node1, "raftd health --ready https://localhost:8001", " 503 ")
+        self.assertRegex(self.follow("troubleshooting", "When a majority is lost", computer=node1), r"TWO clusters:\s+node3")
+        self.assertEqual(node1.count_old_directories("before"), 1)
+        node2.run("raftd-node join")
+        node3.boot()
+        self.assertIn("ANOTHER cluster", self.follow("members", "Replace a dead node", "node3 sudo"))
+        self.wait_for_health()
+        self.assert_nothing_lost()
+
+    def replace_machine(self):
+        self.machines["node3"].crash()
+        self.add_machines("db3")
+        self.follow("members", "Replace a dead node", "3=db3")
+        self.wait_for_health("node1", "node2", "db3")
+        self.assert_nothing_lost()
+
+    def test_members_a_restore_and_a_recovery(self):
+        self.set_up_cluster()
+        self.add_and_remove_node()
+        self.replace_disk()
+        self.restore_backup()
+        self.recover_survivor()
+        self.replace_machine()
+
+    def test_a_new_name_and_a_reboot_of_all_machines(self):
+        self.set_up_cluster()
+        address = self.get_address("node3")
+        for computer in self.desk, *self.machines.values():
+            computer.run(f"sed 's/.*db3/{address} db3/' /etc/hosts >/tmp/hosts; sudo cp /tmp/hosts /etc/hosts")
+        self.follow("members", "Change a node's address")
+        self.wait_for_health("node1", "node2", "db3")
+        self.assert_nothing_lost()
+
+        self.desk.run("raftd-bundle 3=node3")
+        self.install(*HOSTS)
+        for action in "crash", "boot":
+            for machine in self.machines.values():
+                getattr(machine, action)()
+        self.wait_for_health()
+        self.assert_nothing_lost()
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,98 @@
+"""Kills each command of raftd-node before each of its effects in turn, and repeats it."""
+
+import itertools
+import unittest
+
+from fleet import HOSTS, FleetTest
+
+# bash runs this first. It sends $SIGNAL to the command before its effect number $EFFECT. An effect is a command that changes the
+# machine, or the wait for the cluster. Of the many renames and removals in a loop, only the first two count.
+SABOTEUR = r"""
+declare -A seen=()
+effects=0
+count_effect() {
+    [[ $BASHPID == "$$" && ${FUNCNAME[1]} != @(clean_up|begin_work) ]] || return 0
+    [[ $1 =~ ^(mv|rm|run_with_progress|raftd.recover|systemctl.reload|systemctl.enable|wait_for_voters)\  ]] || return 0
+    [[ ${FUNCNAME[1]} != "${1%% *}" && ${seen[$1]:-} != ++ ]] || return 0
+    seen[$1]+=+
+    ((++effects != EFFECT)) || { echo "interrupted before: $1"; kill -s "$SIGNAL" $$; }
+}
+set -o functrace
+trap 'count_effect "$BASH_COMMAND"' DEBUG
+"""
+
+
+class InterruptionsTest(FleetTest):
+    def interrupt_everywhere(self, machine, command, prepare, check):
+        """A lost connection sends SIGHUP, after which the command cleans up. After SIGKILL, the repetition must."""
+        machine.write("saboteur", SABOTEUR.encode())
+        for effect, signal in zip(itertools.count(1), itertools.cycle(["KILL", "HUP"])):
+            prepare()
+            first = machine.attempt(f"BASH_ENV=saboteur EFFECT={effect} SIGNAL={signal} raftd-node {command}")
+            if "interrupted before" not in first.output:
+                self.assertEqual(first.status, 0, first.output)
+                self.assertGreater(effect, 3)
+                return
+            if signal == "HUP":
+                self.assertFalse(machine.succeeds("test -e /run/raftd.once"), first.output)
+            second = machine.attempt(f"raftd-node {command}")
+            self.assertEqual(second.status, 0, first.output + second.output)
+            self.assertEqual(machine.run("ls -d /run/raftd.once /var/lib/raftd.{restore*,copying} /etc/raftd/*.new 2>/dev/null || true"), "")
+            check()
+
+    def empty_all(self):
+        for machine in self.machines.values():
+            machine.lose_disk()
+
+    def test_install(self):
+        node1, _, _ = self.create_cluster()
+        pid = node1.get_pid()
+
+        def prepare():
+            self.make_bundles("--token read another")
+            node1.write("bundle", self.desk.read("node1.bundle"))
+
+        def check():
+            self.assertEqual(node1.read("/etc/raftd/tokens"), self.desk.read("tokens"))
+            self.assertEqual(node1.get_pid(), pid)
+        self.interrupt_everywhere(node1, "install bundle", prepare, check)
+        self.assert_nothing_lost()
+
+    def test_create(self):
+        node1, _, _ = self.prepare_machines()
+        self.interrupt_everywhere(node1, "create --yes", self.empty_all, lambda: self.assertEqual(len(self.list_voters()), 3))
+
+    def test_join(self):
+        _, _, node3 = self.create_cluster()
+
+        def prepare():
+            node3.run("systemctl stop raftd")
+            self.wait_for_output(self.desk, "raftctl put color blue", "OK")
+        self.interrupt_everywhere(node3, "join --yes", prepare, self.wait_for_health)
+        self.assert_nothing_lost()
+
+    def test_restore(self):
+        node1, node2, _ = self.prepare_machines()
+        node1.run("raftd-node create")
+        node2.run("raftctl put color blue; raftctl snapshot save raftd.snapshot")
+        self.interrupt_everywhere(node2, "restore raftd.snapshot", self.empty_all,
+                                  lambda: self.assertEqual(node1.run("raftctl put shape round; raftctl get color").split(), ["OK", "blue"]))
+
+    def test_recover(self):
+        node1, node2, node3 = self.create_cluster()
+
+        def prepare():
+            self.desk.run("raftctl transfer 1")
+            for machine in node2, node3:
+                machine.run("systemctl stop raftd")
+            self.wait_for_output(node1, "raftd health --ready https://localhost:8001", " 503 ")
+
+        def check():
+            for host in HOSTS[1:]:
+                self.machines[host].run("raftd-node join --yes")
+        self.interrupt_everywhere(node1, "recover --yes", prepare, check)
+        self.assert_nothing_lost()
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,125 @@
+"""What create, restore, join, recover and reset refuse, because it could lose data or make two clusters."""
+
+import unittest
+
+from fleet import HOSTS, FleetTest
+from harness import wait_for
+
+
+class RefusalsTest(FleetTest):
+    def assert_no_cluster_begins(self, pattern):
+        for command in "raftd-node create --yes", "raftd-node restore --yes /etc/hostname":
+            self.assert_refuses(self.machines["node1"], command, pattern)
+
+    def are_all_waiting(self):
+        return self.desk.attempt("curl -K curlrc https://node{1,2,3}:8001/v1/status").output.count('"role":"waiting"') == 3
+
+    def test_create_and_restore_need_all_other_nodes_to_wait(self):
+        node1, node2, node3 = self.add_machines(*HOSTS)
+        self.make_bundles()
+        self.install("node1", "node2")
+        self.assert_no_cluster_begins("node 3 at https://node3:8001 cannot be checked.*open TCP port 8001")
+        node1.run("cp /etc/hosts hosts; grep -v node2 hosts >/etc/hosts")
+        self.assert_no_cluster_begins("node 2 .* cannot be checked.*Add node2 to the DNS")
+        node1.run("cat hosts >/etc/hosts")
+
+        self.desk.run("mkdir ~/other; cd ~/other; raftd-bundle node1 node2 node3; ssh node3 sudo raftd-node install - <node3.bundle")
+        self.assert_no_cluster_begins("node 3 .* cannot be checked.*certificate.*Check the clock")
+        refusal = node3.attempt("raftd-node install -", data=self.desk.read("node3.bundle")).output
+        node3.run(refusal.split("by mistake, run: ")[1])
+        self.desk.run("cp -a . ~/copy; cd ~/copy; sed -i /^admin/d tokens; raftd-bundle --token admin ops")
+        self.desk.run("ssh node3 sudo raftd-node install - <~/copy/node3.bundle")
+        self.assert_no_cluster_begins("node 3 .* cannot be checked.*different tokens")
+
+        self.desk.run("cp ~/copy/serial .; raftd-bundle")
+        self.install(*HOSTS, *HOSTS)
+        for machine in node1, node2, node3:
+            self.assertNotRegex(machine.read("/etc/default/raftd").decode(), "CLUSTER|RESTORE|REPLACE")
+        self.assertTrue(self.are_all_waiting())
+        self.assert_refuses(node2, "raftd-node create", "only the first node.*on node1")
+        self.assert_refuses(node2, "raftd-node join", "no other node is ready")
+        self.assert_refuses(node2, "raftd-node recover --yes", "no data to recover")
+
+        result = node1.attempt("raftd-node restore /etc/hostname")
+        self.assertEqual(result.status, 1)
+        self.assertIn("the backup was not restored", result.output)
+        self.assertEqual(node1.run("ls /run/raftd.once /var/lib/raftd.restore* 2>/dev/null || true"), "")
+        wait_for(self.are_all_waiting, "all nodes wait again")
+
+        node1.run("touch /var/lib/raftd-backups/old.snapshot")
+        self.assert_refuses(node1, "raftd-node create", "has backups of an earlier cluster.*--yes")
+        self.assert_refuses(node1, "raftd-node create", "nothing was changed", reply="no")
+        node1.run("raftd-node create", reply="yes")
+        self.wait_for_health()
+
+    def test_a_running_cluster_is_not_created_restored_or_recovered(self):
+        node1, node2, node3 = self.create_cluster()
+        node1.run("raftctl snapshot save raftd.snapshot")
+        before = node1.get_fingerprint()
+        self.assertIn("no cluster is created", node1.run("raftd-node create"))
+        self.assertIn("ready member already", node1.run("raftd-node join --yes"))
+        self.assertEqual(node1.get_fingerprint(), before)
+        self.assert_refuses(node1, "raftd-node restore --yes raftd.snapshot", "this node has data")
+        self.assert_refuses(node1, "raftd-node recover --yes", "this node serves")
+        self.assert_refuses(node1, "raftd-node reset", "no terminal.*--yes")
+        self.assert_refuses(node1, "raftd-node reset", "nothing was changed", reply="")
+
+        node1.run("systemctl stop raftd")
+        self.assert_refuses(node1, "raftd-node join", "its data is sound.*--yes")
+        self.wait_for_output(node2, "raftd health --ready https://localhost:8001", " 200 ")
+        self.assert_refuses(node1, "raftd-node recover --yes", "node[23] serves")
+        node1.run("cp /var/lib/raftd/identity .; echo damaged >/var/lib/raftd/identity")
+        self.assert_refuses(node1, "raftd-node restore --yes raftd.snapshot", "this node has data")
+        self.assert_refuses(node1, "raftd-node reset", "no terminal.*--yes")
+        self.assert_refuses(node1, "raftd-node recover --yes", "cannot be read")
+        node1.run("cat identity >/var/lib/raftd/identity")
+
+        node1.lose_disk()
+        self.assert_no_cluster_begins("node2 is in a cluster already.*raftd-node join")
+        node1.run("raftd-node join")
+        self.wait_for_health()
+        self.assert_nothing_lost()
+
+    def test_join_passes_a_dead_node_of_the_ring(self):
+        """Node 1 has node 2 in RAFTD_JOIN. Of five voters, three remain."""
+        hosts = (*HOSTS, "node4", "db3")
+        node1, node2, *_ = self.add_machines(*hosts)
+        self.make_bundles(" ".join(hosts))
+        self.install(*hosts)
+        node1.run("raftd-node create; raftctl put color blue")
+        node2.crash()
+        node1.lose_disk()
+        self.wait_for_output(self.desk, "raftctl get color", "blue")
+        node1.run("raftd-node join")
+        self.assertEqual(node1.run("raftctl --endpoints https://node1:8001 get color"), "blue")
+
+    def test_join_keeps_data_that_a_majority_needs(self):
+        """Node 2 is ready only thanks to node 1, which cannot be checked, because it has no admin token."""
+        node1, _, node3 = self.create_cluster()
+        node3.crash()
+        node1.run("sed -i.old /^admin/d /etc/raftd/tokens")
+        self.wait_for_output(node1, "raftctl --endpoints https://node1:8001 members", "the token is unknown")
+        self.wait_for_output(node1, "raftctl --endpoints https://node2:8001 put color blue", "OK")
+        self.assert_refuses(node1, "raftd-node join --yes", "only 1 of 3 voters are ready without this node")
+        node1.run("mv /etc/raftd/tokens.old /etc/raftd/tokens")
+        self.assert_nothing_lost()
+
+    def test_recover_needs_a_lost_majority_and_the_newest_log(self):
+        node1, node2, node3 = self.create_cluster()
+        node1.run("raftctl transfer 1")
+        node3.run("systemctl stop raftd")
+        self.writer.wait_for_progress()
+        node2.lose_disk()
+        self.wait_for_output(node1, "raftd health --ready https://localhost:8001", " 503 ")
+        self.assert_refuses(node3, "raftd-node recover --yes", "node1 has a newer log")
+        self.assert_refuses(node3, "raftd-node join --yes", "no other node is ready.*raftd-node recover")
+        self.assert_refuses(node1, "raftd-node recover", r"TWO clusters:\s+node3.*--yes")
+
+        # Without a token in common, nodes 1 and 3 elect no leader.
+        node3.run("sed -i 's/^peer .*/peer a-token-that-no-node-knows/' /etc/raftd/tokens; systemctl start raftd")
+        self.assert_refuses(node1, "raftd-node recover --yes", "2 of 3 voters have their data")
+        self.assert_refuses(node3, "raftd-node recover --yes", "node1 has a newer log")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,135 @@
+"""Clusters that differ from the guide's: other state machines and addresses, and one that is run by hand."""
+
+import re
+import unittest
+
+import manual
+from fleet import HOSTS, FleetTest, Writer
+
+
+class StateMachinesTest(FleetTest):
+    def run_life_cycle(self, write, read, expected):
+        """Creates a cluster from the folder, and then replaces a node, restores a backup and recovers a survivor."""
+        node1, node2, node3 = (self.machines[host] for host in HOSTS)
+        self.install(*HOSTS)
+        node1.run("raftd-node create")
+        node1.run(write)
+        node2.lose_disk()
+        node2.run("raftd-node join; raftctl snapshot save raftd.snapshot")
+        for machine in node1, node2, node3:
+            machine.run("raftd-node reset --yes")
+        node2.run("raftd-node restore raftd.snapshot")
+        self.assertRegex(node1.run(read), expected)
+        for machine in node1, node2:
+            machine.lose_disk()
+        self.wait_for_output(node3, "raftd doctor https://localhost:8001", "raftd-node recover")
+        node3.run("raftd-node recover --yes")
+        for machine in node1, node2:
+            machine.run("raftd-node join")
+        self.wait_for_health()
+        self.assertRegex(node1.run(read), expected)
+
+    def prepare(self, machine):
+        self.add_machines(*HOSTS)
+        self.make_bundles()
+        self.desk.run(f"echo RAFTD_MACHINE={machine} >>options; raftd-bundle")
+
+    def test_etcd(self):
+        self.prepare("etcd")
+        self.run_life_cycle("raftctl put color blue", "raftctl get color", "^blue$")
+
+    def test_sqlite_and_its_database_files(self):
+        self.prepare("sqlite")
+        self.run_life_cycle("raftctl sql 'CREATE TABLE colors AS SELECT 42 AS id'", "raftctl sql 'SELECT id FROM colors'", "42")
+        node1 = self.machines["node1"]
+        node1.run("raftctl snapshot export app.db; echo changes >app.db-wal")
+        for machine in self.machines.values():
+            machine.run("raftd-node reset --yes")
+        self.assert_refuses(node1, "raftd-node restore app.db", "lacks the changes in app.db-wal")
+        self.assertIn("42", node1.run("rm app.db-wal; raftd-node restore app.db; raftctl sql 'SELECT id FROM colors'").splitlines()[-1])
+
+    def test_the_service_of_the_tutorial(self):
+        section = manual.page("docs/own-state-machine.md", "Run it under systemd")
+        program = re.search(r"```python\n(.*?)```", manual.page("docs/own-state-machine.md"), re.DOTALL)[1]
+        for machine in self.add_machines(*HOSTS):
+            machine.write("bank.py", program.encode())
+            machine.run("apt-get() { true; }\n" + manual.find_block(section, "bank.py /opt"))
+        self.make_bundles()
+        self.desk.run(manual.find_block(section, "raftd-bundle"))
+        self.run_life_cycle("""raftctl propose '{"op":"deposit","to":"ann","amount":5}'""",
+                            """raftctl query '{"op":"balance","account":"ann"}'""", "^5$")
+
+
+class AddressesTest(FleetTest):
+    has_ipv6 = True
+
+    def create_on(self, addresses, bundles):
+        machines = self.add_machines(*HOSTS)
+        self.make_bundles(" ".join(f"'{address}'" for address in addresses))
+        for host, bundle in zip(HOSTS, bundles):
+            self.desk.run(f"ssh {host} sudo raftd-node install - <{bundle}.bundle")
+        machines[0].run("raftd-node create")
+        self.writer = Writer(self.desk)
+        machines[2].lose_disk()
+        machines[2].run("raftd-node join; raftctl doctor || raftctl status")
+        self.assert_nothing_lost()
+
+    def test_ipv4_addresses_and_other_ports(self):
+        first, second = self.get_address("node1"), self.get_address("node2")
+        self.create_on([f"{first}:9001", second, "node3:9003"], [first, second, "node3"])
+        self.assertEqual(self.list_voters(), {1: f"https://{first}:9001", 2: f"https://{second}:9001", 3: "https://node3:9003"})
+
+    def test_ipv6_addresses(self):
+        addresses = [self.get_address(host, self.subnet6) for host in HOSTS]
+        self.create_on([f"[{addresses[0]}]:9001", *addresses[1:]], [address.replace(":", "-") for address in addresses])
+        self.assertEqual(list(self.list_voters().values()), [f"https://[{address}]:9001" for address in addresses])
+
+
+class ByHandTest(FleetTest):
+    def follow(self, heading, *machines, edit=lambda block: block):
+        for machine in machines:
+            machine.run(edit(manual.find_block(manual.page("docs/by-hand.md", heading), "")))
+
+    def empty(self, *machines):
+        self.follow("Empty the data directory", *machines, edit=lambda block: block.rstrip() + " || true")
+
+    def test_the_reference(self):
+        node1, node2, node3 = machines = self.add_machines(*HOSTS)
+        self.make_bundles()
+        for number, machine in enumerate(machines, 1):
+            machine.run("mkdir /etc/raftd; cd /etc/raftd; tar -xf -; mv trusted.pem ca.pem; chown raftd *",
+                        data=self.desk.read(f"node{number}.bundle"))
+            first_line = f"id={number} host=node{number} other=node{number % 3 + 1}"
+            self.follow("Write the options", machine, edit=lambda block, line=first_line: line + block[block.index("\n"):])
+        self.empty(*machines)
+
+        # A space after a comma does not cut the list.
+        self.follow("Create the cluster", node1, edit=lambda block: block.replace(",", ", "))
+        self.wait_for_output(self.desk, "raftctl --endpoints https://node1:8001 status", " waiting ")
+        self.follow("Create the cluster", node2, node3)
+        self.wait_for_health()
+        self.writer = Writer(self.desk)
+
+        self.empty(node3)
+        self.follow("Add or replace a node", node3)
+        self.wait_for_health()
+        self.assert_nothing_lost()
+
+        self.desk.run("raftctl put color blue; raftctl snapshot save raftd.snapshot; raftctl put color red")
+        node1.write("raftd.snapshot", self.desk.read("raftd.snapshot"))
+        self.empty(*machines)
+        self.follow("Create the cluster", node2, node3)
+        self.follow("Restore a backup", node1)
+        self.wait_for_health()
+        self.assertEqual(self.desk.run("raftctl get color"), "blue")
+
+        self.empty(node2, node3)
+        node1.run("systemctl stop raftd")
+        self.follow("Recover a survivor", node1, edit=lambda block: block.replace("recover", "recover --yes"))
+        self.follow("Add or replace a node", node2, node3)
+        self.wait_for_health()
+        self.assertEqual(self.desk.run("raftctl get color"), "blue")
+
+
+if __name__ == "__main__":
+    unittest.main()
