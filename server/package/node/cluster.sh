@@ -66,6 +66,8 @@ check_whole_file() {
 }
 
 fail_restore_over_data() {
+    ! ${own[ready]} || fail "this node serves, so nothing was changed" \
+        "If you have lost the connection to an earlier restore, that has finished. Otherwise first run on each machine: raftd-node reset"
     fail "this node has data, which may be newer than the backup, so nothing was changed" \
         "After the loss of a majority, raftd-node recover keeps that data. To give it up, first run: raftd-node reset"
 }

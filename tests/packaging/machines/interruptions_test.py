@@ -36,7 +36,8 @@ class InterruptionsTest(FleetTest):
             if signal == "HUP":
                 self.assertFalse(machine.succeeds("test -e /run/raftd.once"), first.output)
             second = machine.attempt(f"raftd-node {command}")
-            self.assertEqual(second.status, 0, first.output + second.output)
+            has_finished_before = "this node serves, so nothing was changed" in second.output
+            self.assertEqual(second.status, 1 if has_finished_before else 0, first.output + second.output)
             self.assertEqual(machine.run("ls -d /run/raftd.once /var/lib/raftd.{restore*,copying} /etc/raftd/*.new 2>/dev/null || true"), "")
             check()
 

@@ -59,7 +59,7 @@ class RefusalsTest(FleetTest):
         self.assertIn("no cluster is created", node1.run("raftd-node create"))
         self.assertIn("ready member already", node1.run("raftd-node join --yes"))
         self.assertEqual(node1.get_fingerprint(), before)
-        self.assert_refuses(node1, "raftd-node restore --yes raftd.snapshot", "this node has data")
+        self.assert_refuses(node1, "raftd-node restore --yes raftd.snapshot", "this node serves.*raftd-node reset")
         self.assert_refuses(node1, "raftd-node recover --yes", "this node serves")
         self.assert_refuses(node1, "raftd-node reset", "no terminal.*--yes")
         self.assert_refuses(node1, "raftd-node reset", "nothing was changed", reply="")
