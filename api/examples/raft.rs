@@ -22,9 +22,11 @@ pub enum Failure {
     GaveUp(String),
 }
 
+/// The agent keeps no connection, because ureq clears the timeouts of one that it reuses.
 fn agent(seconds: u64) -> ureq::Agent {
     let silence = Duration::from_secs(seconds);
-    ureq::AgentBuilder::new().timeout_connect(Duration::from_secs(1)).timeout_read(silence).timeout_write(silence).build()
+    let builder = ureq::AgentBuilder::new().max_idle_connections(0);
+    builder.timeout_connect(Duration::from_secs(1)).timeout_read(silence).timeout_write(silence).build()
 }
 
 fn is_refused(status: u16) -> bool {

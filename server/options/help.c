@@ -44,7 +44,7 @@ const char help_replay[] = REPLAY
     "  --output FILE      write the final state as a backup, and print no commands\n"
     "\nExit codes:\n  0  the replay is complete\n  1  it failed, or the index cannot be replayed from this data\n  2  an invalid option";
 
-const char help_probe[] = "  raftd probe [--data-dir FOLDER | URL]\n"
+const char help_probe[] = "  raftd probe [--data-dir FOLDER | --certificate FILE | URL]\n"
                           "\nPrints the state of a node for raftd-node. The output may change with each release, so use "
                           "`raftctl status` or `raftd inspect` in your own scripts.";
 

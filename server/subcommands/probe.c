@@ -9,6 +9,8 @@
 
 #include "storage/leveldb/store_copy.h"
 
+#include <arpa/inet.h>
+#include <gnutls/x509.h>
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -31,9 +33,10 @@ enum options_end probe_read(const char *const *arguments, const char *const *env
     const char *url = NULL;
     *out_request =
         (struct probe_request){.token_file = command_line_setting(environment, "RAFTCTL_TOKEN_FILE", COMMAND_LINE_PATH)};
-    const struct command_line_option options[] = {{"data-dir", &out_request->data_dir, NULL}};
+    const struct command_line_option options[] = {{"data-dir", &out_request->data_dir, NULL},
+                                                  {"certificate", &out_request->certificate, NULL}};
     const enum options_end end =
-        options_read_few("probe [--data-dir FOLDER | URL]", arguments, options, 1, &url, out_message);
+        options_read_few("probe [--data-dir FOLDER | --certificate FILE | URL]", arguments, options, 2, &url, out_message);
     if (end != OPTIONS_RUN) {
         return end;
     }
@@ -188,8 +191,38 @@ static void probe_running_node(const struct probe_request *request, FILE *out) {
     free(response.body);
 }
 
+/* -- A certificate -- */
+
+static void print_hosts(FILE *out, gnutls_x509_crt_t certificate) {
+    int type = 0;
+    for (unsigned i = 0; type >= 0 || type == GNUTLS_E_SHORT_MEMORY_BUFFER; i++) {
+        char name[256];
+        char address[INET6_ADDRSTRLEN];
+        size_t size = sizeof name;
+        type = gnutls_x509_crt_get_subject_alt_name(certificate, i, name, &size, NULL);
+        if (type == GNUTLS_SAN_DNSNAME) {
+            print_text(out, "host", name);
+        } else if (type == GNUTLS_SAN_IPADDRESS && (size == 4 || size == 16)) {
+            print_text(out, "host", inet_ntop(size == 4 ? AF_INET : AF_INET6, name, address, sizeof address));
+        }
+    }
+}
+
+static void probe_certificate(const char *path, FILE *out) {
+    gnutls_datum_t text = {0};
+    gnutls_x509_crt_t certificate = NULL;
+    if (gnutls_load_file(path, &text) == 0 && gnutls_x509_crt_init(&certificate) == 0 &&
+        gnutls_x509_crt_import(certificate, &text, GNUTLS_X509_FMT_PEM) == 0) {
+        print_hosts(out, certificate);
+    }
+    gnutls_x509_crt_deinit(certificate);
+    gnutls_free(text.data);
+}
+
 void probe_run(const struct probe_request *request, FILE *out) {
-    if (request->data_dir != NULL) {
+    if (request->certificate != NULL) {
+        probe_certificate(request->certificate, out);
+    } else if (request->data_dir != NULL) {
         probe_directory(request->data_dir, out);
     } else {
         probe_running_node(request, out);

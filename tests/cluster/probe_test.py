@@ -50,6 +50,7 @@ class ProbeTest(ClusterTest):
         node = cluster.add_node(1, "--join", f"https://127.0.0.1:{absent_port}", "--advertise", url, port=port)
         node.use_tls(*(str(certificates / name) for name in ("node1.pem", "node1.key", "ca.pem")))
         node.use_tokens(str(certificates / "tokens"))
+        self.assertIn("host localhost\nhost node1\nhost 127.0.0.1\nhost ::1", subprocess.getoutput(f"{RAFTD} probe --certificate {certificates}/node1.pem"))
         node.start()
         wait_for(lambda: probe(url)["state"] == "untrusted", "the certificate is rejected")
         self.assert_facts(probe(url, RAFTD_TLS_CA=certificates / "ca.pem"), state="unauthorized", cluster=None)

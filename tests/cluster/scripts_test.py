@@ -206,9 +206,9 @@ class ScriptsTest(ClusterTest):
         self.assertNotEqual(misled.returncode, 0)
         self.assertIn("wrong_cluster", error)
 
-    def start_behind(self, port, node, call):
-        """Starts a call that tries `port` first. Returns the process."""
-        self.urls = f"http://127.0.0.1:{port} http://127.0.0.1:{node.port}"
+    def start_behind(self, ports, node, call):
+        """Starts a call that tries `ports` first. Returns the process."""
+        self.urls = " ".join(f"http://127.0.0.1:{port}" for port in (*ports, node.port))
         arguments, line = FROZEN_CALLS[call]
         process = self.start(*arguments)
         self.addCleanup(process.stdout.close)
@@ -217,8 +217,8 @@ class ScriptsTest(ClusterTest):
             process.stdin.write(line)
         return process
 
-    def start_freezing_node(self, status, node):
-        freezing = FreezingNode(f"HTTP/1.1 {status}\r\nRaft-Cluster: {node.status()['cluster_id']}\r\nContent-Length: 100\r\n\r\n{{")
+    def start_freezing_node(self, status, node, length=100):
+        freezing = FreezingNode(f"HTTP/1.1 {status}\r\nRaft-Cluster: {node.status()['cluster_id']}\r\nContent-Length: {length}\r\n\r\n{{}}")
         self.addCleanup(freezing.close)
         return freezing.port
 
@@ -228,10 +228,12 @@ class ScriptsTest(ClusterTest):
         self.assertEqual(node.propose(1).status, 200)
         frozen.freeze()
         self.addCleanup(frozen.thaw)
-        ports = {"no response": frozen.port, **{status: self.start_freezing_node(status, node) for status in ("200 OK", "410 Gone", "503 No leader")}}
+        ports = {status: [self.start_freezing_node(status, node)] for status in ("200 OK", "410 Gone", "503 No leader")}
+        ports["no response"] = [frozen.port]
+        ports["a whole 503"] = [self.start_freezing_node("503 No leader", node, length=2)] * 2  # The second attempt may reuse the connection.
         cases = [("no response", call) for call in ("propose", "query", "follow", "watch")]
         cases += [("200 OK", "propose"), ("200 OK", "follow"), ("503 No leader", "propose"), ("503 No leader", "follow")]
-        cases += [("410 Gone", "watch"), ("200 OK", "large propose")]
+        cases += [("410 Gone", "watch"), ("200 OK", "large propose"), ("a whole 503", "propose")]
 
         commands = {name: self.get_command(name) for name in HAS_TOOLS if HAS_TOOLS[name]}
         processes = {}

@@ -73,13 +73,17 @@ has_end_of_archive() {
     (($(stat -c %s "$1") % 512 == 0 && $(tail -c 1024 "$1" | tr -d '\0' | wc -c) == 0))
 }
 
+describe_input() {
+    echo "Waiting for the end of the bundle" >&2
+}
+
 # unpack_bundle FILE: writes the members to $work. tar only prints them, so no archive can create a path or a link.
 unpack_bundle() {
     local archive=$work/bundle.tar name=$1 member
     [[ $name != - ]] || name="standard input"
     open_input "$1"
     install -m 600 /dev/null $archive
-    head -c $((bundle_size_max + 1)) <&3 >$archive || fail "$name cannot be read"
+    run_with_progress describe_input head -c $((bundle_size_max + 1)) <&3 >$archive || fail "$name cannot be read"
     [[ -s $archive ]] || reject_bundle "$name is empty"
     [[ $(head -c 262 $archive | tail -c 5 | tr -d '\0') == ustar ]] || reject_bundle "$name is not a bundle"
     (($(stat -c %s $archive) <= bundle_size_max)) || reject_bundle "$name is too large for a bundle"

@@ -18,7 +18,8 @@ confirm() {
     local reply
     printf '%s\n' "$@" >&2
     ! $is_confirmed || return 0
-    [[ -t 0 ]] || fail "nothing was changed, because there is no terminal to ask on" "To continue, add --yes, or use ssh -t."
+    [[ -t 0 ]] || fail "nothing was changed, because there is no terminal to ask on" \
+        "To continue, add --yes$([[ $file == - ]] || echo ", or use ssh -t")."
     read -rp "Type yes to continue: " reply || echo >&2
     [[ ${reply,,} == yes ]] || fail "nothing was changed"
 }

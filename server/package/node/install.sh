@@ -55,6 +55,11 @@ list_authorities() {
     awk '{ sub(/\r$/, "") } /-BEGIN / { text = "" } { text = text $0 } /-END / { print text }' "$1" | sort -u
 }
 
+# Prints the names and addresses that a certificate is valid for.
+list_hosts() {
+    raftd probe --certificate "$1" | cut -d ' ' -f 2 | tr '[:upper:]' '[:lower:]' | sort -u
+}
+
 # compute_digest LISTER FILE
 compute_digest() {
     "$1" "$2" | sha256sum
@@ -65,6 +70,7 @@ print_digests() {
     compute_digest list_settings "$work/tokens"
     compute_digest list_settings "$work/default"
     compute_digest list_authorities "$work/trusted.pem"
+    compute_digest list_hosts "$work/node.pem"
 }
 
 # is_edited LISTER INSTALLED NEW: succeeds if the installed file has content that neither the new bundle nor the last one has.
@@ -122,7 +128,7 @@ check_serial() {
 
 # A bundle must not undo a change that was made on the machine, such as the revocation of a token.
 check_edits() {
-    local away="If the bundle is right, move the file away, and repeat this command."
+    local lost_hosts away="If the bundle is right, move the file away, and repeat this command."
     ! is_edited list_settings "$etc/tokens" "$work/tokens" ||
         fail "$etc/tokens was changed by hand, and differs from the bundle's tokens" \
             "Make the same change in the file tokens of your folder of secrets, and run raftd-bundle. To compare them:" \
@@ -134,6 +140,10 @@ check_edits() {
     ! is_edited list_authorities "$etc/ca.pem" "$work/trusted.pem" ||
         fail "$etc/ca.pem was changed by hand, and differs from the bundle's authorities" \
             "Append the missing ones to ca.pem in your folder of secrets, and run raftd-bundle." "$away"
+    lost_hosts=$(comm -23 <(list_hosts "$etc/node.pem") <(list_hosts "$work/node.pem"))
+    [[ -z $lost_hosts ]] || ! is_edited list_hosts "$etc/node.pem" "$work/node.pem" ||
+        fail "$etc/node.pem was made by hand, and has names that the bundle's certificate lacks: ${lost_hosts//$'\n'/ }" \
+            "If clients use them, add each with raftd-bundle --name NAME." "$away"
 }
 
 # A new machine has no ID yet, so only its addresses can show that it got the wrong bundle. Behind NAT they do not match.

@@ -50,12 +50,23 @@ try_start_once() {
     return $status
 }
 
-# run_as_node OPTIONS_FILE COMMAND...: runs the command with the user and the environment that the node would have. Only
-# systemd parses the file. The output goes to $work/stdout and $work/stderr, because `systemd-run --pipe` needs D-Bus.
+# Prints the paths that the node may write to, in the syntax of ReadWritePaths=.
+list_writable_paths() {
+    local name paths
+    paths="-$backups $(get_unit_property ReadWritePaths)"
+    for name in $(get_unit_property StateDirectory); do paths+=" -/var/lib/$name"; done
+    for name in $(get_unit_property LogsDirectory); do paths+=" -/var/log/$name"; done
+    echo "$paths"
+}
+
+# run_as_node OPTIONS_FILE COMMAND...: runs the command with the user, the environment and the view of the files that the node
+# would have. Only systemd parses the options. The output goes to $work/stdout and $work/stderr, because `systemd-run --pipe`
+# needs D-Bus.
 run_as_node() {
     install -m 600 /dev/null "$work/stdout"
     install -m 600 /dev/null "$work/stderr"
     systemd-run --quiet --collect -p Type=oneshot -p User=raftd -p Group=raftd -p ProtectHome=yes -p PrivateTmp=yes \
+        -p "ProtectSystem=$(get_unit_property ProtectSystem)" -p "ReadWritePaths=$(list_writable_paths)" \
         -p "Environment=$(get_unit_property Environment)" -p "EnvironmentFile=-$1" \
         -p "StandardOutput=append:$work/stdout" -p "StandardError=append:$work/stderr" "${@:2}" 2>"$work/systemd-run"
 }

@@ -51,6 +51,7 @@ class InstallTest(FleetTest):
         bundle = self.desk.read("node1.bundle")
         with tarfile.open(fileobj=io.BytesIO(bundle)) as archive:
             last_member = archive.getmembers()[-1].offset
+        node1.run("install -d -o raftd /srv/audit")
         inputs = [
             (b"", "is empty"),
             (self.desk.read("ca.pem"), "is not a bundle"),
@@ -72,6 +73,7 @@ class InstallTest(FleetTest):
             (self.make_bundle("nowhere", "raftd-bundle 1=nowhere"), "does not resolve"),
             (self.make_bundle("node1", "echo RAFTD_MACHINE=etdc >>options; raftd-bundle"), "etdc.*would not start"),
             (self.make_bundle("node1", "echo owner secret-of-sixteen >>tokens; raftd-bundle"), "line 4.*would not start"),
+            (self.make_bundle("node1", "echo RAFTD_AUDIT_LOG=/srv/audit/log >>options; raftd-bundle"), "Read-only.*would not start"),
             (self.make_bundle("node1", "faketime -f +1d raftd-bundle"), "was written at.*clock shows"),
             (self.make_bundle("node1", "faketime -f -800d raftd-bundle"), "expired on"),
         ]
@@ -82,7 +84,9 @@ class InstallTest(FleetTest):
         self.assert_refuses(node1, INSTALL, "is a terminal", reply="yes")
         self.assert_refuses(node1, "raftd-node create", "has no bundle")
         self.assert_refuses(node1, "runuser -u ops raftd-node create", "as root")
-        self.assert_refuses(node1, "flock /run/raftd-node.lock raftd-node reset", "another raftd-node")
+        self.assertRegex(node1.run("""mkfifo silence; raftd-node install - <>silence & command=$!
+            until grep -qx $command /run/raftd-node.lock; do sleep 0.05; done
+            advice=$(raftd-node reset 2>&1) || echo "$advice"; ${advice##*: }; ! wait $command"""), "another raftd-node")
         for arguments in "", "instal", "install", "create node1", "join --force":
             self.assertEqual(node1.attempt(f"raftd-node {arguments}").status, 2, arguments)
 
@@ -164,7 +168,7 @@ class InstallTest(FleetTest):
     def set_up_by_old_guide(self):
         machines = self.add_machines(*HOSTS)
         self.follow_old_guide(self.desk, "cat >tokens")
-        self.follow_old_guide(self.desk, "for id in")
+        self.follow_old_guide(self.desk, "for id in", lambda block: block.replace("DNS:localhost", "DNS:localhost,DNS:Balancer,IP:10.0.0.9"))
         for number, machine in enumerate(machines, 1):
             self.follow_old_guide(machine, "mv /var/lib/raftd/", lambda block: block.rstrip() + " || true")
             self.follow_old_guide(machine, "rm -rf raftd-secrets", lambda block: "cd ~ops\n" + block)
@@ -184,6 +188,8 @@ class InstallTest(FleetTest):
         self.writer = Writer(self.desk)
         self.assert_refuses(machines[0], INSTALL, "tokens was changed by hand", data=self.desk.read("node1.bundle"))
         self.desk.run("echo write u7Zc9EwK1rPpB4sD search >>tokens; raftd-bundle")
+        self.assert_refuses(machines[0], INSTALL, "lacks: 10.0.0.9 balancer", data=self.desk.read("node1.bundle"))
+        self.make_bundles("--name balancer --name 10.0.0.9")
         self.assert_refuses(machines[1], INSTALL, "tokens was changed by hand", data=self.desk.read("node2.bundle"))
         machines[1].run("mv /etc/raftd/tokens /root")
         machines[2].run("echo write u7Zc9EwK1rPpB4sD search >>/etc/raftd/tokens")
