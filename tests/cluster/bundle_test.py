@@ -101,9 +101,9 @@ class BundleTest(unittest.TestCase):
         for name in "ca.key", "ca.pem", "tokens", "admin.token", "options":
             self.assertEqual(after[name], before[name])
 
-    def test_lost_secrets_are_never_made_again(self):
+    def test_lost_files_are_never_made_again(self):
         self.run_script(*HOSTS)
-        for name in "ca.key", "ca.pem", "tokens":
+        for name in "ca.key", "ca.pem", "tokens", "options":
             (self.folder / name).rename(self.work / name)
             self.assert_rejects(1, f"{name} is missing", *HOSTS)
             (self.work / name).rename(self.folder / name)

@@ -117,9 +117,10 @@ static void advise_without_leader(const struct situation *situation, struct chec
 }
 
 static void advise_more_voters(const struct situation *situation, struct checkup_finding *found) {
-    (void)situation;
     clear_advice(found);
-    add_new_machine(found, "for each of two more machines");
+    checkup_add_step(found, STEP_CONDITIONAL, format_action(situation, SERVICE_REPLACE),
+                     "after a recovery, on the machine of each former member");
+    add_new_machine(found, "otherwise, for each of two more machines");
 }
 
 static void advise_odd_voters(const struct situation *situation, struct checkup_finding *found) {
@@ -211,6 +212,14 @@ static void advise_empty_nodes(const struct situation *situation, struct checkup
 /* A restored cluster is not ready before all nodes are in, so `raftd-node join` would find no node to join. */
 static void advise_awaited_nodes(const struct situation *situation, struct checkup_finding *found) {
     const struct checkup_wait *wait = &situation->node->wait;
+    if (!situation->node->voter) { /* It may not know the members yet, and then takes them for missing. */
+        checkup_say(found->problem, "node %s has not received the data of its new cluster yet",
+                    situation->node->label.text);
+        checkup_say(found->evidence, "the cluster was restored or recovered");
+        clear_advice(found);
+        checkup_add_step(found, STEP_CONDITIONAL, format_action(situation, SERVICE_LOG), "if this lasts, on its machine");
+        return;
+    }
     checkup_say(found->problem, "node %s waits for nodes that are not in its new cluster yet", situation->node->label.text);
     checkup_say(found->evidence, "the cluster was restored or recovered");
     for (size_t i = 0; i < wait->count; i++) {

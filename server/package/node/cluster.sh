@@ -27,8 +27,9 @@ run_create() {
     ((own_id == ids[0])) || fail "only the first node creates the cluster" "Run this command on $(get_host "${ids[0]}")."
     probe_own_node
     if has_data; then
+        is_unit_active || fail "this node has data already, and is stopped, so nothing was changed" \
+            "To start it: systemctl start raftd. To give its data up: raftd-node reset"
         echo "This node has data already, so no cluster is created."
-        start_unit
     else
         require_others_waiting
         directory=${environment[RAFTD_BACKUP_DIR]:-$backups}
@@ -157,6 +158,9 @@ describe_own_data() {
         echo "The state of this node is unknown: ${own[reason]}"
     elif [[ ${own[cluster]} != "${member[cluster]}" ]]; then
         echo "This node has the data of ANOTHER cluster than $(get_host "$member_id"), and that data may be newer."
+        ! ${own[ready]} || echo "It SERVES clients. Find out with raftctl doctor which cluster is in use."
+    elif ! lists_id "${member[voters]}${member[learners]}" "$own_id"; then
+        echo "This node has been removed from the cluster."
     elif [[ ${own[state]} == stopped ]]; then
         echo "This node is stopped, and its data is sound. systemctl start raftd may be enough."
     else

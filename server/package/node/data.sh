@@ -32,6 +32,15 @@ fail_copy() {
         "Free space in ${data%/*}, or replace the disk if it is damaged. The node is stopped; repeat this command."
 }
 
+# check_space ADVICE: fails, before the node is stopped, if a copy of the data would not fit.
+check_space() {
+    local needed available
+    needed=$(du -sm "$data/" 2>/dev/null | cut -f 1) || true
+    available=$(df -m --output=avail "${data%/*}" | tail -n 1)
+    ((${needed:-0} < available)) ||
+        fail "a copy of the data needs $needed MiB, but ${data%/*} has $((available)) MiB free, so nothing was changed" "$1"
+}
+
 stop_for_copy() {
     stop_unit
     [[ ! -e $data/lock ]] || flock --nonblock --shared "$data/lock" true ||
@@ -41,6 +50,7 @@ stop_for_copy() {
 
 # Stops the node, and copies its data. Sets `copy` to the path of the copy.
 save_data() {
+    check_space "Free space there. Or copy the data to another disk, and follow docs/by-hand.md, \"Recover a survivor\"."
     stop_for_copy
     try_copy || fail_copy
     commit_copy before
@@ -50,6 +60,8 @@ save_data() {
 # interruption never splits them between two directories. On the same file system, hard links make that a quick move.
 move_data_aside() {
     local entry
+    [[ $(stat -c %m "$data/" 2>/dev/null) == "$(stat -c %m "${data%/*}")" ]] ||
+        check_space "Free space there. Or run systemctl stop raftd, move the files in $data to another disk, and repeat this command."
     stop_for_copy
     ! is_directory_empty || return 0
     try_copy --link || try_copy || fail_copy

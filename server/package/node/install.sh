@@ -187,7 +187,7 @@ needs_new_directory() {
 
 # check_start DATA_DIRECTORY: runs the checks of a start with the bundle's files, and prints its warnings.
 check_start() {
-    local status=0 output
+    local status=0 output advice
     load_environment "$work/default"
     check_empty_node_waits
     if [[ ! -d $backups ]]; then
@@ -198,9 +198,9 @@ check_start() {
         --tls-cert "$work/node.pem" --tls-key "$work/node.key" --tls-ca "$work/trusted.pem" || status=1
     output=$(<"$work/stderr")
     [[ -z $output ]] || echo "${output//"$work/"/}" >&2
-    ((status == 0)) || fail "the node would not start with this bundle, so nothing was changed" \
-        "Correct the files options and tokens in your folder of secrets, and run raftd-bundle again." \
-        "If the node's data is damaged, first run: raftd-node reset"
+    advice=("Correct the files options and tokens in your folder of secrets, and run raftd-bundle again.")
+    [[ ${own[state]} != unreadable ]] || advice+=("If the node's data is damaged, first run raftd-node join or raftd-node reset.")
+    ((status == 0)) || fail "the node would not start with this bundle, so nothing was changed" "${advice[@]}"
 }
 
 # -- Writing --
@@ -250,10 +250,11 @@ write_files() {
 
 # -- The command --
 
+# A stopped node stays so: its data may belong to a cluster that a recovery or a restore has replaced.
 update_member() {
     if ! is_unit_active; then
-        start_unit
-        echo "Node $own_id has its bundle, and runs with its data."
+        echo "Node $own_id has its bundle and its data, but is stopped. If the cluster was recovered or restored without it,"
+        echo "run: raftd-node join. Otherwise: systemctl enable --now raftd"
         return
     fi
     systemctl reload raftd
@@ -288,7 +289,6 @@ run_install() {
     write_files
     has_created_backups=false
     systemctl daemon-reload
-    systemctl enable --quiet raftd
     if has_data; then
         update_member
     else

@@ -88,26 +88,31 @@ check_can_join() {
     ! lists_id "${own[voters]}" "$1" || fail "$(get_host "$1") is a voter, but has lost its data" "Run there: raftd-node join"
 }
 
-# wait_for_voters ID...: returns 0 once these nodes are ready voters of this node's cluster. Nodes that have a leader may
-# take any time to receive the data. Returns 1, and prints the reasons, if no missing node has had one for a while.
+# wait_for_voters ID...: returns 0 once these nodes are ready voters of this node's cluster. Returns 1, and prints the
+# reasons, if it stalls: nodes that have a leader may take any time to receive the data, but others only a while. Voters
+# may wait for the remaining nodes, so they count only once all are voters.
 wait_for_voters() {
-    local id reasons deadline=$((SECONDS + stall_timeout_s))
+    local id stage reasons deadline=$((SECONDS + stall_timeout_s))
+    local -A waiting has_leader
     while true; do
-        reasons=()
+        waiting=() has_leader=()
         for id in "$own_id" $(printf '%s\n' "$@" | grep -vx "$own_id"); do
             if ((id == own_id)); then probe_own_node; else probe_node "$id"; fi
             check_can_join "$id"
-            if ! ${node[ready]} || ! lists_id "${node[voters]}" "$id"; then
-                reasons+=("$(get_host "$id"): ${node[reason]:-it is not a voter yet}")
-                ! ${node[has_leader]} || deadline=$((SECONDS + stall_timeout_s))
-            fi
+            if lists_id "${node[voters]}" "$id"; then stage=voter; else stage=outsider; fi
+            [[ $stage == voter ]] && ${node[ready]} && continue
+            waiting[$stage]+="    $(get_host "$id"): ${node[reason]:-it is not a voter yet}"$'\n'
+            ! ${node[has_leader]} || has_leader[$stage]=true
         done
-        ((${#reasons[@]} > 0)) || return 0
+        ((${#waiting[@]} > 0)) || return 0
+        if [[ -n ${waiting[outsider]:-} ]]; then stage=outsider; else stage=voter; fi
+        reasons=${waiting[$stage]}
+        ! ${has_leader[$stage]:-false} || deadline=$((SECONDS + stall_timeout_s))
         if ((SECONDS > deadline)); then
-            printf '%s\n' "${reasons[@]}" >&2
+            printf '%s' "$reasons" >&2
             return 1
         fi
-        ! is_progress_due || printf 'Waiting for %s\n' "${reasons[@]}"
+        ! is_progress_due || printf 'Waiting for these nodes. If that lasts, raftctl doctor shows why.\n%s' "$reasons"
         sleep 0.25
     done
 }

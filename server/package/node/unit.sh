@@ -19,9 +19,10 @@ stop_unit() {
     run_with_progress describe_unit systemctl stop raftd || fail "the node did not stop" "Check: systemctl status raftd"
 }
 
-# try_start VERB: starts or restarts the unit. Prints the node's last lines, and returns 1, if that fails.
+# try_start VERB: enables the unit, and starts or restarts it. Prints the node's last lines, and returns 1, if that fails.
 try_start() {
     local began=$EPOCHREALTIME
+    systemctl is-enabled --quiet raftd || systemctl enable --quiet raftd
     ! run_with_progress describe_unit systemctl "$1" raftd 2>/dev/null || return 0
     journalctl --sync 2>/dev/null || true
     journalctl --quiet --unit raftd --identifier raftd --since "@$began" --lines 10 --output cat >&2 || true
@@ -50,6 +51,11 @@ try_start_once() {
     return $status
 }
 
+# Prints the unit's variables in the syntax of Environment=. systemctl quotes them for a shell, which has two more escapes.
+list_unit_variables() {
+    get_unit_property Environment | sed -E 's/\\([$`])/\1/g'
+}
+
 # Prints the paths that the node may write to, in the syntax of ReadWritePaths=.
 list_writable_paths() {
     local name paths
@@ -67,7 +73,7 @@ run_as_node() {
     install -m 600 /dev/null "$work/stderr"
     systemd-run --quiet --collect -p Type=oneshot -p User=raftd -p Group=raftd -p ProtectHome=yes -p PrivateTmp=yes \
         -p "ProtectSystem=$(get_unit_property ProtectSystem)" -p "ReadWritePaths=$(list_writable_paths)" \
-        -p "Environment=$(get_unit_property Environment)" -p "EnvironmentFile=-$1" \
+        -p "Environment=$(list_unit_variables)" -p "EnvironmentFile=-$1" \
         -p "StandardOutput=append:$work/stdout" -p "StandardError=append:$work/stderr" "${@:2}" 2>"$work/systemd-run"
 }
 

@@ -90,6 +90,9 @@ class InstallTest(FleetTest):
         for arguments in "", "instal", "install", "create node1", "join --force":
             self.assertEqual(node1.attempt(f"raftd-node {arguments}").status, 2, arguments)
 
+        node1.run("mkdir -p /etc/systemd/system/raftd.service.d")
+        node1.write("/etc/systemd/system/raftd.service.d/own.conf", b'[Service]\nEnvironment="PASSWORD=a $b `c` \\\\$d"\n')
+        node1.run("systemctl daemon-reload")
         node1.run(INSTALL, data=bundle)
         self.assertEqual(node1.run("cd /; runuser -u ops -- find /etc/raftd /etc/default/raftd -type f -readable -printf '%f\\n' | sort").split(),
                          ["ca.pem", "client.env", "id", "manifest", "node.pem", "nodes"])
@@ -132,8 +135,9 @@ class InstallTest(FleetTest):
         node2.run("systemctl stop raftd; rm -r /etc/raftd /etc/default/raftd")
         self.assert_refuses(node2, INSTALL + " --yes", "this machine is node 2", data=self.desk.read("node1.bundle"))
         old_directories = node2.count_old_directories()
-        self.assertIn("runs with its data", self.install("node2"))
-        self.assertEqual(node2.count_old_directories(), old_directories)
+        advice = self.install("node2")
+        self.assertEqual((node2.get_pid(), node2.count_old_directories()), (0, old_directories))
+        node2.run(advice.split("Otherwise: ")[1])
         self.wait_for_health()
         self.assert_nothing_lost()
 

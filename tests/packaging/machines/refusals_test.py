@@ -66,6 +66,7 @@ class RefusalsTest(FleetTest):
 
         node1.run("systemctl stop raftd")
         self.assert_refuses(node1, "raftd-node join", "its data is sound.*--yes")
+        self.assert_refuses(node1, "raftd-node create", "has data already, and is stopped")
         self.wait_for_output(node2, "raftd health --ready https://localhost:8001", " 200 ")
         self.assert_refuses(node1, "raftd-node recover --yes", "node[23] serves")
         node1.run("cp /var/lib/raftd/identity .; echo damaged >/var/lib/raftd/identity")
@@ -76,9 +77,31 @@ class RefusalsTest(FleetTest):
 
         node1.lose_disk()
         self.assert_no_cluster_begins("node2 is in a cluster already.*raftd-node join")
-        node1.run("raftd-node join")
+        self.assertEqual(node1.run("systemctl disable --quiet raftd; raftd-node join >/dev/null; systemctl is-enabled raftd"), "enabled")
         self.wait_for_health()
         self.assert_nothing_lost()
+
+    def test_data_on_a_volume_is_moved_only_if_its_copy_fits(self):
+        node1, = self.add_machines("node1")
+        node1.run("""systemctl stop raftd; mount -t tmpfs -o size=8m root /var/lib; mkdir /var/lib/raftd; mount -t tmpfs volume /var/lib/raftd
+            systemctl start raftd; raftctl --timeout 60s put color blue""")
+        self.assert_refuses(node1, "raftd-node reset --yes", r"needs \d+ MiB, but /var/lib has 8 MiB free.*to another disk")
+        node1.run("mount -o remount,size=1g /var/lib; raftd-node reset --yes; mountpoint /var/lib/raftd")
+        self.assertIn("blue", node1.run("ls /var/lib/raftd; raftd replay --data-dir /var/lib/raftd.old.*"))
+
+    def test_restore_gives_up_on_a_node_that_cannot_join_and_is_repeated(self):
+        node1, _, node3 = self.prepare_machines()
+        node1.run("raftd-node create; raftctl put color blue; raftctl snapshot save raftd.snapshot")
+        for machine in self.machines.values():
+            machine.lose_disk()
+        node3.run("sed 's/.*node1/127.0.0.2 node1/' /etc/hosts >hosts; cp /etc/hosts hosts.old; cat hosts >/etc/hosts; systemctl restart raftd")
+        result = node1.attempt("raftd-node restore raftd.snapshot")
+        self.assertRegex(result.output, r"(?s)Waiting for these nodes.*node3: .*no progress for 30 s")
+        self.assertNotIn("--cluster", result.output)
+        self.assertEqual(result.status, 1)
+        self.assertFalse(node1.succeeds("raftctl --timeout 1s put color red"))
+        node3.run("cat hosts.old >/etc/hosts; systemctl restart raftd")
+        self.assertEqual(node1.run("systemctl kill --signal KILL raftd; raftd-node restore raftd.snapshot >/dev/null; raftctl get color"), "blue")
 
     def test_join_passes_a_dead_node_of_the_ring(self):
         """Node 1 has node 2 in RAFTD_JOIN. Of five voters, three remain."""
