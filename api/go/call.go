@@ -1,0 +1,148 @@
+package raftd
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+)
+
+// A call sends requests until they succeed, and decides the outcome of a write.
+type call struct {
+	client *Client
+	scope  scope
+	budget budget
+	queue  semaphore // nil if the call waits for no other
+
+	// All attempts go to the same cluster, because another would have neither
+	// the idempotency key nor the state that an earlier request has read.
+	cluster *cluster
+
+	attemptTimeout time.Duration // if 0, it grows with each round of the nodes
+}
+
+// A response is the body of a successful command or query.
+type response struct {
+	Index         *uint64         `json:"index"`
+	Result        json.RawMessage `json:"result"`
+	ResultOmitted bool            `json:"result_omitted"`
+}
+
+// newCall returns a call with the client's timeout, which starts now.
+func (c *Client) newCall(ctx context.Context) call {
+	return call{
+		client:  c,
+		scope:   scope{ctx, c.closed},
+		budget:  newBudget(c.timeout),
+		queue:   c.calls,
+		cluster: c.cluster.Load(),
+	}
+}
+
+// propose applies a command once. If idempotencyKey is empty, it chooses one.
+func (c call) propose(command any, idempotencyKey string, result any) (index uint64, err error) {
+	if idempotencyKey == "" {
+		idempotencyKey = randomID()
+	}
+	return c.write(&request{idempotencyKey: idempotencyKey}, command, result)
+}
+
+// proposeRepeatable applies a command at least once: each retry applies it
+// again. Its errors do not show whether it took effect.
+func (c call) proposeRepeatable(command, result any) error {
+	_, err := c.write(&request{}, command, result)
+	return err
+}
+
+func (c call) write(req *request, command, result any) (index uint64, err error) {
+	req.path = "/v1/propose"
+	if req.body, err = encode(command); err != nil {
+		return 0, err
+	}
+	resp, err := c.send(req)
+	if err != nil {
+		return 0, err
+	}
+	index = *resp.Index
+	if resp.ResultOmitted && result != nil {
+		return index, newError(ErrResultOmitted, "result_omitted",
+			"the command was applied at index %d, but its result was not kept", index)
+	}
+	return index, decode(resp.Result, result, ErrResultOmitted)
+}
+
+func (c call) query(query any, stale bool, result any) (index uint64, err error) {
+	req := &request{path: "/v1/query"}
+	if req.body, err = encode(query); err != nil {
+		return 0, err
+	}
+	if stale {
+		req.query = "consistency=stale"
+		req.sendsMinIndex = true
+		c.queue = c.client.staleReads
+	}
+	resp, err := c.send(req)
+	if err != nil {
+		return 0, err
+	}
+	return *resp.Index, decode(resp.Result, result, ErrRejected)
+}
+
+// send waits for a place in the queue, and repeats a request until it succeeds.
+func (c call) send(req *request) (*response, error) {
+	if c.queue != nil {
+		if !c.scope.acquire(c.queue, c.budget.left()) {
+			queued := &failure{code: "timeout", detail: "the call has timed out behind other calls of this client"}
+			return nil, explainEnd(c.scope, queued)
+		}
+		defer c.queue.release()
+	}
+
+	// After an attempt that may have applied a write, only a success or a
+	// recorded rejection settles the outcome.
+	unknown := false
+	giveUp := func(err *Error) error {
+		if unknown && req.idempotencyKey != "" {
+			return unknownOutcome(err, req.idempotencyKey)
+		}
+		return err
+	}
+	r := newRetry(c.scope, c.client.pool, c.budget, c.attemptTimeout)
+	for {
+		a, err := r.next()
+		if err != nil {
+			return nil, giveUp(err)
+		}
+		resp, f := c.try(req, a)
+		if f == nil {
+			return resp, nil
+		}
+		unknown = (unknown || f.unknown) && !f.recorded
+		if r.isFinal(f) {
+			return nil, giveUp(f.toError(ErrRejected))
+		}
+		if r.canceled() {
+			return nil, giveUp(r.endError())
+		}
+		c.scope.sleep(r.advance(f))
+	}
+}
+
+// try makes one attempt.
+func (c call) try(req *request, a attempt) (*response, *failure) {
+	x, f := c.client.open(c.scope, c.cluster, req, a)
+	if f != nil {
+		return nil, f
+	}
+	defer x.close()
+	body, f := x.readAll()
+	if f != nil {
+		return nil, f
+	}
+	resp := new(response)
+	err := json.Unmarshal(body, resp)
+	if err != nil || resp.Index == nil || (resp.Result == nil && !resp.ResultOmitted) {
+		return nil, badResponse(a.node)
+	}
+	c.cluster.recordIndex(*resp.Index)
+	return resp, nil
+}

@@ -1,0 +1,27 @@
+// Package raftd is a client for a raftd cluster. It has keys, watches, locks
+// and registrations for the default state machine, and commands and queries for
+// any other. Its manual is raftd's docs/clients.md.
+//
+// Create one [Client], and share it. It changes nodes when one fails, and
+// applies each write once or reports its outcome as unknown.
+//
+// # Values
+//
+// Values, commands, queries and results are JSON, as package encoding/json
+// converts them. A number that is decoded into an interface becomes a
+// [json.Number], so that large integers stay exact. To send JSON that is
+// already encoded, pass a [json.RawMessage]. A []byte is rejected, and so is a
+// string that is not UTF-8.
+//
+// # Time
+//
+// A call ends with its context or after the Timeout of the [Config], whichever
+// is first. Its error matches that of the context only if the context ended it.
+//
+// # Errors
+//
+// Each error of the package is an [*Error], and matches exactly one of
+// [ErrRejected], [ErrUnknownOutcome], [ErrResultOmitted] and [ErrLockLost],
+// which shows whether the call took effect. The errors of the caller's own
+// functions are returned unchanged.
+package raftd

@@ -1,0 +1,157 @@
+package raftd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"net/http/httptrace"
+	"strconv"
+	"sync/atomic"
+	"time"
+)
+
+var errSilent = errors.New("no response in time")
+
+// A request is the part of an HTTP request that all its attempts share.
+type request struct {
+	path           string
+	query          string // encoded
+	body           []byte // nil for a GET
+	idempotencyKey string
+	lastEventID    string
+	sendsMinIndex  bool // whether the result must include all that the client has seen
+	omitsTimeout   bool // whether the path lacks the parameter timeout
+}
+
+// encodeQuery returns the query string of one attempt.
+func (r *request) encodeQuery(cl *cluster, a attempt) string {
+	query := r.query
+	add := func(parameter string) {
+		if query != "" {
+			query += "&"
+		}
+		query += parameter
+	}
+	if index := cl.index.Load(); r.sendsMinIndex && index > 0 {
+		add("min_index=" + strconv.FormatUint(index, 10))
+	}
+	if !r.omitsTimeout {
+		ms := (a.timeout + time.Millisecond - 1).Milliseconds()
+		add("timeout=" + strconv.FormatInt(ms, 10) + "ms")
+	}
+	return query
+}
+
+// An exchange is an attempt in progress. Its timer aborts it if the node is
+// silent for too long.
+type exchange struct {
+	attempt
+	ctx    context.Context
+	cancel context.CancelFunc
+	timer  *time.Timer
+	body   io.ReadCloser
+}
+
+// open sends one attempt, and returns a 200 with its body unread. The caller
+// must close the exchange.
+func (c *Client) open(s scope, cl *cluster, req *request, a attempt) (*exchange, *failure) {
+	x := &exchange{attempt: a}
+	x.ctx, x.cancel = s.closed.withCancel(s.ctx)
+	x.timer = time.AfterFunc(shorter(a.silence, a.budget.left()), x.cancel)
+
+	// Once the transport has a connection, any part of the request may be sent.
+	var sent atomic.Bool
+	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { sent.Store(true) }}
+	httpReq := c.buildRequest(cl, req, a).WithContext(httptrace.WithClientTrace(x.ctx, trace))
+	resp, err := a.node.transport.RoundTrip(httpReq)
+	if err != nil {
+		defer x.close()
+		f := connectionFailure(a.node, x.explain(err), sent.Load())
+		if sent.Load() && x.ctx.Err() == nil && a.node.url.Scheme == "http" {
+			f.detail += "; if the node uses TLS, its URL must begin with https://"
+		}
+		return nil, f
+	}
+	x.body = resp.Body
+	if resp.StatusCode == http.StatusOK {
+		cl.recordID(resp.Header.Get("Raft-Cluster"))
+		return x, nil
+	}
+
+	defer x.close()
+	body, f := x.readAll()
+	if f != nil {
+		return nil, f
+	}
+	f = responseFailure(a.node, resp, body)
+	if f.code == "wrong_cluster" {
+		c.cluster.CompareAndSwap(cl, new(cluster))
+	}
+	return nil, f
+}
+
+func (c *Client) buildRequest(cl *cluster, req *request, a attempt) *http.Request {
+	u := *a.node.url
+	u.Path += req.path
+	if u.RawPath != "" {
+		u.RawPath += req.path
+	}
+	u.RawQuery = req.encodeQuery(cl, a)
+
+	r := &http.Request{Method: http.MethodGet, URL: &u, Header: make(http.Header)}
+	c.authorize(r.Header)
+	if id := cl.id.Load(); id != nil {
+		r.Header.Set("Raft-Cluster", *id)
+	}
+	if req.idempotencyKey != "" {
+		r.Header.Set("Idempotency-Key", req.idempotencyKey)
+	}
+	if req.lastEventID != "" {
+		r.Header.Set("Last-Event-ID", req.lastEventID)
+	}
+	if req.body != nil {
+		// GetBody must stay nil. With it, the transport repeats a request that
+		// has an idempotency key, and returns only the second error.
+		r.Method = http.MethodPost
+		r.Body = io.NopCloser(bytes.NewReader(req.body))
+		r.ContentLength = int64(len(req.body))
+		r.Header.Set("Content-Type", "application/json")
+	}
+	return r
+}
+
+// Read reads from the body. The timer runs only meanwhile, so the reader may
+// take any time between two reads.
+func (x *exchange) Read(p []byte) (int, error) {
+	x.timer.Reset(shorter(x.silence, x.budget.left()))
+	defer x.timer.Stop()
+	return x.body.Read(p)
+}
+
+func (x *exchange) readAll() ([]byte, *failure) {
+	body, err := io.ReadAll(x)
+	if err != nil {
+		return nil, connectionFailure(x.node, x.explain(err), true)
+	}
+	return body, nil
+}
+
+// explain replaces the error of an exchange that the client has aborted.
+func (x *exchange) explain(err error) error {
+	if x.ctx.Err() != nil {
+		return errSilent
+	}
+	return err
+}
+
+// close ends the exchange. It keeps the connection only if the whole body was
+// read.
+func (x *exchange) close() {
+	x.timer.Stop()
+	if x.body != nil {
+		x.body.Close()
+	}
+	x.cancel()
+}

@@ -1,0 +1,3 @@
+module raftd
+
+go 1.19

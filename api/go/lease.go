@@ -1,0 +1,128 @@
+package raftd
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	defaultLeaseTTL = 10 * time.Second
+	minLeaseTTL     = time.Second
+)
+
+// A lease is a key that expires unless its owner renews it: the common part of
+// locks and registrations. It renews and deletes the key only while that has
+// its value.
+type lease struct {
+	client *Client
+	key    string
+	value  json.RawMessage
+	ttl    time.Duration
+
+	renewed   atomic.Pointer[instant] // when the last successful renewal was sent
+	created   bool                    // whether a creation has succeeded
+	unsettled string                  // the idempotency key of a creation that may still arrive
+}
+
+// newLease sends nothing. A ttl of 0 means the default.
+func (c *Client) newLease(key string, value any, ttl time.Duration) (*lease, error) {
+	if ttl == 0 {
+		ttl = defaultLeaseTTL
+	}
+	if err := checkTTL(ttl, minLeaseTTL); err != nil {
+		return nil, err
+	}
+	text, err := encode(value)
+	if err != nil {
+		return nil, err
+	}
+	return &lease{client: c, key: key, value: text, ttl: ttl}, nil
+}
+
+// renewalInterval returns the age at which a renewal is due.
+func (l *lease) renewalInterval() time.Duration {
+	return l.ttl / 3
+}
+
+// attemptTimeout is short, so that a frozen node leaves time to try the others.
+func (l *lease) attemptTimeout() time.Duration {
+	return l.ttl / 6
+}
+
+// age returns the time since the last successful renewal was sent.
+func (l *lease) age() time.Duration {
+	if renewed := l.renewed.Load(); renewed != nil {
+		return renewed.age()
+	}
+	return forever
+}
+
+// newCall returns a call that waits for no other, and goes on after the client
+// is closed.
+func (l *lease) newCall(ctx context.Context, timeout time.Duration) call {
+	c := l.client.newCall(ctx)
+	c.scope.closed = l.client.pool.closed
+	c.budget = newBudget(timeout)
+	c.queue = nil
+	return c
+}
+
+// create writes the key, and returns its version. Unless it may overwrite, it
+// fails with [ErrConflict] if the key exists.
+func (l *lease) create(c call, overwrite bool) (modified uint64, err error) {
+	command := setCommand(l.key, l.value, l.ttl)
+	idempotencyKey := randomID()
+	if overwrite {
+		modified, err = c.propose(command, idempotencyKey, nil)
+	} else {
+		modified, err = c.proposeIf(command, 0, idempotencyKey)
+	}
+	if err == nil {
+		l.created = true
+	} else if !errors.Is(err, ErrRejected) {
+		l.unsettled = idempotencyKey
+	}
+	return modified, err
+}
+
+// renew reports whether the key still had the value. It sends no idempotency
+// key, so that a retry renews the key again.
+func (l *lease) renew(c call) (owned bool, err error) {
+	c.queue = nil
+	c.attemptTimeout = l.attemptTimeout()
+	sent := now()
+	var result txnResult
+	if err := c.proposeRepeatable(touchCommand(l.key, l.ttl).ifValue(l.value), &result); err != nil {
+		return false, err
+	}
+	if result.Succeeded {
+		l.renewed.Store(&sent)
+	}
+	return result.Succeeded, nil
+}
+
+// delete reports whether the key still had the value. It gives up after the
+// time to live, since the key has expired by then.
+func (l *lease) delete() (owned bool, err error) {
+	if !l.created && l.unsettled == "" {
+		return false, nil
+	}
+	c := l.newCall(context.Background(), shorter(l.ttl, l.client.timeout))
+	c.queue = l.client.releases
+	c.attemptTimeout = shorter(l.attemptTimeout(), firstAttemptTimeout)
+	command := deleteCommand(l.key).ifValue(l.value)
+	var result txnResult
+	if l.unsettled != "" {
+		// The deletion may overtake the creation. With the same idempotency
+		// key, the cluster rejects the later of the two.
+		_, err := c.propose(command, l.unsettled, &result)
+		if err == nil || c.budget.left() <= 0 {
+			return result.Succeeded, err
+		}
+	}
+	_, err = c.propose(command, "", &result)
+	return result.Succeeded, err
+}
