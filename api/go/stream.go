@@ -172,7 +172,7 @@ func parseMessage(n node, b block) (*message, *failure) {
 	case "put":
 		valid = json.Unmarshal(b.data, m) == nil && m.Value != nil && m.Modified != 0
 	case "delete":
-		valid = json.Unmarshal(b.data, m) == nil && m.Key != ""
+		valid = json.Unmarshal(b.data, m) == nil
 	case "synced":
 		valid = json.Unmarshal(b.data, m) == nil && m.Index != nil
 	case "result":
