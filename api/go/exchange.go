@@ -69,7 +69,7 @@ func (c *Client) open(s scope, cl *cluster, req *request, a attempt) (*exchange,
 	if err != nil {
 		defer x.close()
 		f := connectionFailure(a.node, x.explain(err), sent.Load())
-		if sent.Load() && x.ctx.Err() == nil && a.node.url.Scheme == "http" {
+		if sent.Load() && x.ctx.Err() == nil && a.node.url.Scheme == "http" && cl.id.Load() == nil {
 			f.detail += "; if the node uses TLS, its URL must begin with https://"
 		}
 		return nil, f
