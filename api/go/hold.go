@@ -61,10 +61,14 @@ func (h *hold) String() string {
 
 // left returns how long the lock can be relied on without another renewal.
 func (h *hold) left() time.Duration {
-	if h.lease.client.cluster.Load() != h.cluster {
+	if h.clusterReplaced() {
 		return 0
 	}
 	return h.lease.ttl/5*4 - h.lease.age()
+}
+
+func (h *hold) clusterReplaced() bool {
+	return h.lease.client.cluster.Load() != h.cluster
 }
 
 // isLost ends the hold if its time is over, and reports whether it has ended.
@@ -103,5 +107,5 @@ func (h *hold) release() (lost bool) {
 	owned, err := h.lease.delete()
 	// If the key cannot have expired yet, another client has changed it.
 	takenAway := err == nil && !owned && h.lease.age() < h.lease.ttl
-	return lost || takenAway
+	return lost || takenAway || h.clusterReplaced()
 }
