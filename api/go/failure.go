@@ -52,7 +52,7 @@ func parseProblem(text []byte) problem {
 }
 
 // responseFailure returns the failure for a status other than 200.
-func responseFailure(n node, resp *http.Response, body []byte) *failure {
+func responseFailure(n *node, resp *http.Response, body []byte) *failure {
 	p := parseProblem(body)
 	f := &failure{
 		code:     p.Code,
@@ -78,14 +78,14 @@ func responseFailure(n node, resp *http.Response, body []byte) *failure {
 }
 
 // badResponse returns the failure for a 200 that raftd would not send.
-func badResponse(n node) *failure {
+func badResponse(n *node) *failure {
 	detail := fmt.Sprintf("%s: the response is not from raftd", n.url)
 	return &failure{code: "bad_response", detail: detail, unknown: true}
 }
 
 // connectionFailure returns the failure for an error of the network. It keeps
 // only the text of err, which may match the errors of package context.
-func connectionFailure(n node, err error, sent bool) *failure {
+func connectionFailure(n *node, err error, sent bool) *failure {
 	f := &failure{code: "unreachable", detail: fmt.Sprintf("%s: %v", n.url, err), unknown: sent}
 	if isCertificateError(err) {
 		f.code = "bad_certificate"

@@ -67,7 +67,8 @@ func (c *Client) List(ctx context.Context, prefix string, opts ...Option) ([]Ent
 }
 
 // Put stores a value, and returns the key's new version. Without [WithTTL], the
-// key becomes permanent.
+// key becomes permanent. After [ErrResultOmitted], read the key to learn whether
+// a condition held.
 //
 // It takes the options [WithIdempotencyKey], [IfModified], [IfAbsent] and
 // [WithTTL].

@@ -21,7 +21,7 @@ const (
 	idleTimeout = 30 * time.Second
 )
 
-// A node is one URL of the client, with its connections.
+// A node is one URL of the client, with the connections since its last failure.
 type node struct {
 	url       *url.URL
 	transport *http.Transport
@@ -29,7 +29,7 @@ type node struct {
 
 // A pool holds the connections to all nodes.
 type pool struct {
-	nodes  []node
+	nodes  []atomic.Pointer[node]
 	first  atomic.Int32 // the position of the node at which calls start
 	closed *trigger     // fired when the last user has released the pool
 
@@ -41,18 +41,19 @@ type pool struct {
 // no HTTP_PROXY, and speak no HTTP/2, which would keep a dead connection after
 // a cancellation.
 func newPool(urls []*url.URL, tlsConfig *tls.Config) *pool {
-	p := &pool{closed: newTrigger(), users: 1}
+	p := &pool{nodes: make([]atomic.Pointer[node], len(urls)), closed: newTrigger(), users: 1}
 	tlsConfig.NextProtos = []string{"http/1.1"}
-	for _, u := range urls {
-		p.nodes = append(p.nodes, node{u, &http.Transport{
-			DialContext:         p.dial,
-			TLSClientConfig:     tlsConfig,
-			TLSHandshakeTimeout: connectTimeout,
-			TLSNextProto:        map[string]func(string, *tls.Conn) http.RoundTripper{},
-			DisableCompression:  true,
-			MaxIdleConnsPerHost: 2 * maxCalls,
-			IdleConnTimeout:     idleTimeout,
-		}})
+	transport := &http.Transport{
+		DialContext:         p.dial,
+		TLSClientConfig:     tlsConfig,
+		TLSHandshakeTimeout: connectTimeout,
+		TLSNextProto:        map[string]func(string, *tls.Conn) http.RoundTripper{},
+		DisableCompression:  true,
+		MaxIdleConnsPerHost: 2 * maxCalls,
+		IdleConnTimeout:     idleTimeout,
+	}
+	for i, u := range urls {
+		p.nodes[i].Store(&node{u, transport.Clone()})
 	}
 	return p
 }
@@ -80,13 +81,14 @@ func (p *pool) release() {
 }
 
 // leave makes later calls start at the node after a failed one, and returns the
-// position of that node.
-func (p *pool) leave(failed int) (next int) {
-	next = (failed + 1) % len(p.nodes)
-	// Another call may have moved on already.
-	p.first.CompareAndSwap(int32(failed), int32(next))
+// position of that node. Another call may have left the failed node already.
+func (p *pool) leave(position int, failed *node) (next int) {
+	next = (position + 1) % len(p.nodes)
+	p.first.CompareAndSwap(int32(position), int32(next))
 	// The other connections may be dead, or lead to the same node of a balancer.
-	p.nodes[failed].transport.CloseIdleConnections()
+	// The old transport closes the busy ones when they become idle.
+	p.nodes[position].CompareAndSwap(failed, &node{failed.url, failed.transport.Clone()})
+	failed.transport.CloseIdleConnections()
 	return next
 }
 

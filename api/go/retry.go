@@ -9,9 +9,7 @@ const (
 	minPause = 20 * time.Millisecond
 	maxPause = time.Second
 
-	// The time that a node may work on a request doubles with each round.
-	firstAttemptTimeout = 2 * time.Second
-	maxAttemptTimeout   = time.Minute
+	maxAttemptTimeout = time.Minute
 
 	// minGrace is the least time that a response gets after a node's timeout.
 	minGrace = 100 * time.Millisecond
@@ -20,6 +18,10 @@ const (
 	// A node's rejection then arrives in time, and the outcome is not unknown.
 	maxReserve = 250 * time.Millisecond
 )
+
+// firstAttemptTimeout is the time that a node may work on a request. It doubles
+// with each round of the nodes. Tests lengthen it.
+var firstAttemptTimeout = 2 * time.Second
 
 // A budget is the time that a call may take.
 type budget struct {
@@ -39,7 +41,7 @@ func (b budget) left() time.Duration {
 
 // An attempt is one request to one node.
 type attempt struct {
-	node    node
+	node    *node
 	timeout time.Duration // how long the node may work on the request
 	silence time.Duration // how long the client waits for each part of the response
 	budget  budget        // ends even a response that is arriving
@@ -54,6 +56,7 @@ type retry struct {
 
 	reserve    time.Duration
 	position   int
+	node       *node // that of the last attempt
 	failures   int
 	retryAfter time.Duration // the longest Retry-After of this round
 	untrusted  map[int]bool  // the positions of the nodes with a bad certificate
@@ -91,7 +94,8 @@ func (r *retry) next() (attempt, *Error) {
 	}
 	timeout = shorter(timeout, maxAttemptTimeout)
 	silence := timeout + longer(timeout/4, minGrace)
-	return attempt{r.pool.nodes[r.position], timeout, silence, r.budget}, nil
+	r.node = r.pool.nodes[r.position].Load()
+	return attempt{r.node, timeout, silence, r.budget}, nil
 }
 
 // endError returns the error of a call that was interrupted, or has no time
@@ -138,7 +142,7 @@ func (r *retry) advance(f *failure) time.Duration {
 	if f.status != 0 || r.cause == nil || r.cause.status == 0 {
 		r.cause = f
 	}
-	r.position = r.pool.leave(r.position)
+	r.position = r.pool.leave(r.position, r.node)
 	r.failures++
 	r.retryAfter = longer(r.retryAfter, f.retryAfter)
 	pause := choosePause(r.failures)
@@ -152,9 +156,14 @@ func (r *retry) advance(f *failure) time.Duration {
 	return shorter(pause, r.budget.left())
 }
 
-// leaveSilentNode leaves the present node, whose attempt has outlasted the call.
+// leaveSilentNode leaves the present node, whose attempt may have outlasted the
+// call. An earlier failure stays the cause.
 func (r *retry) leaveSilentNode() {
-	r.advance(connectionFailure(r.pool.nodes[r.position], errSilent, true))
+	n := r.pool.nodes[r.position].Load()
+	r.pool.leave(r.position, n)
+	if r.cause == nil {
+		r.cause = connectionFailure(n, errSilent, true)
+	}
 }
 
 // renew starts over at the present node, and without a time limit, after a

@@ -163,7 +163,7 @@ func (s *stream) readMessage(x *exchange, reader *bufio.Reader) (*message, *fail
 
 // parseMessage returns nil for a block without an event, or with one of a later
 // version of raftd.
-func parseMessage(n node, b block) (*message, *failure) {
+func parseMessage(n *node, b block) (*message, *failure) {
 	m := &message{name: b.event}
 	var valid bool
 	switch b.event {
