@@ -22,9 +22,11 @@ type call struct {
 
 // A response is the body of a successful command or query.
 type response struct {
-	Index         *uint64         `json:"index"`
-	Result        json.RawMessage `json:"result"`
-	ResultOmitted bool            `json:"result_omitted"`
+	Index         *uint64 `json:"index"`
+	Result        any     `json:"result"` // a pointer, so that one pass decodes both
+	ResultOmitted bool    `json:"result_omitted"`
+
+	mismatch error // the reason that the result does not fit its pointer
 }
 
 // newCall returns a call with the client's timeout, which starts now.
@@ -39,6 +41,7 @@ func (c *Client) newCall(ctx context.Context) call {
 }
 
 // propose applies a command once. If idempotencyKey is empty, it chooses one.
+// Here and below, result is nil or a pointer to a type of this package.
 func (c call) propose(command any, idempotencyKey string, result any) (index uint64, err error) {
 	if idempotencyKey == "" {
 		idempotencyKey = randomID()
@@ -58,7 +61,7 @@ func (c call) write(req *request, command, result any) (index uint64, err error)
 	if req.body, err = encode(command); err != nil {
 		return 0, err
 	}
-	resp, err := c.send(req)
+	resp, err := c.send(req, result)
 	if err != nil {
 		return 0, err
 	}
@@ -67,7 +70,7 @@ func (c call) write(req *request, command, result any) (index uint64, err error)
 		return index, newError(ErrResultOmitted, "result_omitted",
 			"the command was applied at index %d, but its result was not kept", index)
 	}
-	return index, decode(resp.Result, result, ErrResultOmitted)
+	return index, wrongType(resp.mismatch, ErrResultOmitted)
 }
 
 func (c call) query(query any, stale bool, result any) (index uint64, err error) {
@@ -80,15 +83,15 @@ func (c call) query(query any, stale bool, result any) (index uint64, err error)
 		req.sendsMinIndex = true
 		c.queue = c.client.staleReads
 	}
-	resp, err := c.send(req)
+	resp, err := c.send(req, result)
 	if err != nil {
 		return 0, err
 	}
-	return *resp.Index, decode(resp.Result, result, ErrRejected)
+	return *resp.Index, wrongType(resp.mismatch, ErrRejected)
 }
 
 // send waits for a place in the queue, and repeats a request until it succeeds.
-func (c call) send(req *request) (*response, error) {
+func (c call) send(req *request, result any) (*response, error) {
 	if c.queue != nil {
 		if !c.scope.acquire(c.queue, c.budget.left()) {
 			queued := &failure{code: "timeout", detail: "the call has timed out behind other calls of this client"}
@@ -112,7 +115,7 @@ func (c call) send(req *request) (*response, error) {
 		if err != nil {
 			return nil, giveUp(err)
 		}
-		resp, f := c.try(req, a)
+		resp, f := c.try(req, a, result)
 		if f == nil {
 			return resp, nil
 		}
@@ -128,7 +131,7 @@ func (c call) send(req *request) (*response, error) {
 }
 
 // try makes one attempt.
-func (c call) try(req *request, a attempt) (*response, *failure) {
+func (c call) try(req *request, a attempt, result any) (*response, *failure) {
 	x, f := c.client.open(c.scope, c.cluster, req, a)
 	if f != nil {
 		return nil, f
@@ -138,9 +141,13 @@ func (c call) try(req *request, a attempt) (*response, *failure) {
 	if f != nil {
 		return nil, f
 	}
-	resp := new(response)
-	err := json.Unmarshal(body, resp)
-	if err != nil || resp.Index == nil || (resp.Result == nil && !resp.ResultOmitted) {
+	if result == nil {
+		result = new(json.RawMessage)
+	}
+	// Unmarshal stores nothing of invalid JSON, and goes on after a wrong type.
+	resp := &response{Result: result}
+	resp.mismatch = json.Unmarshal(body, resp)
+	if resp.Index == nil || (*resp.Index == 0 && resp.mismatch != nil) {
 		return nil, badResponse(a.node)
 	}
 	c.cluster.recordIndex(*resp.Index)

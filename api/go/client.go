@@ -2,6 +2,7 @@ package raftd
 
 import (
 	"context"
+	"encoding/json"
 	"net/http"
 	"sync"
 	"sync/atomic"
@@ -106,7 +107,14 @@ func (c *Client) Propose(ctx context.Context, command, result any, opts ...Optio
 	if err != nil {
 		return 0, err
 	}
-	return c.newCall(ctx).propose(command, o.idempotencyKey, result)
+	if result == nil {
+		return c.newCall(ctx).propose(command, o.idempotencyKey, nil)
+	}
+	text := json.RawMessage("null") // A null result leaves it as it is.
+	if index, err = c.newCall(ctx).propose(command, o.idempotencyKey, &text); err != nil {
+		return index, err
+	}
+	return index, decode(text, result, ErrResultOmitted)
 }
 
 // Query sends a query to the state machine. It decodes the result into result,
@@ -118,7 +126,11 @@ func (c *Client) Query(ctx context.Context, query, result any, opts ...Option) (
 	if err != nil {
 		return 0, err
 	}
-	return c.newCall(ctx).query(query, o.stale, result)
+	text := json.RawMessage("null") // A null result leaves it as it is.
+	if index, err = c.newCall(ctx).query(query, o.stale, &text); err != nil {
+		return 0, err
+	}
+	return index, decode(text, result, ErrRejected)
 }
 
 func clientClosed() *Error {

@@ -7,18 +7,18 @@ import (
 
 // An operation is a command or query of the state machine hashmap.
 type operation struct {
-	Op     string          `json:"op"`
-	Key    string          `json:"key,omitempty"`
-	Prefix string          `json:"prefix,omitempty"`
-	After  string          `json:"after,omitempty"`
-	Limit  int             `json:"limit,omitempty"`
-	Value  json.RawMessage `json:"value,omitempty"`
-	By     *int64          `json:"by,omitempty"`
-	TTL    int64           `json:"ttl_ms,omitempty"`
-	Meta   bool            `json:"meta,omitempty"`
-	Quiet  bool            `json:"quiet,omitempty"`
-	If     []condition     `json:"if,omitempty"`
-	Then   []operation     `json:"then,omitempty"`
+	Op     string      `json:"op"`
+	Key    string      `json:"key,omitempty"`
+	Prefix string      `json:"prefix,omitempty"`
+	After  string      `json:"after,omitempty"`
+	Limit  int         `json:"limit,omitempty"`
+	Value  *any        `json:"value,omitempty"`
+	By     *int64      `json:"by,omitempty"`
+	TTL    int64       `json:"ttl_ms,omitempty"`
+	Meta   bool        `json:"meta,omitempty"`
+	Quiet  bool        `json:"quiet,omitempty"`
+	If     []condition `json:"if,omitempty"`
+	Then   []operation `json:"then,omitempty"`
 }
 
 // A condition is a requirement of a transaction on one key.
@@ -47,8 +47,8 @@ func getQuery(key string) operation {
 }
 
 // setCommand makes the key permanent if ttl is 0.
-func setCommand(key string, value json.RawMessage, ttl time.Duration) operation {
-	return operation{Op: "set", Key: key, Value: value, TTL: ttl.Milliseconds()}
+func setCommand(key string, value any, ttl time.Duration) operation {
+	return operation{Op: "set", Key: key, Value: &value, TTL: ttl.Milliseconds()}
 }
 
 func touchCommand(key string, ttl time.Duration) operation {

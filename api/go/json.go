@@ -5,6 +5,7 @@ import (
 	"encoding"
 	"encoding/json"
 	"reflect"
+	"sync"
 	"unicode/utf8"
 )
 
@@ -16,8 +17,8 @@ var (
 // encode returns v as JSON. It rejects the values that package json would
 // silently change.
 func encode(v any) (json.RawMessage, error) {
-	if isBytes(reflect.ValueOf(v)) {
-		return nil, invalidArgument("a []byte would be sent as base64; pass a string or a json.RawMessage")
+	if err := checkNotBytes(v); err != nil {
+		return nil, err
 	}
 	var buf bytes.Buffer
 	encoder := json.NewEncoder(&buf)
@@ -37,12 +38,51 @@ func decode(text json.RawMessage, v any, class error) error {
 	if v == nil {
 		return nil
 	}
+	if !needsNumbers(reflect.TypeOf(v)) { // A Decoder allocates kilobytes.
+		return wrongType(json.Unmarshal(text, v), class)
+	}
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
-	if err := decoder.Decode(v); err != nil {
-		return newError(class, "wrong_type", "%v", err)
+	return wrongType(decoder.Decode(v), class)
+}
+
+// wrongType converts an error of decoding, which may be nil.
+func wrongType(err, class error) error {
+	if err == nil {
+		return nil
 	}
-	return nil
+	return newError(class, "wrong_type", "%v", err)
+}
+
+var needsNumbersCache sync.Map // map[reflect.Type]bool
+
+// needsNumbers reports whether package json could decode a number into an
+// interface within t, and so round it.
+func needsNumbers(t reflect.Type) bool {
+	needs, ok := needsNumbersCache.Load(t)
+	if !ok {
+		needs = hasInterface(t, make(map[reflect.Type]bool))
+		needsNumbersCache.Store(t, needs)
+	}
+	return needs.(bool)
+}
+
+func hasInterface(t reflect.Type, visited map[reflect.Type]bool) bool {
+	if visited[t] {
+		return false
+	}
+	visited[t] = true
+	switch t.Kind() {
+	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
+		return hasInterface(t.Elem(), visited)
+	case reflect.Struct:
+		for i := 0; i < t.NumField(); i++ {
+			if hasInterface(t.Field(i).Type, visited) {
+				return true
+			}
+		}
+	}
+	return t.Kind() == reflect.Interface
 }
 
 // encodesItself reports whether package json leaves v to a method of v.
@@ -54,10 +94,13 @@ func encodesItself(v reflect.Value) bool {
 	return t.Implements(marshalerType) || t.Implements(textMarshalerType)
 }
 
-// isBytes reports whether package json would encode v as base64.
-func isBytes(v reflect.Value) bool {
-	v = reflect.Indirect(v)
-	return v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8 && !encodesItself(v)
+// checkNotBytes rejects a value that package json would encode as base64.
+func checkNotBytes(value any) error {
+	v := reflect.Indirect(reflect.ValueOf(value))
+	if v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8 && !encodesItself(v) {
+		return invalidArgument("a []byte would be sent as base64; pass a string or a json.RawMessage")
+	}
+	return nil
 }
 
 // hasReplacement reports whether text has U+FFFD, which package json writes in

@@ -77,11 +77,10 @@ func (c *Client) Put(ctx context.Context, key string, value any, opts ...Option)
 	if err != nil {
 		return 0, err
 	}
-	text, err := encode(value)
-	if err != nil {
+	if err := checkNotBytes(value); err != nil {
 		return 0, err
 	}
-	command := setCommand(key, text, o.ttl)
+	command := setCommand(key, value, o.ttl)
 	if o.modified != nil {
 		return c.newCall(ctx).proposeIf(command, *o.modified, o.idempotencyKey)
 	}
