@@ -1,4 +1,4 @@
-"""A real cluster with faults on demand, for the tests of both clients. Nodes are numbered from 0, like their URLs.
+"""A real cluster with faults on demand, for the tests of the clients. Nodes are numbered from 0, like their URLs.
 
 As a program, `rig.py [OPTIONS]` starts a Rig with the options in that JSON object, and prints {"urls", "proxied", "ca"} as one line.
 It then reads lines such as {"call": "kill", "node": 0}, and prints {"result": ...} or {"error": "..."} for each. At the end of its
@@ -97,6 +97,10 @@ class Rig:
             node.kill()
             shutil.rmtree(node.directory)
         self.heal()
+
+    def dead_url(self):
+        """Returns a URL at which nothing listens while this process lives."""
+        return f"http://127.0.0.1:{free_ports(1)[0]}"
 
     def set_tokens(self, tokens):
         """Replaces the token file, and returns its path. The nodes read it within a second."""

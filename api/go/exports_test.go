@@ -1,0 +1,64 @@
+package raftd_test
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"time"
+
+	"raftd"
+)
+
+// Released programs rely on these declarations. This file stops compiling if
+// one of them changes.
+
+type opt = raftd.Option
+
+var _ interface {
+	Close() error
+	Propose(context.Context, any, any, ...opt) (uint64, error)
+	Query(context.Context, any, any, ...opt) (uint64, error)
+	Get(context.Context, string, any, ...opt) (uint64, error)
+	List(context.Context, string, ...opt) ([]raftd.Entry, error)
+	Put(context.Context, string, any, ...opt) (uint64, error)
+	Delete(context.Context, string, ...opt) (bool, error)
+	DeletePrefix(context.Context, string, ...opt) (int, error)
+	Touch(context.Context, string, time.Duration, ...opt) (bool, error)
+	Add(context.Context, string, int64, ...opt) (int64, error)
+	Watch(context.Context, string, func(raftd.Event) error, ...opt) error
+	WatchPrefix(context.Context, string, func(raftd.Event) error, ...opt) error
+	WatchQuery(context.Context, any, func(raftd.Result) error, ...opt) error
+	Lock(context.Context, string, func(context.Context, uint64) error, ...opt) error
+	Register(context.Context, string, any, ...opt) (*raftd.Registration, error)
+	Mirror(context.Context, string) (*raftd.Mirror, error)
+} = (*raftd.Client)(nil)
+
+var _ interface {
+	Close() error
+	Connected() bool
+	Get(string, any) (uint64, error)
+	List() ([]raftd.Entry, error)
+	Changed() <-chan struct{}
+} = (*raftd.Mirror)(nil)
+
+var (
+	_ interface{ Close() error }                = (*raftd.Registration)(nil)
+	_ func(raftd.Config) (*raftd.Client, error) = raftd.New
+
+	_ func(context.Context, *raftd.Client, string, func(int, bool) (int, error), ...opt) (int, error) = raftd.Update[int]
+
+	_ = []func() opt{raftd.IfAbsent, raftd.WithStale}
+	_ = []func(time.Duration) opt{raftd.WithTTL, raftd.WithWait}
+	_ = []opt{raftd.IfModified(uint64(0)), raftd.WithIdempotencyKey(""), raftd.WithStatus(func(error) {})}
+
+	_ = raftd.Config{URLs: []string{}, Token: "", TLS: &tls.Config{}, Timeout: time.Second}
+	_ = raftd.Event{Entry: raftd.Entry{Key: "", Value: json.RawMessage{}, Modified: uint64(0)}, Index: uint64(0)}
+	_ = []raftd.EventType{raftd.Event{}.Type, raftd.EventReset, raftd.EventPut, raftd.EventDelete, raftd.EventSynced}
+	_ = raftd.Result{Value: json.RawMessage{}, Index: uint64(0)}
+	_ = []error{
+		raftd.ErrRejected, raftd.ErrUnknownOutcome, raftd.ErrResultOmitted, raftd.ErrLockLost,
+		raftd.ErrNotFound, raftd.ErrConflict, raftd.ErrLocked, raftd.ErrUnavailable, raftd.ErrClosed,
+		&raftd.Error{Code: "", Detail: "", Status: int(0), IdempotencyKey: ""},
+		&raftd.Refusal{Code: "", Data: json.RawMessage{}},
+	}
+)

@@ -1,0 +1,72 @@
+package raftd
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+)
+
+func TestClientStaysAtANodeUntilItFails(t *testing.T) {
+	t.Parallel()
+	r := startRig(t, object{"count": 3})
+	db := connect(t, Config{URLs: r.Proxied})
+	get(t, db, "k", WithStale())
+	r.fault(object{"node": 0}, reject(429, "overloaded"))
+	for i := 0; i < 3; i++ {
+		get(t, db, "k", WithStale())
+	}
+	var nodes []int
+	for _, request := range r.requests("") {
+		nodes = append(nodes, request.Node)
+	}
+	equal(t, "nodes", nodes, []int{0, 0, 1, 1, 1})
+}
+
+func TestShortCallsLeaveASilentNode(t *testing.T) {
+	t.Parallel()
+	r, _, _ := startNode(t)
+	r.fault(staySilent, always)
+	for name, call := range map[string]func(context.Context, *Client) error{
+		"Put":    func(ctx context.Context, c *Client) error { return errorOf(c.Put(ctx, "k", 1)) },
+		"Mirror": func(ctx context.Context, c *Client) error { return errorOf(c.Mirror(ctx, "k")) },
+		"Watch":  func(ctx context.Context, c *Client) error { return c.Watch(ctx, "k", ignore[Event]) },
+	} {
+		db := connect(t, Config{URLs: []string{r.Proxied[0], r.URLs[0]}})
+		if err := call(withTimeout(t, brief), db); !errors.Is(err, context.DeadlineExceeded) {
+			t.Fatalf("%s: %v", name, err)
+		}
+		get(t, db, "next")
+		equal(t, "requests to the silent node after "+name, len(r.requests("next")), 0)
+	}
+}
+
+func TestTimeoutsAndPausesGrowWithEachRound(t *testing.T) {
+	db := connect(t, Config{URLs: []string{"http://a.invalid", "http://b.invalid"}})
+	r := newRetry(scope{ctx, db.closed}, db.pool, newBudget(maxTimeout), 0)
+	pauses := make(map[time.Duration]bool)
+	for i, seconds := range []time.Duration{2, 2, 4, 4, 8, 8, 16, 16, 32, 32, 60, 60, 60} {
+		a, err := r.next()
+		equal(t, "error", err, nil)
+		equal(t, "node", a.node.url, db.pool.nodes[i%2].Load().url)
+		equal(t, "timeout", a.timeout, seconds*time.Second)
+		equal(t, "silence", a.silence, seconds*time.Second*5/4)
+
+		f := &failure{status: 503}
+		least, most := minPause, maxPause
+		switch {
+		case i == 0: // Retry-After counts once all nodes have failed.
+			f.retryAfter, most = 7*time.Second, 2*minPause
+		case i == 1:
+			least, most = 7*time.Second, 7*time.Second
+		case i > 5:
+			least = maxPause / 2
+		}
+		pause := r.advance(f)
+		if pause < least || pause > most {
+			t.Errorf("pause %d is %v, want %v to %v", i, pause, least, most)
+		}
+		pauses[pause] = true
+	}
+	equal(t, "the pauses are random", len(pauses) > 10, true)
+}
