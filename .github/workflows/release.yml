@@ -1,5 +1,5 @@
 # A tag such as v0.6.0 publishes a release with the files of `make dist`, `dist-clients`, `dist-image` and `dist-chart`, and pushes the
-# image and the chart.
+# image, the chart and the tag of the Go module.
 # `.ci/run all` tests each target of make here, and each script but sources.sh.
 name: Release
 
@@ -118,5 +118,9 @@ jobs:
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
           helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
           server/package/publish.sh "ghcr.io/$GITHUB_REPOSITORY"
+      - name: Tag the Go module
+        run: |
+          gh auth setup-git
+          git push origin "HEAD:refs/tags/api/go/$GITHUB_REF_NAME"
       - name: Create the release
         run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes "CHANGELOG.md lists the changes." build/dist/*
