@@ -280,8 +280,8 @@ test-all: ## run test-full, test-long, sanitizers, new seeds, mutants, container
 	@$(UNLESS_DRY) MAKE='$(MAKE)' tests/summarize tests/run-long all
 
 .PHONY: client-tests
-client-tests: all | $(SETUP)-clients ## test the clients for Python and JavaScript, and their packages
-	@RAFTD=$(BUILD)/raftd tests/clients/run
+client-tests: all | $(SETUP)-clients ## test the clients for Python, JavaScript and Go, and their packages (CLIENTS=go-newest)
+	@RAFTD=$(BUILD)/raftd tests/clients/run $(CLIENTS)
 
 .PHONY: kubernetes-test
 kubernetes-test: all ## run unmodified kube-apiservers on raftd, and the manifest and the Helm chart on real pods; needs root and micromamba, and takes about an hour

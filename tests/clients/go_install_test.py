@@ -1,0 +1,114 @@
+"""Installs the Go client outside the checkout as the manual describes, and runs the manual's examples with it."""
+
+import os
+import re
+import shutil
+import signal
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from rig import Rig  # Also puts tests/cluster on the path.
+
+import manual
+from harness import DEADLINE, ROOT, wait_for
+from node_logs import LoggedTest
+
+VERSION = Path(ROOT, "VERSION").read_text().strip()
+HOST = "git.example.invalid"
+
+
+def find_blocks(language, page="docs/clients.md", heading="In Go"):
+    return re.findall(rf"^```{language}\n(.*?)^```$", manual.page(page, heading), re.MULTILINE | re.DOTALL)
+
+
+class GoInstallTest(LoggedTest):
+    def setUp(self):
+        self.folder = Path(tempfile.mkdtemp(prefix="raftd-install-"))
+        self.addCleanup(shutil.rmtree, self.folder)
+        self.app = self.folder / "app"
+        self.app.mkdir()
+        self.environment = {name: value for name, value in os.environ.items() if not name.startswith(("GIT_", "RAFTD_"))}
+        self.environment.update(GOFLAGS="-race -modcacherw", GOPROXY="off", GOMODCACHE=f"{self.folder}/modules",
+                                GIT_CONFIG_GLOBAL=f"{self.folder}/gitconfig")
+
+    def call(self, script, folder=None):
+        result = subprocess.run(["sh", "-ec", script], cwd=folder or self.app, env=self.environment, capture_output=True, text=True,
+                                timeout=300, check=False)
+        self.assertEqual(result.returncode, 0, f"{script}\n{result.stdout}{result.stderr}")
+        return result.stdout
+
+    def start_cluster(self, count):
+        rig = Rig(count)
+        self.addCleanup(rig.close)
+        self.environment["RAFTD_URLS"] = ",".join(rig.urls)
+        return rig
+
+    def build(self, program, installation=None):
+        (self.app / "main.go").write_text(program)
+        installation = installation or find_blocks("sh")[0].replace("CLONE", ROOT)
+        self.call(f"go mod init app\n{installation}go vet\ngo build")
+
+    def check_first_example(self, installation=None):
+        self.start_cluster(1)
+        self.build(find_blocks("go")[0], installation)
+        self.assertEqual(self.call("gofmt -d main.go"), "")
+        self.assertRegex(self.call("./app"), r"\A\{8 true\} 1\n0 (\d+)\n1 \1\n2 \1\n\Z")
+
+    def test_from_a_clone(self):
+        self.check_first_example()
+
+    def test_from_a_git_url_with_the_tag_of_the_release(self):
+        shutil.copytree(Path(ROOT, "api/go"), self.folder / "clone/api/go")
+        [push] = re.findall(r"git push .*api/go/.*", Path(ROOT, ".github/workflows/release.yml").read_text())
+        self.call(f"""git config --global url.file://{self.folder}/.insteadOf https://{HOST}/
+                      git init --bare ../raftd.git && git init && git remote add origin ../raftd.git
+                      git add . && git -c user.name=test -c user.email=test@example.invalid commit -m release
+                      GITHUB_REF_NAME=v{VERSION} && {push}""", self.folder / "clone")
+        self.check_first_example(find_blocks("sh")[1].replace("HOST", HOST).replace("PATH", "raftd").replace("VERSION", VERSION))
+        self.assertIn(f"{HOST}/raftd.git/api/go v{VERSION}", self.call("go list -m raftd"))
+
+    def test_later_examples_print_their_comments(self):
+        self.start_cluster(1)
+        first, *others = find_blocks("go")
+        start = first[:first.index("\tdefer db.Close()\n")].replace('"fmt"', '"errors"\n"fmt"\n"time"')
+        self.build(start + "".join(f"{{\n{block}}}\n" for block in others) + "}\n")
+        printed = re.findall(r"fmt\.Print.*\) // (.*)", "".join(others))
+        self.assertGreater(len(printed), 5)
+        self.assertEqual(self.call("./app").splitlines(), printed)
+
+    def start_worker(self, name):
+        """Returns the process, and a function that returns the fences under which it has used a number of threads."""
+        log = self.folder / name
+        with log.open("w") as file:
+            process = subprocess.Popen([self.app / "app"], env=self.environment, stderr=file)
+        self.addCleanup(process.wait)
+        self.addCleanup(process.kill)
+        return process, lambda threads: {int(fence) for fence in re.findall(rf"with {threads} threads under the fence (\d+)\n", log.read_text())}
+
+    def test_worker_survives_the_death_of_the_leader(self):
+        [worker] = find_blocks("go", "docs/recipes.md", "A worker")
+        self.assertLess(len(worker[worker.index("func main"):].splitlines()), 30)
+        self.build(worker)
+        self.assertEqual(self.call("gofmt -d main.go"), "")
+        rig = self.start_cluster(3)
+        leader = rig.leader()
+        self.environment["RAFTD_URLS"] = ",".join(rig.urls[leader:] + rig.urls[:leader])
+        first, first_fences = self.start_worker("first")
+        [fence] = wait_for(lambda: first_fences(1), "the first worker has the lock")
+        _, second_fences = self.start_worker("second")
+
+        rig.kill(leader)
+        survivor = rig.nodes[rig.wait_new_leader(leader)]
+        wait_for(lambda: survivor.propose({"op": "set", "key": "config/job", "value": {"threads": 8}}).status == 200, "a write succeeds")
+        self.assertEqual(wait_for(lambda: first_fences(8), "the first worker has the new configuration"), {fence})
+        self.assertEqual(second_fences(r"\d+"), set())
+
+        first.send_signal(signal.SIGINT)
+        self.assertEqual(first.wait(DEADLINE), 0)
+        self.assertGreater(min(wait_for(lambda: second_fences(8), "the second worker takes over")), fence)
+
+
+if __name__ == "__main__":
+    unittest.main()
