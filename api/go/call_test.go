@@ -22,7 +22,6 @@ func TestResponseThatIsCutAtEachByteCountsOnce(t *testing.T) {
 			return
 		}
 		equal(t, "body of the retry", sent[1].Body, sent[0].Body)
-		r.do("disconnect") // The proxy may be about to close the connection that it has cut.
 	}
 }
 

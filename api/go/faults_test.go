@@ -197,7 +197,8 @@ func TestClientsOfACutOffLeader(t *testing.T) {
 	t.Parallel()
 	r := startRig(t, object{"count": 3})
 	leader := r.leader()
-	isolated := connect(t, Config{URLs: r.URLs[leader : leader+1], Timeout: 2 * time.Second})
+	isolated := connect(t, Config{URLs: r.URLs[leader : leader+1]})
+	hasty := connect(t, Config{URLs: r.URLs[leader : leader+1], Timeout: 2 * brief})
 	other := connect(t, Config{URLs: startingAt(r.URLs, (leader+1)%3)})
 	db := connect(t, Config{URLs: startingAt(r.URLs, leader)})
 	m, keys, query := startMirror(t, db, "k"), watchKey(t, db, "k"), watchQuery(t, db, getOf("k"))
@@ -214,7 +215,7 @@ func TestClientsOfACutOffLeader(t *testing.T) {
 	query.expect("1")
 	awaitContents(t, m, "k=1 ")
 	equal(t, "stale value", get(t, isolated, "k", WithStale()), absent)
-	for _, err := range []error{errorOf(isolated.Get(ctx, "k", nil)), isolated.Watch(ctx, "k", ignore[Event])} {
+	for _, err := range []error{errorOf(hasty.Get(ctx, "k", nil)), hasty.Watch(ctx, "k", ignore[Event])} {
 		equal(t, fmt.Sprint(err, " is unavailable"), errors.Is(err, ErrUnavailable), true)
 	}
 	r.do("heal")

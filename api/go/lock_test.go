@@ -91,15 +91,13 @@ func TestWaitForALockOutlastsTheTimeoutAndEndsWithItsContext(t *testing.T) {
 	defer cancel()
 	result := start(func() error { return db.Lock(canceled, "l", mustNotRun) })
 	r.awaitRequests("watch", 1)
-	await(t, "the waiter to watch the next holder", func() bool {
-		put(t, direct, "l", "next", WithTTL(longTTL))
-		return len(r.requests("watch")) > 1
-	})
-	for i := 0; i < 3; i++ { // Together, these exceed the timeout.
-		watches := len(r.requests("watch"))
-		suspend(defaultTimeout / 2)
-		put(t, direct, "l", "next", WithTTL(longTTL))
-		r.awaitRequests("watch", watches+1)
+	for i := 0; i < 4; i++ { // Together, these exceed the timeout.
+		suspend(defaultTimeout / 3)
+		tries := len(idempotencyKeys(r.requests("absent")))
+		await(t, "another try", func() bool {
+			put(t, direct, "l", "next", WithTTL(longTTL))
+			return len(idempotencyKeys(r.requests("absent"))) > tries
+		})
 	}
 	cancel()
 	wantError(t, receive(t, result), "canceled", ErrRejected, context.Canceled)
@@ -250,9 +248,10 @@ func TestAnotherClusterLosesTheLocks(t *testing.T) {
 	t.Parallel()
 	r, db, _ := startNode(t)
 	first, second := holdLock(t, ctx, db, "a", WithTTL(longTTL)), holdLock(t, ctx, db, "b", WithTTL(longTTL))
+	done := second.held.Done()
 	r.do("replace_cluster")
 	wantError(t, first.release(), "lock_lost", ErrLockLost)
-	equal(t, "context of the other lock", second.held.Err(), context.Canceled)
+	receive(t, done)
 	wantError(t, second.release(), "lock_lost", ErrLockLost)
 }
 

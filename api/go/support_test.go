@@ -104,8 +104,13 @@ func wantError(t *testing.T, err error, code string, classes ...error) *Error {
 // await polls until a condition holds.
 func await(t *testing.T, what string, condition func() bool) {
 	t.Helper()
+	awaitWithin(t, patience, what, condition)
+}
+
+func awaitWithin(t *testing.T, limit time.Duration, what string, condition func() bool) {
+	t.Helper()
 	for start := time.Now(); !condition(); time.Sleep(10 * time.Millisecond) {
-		if time.Since(start) > patience {
+		if time.Since(start) > limit {
 			t.Fatalf("still waiting for %s", what)
 		}
 	}

@@ -213,12 +213,12 @@ func TestSlowFunctionIsNoSilence(t *testing.T) {
 			return errCaller
 		case event.Type == EventSynced && connections == 0:
 			connections = len(r.requests("key=k"))
+			put(t, direct, "k", 1)
 			// Takes longer than a stream may be silent.
 			other := watchKey(t, db, "silent")
 			r.awaitRequests("key=silent", 3)
 			other.cancel()
 			receive(t, other.result)
-			put(t, direct, "k", 1)
 		}
 		return nil
 	})
@@ -257,7 +257,10 @@ func TestFirstEventObeysTheTimeout(t *testing.T) {
 	w := watchKey(t, connect(t, Config{URLs: []string{url}, Timeout: 2 * brief}), "k")
 	conn := accept(t, listener)
 	io.WriteString(conn, "HTTP/1.1 200 OK\r\n\r\n")
-	await(t, "the client to hang up", func() bool { return errorOf(io.WriteString(conn, ":\n\n")) != nil })
+	await(t, "the watch to end", func() bool {
+		io.WriteString(conn, ":\n\n")
+		return len(w.result) > 0
+	})
 	wantError(t, receive(t, w.result), "unreachable", ErrUnavailable)
 }
 
