@@ -8,9 +8,13 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 )
+
+// maxPreallocation limits the memory that a response gets before it has arrived.
+const maxPreallocation = 1 << 20
 
 var errSilent = errors.New("no response in time")
 
@@ -28,20 +32,14 @@ type request struct {
 // encodeQuery returns the query string of one attempt.
 func (r *request) encodeQuery(cl *cluster, a attempt) string {
 	query := r.query
-	add := func(parameter string) {
-		if query != "" {
-			query += "&"
-		}
-		query += parameter
-	}
 	if index := cl.index.Load(); r.sendsMinIndex && index > 0 {
-		add("min_index=" + strconv.FormatUint(index, 10))
+		query += "&min_index=" + strconv.FormatUint(index, 10)
 	}
 	if !r.omitsTimeout {
 		ms := (a.timeout + time.Millisecond - 1).Milliseconds()
-		add("timeout=" + strconv.FormatInt(ms, 10) + "ms")
+		query += "&timeout=" + strconv.FormatInt(ms, 10) + "ms"
 	}
-	return query
+	return strings.TrimPrefix(query, "&")
 }
 
 // An exchange is an attempt in progress. Its timer aborts it if the node is
@@ -52,6 +50,7 @@ type exchange struct {
 	cancel context.CancelFunc
 	timer  *time.Timer
 	body   io.ReadCloser
+	length int64 // of the body, or -1
 }
 
 // open sends one attempt, and returns a 200 with its body unread. The caller
@@ -64,8 +63,7 @@ func (c *Client) open(s scope, cl *cluster, req *request, a attempt) (*exchange,
 	// Once the transport has a connection, any part of the request may be sent.
 	var sent atomic.Bool
 	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { sent.Store(true) }}
-	httpReq := c.buildRequest(cl, req, a).WithContext(httptrace.WithClientTrace(x.ctx, trace))
-	resp, err := a.node.transport.RoundTrip(httpReq)
+	resp, err := a.node.transport.RoundTrip(c.buildRequest(httptrace.WithClientTrace(x.ctx, trace), cl, req, a))
 	if err != nil {
 		defer x.close()
 		f := connectionFailure(a.node, x.explain(err), sent.Load())
@@ -74,7 +72,7 @@ func (c *Client) open(s scope, cl *cluster, req *request, a attempt) (*exchange,
 		}
 		return nil, f
 	}
-	x.body = resp.Body
+	x.body, x.length = resp.Body, resp.ContentLength
 	if resp.StatusCode == http.StatusOK {
 		cl.recordID(resp.Header.Get("Raft-Cluster"))
 		return x, nil
@@ -92,7 +90,7 @@ func (c *Client) open(s scope, cl *cluster, req *request, a attempt) (*exchange,
 	return nil, f
 }
 
-func (c *Client) buildRequest(cl *cluster, req *request, a attempt) *http.Request {
+func (c *Client) buildRequest(ctx context.Context, cl *cluster, req *request, a attempt) *http.Request {
 	u := *a.node.url
 	u.Path += req.path
 	if u.RawPath != "" {
@@ -100,7 +98,7 @@ func (c *Client) buildRequest(cl *cluster, req *request, a attempt) *http.Reques
 	}
 	u.RawQuery = req.encodeQuery(cl, a)
 
-	r := &http.Request{Method: http.MethodGet, URL: &u, Header: make(http.Header)}
+	r := http.Request{Method: http.MethodGet, URL: &u, Header: make(http.Header)}
 	c.authorize(r.Header)
 	if id := cl.id.Load(); id != nil {
 		r.Header.Set("Raft-Cluster", *id)
@@ -119,7 +117,7 @@ func (c *Client) buildRequest(cl *cluster, req *request, a attempt) *http.Reques
 		r.ContentLength = int64(len(req.body))
 		r.Header.Set("Content-Type", "application/json")
 	}
-	return r
+	return r.WithContext(ctx)
 }
 
 // Read reads from the body. The timer runs only meanwhile, so the reader may
@@ -131,7 +129,14 @@ func (x *exchange) Read(p []byte) (int, error) {
 }
 
 func (x *exchange) readAll() ([]byte, *failure) {
-	body, err := io.ReadAll(x)
+	var body []byte
+	var err error
+	if x.length > 0 && x.length <= maxPreallocation {
+		body = make([]byte, x.length)
+		_, err = io.ReadFull(x, body)
+	} else {
+		body, err = io.ReadAll(x)
+	}
 	if err != nil {
 		return nil, connectionFailure(x.node, x.explain(err), true)
 	}

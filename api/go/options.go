@@ -102,6 +102,9 @@ func WithStatus(status func(error)) Option {
 // parseOptions applies opts, and rejects those that the named call does not
 // take.
 func parseOptions(call string, opts []Option, allowed ...optionKind) (options, error) {
+	if len(opts) == 0 {
+		return options{}, nil // Saves the allocation of o.
+	}
 	var o options
 	for _, opt := range opts {
 		if opt.apply == nil {

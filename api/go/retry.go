@@ -63,8 +63,8 @@ type retry struct {
 	cause      *failure      // the failure that best explains a timeout
 }
 
-func newRetry(s scope, p *pool, b budget, fixedTimeout time.Duration) *retry {
-	r := &retry{scope: s, pool: p, budget: b, fixedTimeout: fixedTimeout, position: int(p.first.Load())}
+func newRetry(s scope, p *pool, b budget, fixedTimeout time.Duration) retry {
+	r := retry{scope: s, pool: p, budget: b, fixedTimeout: fixedTimeout, position: int(p.first.Load())}
 	r.reserve = shorter(r.left()/5, maxReserve)
 	return r
 }

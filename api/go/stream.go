@@ -35,7 +35,7 @@ type stream struct {
 	deliver func(*message) error
 	status  func(error) // may be nil
 
-	retry       *retry
+	retry       retry
 	lastID      string
 	established bool // whether any connection has had an event
 }
