@@ -3,6 +3,7 @@
 import base64
 import json
 import os
+import shutil
 import socket
 import subprocess
 import tempfile
@@ -18,6 +19,7 @@ import cells
 import expiry
 import flame
 import gateway
+import go
 import goals
 import grpc
 import large
@@ -416,6 +418,12 @@ class Programs(unittest.TestCase):
             figures = tabs.measure(language, queries=3, seconds=0.1)
             self.assertGreater(figures["99th percentile"], 0, language)
             self.assertEqual((figures["left on the nodes"], figures["added to the relay"]), (0, 0), language)
+
+    @unittest.skipUnless(shutil.which("go"), "Go is not installed")
+    def test_the_go_client_is_measured(self):
+        figures = go.measure(rounds=1, seconds=0.05, events=3000)
+        self.assertEqual({call: min(pair) > 0 for call, [pair] in figures["rates"].items()}, {"Put": True, "Get": True})
+        self.assertEqual(len(figures["heap"]), 10)
 
     def test_each_keyed_write_has_its_own_key(self):
         with large.running(lambda: Raftd(1)) as server:
