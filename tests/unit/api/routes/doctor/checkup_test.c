@@ -1819,6 +1819,25 @@ START_TEST(bundle_recovers_the_newest_log_only_when_the_majority_may_be_lost) {
 }
 END_TEST
 
+START_TEST(bundle_lets_former_members_join_a_recovered_node) {
+    given_a_healthy_cluster();
+    checkup->count = 1;
+    assert_begins(advise_with_bundle("one_voter"),
+                  "after a recovery, on the machine of each former member: raftd-node join");
+    end();
+}
+END_TEST
+
+START_TEST(bundle_advises_a_reset_only_for_nodes_that_a_voter_awaits) {
+    given_a_waiting_node(2, "has not joined");
+    strcpy(checkup->nodes[0].role, "learner");
+    assert_lacks(advise_with_bundle("waiting"), "raftd-node");
+    checkup->nodes[0].voter = true;
+    says(advise_with_bundle("waiting"), "raftd-node reset");
+    end();
+}
+END_TEST
+
 START_TEST(bundle_gives_a_machine_up_only_after_a_long_silence) {
     given_a_healthy_cluster();
     not_answered(2, "connection refused", PEERS_REFUSED);
@@ -1858,6 +1877,8 @@ static void add_bundle_tests(TCase *tcase) {
     tcase_add_test(tcase, bundle_joins_an_emptied_node_once_there_is_a_majority);
     tcase_add_test(tcase, bundle_offers_creation_only_if_the_contact_is_empty);
     tcase_add_test(tcase, bundle_recovers_the_newest_log_only_when_the_majority_may_be_lost);
+    tcase_add_test(tcase, bundle_lets_former_members_join_a_recovered_node);
+    tcase_add_test(tcase, bundle_advises_a_reset_only_for_nodes_that_a_voter_awaits);
     tcase_add_test(tcase, bundle_gives_a_machine_up_only_after_a_long_silence);
     tcase_add_test(tcase, bundle_changes_certificates_tokens_and_options_in_the_folder);
 }
