@@ -118,9 +118,10 @@ jobs:
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
           helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
           server/package/publish.sh "ghcr.io/$GITHUB_REPOSITORY"
+      - name: Create the release
+        run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes "CHANGELOG.md lists the changes." build/dist/*
+      # This is last, because GitHub rejects the push if a workflow has changed on all branches since this commit.
       - name: Tag the Go module
         run: |
           gh auth setup-git
           git push origin "HEAD:refs/tags/api/go/$GITHUB_REF_NAME"
-      - name: Create the release
-        run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes "CHANGELOG.md lists the changes." build/dist/*

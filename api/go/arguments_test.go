@@ -31,6 +31,10 @@ func TestInvalidArgumentsSendNothing(t *testing.T) {
 			errorOf(db.Put(ctx, "k", value)), errorOf(db.Propose(ctx, value, nil)), errorOf(db.Query(ctx, value, nil)),
 			errorOf(db.Register(ctx, "k", value)), db.WatchQuery(ctx, value, ignore[Result]))
 	}
+	for _, result := range []any{"", object{}, (*int)(nil), new([]byte)} {
+		errs = append(errs,
+			errorOf(db.Get(ctx, "k", result)), errorOf(db.Propose(ctx, 1, result)), errorOf(db.Query(ctx, 1, result)))
+	}
 	for _, option := range []Option{
 		{}, WithTTL(0), WithTTL(10), WithTTL(-time.Second), WithIdempotencyKey(""), WithIdempotencyKey("a\nb"),
 		WithStale(), WithWait(0), WithStatus(nil),

@@ -102,7 +102,7 @@ func TestErrorMatchesTheContextOnlyIfThatEndedTheCall(t *testing.T) {
 	r, patient, _ := startNode(t)
 	hasty := connect(t, Config{URLs: r.Proxied, Timeout: 2 * brief})
 	r.fault(staySilent, always)
-	long := withTimeout(t, patience)
+	long := withTimeout(t, waitLimit)
 	wantError(t, errorOf(hasty.Put(long, "k", 1)), "unreachable", ErrUnknownOutcome)
 	wantError(t, errorOf(hasty.Get(long, "k", nil)), "unreachable", ErrUnavailable)
 	wantError(t, errorOf(patient.Put(withTimeout(t, 2*brief), "k", 1)), "unreachable", ErrUnknownOutcome, context.DeadlineExceeded)

@@ -107,6 +107,9 @@ func (c *Client) Propose(ctx context.Context, command, result any, opts ...Optio
 	if err != nil {
 		return 0, err
 	}
+	if err := checkDestination(result); err != nil {
+		return 0, err
+	}
 	if result == nil {
 		return c.newCall(ctx).propose(command, o.idempotencyKey, nil)
 	}
@@ -124,6 +127,9 @@ func (c *Client) Propose(ctx context.Context, command, result any, opts ...Optio
 func (c *Client) Query(ctx context.Context, query, result any, opts ...Option) (index uint64, err error) {
 	o, err := parseOptions("Query", opts, optionStale)
 	if err != nil {
+		return 0, err
+	}
+	if err := checkDestination(result); err != nil {
 		return 0, err
 	}
 	text := json.RawMessage("null") // A null result leaves it as it is.

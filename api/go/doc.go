@@ -10,13 +10,18 @@
 // Values, commands, queries and results are JSON, as package encoding/json
 // converts them. A number that is decoded into an interface becomes a
 // [json.Number], so that large integers stay exact. To send JSON that is
-// already encoded, pass a [json.RawMessage]. A []byte is rejected, and so is a
-// string that is not UTF-8.
+// already encoded, or to get it undecoded, pass a [json.RawMessage]. A []byte is
+// rejected, and so is a string that is not UTF-8. Decoding keeps the members of
+// a map or struct that the JSON lacks, so decode into a new value.
 //
 // # Time
 //
 // A call ends with its context or after the Timeout of the [Config], whichever
 // is first. Its error matches that of the context only if the context ended it.
+//
+// The exception is the deletion of the key of a lock or a registration, also
+// after a failed acquisition or at Close. During an outage, it retries for up to
+// the key's time to live, even after the context has ended.
 //
 // # Errors
 //

@@ -72,7 +72,7 @@ func (w *workload) guard(db *Client) error {
 		}
 		w.record("app/n/guarded", n+1)
 		return errorOf(db.Put(held, "app/n/guarded", n+1))
-	}, WithTTL(patience))
+	}, WithTTL(waitLimit))
 }
 
 // repeat runs a job at a modest rate until the workload stops.
@@ -101,7 +101,7 @@ func testFaults(t *testing.T, r *rig, config Config, faults ...func(leader int))
 	var mirrors []*Mirror
 	var db *Client
 	for node := range config.URLs {
-		db = connect(t, Config{startingAt(config.URLs, node), config.Token, config.TLS, 2 * patience})
+		db = connect(t, Config{startingAt(config.URLs, node), config.Token, config.TLS, 2 * waitLimit})
 		mirrors = append(mirrors, startMirror(t, db, "app/n/"))
 		for _, job := range []func(*Client) error{w.add, w.update, w.guard} {
 			workers.Add(1)

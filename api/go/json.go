@@ -94,13 +94,24 @@ func encodesItself(v reflect.Value) bool {
 	return t.Implements(marshalerType) || t.Implements(textMarshalerType)
 }
 
-// checkNotBytes rejects a value that package json would encode as base64.
+// checkNotBytes rejects a value that package json would convert as base64.
 func checkNotBytes(value any) error {
 	v := reflect.Indirect(reflect.ValueOf(value))
 	if v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8 && !encodesItself(v) {
-		return invalidArgument("a []byte would be sent as base64; pass a string or a json.RawMessage")
+		return invalidArgument("a []byte would be converted as base64; pass a string or a json.RawMessage")
 	}
 	return nil
+}
+
+// checkDestination rejects a value that a result cannot be decoded into.
+func checkDestination(v any) error {
+	if v == nil {
+		return nil
+	}
+	if p := reflect.ValueOf(v); p.Kind() != reflect.Pointer || p.IsNil() {
+		return invalidArgument("a result needs a non-nil pointer, not a %T", v)
+	}
+	return checkNotBytes(v)
 }
 
 // hasReplacement reports whether text has U+FFFD, which package json writes in

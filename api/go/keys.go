@@ -25,6 +25,9 @@ func (c *Client) Get(ctx context.Context, key string, value any, opts ...Option)
 	if err != nil {
 		return 0, err
 	}
+	if err := checkDestination(value); err != nil {
+		return 0, err
+	}
 	var result getResult
 	if _, err := c.newCall(ctx).query(getQuery(key), o.stale, &result); err != nil {
 		return 0, err

@@ -17,12 +17,13 @@ var errChanged = errors.New("the key has changed")
 // Nothing interrupts work, so it must stop when held ends. That happens with
 // ctx, when the client is closed, and when the lock is lost. A process can
 // freeze just after such a check, so pass fence to the systems that work writes
-// to. It is the key's version, and higher for each later holder.
+// to. It is the key's version, and higher for each later holder. After a freeze,
+// held ends at once, but a context that is derived from it a moment later.
 //
 // Lock returns the error of work. If the lock was lost, it returns
 // [ErrLockLost] instead. If it fails to acquire the lock, its error is an
-// [ErrRejected]. During an outage, the release retries for up to the time to
-// live, even after ctx has ended, and then leaves the key to expire.
+// [ErrRejected], and work is not called. If an outage prevents the deletion of
+// the key, that remains until it expires.
 //
 // It takes the options [WithTTL], by default 10 s, and [WithWait]. By default
 // it waits for other holders forever, and the client's timeout limits only each

@@ -84,6 +84,9 @@ func (m *Mirror) Get(key string, value any) (modified uint64, err error) {
 	if err := checkKey(key); err != nil {
 		return 0, err
 	}
+	if err := checkDestination(value); err != nil {
+		return 0, err
+	}
 	m.mu.RLock()
 	entry, err := m.entries[key], m.err
 	m.mu.RUnlock()

@@ -82,14 +82,17 @@ func (p *pool) release() {
 
 // leave makes later calls start at the node after a failed one, and returns the
 // position of that node. Another call may have left the failed node already.
-func (p *pool) leave(position int, failed *node) (next int) {
+func (p *pool) leave(position int) (next int) {
 	next = (position + 1) % len(p.nodes)
 	p.first.CompareAndSwap(int32(position), int32(next))
-	// The other connections may be dead, or lead to the same node of a balancer.
-	// The old transport closes the busy ones when they become idle.
+	return next
+}
+
+// discard gives up the connections of a failed node, which may be dead, or lead
+// to the same node of a balancer. The busy ones close when they become idle.
+func (p *pool) discard(position int, failed *node) {
 	p.nodes[position].CompareAndSwap(failed, &node{failed.url, failed.transport.Clone()})
 	failed.transport.CloseIdleConnections()
-	return next
 }
 
 func (p *pool) dial(ctx context.Context, network, address string) (net.Conn, error) {

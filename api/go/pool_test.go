@@ -22,11 +22,11 @@ func listen(t *testing.T) (*net.TCPListener, string) {
 // accept returns the next connection, once a request has begun to arrive.
 func accept(t *testing.T, listener *net.TCPListener) net.Conn {
 	t.Helper()
-	listener.SetDeadline(time.Now().Add(patience))
+	listener.SetDeadline(time.Now().Add(waitLimit))
 	conn, err := listener.Accept()
 	check(t, err)
 	t.Cleanup(func() { conn.Close() })
-	conn.SetDeadline(time.Now().Add(patience))
+	conn.SetDeadline(time.Now().Add(waitLimit))
 	check(t, errorOf(conn.Read(make([]byte, 1))))
 	return conn
 }
@@ -118,6 +118,16 @@ func TestConnectionsAreKeptUntilAFailure(t *testing.T) {
 	for port := range portsOf(r.requests("third")) {
 		equal(t, "a connection is from before the failure", old[port], false)
 	}
+}
+
+func TestConnectionsAreKeptAfterAnOverload(t *testing.T) {
+	lengthenAttempts(t)
+	r, db, _ := startNode(t)
+	holdCalls(t, r, db, "first", 8)()
+	r.fault(reject(429, "overloaded"))
+	get(t, db, "failing")
+	holdCalls(t, r, db, "second", 8)()
+	equal(t, "most connections are reused", len(portsOf(r.requests(""))) < 12, true)
 }
 
 func TestConnectionThatWasBusyAtAFailureIsNotKept(t *testing.T) {

@@ -12,7 +12,8 @@ type Registration struct {
 }
 
 // Register stores a key, and renews it in the background until the registration
-// or the client is closed. The context limits only the first write.
+// or the client is closed. The context limits only the first write. After any
+// error, it is safe to call Register again.
 //
 // If the key expires, as in a long outage, the registration creates it again.
 // It leaves the key alone while that has another value, and reports no errors

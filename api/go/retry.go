@@ -2,6 +2,7 @@ package raftd
 
 import (
 	"context"
+	"net/http"
 	"time"
 )
 
@@ -143,7 +144,13 @@ func (r *retry) advance(f *failure) time.Duration {
 	if f.status != 0 || r.cause == nil || (r.cause.status == 0 && r.left() > 0) {
 		r.cause = f
 	}
-	r.position = r.pool.leave(r.position, r.node)
+	// New connections would add to an overload, and a node may well be slower
+	// than a very short call.
+	tooShort := r.left() <= 0 && r.budget.start.age() < minGrace
+	if f.status != http.StatusTooManyRequests && !tooShort {
+		r.pool.discard(r.position, r.node)
+	}
+	r.position = r.pool.leave(r.position)
 	r.failures++
 	r.retryAfter = longer(r.retryAfter, f.retryAfter)
 	pause := choosePause(r.failures)
@@ -161,7 +168,8 @@ func (r *retry) advance(f *failure) time.Duration {
 // call. An earlier failure stays the cause.
 func (r *retry) leaveSilentNode() {
 	n := r.pool.nodes[r.position].Load()
-	r.pool.leave(r.position, n)
+	r.pool.discard(r.position, n)
+	r.pool.leave(r.position)
 	if r.cause == nil {
 		r.cause = connectionFailure(n, errSilent, true)
 	}

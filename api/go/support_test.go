@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// patience is the time after which a condition that must come true has failed.
-	patience = 60 * time.Second
+	// waitLimit is the time after which a condition that must come true has failed.
+	waitLimit = 60 * time.Second
 
 	// brief is the timeout of a call that is meant to run out of time.
 	brief = 500 * time.Millisecond
@@ -104,7 +104,7 @@ func wantError(t *testing.T, err error, code string, classes ...error) *Error {
 // await polls until a condition holds.
 func await(t *testing.T, what string, condition func() bool) {
 	t.Helper()
-	awaitWithin(t, patience, what, condition)
+	awaitWithin(t, waitLimit, what, condition)
 }
 
 func awaitWithin(t *testing.T, limit time.Duration, what string, condition func() bool) {
@@ -118,7 +118,7 @@ func awaitWithin(t *testing.T, limit time.Duration, what string, condition func(
 
 func receive[T any](t *testing.T, c <-chan T) (value T) {
 	t.Helper()
-	timer := time.NewTimer(patience)
+	timer := time.NewTimer(waitLimit)
 	defer timer.Stop()
 	select {
 	case value = <-c:

@@ -9,7 +9,8 @@ import (
 // Update atomically replaces the value of a key with the result of change, and
 // returns the value that it has stored. If the key is absent, change gets the
 // zero value and false. If change fails, Update writes nothing, and returns
-// that error.
+// that error. Update stores only what T holds: to keep the members that a struct
+// lacks, use a map[string]any.
 //
 // If another write comes in between, Update calls change again with a newly
 // decoded value, so change should have no side effects. If that goes on for the
@@ -18,6 +19,7 @@ import (
 // repeated safely.
 //
 // It takes the option [WithTTL], which it requires for a key that expires.
+// Without it, an expiry from a concurrent [Client.Touch] is lost.
 func Update[T any](ctx context.Context, c *Client, key string, change func(old T, found bool) (T, error), opts ...Option) (T, error) {
 	var zero T
 	o, err := parseKeyCall("Update", key, opts, optionTTL)

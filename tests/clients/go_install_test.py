@@ -105,7 +105,7 @@ class GoInstallTest(LoggedTest):
         self.assertEqual(wait_for(lambda: first_fences(8), "the first worker has the new configuration"), {fence})
         self.assertEqual(second_fences(r"\d+"), set())
 
-        first.send_signal(signal.SIGINT)
+        first.send_signal(signal.SIGTERM)
         self.assertEqual(first.wait(DEADLINE), 0)
         self.assertGreater(min(wait_for(lambda: second_fences(8), "the second worker takes over")), fence)
 

@@ -120,7 +120,7 @@ static void advise_more_voters(const struct situation *situation, struct checkup
     clear_advice(found);
     checkup_add_step(found, STEP_CONDITIONAL, format_action(situation, SERVICE_REPLACE),
                      "after a recovery, on the machine of each former member");
-    add_new_machine(found, "otherwise, for each of two more machines");
+    add_new_machine(found, "for each of two more machines");
 }
 
 static void advise_odd_voters(const struct situation *situation, struct checkup_finding *found) {
