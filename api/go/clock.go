@@ -9,9 +9,9 @@ import (
 // still while the machine is suspended.
 const pollInterval = 100 * time.Millisecond
 
-// readWallClock returns the time without its monotonic reading. Tests replace
-// it to simulate a suspension.
-var readWallClock = func() time.Time { return time.Now().Round(0) }
+// toWallClock strips the monotonic reading from t. Tests replace it to simulate
+// a suspension.
+var toWallClock = func(t time.Time) time.Time { return t.Round(0) }
 
 // An instant is a reading of both clocks. The monotonic clock stops while the
 // machine is suspended, and the wall clock can be set back.
@@ -20,12 +20,14 @@ type instant struct {
 }
 
 func now() instant {
-	return instant{time.Now(), readWallClock()}
+	t := time.Now()
+	return instant{t, toWallClock(t)}
 }
 
 // age returns the time since i, by the clock that has advanced more.
 func (i instant) age() time.Duration {
-	return longer(time.Since(i.monotonic), readWallClock().Sub(i.wall))
+	end := now()
+	return longer(end.monotonic.Sub(i.monotonic), end.wall.Sub(i.wall))
 }
 
 // pollUntil waits until left returns no positive time. It reports whether that

@@ -12,8 +12,9 @@ type cluster struct {
 
 // recordID keeps the first ID that a node sends.
 func (c *cluster) recordID(id string) {
-	if id != "" {
-		c.id.CompareAndSwap(nil, &id)
+	if id != "" && c.id.Load() == nil {
+		first := id // Only this copy is allocated.
+		c.id.CompareAndSwap(nil, &first)
 	}
 }
 

@@ -13,8 +13,15 @@ import (
 	"time"
 )
 
-// maxPreallocation limits the memory that a response gets before it has arrived.
-const maxPreallocation = 1 << 20
+const (
+	// maxPreallocation limits the memory that a response gets before it has
+	// arrived.
+	maxPreallocation = 1 << 20
+
+	// maxShortBody is the size of a body that arrives with its header, and so
+	// needs no time of its own.
+	maxShortBody = 1024
+)
 
 var errSilent = errors.New("no response in time")
 
@@ -50,7 +57,13 @@ type exchange struct {
 	cancel context.CancelFunc
 	timer  *time.Timer
 	body   io.ReadCloser
-	length int64 // of the body, or -1
+	length int64       // of the body, or -1
+	sent   atomic.Bool // whether any part of the request may have been sent
+}
+
+// markSent is called when the transport has a connection for the request.
+func (x *exchange) markSent(httptrace.GotConnInfo) {
+	x.sent.Store(true)
 }
 
 // open sends one attempt, and returns a 200 with its body unread. The caller
@@ -60,14 +73,15 @@ func (c *Client) open(s scope, cl *cluster, req *request, a attempt) (*exchange,
 	x.ctx, x.cancel = s.closed.withCancel(s.ctx)
 	x.timer = time.AfterFunc(shorter(a.silence, a.budget.left()), x.cancel)
 
-	// Once the transport has a connection, any part of the request may be sent.
-	var sent atomic.Bool
-	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { sent.Store(true) }}
-	resp, err := a.node.transport.RoundTrip(c.buildRequest(httptrace.WithClientTrace(x.ctx, trace), cl, req, a))
+	ctx := x.ctx
+	if req.idempotencyKey != "" || cl.id.Load() == nil { // No other error depends on x.sent.
+		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: x.markSent})
+	}
+	resp, err := a.node.transport.RoundTrip(c.buildRequest(ctx, cl, req, a))
 	if err != nil {
 		defer x.close()
-		f := connectionFailure(a.node, x.explain(err), sent.Load())
-		if sent.Load() && x.ctx.Err() == nil && a.node.url.Scheme == "http" && cl.id.Load() == nil {
+		f := connectionFailure(a.node, x.explain(err), x.sent.Load())
+		if x.sent.Load() && x.ctx.Err() == nil && a.node.url.Scheme == "http" && cl.id.Load() == nil {
 			f.detail += "; if the node uses TLS, its URL must begin with https://"
 		}
 		return nil, f
@@ -132,8 +146,12 @@ func (x *exchange) readAll() ([]byte, *failure) {
 	var body []byte
 	var err error
 	if x.length > 0 && x.length <= maxPreallocation {
+		var from io.Reader = x
+		if x.length <= maxShortBody {
+			from = x.body
+		}
 		body = make([]byte, x.length)
-		_, err = io.ReadFull(x, body)
+		_, err = io.ReadFull(from, body)
 	} else {
 		body, err = io.ReadAll(x)
 	}

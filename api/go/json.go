@@ -38,12 +38,21 @@ func decode(text json.RawMessage, v any, class error) error {
 	if v == nil {
 		return nil
 	}
+	if s, ok := v.(*string); ok && isPlainString(text) {
+		*s = string(text[1 : len(text)-1])
+		return nil
+	}
 	if !needsNumbers(reflect.TypeOf(v)) { // A Decoder allocates kilobytes.
 		return wrongType(json.Unmarshal(text, v), class)
 	}
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
 	return wrongType(decoder.Decode(v), class)
+}
+
+// isPlainString reports whether valid JSON is a string without escapes.
+func isPlainString(text json.RawMessage) bool {
+	return len(text) >= 2 && text[0] == '"' && text[len(text)-1] == '"' && bytes.IndexByte(text, '\\') < 0
 }
 
 // wrongType converts an error of decoding, which may be nil.

@@ -32,8 +32,8 @@ func TestMain(m *testing.M) {
 	for _, name := range []string{"RAFTD_URLS", "RAFTD_TOKEN", "RAFTD_TLS_CA"} {
 		os.Unsetenv(name)
 	}
-	read := readWallClock
-	readWallClock = func() time.Time { return read().Add(time.Duration(suspended.Load())) }
+	strip := toWallClock
+	toWallClock = func(t time.Time) time.Time { return strip(t).Add(time.Duration(suspended.Load())) }
 	os.Exit(m.Run())
 }
 
