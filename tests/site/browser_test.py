@@ -67,7 +67,7 @@ class BrowserTest(unittest.TestCase):
         self.search("unsupported_encoding", "errors.html")
         self.search("/v1/query/watch", "watch.html")
         self.search("quorum", "troubleshooting.html")
-        self.search("RAFTD_REPLACE", "members.html")
+        self.search("RAFTD_REPLACE", "by-hand.html")
         self.search("restore backup", "backup.html")
         self.browser.click(".md-search-result__item > a[href*='/backup.html']")
         wait_for(lambda: self.browser.run("return location.pathname.endsWith('/docs/backup.html')"), PATIENCE, "the result's page")
