@@ -59,5 +59,28 @@ class ProbeTest(ClusterTest):
                           state="running", id="1", cluster="", ready="false", has_leader="false", voter=None)
 
 
+class WaitTest(unittest.TestCase):
+    def test_progress_omits_the_leaders_advice_for_a_learner(self):
+        """A real node is a learner only for a moment, so a function stands in for `raftd probe`."""
+        script = """. server/package/node/probe.sh
+            own_id=1
+            get_url() { echo "$1"; }
+            get_host() { echo "node$1"; }
+            is_progress_due() { true; }
+            sleep() { exit; }
+            probe_own_node() { probe_url 1; own[cluster]=${node[cluster]} own[voters]=${node[voters]}; }
+            raftd() {
+                printf '%s\\n' "state running" "id $2"
+                if (($2 == 3)); then
+                    echo "reason node1 does not resolve"
+                else
+                    printf '%s\\n' "cluster 7" "has_leader true" "voter 1 url" "learner 2 url" "reason restart with a shorter --cluster"
+                fi
+            }
+            wait_for_voters 1 2 3"""
+        output = subprocess.check_output(["bash", "-c", script], cwd=pathlib.Path(__file__).parents[2], text=True)
+        self.assertEqual(output.splitlines()[1:], ["    node2: it is catching up with the leader", "    node3: node1 does not resolve"])
+
+
 if __name__ == "__main__":
     unittest.main()

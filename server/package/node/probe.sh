@@ -88,6 +88,16 @@ check_can_join() {
     ! lists_id "${own[voters]}" "$1" || fail "$(get_host "$1") is a voter, but has lost its data" "Run there: raftd-node join"
 }
 
+# describe_wait STAGE: prints why the node that was probed last is not a ready voter. One that follows a leader needs only
+# time. Its own reason would be the leader's, with advice for a cluster that was set up by hand.
+describe_wait() {
+    if [[ $1 == outsider ]] && ${node[has_leader]}; then
+        echo "it is catching up with the leader"
+    else
+        echo "${node[reason]:-it is not a voter yet}"
+    fi
+}
+
 # wait_for_voters ID...: returns 0 once these nodes are ready voters of this node's cluster. Returns 1, and prints the
 # reasons, if it stalls: nodes that have a leader may take any time to receive the data, but others only a while. Voters
 # may wait for the remaining nodes, so they count only once all are voters.
@@ -101,7 +111,7 @@ wait_for_voters() {
             check_can_join "$id"
             if lists_id "${node[voters]}" "$id"; then stage=voter; else stage=outsider; fi
             [[ $stage == voter ]] && ${node[ready]} && continue
-            waiting[$stage]+="    $(get_host "$id"): ${node[reason]:-it is not a voter yet}"$'\n'
+            waiting[$stage]+="    $(get_host "$id"): $(describe_wait $stage)"$'\n'
             ! ${node[has_leader]} || has_leader[$stage]=true
         done
         ((${#waiting[@]} > 0)) || return 0
