@@ -1,13 +1,49 @@
 /* Answers in JSON: who speaks, in which term, to which round; then what the kind of request asked for, or a problem. */
-#include "server/peers/message_parts.h"
+#include "server/peers/message_table.h"
 
 #include <assert.h>
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { FIELDS_MAX = 4 + 16, HASH_DIGITS = 16, PROMISE_MS_MAX = 90 * 1000 };
+/* -- Optional members -- */
+
+static void write_unfit(const void *message, const char *name, struct json_writer *writer) {
+    const struct message_answer *answer = message;
+    if (answer->utc_ms != 0) {
+        json_write_optional_bool(writer, name, answer->is_unfit);
+    }
+}
+
+static const struct message_row vote_rows[] = {
+    {MESSAGE_ROW(message_answer, "utc_ms", utc_ms)},
+    {MESSAGE_ROW(message_answer, "unfit", is_unfit), .write = write_unfit},
+};
+
+static const struct message_row append_rows[] = {
+    {MESSAGE_ROW(message_answer, "storage_full", storage_full)},
+    {MESSAGE_ROW(message_answer, "disk_error", disk_error)},
+    {MESSAGE_ROW(message_answer, "state_hash", state_hash)},
+    {MESSAGE_ROW(message_answer, "diverged", diverged)},
+    {MESSAGE_ROW(message_answer, "suspended_at", suspended_at)},
+    {MESSAGE_ROW(message_answer, "unconfirmed_at", unconfirmed_at)},
+    {MESSAGE_ROW(message_answer, "retry_bytes", retry_bytes)},
+    {MESSAGE_ROW(message_answer, "leaderless", leaderless)},
+    {MESSAGE_ROW(message_answer, "cannot_call", cannot_call),
+     .count_offset = offsetof(struct message_answer, cannot_call_count)},
+    {MESSAGE_ROW(message_answer, "utc_ms", utc_ms)},
+    {MESSAGE_ROW(message_answer, "unfit", is_unfit), .write = write_unfit},
+};
+
+static const struct message_row probe_rows[] = {
+    {MESSAGE_ROW(message_probe_answer, "restored", restored)},
+    {MESSAGE_ROW(message_probe_answer, "backup_version", backup_version)},
+    {MESSAGE_ROW(message_probe_answer, "joins", joins)},
+    {MESSAGE_ROW(message_probe_answer, "level", level)},
+    {MESSAGE_ROW(message_probe_answer, "founding_level", founding_level)},
+};
+
+/* AppendEntries has the most fields: 4 that all responses have, 5 of its own, and its table. */
+enum { FIELDS_MAX = 4 + 5 + MESSAGE_FIELD_COUNT(append_rows), PROMISE_MS_MAX = 90 * 1000 };
 
 static const struct message_place top = {NULL, 0};
 
@@ -28,22 +64,6 @@ static void write_vote(const struct raft_message *raft, struct json_writer *writ
     json_write_member_bool(writer, "pre_vote", raft->vote_answer.pre_vote);
 }
 
-static void write_clock(const struct message_answer *answer, struct json_writer *writer) {
-    if (answer->utc_ms != 0) {
-        json_write_member_uint64(writer, "utc_ms", answer->utc_ms);
-        json_write_optional_bool(writer, "unfit", answer->is_unfit);
-    }
-}
-
-static void write_hash(struct state_hash_report report, struct json_writer *writer) {
-    char digits[HASH_DIGITS + 1];
-    snprintf(digits, sizeof digits, "%016" PRIx64, report.hash);
-    json_write_member_object_begin(writer, "state_hash");
-    json_write_member_uint64(writer, "index", report.index);
-    json_write_member_text(writer, "hash", digits);
-    json_write_object_end(writer);
-}
-
 static void write_append(const struct message_answer *answer, struct json_writer *writer) {
     const struct raft_message *raft = &answer->raft;
     assert(raft->type == RAFT_APPEND_ANSWER);
@@ -55,17 +75,7 @@ static void write_append(const struct message_answer *answer, struct json_writer
         json_write_member_uint64(writer, "conflict_index", raft->append_answer.conflict_index);
     }
     json_write_member_uint64(writer, "promise_ms", raft->append_answer.promise_ms);
-    json_write_optional_bool(writer, "storage_full", answer->storage_full);
-    json_write_optional_uint64(writer, "disk_error", answer->disk_error);
-    if (answer->state_hash.index != 0) {
-        write_hash(answer->state_hash, writer);
-    }
-    json_write_optional_bool(writer, "diverged", answer->diverged);
-    json_write_optional_uint64(writer, "suspended_at", answer->suspended_at);
-    json_write_optional_uint64(writer, "unconfirmed_at", answer->unconfirmed_at);
-    json_write_optional_uint64(writer, "retry_bytes", answer->retry_bytes);
-    json_write_optional_uint64(writer, "leaderless", answer->leaderless);
-    message_ids_write("cannot_call", answer->cannot_call, answer->cannot_call_count, writer);
+    message_table_write(MESSAGE_TABLE(append_rows), answer, writer);
 }
 
 static void write_probe(const struct message_probe_answer *probe, struct json_writer *writer) {
@@ -84,22 +94,17 @@ static void write_probe(const struct message_probe_answer *probe, struct json_wr
     if (probe->leader_url[0] != '\0') {
         json_write_member_text(writer, "leader_url", probe->leader_url);
     }
-    json_write_optional_bool(writer, "restored", probe->restored);
-    json_write_optional_uint64(writer, "backup_version", probe->backup_version);
-    json_write_optional_bool(writer, "joins", probe->joins);
-    json_write_optional_uint64(writer, "level", probe->level);
-    json_write_optional_uint64(writer, "founding_level", probe->founding_level);
+    message_table_write(MESSAGE_TABLE(probe_rows), probe, writer);
 }
 
 static void write_kind(const struct message_answer *answer, struct json_writer *writer) {
     switch (answer->kind) {
     case MESSAGE_REQUEST_VOTE:
         write_vote(&answer->raft, writer);
-        write_clock(answer, writer);
+        message_table_write(MESSAGE_TABLE(vote_rows), answer, writer);
         break;
     case MESSAGE_APPEND_ENTRIES:
         write_append(answer, writer);
-        write_clock(answer, writer);
         break;
     case MESSAGE_READ_INDEX:
         json_write_member_uint64(writer, "read_index", answer->read_index);
@@ -178,39 +183,22 @@ static bool read_fields(struct json_span value, struct head *head) {
     return message_field_read(value, head->fields, head->field_count, top, NULL);
 }
 
-static void add_clock(struct head *head, struct message_answer *answer) {
-    add_field(head, "utc_ms", MESSAGE_FIELD_NUMBER, true, &answer->utc_ms);
-    add_field(head, "unfit", MESSAGE_FIELD_BOOL, true, &answer->is_unfit);
+/* Like read_fields, but also reads the members in `table` into `message`. */
+MESSAGE_INLINE bool read_with_table(struct json_span value, struct head *head, struct message_table table, void *message) {
+    struct json_span scratch;
+    struct message_field *fields = head->fields + head->field_count;
+    head->field_count += table.count;
+    assert(head->field_count <= FIELDS_MAX);
+    message_table_list_fields(table, message, &scratch, fields);
+    return read_fields(value, head) && message_table_decode(table, fields, message, NULL);
 }
 
-static bool read_vote(struct json_span value, struct head *head, struct raft_message *raft) {
+static bool read_vote(struct json_span value, struct head *head, struct message_answer *answer) {
+    struct raft_message *raft = &answer->raft;
     raft->type = RAFT_VOTE_ANSWER;
     add_field(head, "vote_granted", MESSAGE_FIELD_BOOL, false, &raft->vote_answer.vote_granted);
     add_field(head, "pre_vote", MESSAGE_FIELD_BOOL, false, &raft->vote_answer.pre_vote);
-    return read_fields(value, head);
-}
-
-/* {"index","hash"}; of a report that makes no sense nothing is believed. */
-static struct state_hash_report read_hash(struct json_span object) {
-    struct state_hash_report report = {0};
-    struct json_span digits = {0};
-    struct message_field fields[] = {
-        {.name = "index", .type = MESSAGE_FIELD_ID, .out = &report.index},
-        {.name = "hash", .type = MESSAGE_FIELD_STRING, .out = &digits},
-    };
-    static const char hexadecimal[] = "0123456789abcdef";
-    if (object.size == 0 || !message_field_read(object, fields, MESSAGE_FIELD_COUNT(fields), top, NULL) ||
-        digits.size != HASH_DIGITS + 2) {
-        return (struct state_hash_report){0};
-    }
-    for (size_t i = 1; i <= HASH_DIGITS; i++) {
-        const char *digit = memchr(hexadecimal, digits.data[i], sizeof hexadecimal - 1);
-        if (digit == NULL) {
-            return (struct state_hash_report){0};
-        }
-        report.hash = report.hash << 4 | (uint64_t)(digit - hexadecimal);
-    }
-    return report;
+    return read_with_table(value, head, MESSAGE_TABLE(vote_rows), answer);
 }
 
 /* A success says how far the logs agree, a failure where to look next: what belongs to the other one is not believed. */
@@ -225,23 +213,9 @@ static bool read_append(struct json_span value, struct head *head, struct raft_m
     add_field(head, "conflict_term", MESSAGE_FIELD_NUMBER, true, &out->conflict_term);
     add_field(head, "conflict_index", MESSAGE_FIELD_NUMBER, true, &out->conflict_index);
     add_field(head, "promise_ms", MESSAGE_FIELD_NUMBER, true, &promise_ms);
-    add_field(head, "storage_full", MESSAGE_FIELD_BOOL, true, &out_answer->storage_full);
-    add_field(head, "disk_error", MESSAGE_FIELD_NUMBER, true, &out_answer->disk_error);
-    struct json_span hash = {0};
-    add_field(head, "state_hash", MESSAGE_FIELD_OBJECT, true, &hash);
-    add_field(head, "diverged", MESSAGE_FIELD_BOOL, true, &out_answer->diverged);
-    add_field(head, "retry_bytes", MESSAGE_FIELD_NUMBER, true, &out_answer->retry_bytes);
-    add_field(head, "leaderless", MESSAGE_FIELD_NUMBER, true, &out_answer->leaderless);
-    add_field(head, "suspended_at", MESSAGE_FIELD_NUMBER, true, &out_answer->suspended_at);
-    add_field(head, "unconfirmed_at", MESSAGE_FIELD_NUMBER, true, &out_answer->unconfirmed_at);
-    struct json_span ids = {0};
-    add_field(head, "cannot_call", MESSAGE_FIELD_ARRAY, true, &ids);
-    add_clock(head, out_answer);
-    if (!read_fields(value, head) ||
-        !message_ids_read("cannot_call", ids, out_answer->cannot_call, &out_answer->cannot_call_count, NULL)) {
+    if (!read_with_table(value, head, MESSAGE_TABLE(append_rows), out_answer)) {
         return false;
     }
-    out_answer->state_hash = read_hash(hash);
     bool has_match = head->fields[success + 1].found;
     bool has_conflict = head->fields[success + 2].found && head->fields[success + 3].found;
     /* No promise is as long as a minute: what is more is not believed. */
@@ -258,8 +232,7 @@ static bool read_raft(enum message_kind kind, struct json_span value, struct hea
     answer->raft = (struct raft_message){0};
     bool good = false;
     if (kind == MESSAGE_REQUEST_VOTE) {
-        add_clock(head, answer);
-        good = read_vote(value, head, &answer->raft);
+        good = read_vote(value, head, answer);
     } else if (kind == MESSAGE_TIMEOUT_NOW) {
         answer->raft.type = RAFT_TIMEOUT_NOW_ANSWER;
         good = read_fields(value, head);
@@ -293,21 +266,18 @@ static bool read_probe(struct json_span value, struct head *head, struct message
     add_field(head, "machine", MESSAGE_FIELD_STRING, false, &machine);
     add_field(head, "list", MESSAGE_FIELD_OBJECT, false, &list);
     add_field(head, "members", MESSAGE_FIELD_OBJECT, true, &members);
-    probe->members_index = probe->leader = probe->level = probe->founding_level = probe->backup_version = 0;
-    probe->members_committed = probe->restored = probe->joins = false;
+    probe->members_index = probe->leader = 0;
+    probe->members_committed = false;
+    message_table_reset(MESSAGE_TABLE(probe_rows), probe);
     add_field(head, "members_index", MESSAGE_FIELD_NUMBER, true, &probe->members_index);
     add_field(head, "members_committed", MESSAGE_FIELD_BOOL, true, &probe->members_committed);
     add_field(head, "leader_id", MESSAGE_FIELD_NUMBER, true, &probe->leader);
-    add_field(head, "restored", MESSAGE_FIELD_BOOL, true, &probe->restored);
-    add_field(head, "backup_version", MESSAGE_FIELD_NUMBER, true, &probe->backup_version);
-    add_field(head, "joins", MESSAGE_FIELD_BOOL, true, &probe->joins);
-    add_field(head, "level", MESSAGE_FIELD_NUMBER, true, &probe->level);
-    add_field(head, "founding_level", MESSAGE_FIELD_NUMBER, true, &probe->founding_level);
     const size_t url_size = json_member_text(value, "leader_url", probe->leader_url, sizeof probe->leader_url);
     if (url_size >= sizeof probe->leader_url || !members_url_valid(probe->leader_url, url_size)) {
         probe->leader_url[0] = '\0';
     }
-    if (!read_fields(value, head) || !read_state(state, &probe->state) || !members_read(list, &probe->list)) {
+    if (!read_with_table(value, head, MESSAGE_TABLE(probe_rows), probe) || !read_state(state, &probe->state) ||
+        !members_read(list, &probe->list)) {
         return false;
     }
     probe->members.count = probe->members.removed_count = 0;
@@ -383,11 +353,8 @@ bool message_answer_read(enum message_kind kind, unsigned status, struct json_sp
     answer.from = answer.term = answer.round = 0;
     memset(answer.incarnation, 0, sizeof answer.incarnation);
     answer.problem = (struct problem){0};
-    answer.storage_full = answer.diverged = answer.is_unfit = false;
-    answer.retry_bytes = answer.suspended_at = answer.unconfirmed_at = 0;
-    answer.state_hash.index = 0;
-    answer.leaderless = answer.disk_error = answer.utc_ms = 0;
-    answer.cannot_call_count = 0;
+    message_table_reset(MESSAGE_TABLE(vote_rows), &answer);
+    message_table_reset(MESSAGE_TABLE(append_rows), &answer);
     bool refused = status != 200;
     add_head(&head, refused, &answer);
     bool good = refused ? message_problem_read(value, status, &answer.problem) && read_fields(value, &head)

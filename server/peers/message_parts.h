@@ -13,12 +13,6 @@ enum { MESSAGE_MACHINE_SIZE_MAX = 255 }; /* Bytes of a machine's name. */
 /* Number of elements in an array that fields were put into. */
 #define MESSAGE_FIELD_COUNT(fields) (sizeof(fields) / sizeof(fields)[0])
 
-/* Writes a list of member IDs as the member `name`, unless it is empty. */
-void message_ids_write(const char *name, const raft_node_id *ids, size_t count, struct json_writer *writer);
-/* Reads such a list; `array` has size 0 if it is absent. Returns false if it is malformed. `out_problem` may be NULL. */
-bool message_ids_read(const char *name, struct json_span array, raft_node_id out_ids[RAFT_MEMBERS_MAX], size_t *out_count,
-                      struct problem *out_problem);
-
 /* Writes the entries of an append_entries as an array. */
 void message_entries_write(const struct raft_entry *entries, size_t count, struct message_body *body);
 

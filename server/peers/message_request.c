@@ -1,5 +1,5 @@
 /* Requests in JSON: who speaks to whom, then the fields of the kind. */
-#include "server/peers/message_parts.h"
+#include "server/peers/message_table.h"
 
 #include "server/base/memory.h"
 #include "server/json/span.h"
@@ -8,10 +8,51 @@
 #include <assert.h>
 #include <stdlib.h>
 
-enum {
-    HEAD_FIELDS = 6,
-    FIELDS_MAX = HEAD_FIELDS + 23 /* Of AppendEntries. */
+/* -- Optional members -- */
+
+static void write_diverged_since(const void *message, const char *name, struct json_writer *writer) {
+    const struct message_request *request = message;
+    if (request->state == STATE_VOTES_DIFFERS) {
+        json_write_member_uint64(writer, name, request->diverged_since);
+    }
+}
+
+static void write_leader_hash(const void *message, const char *name, struct json_writer *writer) {
+    const struct message_request *request = message;
+    json_write_optional_uint64(writer, name, request->leader_hash.hash & RAFT_NUMBER_MAX);
+}
+
+static const struct message_row append_rows[] = {
+    {MESSAGE_ROW(message_request, "diverged", state)},
+    {MESSAGE_ROW(message_request, "diverged_since", diverged_since), .write = write_diverged_since},
+    {MESSAGE_ROW(message_request, "lineage", lineage)},
+    {MESSAGE_ROW(message_request, "last_lineage", last_lineage)},
+    {MESSAGE_ROW(message_request, "hash_index", leader_hash.index)},
+    {MESSAGE_ROW(message_request, "hash", leader_hash.hash), .write = write_leader_hash},
+    {MESSAGE_ROW(message_request, "replay_floor", replay_floor)},
+    {MESSAGE_ROW(message_request, "sealed", is_sealed)},
+    {MESSAGE_ROW(message_request, "majority_full", majority_full)},
+    {MESSAGE_ROW(message_request, "state_full", state_full)},
+    {MESSAGE_ROW(message_request, "survey", survey)},
+    {MESSAGE_ROW(message_request, "has_users", has_users)},
+    {MESSAGE_ROW(message_request, "utc_ms", utc_ms)},
+    {MESSAGE_ROW(message_request, "full_members", full_members),
+     .count_offset = offsetof(struct message_request, full_count)},
+    {MESSAGE_ROW(message_request, "disk_error", disk_error.number)},
+    {MESSAGE_ROW(message_request, "disk_error_member", disk_error.member)},
+    {MESSAGE_ROW(message_request, "awaiting", awaiting)},
 };
+
+static const struct message_row propose_rows[] = {
+    {MESSAGE_ROW(message_propose, "continues", continues)},
+    {MESSAGE_ROW(message_propose, "repeats", repeats)},
+    {MESSAGE_ROW(message_propose, "waited_ms", waited_ms)},
+    {MESSAGE_ROW(message_propose, "keys_from", attempt.keys_from)},
+    {MESSAGE_ROW(message_propose, "first_index", attempt.first_index)},
+};
+
+/* AppendEntries has the most fields: 6 that all requests have, 6 required ones of its own, and its table. */
+enum { FIELDS_MAX = 6 + 6 + MESSAGE_FIELD_COUNT(append_rows) };
 
 /* What all requests begin with, and the table that is being made for one object. */
 struct head {
@@ -196,17 +237,6 @@ static void write_timeout_now(const struct message_request *request, struct json
     json_write_member_uint64(writer, "leader_id", request->address.from);
 }
 
-void message_ids_write(const char *name, const raft_node_id *ids, size_t count, struct json_writer *writer) {
-    if (count == 0) {
-        return;
-    }
-    json_write_member_array_begin(writer, name);
-    for (size_t i = 0; i < count; i++) {
-        json_write_uint64(writer, ids[i]);
-    }
-    json_write_array_end(writer);
-}
-
 static void write_append_entries(const struct message_request *request, struct message_body *body) {
     struct json_writer *writer = &body->frame;
     const struct raft_append_entries *append = &request->raft.append_entries;
@@ -216,27 +246,7 @@ static void write_append_entries(const struct message_request *request, struct m
     json_write_member_uint64(writer, "leader_id", request->address.from);
     write_entry_id(writer, "prev_log_index", "prev_log_term", append->prev);
     json_write_member_uint64(writer, "leader_commit", append->leader_commit);
-    if (request->state != STATE_VOTES_UNKNOWN) {
-        json_write_member_bool(writer, "diverged", request->state == STATE_VOTES_DIFFERS);
-    }
-    if (request->state == STATE_VOTES_DIFFERS) {
-        json_write_member_uint64(writer, "diverged_since", request->diverged_since);
-    }
-    json_write_optional_uint64(writer, "lineage", request->lineage);
-    json_write_optional_uint64(writer, "last_lineage", request->last_lineage);
-    json_write_optional_uint64(writer, "hash_index", request->leader_hash.index);
-    json_write_optional_uint64(writer, "hash", request->leader_hash.hash & RAFT_NUMBER_MAX);
-    json_write_optional_uint64(writer, "replay_floor", request->replay_floor);
-    json_write_optional_bool(writer, "sealed", request->is_sealed);
-    json_write_optional_bool(writer, "majority_full", request->majority_full);
-    json_write_optional_bool(writer, "state_full", request->state_full);
-    json_write_optional_bool(writer, "survey", request->survey);
-    json_write_optional_bool(writer, "has_users", request->has_users);
-    json_write_optional_uint64(writer, "utc_ms", request->utc_ms);
-    message_ids_write("full_members", request->full_members, request->full_count, writer);
-    json_write_optional_uint64(writer, "disk_error", request->disk_error.number);
-    json_write_optional_uint64(writer, "disk_error_member", request->disk_error.member);
-    json_write_optional_text(writer, "awaiting", request->awaiting);
+    message_table_write(MESSAGE_TABLE(append_rows), request, writer);
     json_write_name(writer, "entries");
     message_entries_write(append->entries, append->entry_count, body);
 }
@@ -262,11 +272,7 @@ static void write_propose(const struct message_propose *propose, struct json_wri
     json_write_array_end(writer);
     write_origins(propose, writer);
     write_starts(propose, writer);
-    json_write_optional_bool(writer, "continues", propose->continues);
-    json_write_optional_bool(writer, "repeats", propose->repeats);
-    json_write_optional_uint64(writer, "waited_ms", propose->waited_ms);
-    json_write_optional_uint64(writer, "keys_from", propose->attempt.keys_from);
-    json_write_optional_uint64(writer, "first_index", propose->attempt.first_index);
+    message_table_write(MESSAGE_TABLE(propose_rows), propose, writer);
 }
 
 static void write_read_index(const struct message_request *request, struct json_writer *writer) {
@@ -414,19 +420,15 @@ static bool read_timeout_now(struct head *head, struct raft_message *raft, struc
     return read_fields(head, out_problem) && check_sender(head, leader, "leader_id", out_problem);
 }
 
-/* Reads the optional array "full_members". Returns false if it is not a list of member IDs. */
-bool message_ids_read(const char *name, struct json_span array, raft_node_id out_ids[RAFT_MEMBERS_MAX], size_t *out_count,
-                      struct problem *out_problem) {
-    struct json_cursor cursor = json_open_optional(array);
-    struct json_span element;
-    for (*out_count = 0; json_next_element(&cursor, &element);) {
-        uint64_t id;
-        if (*out_count == RAFT_MEMBERS_MAX || !json_number_uint64(element, RAFT_NUMBER_MAX, &id) || id == 0) {
-            return message_field_refuse(out_problem, top, name, "must be a list of member IDs");
-        }
-        out_ids[(*out_count)++] = id;
-    }
-    return true;
+/* Like read_fields, but also reads the members in `table` into `message`. */
+MESSAGE_INLINE bool read_with_table(struct head *head, struct message_table table, void *message,
+                                    struct problem *out_problem) {
+    struct json_span scratch;
+    struct message_field *fields = head->fields + head->field_count;
+    head->field_count += table.count;
+    assert(head->field_count <= FIELDS_MAX);
+    message_table_list_fields(table, message, &scratch, fields);
+    return read_fields(head, out_problem) && message_table_decode(table, fields, message, out_problem);
 }
 
 static bool read_append_entries(struct head *head, struct buffer *body, struct message_request *request,
@@ -444,42 +446,15 @@ static bool read_append_entries(struct head *head, struct buffer *body, struct m
     head->list.body = body;
     head->list_field = &head->fields[head->field_count];
     add_field(head, "entries", MESSAGE_FIELD_ARRAY, false, &array);
-    bool diverged = false;
-    size_t state = head->field_count;
-    add_field(head, "diverged", MESSAGE_FIELD_BOOL, true, &diverged);
-    add_field(head, "diverged_since", MESSAGE_FIELD_NUMBER, true, &request->diverged_since);
-    add_field(head, "majority_full", MESSAGE_FIELD_BOOL, true, &request->majority_full);
-    struct json_span full_members = {0};
-    add_field(head, "full_members", MESSAGE_FIELD_ARRAY, true, &full_members);
-    add_field(head, "disk_error", MESSAGE_FIELD_NUMBER, true, &request->disk_error.number);
-    add_field(head, "disk_error_member", MESSAGE_FIELD_NUMBER, true, &request->disk_error.member);
-    add_field(head, "lineage", MESSAGE_FIELD_NUMBER, true, &request->lineage);
-    add_field(head, "last_lineage", MESSAGE_FIELD_NUMBER, true, &request->last_lineage);
-    add_field(head, "hash_index", MESSAGE_FIELD_NUMBER, true, &request->leader_hash.index);
-    add_field(head, "hash", MESSAGE_FIELD_NUMBER, true, &request->leader_hash.hash);
-    add_field(head, "replay_floor", MESSAGE_FIELD_NUMBER, true, &request->replay_floor);
-    add_field(head, "sealed", MESSAGE_FIELD_BOOL, true, &request->is_sealed);
-    add_field(head, "state_full", MESSAGE_FIELD_BOOL, true, &request->state_full);
-    add_field(head, "survey", MESSAGE_FIELD_BOOL, true, &request->survey);
-    add_field(head, "has_users", MESSAGE_FIELD_BOOL, true, &request->has_users);
-    add_field(head, "utc_ms", MESSAGE_FIELD_NUMBER, true, &request->utc_ms);
-    struct json_span awaiting = {0};
-    add_field(head, "awaiting", MESSAGE_FIELD_STRING, true, &awaiting);
-    if (!read_fields(head, out_problem) || !check_sender(head, leader, "leader_id", out_problem) ||
+    if (!read_with_table(head, MESSAGE_TABLE(append_rows), request, out_problem) ||
+        !check_sender(head, leader, "leader_id", out_problem) ||
         !check_entry_id(append->prev, raft->term, "prev_log_term", out_problem) ||
-        !message_ids_read("full_members", full_members, request->full_members, &request->full_count, out_problem) ||
         !message_entries_check(&head->list, append->prev, raft->term, out_problem)) {
         message_entries_free(head->list.entries, head->list.count);
         return false;
     }
     append->entries = head->list.entries;
     append->entry_count = head->list.count;
-    if (awaiting.size > 0) {
-        (void)json_string_text(awaiting, request->awaiting, sizeof request->awaiting);
-    }
-    if (head->fields[state].found) {
-        request->state = diverged ? STATE_VOTES_DIFFERS : STATE_VOTES_AGREES;
-    }
     return true;
 }
 
@@ -511,9 +486,8 @@ static bool read_propose(struct head *head, struct message_propose *propose, str
     struct json_span array = {0};
     struct json_span origins = {0};
     struct json_span requests = {0};
-    propose->run = propose->waited_ms = 0;
-    propose->attempt = (struct message_attempt){0};
-    propose->continues = propose->repeats = false;
+    propose->run = 0;
+    message_table_reset(MESSAGE_TABLE(propose_rows), propose);
     add_field(head, "term", MESSAGE_FIELD_NUMBER, false, &propose->term);
     add_field(head, "run", MESSAGE_FIELD_NUMBER, true, &propose->run);
     add_field(head, "sequence", MESSAGE_FIELD_NUMBER, false, &propose->sequence);
@@ -521,12 +495,7 @@ static bool read_propose(struct head *head, struct message_propose *propose, str
     add_field(head, "commands", MESSAGE_FIELD_ARRAY, false, &array);
     add_field(head, "origins", MESSAGE_FIELD_ARRAY, true, &origins);
     add_field(head, "requests", MESSAGE_FIELD_ARRAY, true, &requests);
-    add_field(head, "continues", MESSAGE_FIELD_BOOL, true, &propose->continues);
-    add_field(head, "repeats", MESSAGE_FIELD_BOOL, true, &propose->repeats);
-    add_field(head, "waited_ms", MESSAGE_FIELD_NUMBER, true, &propose->waited_ms);
-    add_field(head, "keys_from", MESSAGE_FIELD_NUMBER, true, &propose->attempt.keys_from);
-    add_field(head, "first_index", MESSAGE_FIELD_NUMBER, true, &propose->attempt.first_index);
-    if (!read_fields(head, out_problem)) {
+    if (!read_with_table(head, MESSAGE_TABLE(propose_rows), propose, out_problem)) {
         return false;
     }
     propose->commands = read_commands(array, &propose->count);
@@ -622,15 +591,8 @@ bool message_request_read(enum message_kind kind, struct json_span text, struct 
     struct head head = {.text = text};
     struct message_request request;
     request.kind = kind;
-    request.state = STATE_VOTES_UNKNOWN;
-    request.diverged_since = request.lineage = request.leader_hash.index = request.leader_hash.hash = 0;
-    request.last_lineage = request.replay_floor = 0;
-    request.majority_full = request.is_sealed = false;
-    request.full_count = 0;
-    request.utc_ms = 0;
-    request.disk_error = (struct message_disk_error){0};
-    request.state_full = request.survey = request.has_users = request.is_anonymous = false;
-    request.awaiting[0] = '\0';
+    message_table_reset(MESSAGE_TABLE(append_rows), &request);
+    request.is_anonymous = false;
     request.traced_count = 0;
     add_head(&head, kind);
     bool good = false;
