@@ -6,6 +6,7 @@
 
 #include "server/base/duration.h"
 #include "server/base/memory.h"
+#include "server/base/url.h"
 #include "server/members/urls.h"
 #include "server/options/option_value.h"
 #include "server/options/options.h"
@@ -134,7 +135,28 @@ static void check_as_environment(const char *const *arguments, const struct opti
     options_clear(&options);
 }
 
+static bool has_any(struct url_part part, const char *bytes) {
+    return strcspn(part.data, bytes) < part.size;
+}
+
+static void check_url_parts(const char *text) {
+    const struct url url = url_split_string(text);
+    const char *separator = strstr(text, "://");
+    require(separator != NULL ? url.scheme.data == text && text + url.scheme.size == separator : url.scheme.data == NULL,
+            "a scheme that does not end at the first separator");
+    require(url.authority.data == (separator != NULL ? separator + 3 : text) &&
+                url.rest.data == url.authority.data + url.authority.size && url.rest.size == strlen(url.rest.data),
+            "parts that do not add up to the URL");
+    require(!has_any(url.authority, "/?#") && (url.rest.size == 0 || strchr("/?#", url.rest.data[0]) != NULL),
+            "an authority that ends in the wrong place");
+    require(url.host.size == 0 || url.host.size + (url.port.data != NULL ? 1 + url.port.size : 0) == url.authority.size,
+            "a host and a port that do not add up to the authority");
+    require(!is_url(text) || (url.host.size > 0 && !has_any(url.authority, "@% \\")),
+            "a member's URL without a plain host");
+}
+
 static void check_values(const char *text) {
+    check_url_parts(text);
     uint64_t number = 0;
     char again[32];
     if (option_value_number(text, UINT64_MAX, &number)) {
