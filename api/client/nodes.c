@@ -2,13 +2,10 @@
 
 #include "server/base/fail.h"
 #include "server/base/text.h"
+#include "server/base/url.h"
 
 #include <stdio.h>
 #include <string.h>
-
-static size_t scheme_size(const char *url) {
-    return strncmp(url, "http://", 7) == 0 ? 7 : strncmp(url, "https://", 8) == 0 ? 8 : 0;
-}
 
 bool nodes_url_read(const char *text, size_t size, char out_url[RAFTCLIENT_URL_MAX + 1]) {
     if (size > 0 && text[size - 1] == '/') {
@@ -19,8 +16,9 @@ bool nodes_url_read(const char *text, size_t size, char out_url[RAFTCLIENT_URL_M
     }
     char url[RAFTCLIENT_URL_MAX + 1] = "";
     memcpy(url, text, size);
-    size_t scheme = scheme_size(url);
-    if (scheme == 0 || size == scheme || url[scheme] == ':' || strpbrk(url + scheme, "/?#@\\\"<>{}|^`") != NULL) {
+    const struct url parts = url_split(url, size);
+    if (!url_is_web(parts) || parts.authority.size == 0 || parts.authority.data[0] == ':' ||
+        strpbrk(parts.authority.data, "/?#@\\\"<>{}|^`") != NULL) {
         return false;
     }
     memcpy(out_url, url, size + 1);
@@ -85,7 +83,7 @@ void nodes_list_begin(struct nodes *nodes) {
 
 static bool only_https_given(const struct nodes *nodes) {
     for (size_t i = 0; i < nodes->count; i++) {
-        if (nodes->list[i].given && scheme_size(nodes->list[i].url) != 8) {
+        if (nodes->list[i].given && !url_is_https(url_split_string(nodes->list[i].url))) {
             return false;
         }
     }
@@ -94,10 +92,11 @@ static bool only_https_given(const struct nodes *nodes) {
 
 void nodes_list_add(struct nodes *nodes, const char *url, uint64_t id) {
     struct nodes_entry *known = nodes_find_url(nodes, url);
-    if (known == NULL && !(scheme_size(url) != 8 && only_https_given(nodes)) && find_id(nodes, id) == NULL) {
+    const bool has_tls = url_is_https(url_split_string(url));
+    if (known == NULL && (has_tls || !only_https_given(nodes)) && find_id(nodes, id) == NULL) {
         known = add(nodes, url);
     } else if (known == NULL && (known = find_id(nodes, id)) != NULL && !known->given &&
-               scheme_size(url) >= scheme_size(known->url)) {
+               (has_tls || !url_is_https(url_split_string(known->url)))) {
         snprintf(known->url, sizeof known->url, "%s", url); /* It has moved. */
         known->failures = 0;
         known->avoid_until_ms = 0;

@@ -4,6 +4,7 @@
 #include "api/routes/cluster/members_status.h"
 
 #include "server/base/memory.h"
+#include "server/base/url.h"
 #include "server/machine/etcd/service_request.h"
 
 #include <inttypes.h>
@@ -321,21 +322,14 @@ static void change_member(struct gateway_call *call) {
     }
 }
 
-static bool has_port(struct json_span url) {
-    size_t end = url.size;
-    while (url.data[end - 1] >= '0' && url.data[end - 1] <= '9') {
-        end--;
-    }
-    return url.data[end - 1] == ':';
-}
-
 static void change_with_urls(struct gateway_call *call, const struct etcd_list *peer_urls) {
     struct member_call *state = call->state;
     char urls[MEMBERS_URLS_SIZE] = "";
     bool valid = true;
     for (size_t i = 0; i < peer_urls->count && valid; i++) {
         const struct json_span url = ((const struct json_span *)peer_urls->items)[i];
-        valid = members_url_valid(url.data, url.size) && has_port(url) && members_urls_add(urls, url);
+        valid = members_url_valid(url.data, url.size) && url_split(url.data, url.size).port.size > 0 &&
+                members_urls_add(urls, url);
     }
     if (valid && members_set_peer_urls(&state->subject, urls)) {
         change_member(call);

@@ -40,8 +40,8 @@ void client_urls_remember(struct client_urls *urls, raft_node_id id, const char 
 
 /* A scheme, and after it a host to begin with. */
 static bool is_web_url(const char *text, size_t size) {
-    size_t scheme = size > 7 && memcmp(text, "http://", 7) == 0 ? 7 : size > 8 && memcmp(text, "https://", 8) == 0 ? 8 : 0;
-    return scheme > 0 && text[scheme] != '/' && text[scheme] != '?' && text[scheme] != '#';
+    const struct url url = url_split(text, size);
+    return url_is_web(url) && url.authority.size > 0;
 }
 
 bool client_urls_read(struct json_span status, char out_client_url[MEMBERS_URL_SIZE]) {

@@ -1,8 +1,8 @@
 #include "api/http/guard.h"
 
 #include "server/base/text.h"
+#include "server/members/urls.h"
 
-#include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -16,47 +16,23 @@ static bool all_digits(const char *text, size_t size) {
     return true;
 }
 
-/* Takes a port off, and the dot at the end of a name that is whole (RFC 1034 §3.1); brackets stay. An empty name: this is
- * no host. */
-static struct json_span without_port(const char *host, size_t size) {
-    const char *bracket = size > 0 && host[0] == '[' ? memchr(host, ']', size) : NULL;
-    const char *from = bracket != NULL ? bracket : host;
-    const char *colon = memchr(from, ':', size - (size_t)(from - host));
-    size_t name_size = colon != NULL ? (size_t)(colon - host) : size;
-    bool glued = bracket != NULL && bracket + 1 != host + name_size;
-    if (glued || (colon != NULL && (size - name_size > 6 || !all_digits(colon + 1, size - name_size - 1)))) {
-        return (struct json_span){host, 0};
+/* Returns the host without the final dot of a fully qualified name (RFC 1034 §3.1); brackets stay. Returns an empty name if
+ * the host or the port is malformed. */
+static struct json_span read_host(struct url url) {
+    if (url.port.size > 5 || !all_digits(url.port.data, url.port.size)) {
+        return (struct json_span){url.host.data, 0};
     }
-    bool dotted = name_size > 1 && host[name_size - 1] == '.';
-    return (struct json_span){host, name_size - (dotted ? 1 : 0)};
-}
-
-static bool is_ip_literal(struct json_span name) {
-    char text[INET6_ADDRSTRLEN];
-    unsigned char address[16];
-    bool bracketed = name.size > 2 && name.data[0] == '[' && name.data[name.size - 1] == ']';
-    size_t size = bracketed ? name.size - 2 : name.size;
-    if (size >= sizeof text) {
-        return false;
-    }
-    memcpy(text, name.data + (bracketed ? 1 : 0), size);
-    text[size] = '\0';
-    return strlen(text) == size && inet_pton(bracketed ? AF_INET6 : AF_INET, text, address) == 1;
+    bool dotted = url.host.size > 1 && url.host.data[url.host.size - 1] == '.';
+    return (struct json_span){url.host.data, url.host.size - (dotted ? 1 : 0)};
 }
 
 static bool same(struct json_span left, struct json_span right) {
     return left.size == right.size && strncasecmp(left.data, right.data, left.size) == 0;
 }
 
-/* Of a URL, or of a bare host. */
-static struct json_span host_of(const char *url) {
-    const char *scheme = strstr(url, "://");
-    const char *begin = scheme != NULL ? scheme + 3 : url;
-    return without_port(begin, strcspn(begin, "/?#"));
-}
-
+/* `url` may also be a bare host. */
 static bool names(const char *url, struct json_span host) {
-    struct json_span found = host_of(url);
+    struct json_span found = read_host(url_split_string(url));
     return found.size > 0 && same(found, host);
 }
 
@@ -113,12 +89,12 @@ static bool is_named(const struct guard *guard, struct json_span name) {
 }
 
 bool guard_host_allowed(const struct guard *guard, const char *host, size_t size) {
-    const char *scheme_end = strstr(guard->advertise_url, "://");
-    if (scheme_end != NULL && text_equals(host, size, scheme_end + 3)) {
+    const struct url own = url_split_string(guard->advertise_url);
+    if (own.scheme.data != NULL && text_equals(host, size, own.authority.data)) {
         return true; /* Peers and most clients use the node's own URL, which needs no parsing. */
     }
-    struct json_span name = without_port(host, size);
-    return name.size > 0 && (is_ip_literal(name) || is_named(guard, name));
+    struct json_span name = read_host(url_split_authority(host, size));
+    return name.size > 0 && (host_is_address((struct url_part){name.data, name.size}) || is_named(guard, name));
 }
 
 bool guard_is_from_browser(const struct head *head, bool get_returns_data) {
@@ -128,7 +104,7 @@ bool guard_is_from_browser(const struct head *head, bool get_returns_data) {
 }
 
 bool guard_host_is_for_members(const struct guard *guard, const char *host, size_t size) {
-    struct json_span name = without_port(host, size);
+    struct json_span name = read_host(url_split_authority(host, size));
     return name.size > 0 && !guard->has_separate_ports && !names(guard->client_url, name) &&
            (names(guard->advertise_url, name) || member_names(guard->node, name, false));
 }
@@ -136,7 +112,7 @@ bool guard_host_is_for_members(const struct guard *guard, const char *host, size
 /* A source of a Content-Security-Policy, which has no form for an IPv6 address; " HOST:*". */
 static void add_source(const char *url, char *text, size_t size) {
     char source[MEMBERS_URLS_SIZE + 4];
-    struct json_span host = host_of(url);
+    struct json_span host = read_host(url_split_string(url));
     size_t used = strlen(text);
     int added = snprintf(source, sizeof source, " %.*s:*", (int)host.size, host.data);
     if (host.size > 0 && host.data[0] != '[' && strstr(text, source) == NULL && used + (size_t)added < size) {
@@ -162,13 +138,12 @@ void guard_write_sources(const struct guard *guard, char *text, size_t size) {
 }
 
 bool guard_knows_page(const struct guard *guard, const struct head *head) {
-    const struct head_value *origin = &head->origin;
-    const char *scheme = origin->count == 1 ? memmem(origin->text, origin->size, "://", 3) : NULL;
-    if (scheme == NULL) {
+    if (head->origin.count != 1) {
         return false;
     }
-    struct json_span host = without_port(scheme + 3, origin->size - (size_t)(scheme + 3 - origin->text));
-    return host.size > 0 && is_named(guard, host);
+    const struct url origin = url_split(head->origin.text, head->origin.size);
+    const struct json_span host = read_host(origin);
+    return origin.scheme.data != NULL && origin.rest.size == 0 && host.size > 0 && is_named(guard, host);
 }
 
 /* Our scheme and the Host field, where the scheme's own port may be written or left out. */

@@ -1,6 +1,7 @@
 #include "api/http/target.h"
 
 #include "server/base/text.h"
+#include "server/base/url.h"
 
 #include <string.h>
 
@@ -31,21 +32,15 @@ static bool well_formed(const char *raw, size_t size) {
 
 /* An absolute form goes to proxies, but servers must take it too (RFC 9112). */
 static const char *after_authority(const char *raw, const char *end, struct target *target) {
-    size_t scheme = 0;
-    size_t size = (size_t)(end - raw);
-    if (size >= 7 && strncasecmp(raw, "http://", 7) == 0) {
-        scheme = 7;
-    } else if (size >= 8 && strncasecmp(raw, "https://", 8) == 0) {
-        scheme = 8;
-    }
-    if (scheme == 0) {
+    const struct url url = url_split(raw, (size_t)(end - raw));
+    if ((url.scheme.size != 4 && url.scheme.size != 5) || strncasecmp(raw, "https", url.scheme.size) != 0) {
         return raw;
     }
-    const char *at = raw + scheme;
-    while (at < end && *at != '/' && *at != '?') {
+    const char *at = url.rest.data;
+    while (at < end && *at != '/' && *at != '?') { /* A target has no fragment: '#' makes its host invalid. */
         at++;
     }
-    target->authority = raw + scheme;
+    target->authority = url.authority.data;
     target->authority_size = (size_t)(at - target->authority);
     return at;
 }

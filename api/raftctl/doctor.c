@@ -10,8 +10,8 @@
 enum { ASK_MS = 10000, STATUS_MS = 1000 };
 
 static long parse_port(const char *url) {
-    const char *colon = strrchr(url, ':');
-    return colon != NULL ? strtol(colon + 1, NULL, 10) : 0;
+    const char *port = url_split_string(url).port.data;
+    return port != NULL ? strtol(port, NULL, 10) : 0;
 }
 
 /* Returns true if clients know the node at this loopback URL by another loopback port, as with a container's published

@@ -2,6 +2,7 @@
 
 #include "server/base/memory.h"
 #include "server/base/text.h"
+#include "server/base/url.h"
 
 #include <arpa/inet.h>
 #include <assert.h>
@@ -133,11 +134,8 @@ bool certificate_has_host(gnutls_x509_crt_t certificate, const char *host) {
 }
 
 void certificate_read_host(const char *url, char *out_host, size_t capacity) {
-    const char *scheme_end = strstr(url, "://");
-    const char *host = scheme_end != NULL ? scheme_end + strlen("://") : "";
-    bool is_ipv6 = host[0] == '[';
-    host += is_ipv6;
-    snprintf(out_host, capacity, "%.*s", (int)strcspn(host, is_ipv6 ? "]" : ":/"), host);
+    const struct url parts = url_split_string(url);
+    (void)url_copy_host(parts.scheme.data != NULL ? parts.host : (struct url_part){"", 0}, out_host, capacity);
 }
 
 /* -- The connection -- */

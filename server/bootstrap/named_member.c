@@ -384,13 +384,15 @@ static bool is_alias(const char *left, const char *right) {
     if (!members_url_valid(left, strlen(left)) || !members_url_valid(right, strlen(right))) {
         return false;
     }
-    const size_t scheme_size = strcspn(left, ":") + strlen("://");
-    if (strncmp(left, right, scheme_size) != 0 || strcmp(strrchr(left, ':'), strrchr(right, ':')) != 0) {
+    const struct url one = url_split_string(left);
+    const struct url other = url_split_string(right);
+    if (url_is_https(one) != url_is_https(other) || one.port.data == NULL ||
+        !text_equals(other.port.data, other.port.size, one.port.data)) {
         return false;
     }
     struct lookup_found *found = memory_alloc(2 * sizeof *found);
-    lookup_now(left + scheme_size, &found[0]);
-    lookup_now(right + scheme_size, &found[1]);
+    lookup_now(one.authority.data, &found[0]);
+    lookup_now(other.authority.data, &found[1]);
     bool has_common = false;
     for (size_t i = 0; i < found[0].count; i++) {
         for (size_t j = 0; j < found[1].count; j++) {
@@ -532,7 +534,7 @@ static bool is_on_loopback_only(const struct options *options) {
         }
     }
     struct options_address address;
-    return option_value_address(strstr(options->advertise_url, "://") + strlen("://"), &address) &&
+    return option_value_address(url_split_string(options->advertise_url).authority.data, &address) &&
            host_is_loopback(address.host);
 }
 

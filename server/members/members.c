@@ -2,8 +2,8 @@
 
 #include "server/base/fail.h"
 #include "server/base/text.h"
+#include "server/members/urls.h"
 
-#include <arpa/inet.h>
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -30,8 +30,8 @@ bool members_has_url(const struct members *members, const char *url) {
 }
 
 struct json_span members_derive_name(raft_node_id id, const char *url) {
-    const char *host = id >= GENERATED_ID_MIN && id < 10 * GENERATED_ID_MIN ? strstr(url, "://") : NULL;
-    host = host != NULL ? host + 3 : "";
+    const struct url parts = url_split_string(id >= GENERATED_ID_MIN && id < 10 * GENERATED_ID_MIN ? url : "");
+    const char *host = parts.scheme.data != NULL ? parts.host.data : "";
     const size_t size = strcspn(host, ".:[");
     return (struct json_span){host, strspn(host, "0123456789") < size && !text_equals(host, size, "localhost") ? size : 0};
 }
@@ -302,43 +302,25 @@ bool members_of_configuration(const struct raft_configuration *configuration, co
 
 /* -- URLs and member lists -- */
 
-/* Returns the end of a host name, an IPv4 address or a bracketed IPv6 address, or NULL if there is none. */
-static const char *skip_host(const char *at, const char *end) {
-    if (at < end && *at == '[') {
-        const char *closer = memchr(at, ']', (size_t)(end - at));
-        char address[INET6_ADDRSTRLEN];
-        if (closer == NULL || (size_t)(closer - at) > sizeof address) {
-            return NULL;
-        }
-        size_t size = (size_t)(closer - at - 1);
-        memcpy(address, at + 1, size);
-        address[size] = '\0';
-        struct in6_addr binary;
-        return strlen(address) == size && inet_pton(AF_INET6, address, &binary) == 1 ? closer + 1 : NULL;
-    }
-    const char *begin = at;
-    for (; at < end; at++) {
+static bool is_host_name(struct url_part host) {
+    for (const char *at = host.data; at < host.data + host.size; at++) {
         bool letter = (*at >= 'a' && *at <= 'z') || (*at >= 'A' && *at <= 'Z') || (*at >= '0' && *at <= '9') || *at == '_';
-        if (!letter && (at == begin || (*at != '-' && *at != '.'))) {
-            break;
+        if (!letter && (at == host.data || (*at != '-' && *at != '.'))) {
+            return false;
         }
     }
-    return at > begin ? at : NULL;
+    return host.size > 0;
 }
 
 bool members_url_valid(const char *url, size_t size) {
-    size_t scheme_size = size > 8 && memcmp(url, "https://", 8) == 0 ? 8 : 7;
-    if (size >= MEMBERS_URL_SIZE || size <= scheme_size || (scheme_size == 7 && memcmp(url, "http://", 7) != 0)) {
+    if (size == 0 || size >= MEMBERS_URL_SIZE) {
         return false;
     }
-    const char *end = url + size;
-    const char *at = skip_host(url + scheme_size, end);
-    if (at == NULL || at == end) {
-        return at == end;
-    }
-    uint64_t port;
-    return *at == ':' && end - at > 1 && at[1] != '0' &&
-           json_number_uint64((struct json_span){at + 1, (size_t)(end - at - 1)}, UINT16_MAX, &port);
+    const struct url parts = url_split(url, size);
+    const struct json_span port = {parts.port.data, parts.port.size};
+    uint64_t number;
+    return url_is_web(parts) && parts.rest.size == 0 && (is_host_name(parts.host) || host_is_address(parts.host)) &&
+           (port.data == NULL || (json_number_uint64(port, UINT16_MAX, &number) && port.data[0] != '0'));
 }
 
 bool members_url_read(const char *text, size_t size, char out_url[MEMBERS_URL_SIZE]) {

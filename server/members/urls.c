@@ -1,15 +1,17 @@
 #include "server/members/urls.h"
 
 #include <arpa/inet.h>
-#include <stdio.h>
 #include <string.h>
 
-static bool has_tls(const char *url) {
-    return strncmp(url, "https://", strlen("https://")) == 0;
+bool url_is_downgrade(const char *listed, const char *other) {
+    return url_is_https(url_split_string(listed)) && !url_is_https(url_split_string(other));
 }
 
-bool url_is_downgrade(const char *listed, const char *other) {
-    return has_tls(listed) && !has_tls(other);
+bool host_is_address(struct url_part host) {
+    char text[INET6_ADDRSTRLEN];
+    struct in6_addr address;
+    return host.size > 0 && url_copy_host(host, text, sizeof text) &&
+           inet_pton(host.data[0] == '[' ? AF_INET6 : AF_INET, text, &address) == 1;
 }
 
 bool host_is_loopback(const char *host) {
@@ -25,7 +27,7 @@ bool host_is_loopback(const char *host) {
 }
 
 bool url_is_loopback(const char *url) {
-    char host[64];
-    return (sscanf(url, "%*[a-z]://[%63[^]]", host) == 1 || sscanf(url, "%*[a-z]://%63[^:]", host) == 1) &&
-           host_is_loopback(host);
+    const struct url parts = url_split_string(url);
+    char host[INET6_ADDRSTRLEN];
+    return url_is_web(parts) && url_copy_host(parts.host, host, sizeof host) && host_is_loopback(host);
 }

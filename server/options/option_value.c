@@ -2,6 +2,7 @@
 
 #include "server/base/memory.h"
 #include "server/json/json.h"
+#include "server/members/urls.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -28,31 +29,24 @@ enum command_line_form option_value_machine_form(const char *text) {
     return strpbrk(text, "/:") != NULL ? COMMAND_LINE_PATH : COMMAND_LINE_KEYWORD;
 }
 
-bool option_value_address(const char *text, struct options_address *out_address) {
-    const char *colon = strrchr(text, ':');
+bool option_value_host_port(const char *text, uint16_t port_min, struct options_address *out_address) {
+    const struct url url = url_split_authority(text, strlen(text));
     uint64_t port;
-    if (colon == NULL || !option_value_number(colon + 1, UINT16_MAX, &port) || port == 0) {
+    if (url.host.size == 0 || url.port.data == NULL || !option_value_number(url.port.data, UINT16_MAX, &port) ||
+        port < port_min) {
         return false;
     }
-    const char *host = text;
-    size_t size = (size_t)(colon - text);
-    bool bracketed = size >= 2 && host[0] == '[' && host[size - 1] == ']';
-    if (bracketed) {
-        host++;
-        size -= 2;
-    }
-    if (size == 0 || size >= OPTIONS_HOST_SIZE || memchr(host, ' ', size) != NULL) {
-        return false;
-    }
+    const bool is_name = strcspn(text, " []*/") >= url.host.size;
     struct options_address address = {.port = (uint16_t)port};
-    memcpy(address.host, host, size);
-    struct in6_addr binary;
-    bool is_ipv6 = inet_pton(AF_INET6, address.host, &binary) == 1;
-    if (bracketed != is_ipv6 || (!is_ipv6 && strpbrk(address.host, ":[]*/") != NULL)) {
+    if (!(is_name || host_is_address(url.host)) || !url_copy_host(url.host, address.host, sizeof address.host)) {
         return false;
     }
     *out_address = address;
     return true;
+}
+
+bool option_value_address(const char *text, struct options_address *out_address) {
+    return option_value_host_port(text, 1, out_address);
 }
 
 bool option_value_wildcard(const char *host) {

@@ -17,6 +17,8 @@ enum command_line_form option_value_machine_form(const char *text);
 
 /* `host:port` or `[address]:port`. */
 bool option_value_address(const char *text, struct options_address *out_address);
+/* Like option_value_address, but accepts ports from `port_min` on, which may be 0. */
+bool option_value_host_port(const char *text, uint16_t port_min, struct options_address *out_address);
 
 /* True for 0.0.0.0 and ::, every address of the machine and none that others could call. */
 bool option_value_wildcard(const char *host);

@@ -1,9 +1,9 @@
 #include "server/peers/append_connections.h"
 
-#include "server/access/certificate_identity.h"
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
 #include "server/base/now.h"
+#include "server/base/url.h"
 #include "server/peers/response_head.h"
 
 #include <assert.h>
@@ -25,8 +25,10 @@ enum {
 struct append_connection {
     struct append_connection *next;
     char origin[MEMBERS_URL_SIZE]; /* scheme://host:port */
-    uint64_t to;                   /* The node for which the server's certificate was checked. */
-    struct peer_socket socket;     /* Owned. */
+    size_t origin_size;
+    struct url url;            /* The parts of `origin`. */
+    uint64_t to;               /* The node for which the server's certificate was checked. */
+    struct peer_socket socket; /* Owned. */
     uint64_t expires_ms;
     bool blocks; /* It is closed, and no more connections to its node are wanted until `due_ms`. */
     bool busy;
@@ -46,19 +48,9 @@ static uint64_t clock_ms(void) {
     return now_us(CLOCK_MONOTONIC) / 1000;
 }
 
-static const char *skip_scheme(const char *url) {
-    return strchr(url, ':') + strlen("://");
-}
-
-/* Returns the length of the part of scheme://host:port/path?query that precedes the path. */
-static size_t origin_size(const char *url) {
-    const char *host = skip_scheme(url);
-    return (size_t)(host - url) + strcspn(host, "/");
-}
-
-/* `size` is that of the origin in `url`. */
-static bool leads_to(const struct append_connection *connection, uint64_t to, const char *url, size_t size) {
-    return connection->to == to && strncmp(connection->origin, url, size) == 0 && connection->origin[size] == '\0';
+static bool leads_to(const struct append_connection *connection, uint64_t to, const char *url) {
+    const size_t size = connection->origin_size;
+    return connection->to == to && strncmp(connection->origin, url, size) == 0 && (url[size] == '/' || url[size] == '\0');
 }
 
 static bool is_available(const struct append_connection *connection, uint64_t now_ms) {
@@ -117,11 +109,10 @@ static void drop_unused(struct append_connections *connections, uint64_t now_ms)
 }
 
 bool append_connections_wanted(const struct append_connections *connections, const char *url, uint64_t to) {
-    size_t size = origin_size(url);
     size_t count = 0;
     for (const struct append_connection *connection = connections->first; connection != NULL;
          connection = connection->next) {
-        if (leads_to(connection, to, url, size)) {
+        if (leads_to(connection, to, url)) {
             count += connection->blocks ? CONNECTIONS_PER_NODE : 1;
         }
     }
@@ -130,10 +121,12 @@ bool append_connections_wanted(const struct append_connections *connections, con
 
 void append_connections_add(struct append_connections *connections, const char *url, uint64_t to, struct peer_socket socket,
                             uint64_t expires_ms) {
-    size_t size = origin_size(url);
+    size_t size = (size_t)(url_split_string(url).rest.data - url);
     assert(size < MEMBERS_URL_SIZE);
     struct append_connection *connection = memory_zalloc(sizeof *connection);
     memcpy(connection->origin, url, size);
+    connection->origin_size = size;
+    connection->url = url_split(connection->origin, size);
     connection->to = to;
     connection->socket = socket;
     connection->expires_ms = expires_ms;
@@ -150,8 +143,7 @@ void append_connections_add(struct append_connections *connections, const char *
 void append_connections_close_host(struct append_connections *connections, const char *host) {
     for (struct append_connection *connection = connections->first; connection != NULL; connection = connection->next) {
         char own_host[MEMBERS_URL_SIZE];
-        certificate_read_host(connection->origin, own_host, sizeof own_host);
-        if (strcmp(own_host, host) != 0) {
+        if (!url_copy_host(connection->url.host, own_host, sizeof own_host) || strcmp(own_host, host) != 0) {
             continue;
         }
         if (connection->busy) {
@@ -186,10 +178,9 @@ static bool send_rest(struct append_connection *connection) {
 }
 
 bool append_connections_send(struct append_connections *connections, const struct peers_post *post, const char *token) {
-    size_t size = origin_size(post->url);
     uint64_t now_ms = clock_ms();
     struct append_connection *connection = connections->first;
-    while (connection != NULL && !(is_available(connection, now_ms) && leads_to(connection, post->to, post->url, size))) {
+    while (connection != NULL && !(is_available(connection, now_ms) && leads_to(connection, post->to, post->url))) {
         connection = connection->next;
     }
     if (connection == NULL) {
@@ -198,7 +189,7 @@ bool append_connections_send(struct append_connections *connections, const struc
     int head_size =
         snprintf(connection->head, sizeof connection->head,
                  "POST %s HTTP/1.1\r\nHost: %s\r\nContent-Type: application/json\r\nContent-Length: %zu\r\n%s%s%s\r\n",
-                 post->url + size, skip_scheme(connection->origin), message_body_size(&post->body),
+                 post->url + connection->origin_size, connection->url.authority.data, message_body_size(&post->body),
                  token != NULL ? "Authorization: Bearer " : "", token != NULL ? token : "", token != NULL ? "\r\n" : "");
     if (head_size < 0 || (size_t)head_size >= sizeof connection->head) {
         return false;

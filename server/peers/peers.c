@@ -5,6 +5,7 @@
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
 #include "server/base/now.h"
+#include "server/base/url.h"
 #include "server/peers/append_connections.h"
 #include "server/peers/peers_exchange.h"
 
@@ -264,9 +265,10 @@ static void send_message(void *context, const char *url, const struct message_re
 static struct peers_exchange *start_port_check(struct peers *peers, const char *url, uint32_t timeout_ms) {
     /* A TLS handshake would cost both event loops milliseconds. So the URL becomes http, with the same port. */
     struct peers_exchange *exchange = peers_exchange_create(&(struct peers_options){.connect_timeout_ms = timeout_ms});
-    const bool needs_port = strncmp(url, "https:", 6) == 0 && strpbrk(strrchr(url, ':'), "/]") != NULL;
+    const struct url parts = url_split_string(url);
+    const bool needs_port = url_is_https(parts) && parts.port.data == NULL;
     char plain_url[PEERS_URL_SIZE];
-    snprintf(plain_url, sizeof plain_url, "http%s%s", strchr(url, ':'), needs_port ? ":443" : "");
+    snprintf(plain_url, sizeof plain_url, "http://%s%s", parts.authority.data, needs_port ? ":443" : "");
     peers_exchange_connect(exchange, plain_url, timeout_ms);
     start(peers, exchange);
     return exchange;

@@ -5,6 +5,7 @@
 #include "server/base/fatal_message.h"
 #include "server/base/expired.h"
 #include "server/base/memory.h"
+#include "server/base/url.h"
 #include "server/common/heap.h"
 #include "server/peers/server_check.h"
 
@@ -221,14 +222,10 @@ void peers_exchange_connect(struct peers_exchange *exchange, const char *url, ui
     check(curl_easy_setopt(exchange->handle, CURLOPT_CONNECT_ONLY, 1L));
 }
 
-/* Returns the port of a URL whose host is a name. */
+/* Returns the port of a URL, or the default port of its scheme. */
 static unsigned long read_port(const char *url) {
-    const char *host = strchr(url, ':') + strlen("://");
-    const char *end = host + strcspn(host, ":/");
-    if (*end == ':') {
-        return strtoul(end + 1, NULL, 10);
-    }
-    return strncmp(url, "https:", 6) == 0 ? 443 : 80;
+    const struct url parts = url_split_string(url);
+    return parts.port.data != NULL ? strtoul(parts.port.data, NULL, 10) : url_is_https(parts) ? 443 : 80;
 }
 
 /* libcurl reuses a connection for the same host, wherever it leads: after two members have swapped addresses, to the wrong

@@ -131,10 +131,7 @@ bool local_node_read(const char *name, const char *url, const char *const *envir
         out_local->tls_ca = out_local->tls_cert;
     }
     if (url != NULL) {
-        size_t size = strlen(url);
-        bool slash = size > 0 && url[size - 1] == '/';
-        snprintf(out_local->base, sizeof out_local->base, "%.*s", (int)(size - slash), url);
-        if (size - slash >= sizeof out_local->base || !members_url_valid(out_local->base, strlen(out_local->base))) {
+        if (!members_url_read(url, strlen(url), out_local->base)) {
             return fail(out_message, "%s: '%.200s' is not a URL like http://127.0.0.1:8001", name, url);
         }
     } else if (data_dir != NULL && read_recorded_urls(data_dir, out_local)) {

@@ -228,11 +228,6 @@ static void look_at_changes(const struct checkup *checkup, struct checkup_findin
     checkup_remark(found, "on all nodes: look for a bad network, an overloaded machine or a slow disk");
 }
 
-static bool parse_url(const char *url, struct options_address *address) {
-    const char *host = strstr(url, "://");
-    return host != NULL && option_value_address(host + 3, address);
-}
-
 static const char *machine_option(const struct checkup *checkup) {
     const struct checkup_node *self = checkup_find(checkup, checkup->self);
     /* A service may have the name of a built-in state machine. */
@@ -251,7 +246,8 @@ static struct service_command format_start_command(const struct checkup *checkup
         if (node->id < members_id_of(0) && node->id >= id) { /* Skips generated IDs. */
             id = node->id + 1;
         }
-        if (parse_url(node->url, &address) && address.port >= port && address.port < UINT16_MAX) {
+        if (option_value_address(url_split_string(node->url).authority.data, &address) && address.port >= port &&
+            address.port < UINT16_MAX) {
             port = address.port + 1U;
         }
     }
@@ -264,7 +260,7 @@ static struct service_command format_start_command(const struct checkup *checkup
     return checkup_format_command(SERVICE_RUNNABLE,
                                   "raftd --id %" PRIu64 " --listen 0.0.0.0:%d --advertise \"%.*s://$(hostname):%d\" "
                                   "--data-dir /var/lib/raftd --join %s%s",
-                                  id, DEFAULT_PORT, (int)strcspn(url, ":"), url, DEFAULT_PORT, url,
+                                  id, DEFAULT_PORT, (int)url_split_string(url).scheme.size, url, DEFAULT_PORT, url,
                                   machine_option(checkup));
 }
 

@@ -324,7 +324,7 @@ static void report_links(const struct checkup *checkup, size_t place, const stru
         checkup_advise(
             found, checkup_format_command(SERVICE_TEMPLATE,
                                           "raftd --listen 0.0.0.0:PORT --advertise %.*s://NAME-THAT-OTHERS-REACH:PORT ...",
-                                          (int)strcspn(node->url, ":"), node->url));
+                                          (int)url_split_string(node->url).scheme.size, node->url));
         checkup_remark(found, "start node %s again with these", node->label.text);
         advise_member_update(checkup, found);
     }

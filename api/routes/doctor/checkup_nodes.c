@@ -4,6 +4,7 @@
 #include "storage/inodes.h"
 #include "storage/space.h"
 
+#include "server/base/url.h"
 #include "server/options/option_value.h"
 
 #include <inttypes.h>
@@ -482,9 +483,9 @@ static void look_at_progress(const struct checkup *checkup, const struct checkup
                 node->promote ? ", so it is not promoted to voter" : "");
     checkup_say(found->evidence, "it has the log up to %" PRIu64 " of %" PRIu64 ", and made no progress in %d ms",
                 after->match_index, last, CHECKUP_APART_MS);
-    const char *leader = strstr(checkup_join_url(checkup, node->id), "://");
+    const struct url leader = url_split_string(checkup_join_url(checkup, node->id));
     struct options_address address;
-    const bool has_host = leader != NULL && option_value_address(leader + 3, &address);
+    const bool has_host = option_value_address(leader.authority.data, &address);
     checkup_advise_there(checkup, found, SERVICE_LOG);
     if (has_host && !checkup_has_remote_commands(checkup)) {
         checkup_add_step(found, STEP_CONDITIONAL,

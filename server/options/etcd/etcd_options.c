@@ -32,23 +32,12 @@ enum { URL_SIZE = LISTENER_HOST_SIZE + 24 };
 
 /* Parses SCHEME://HOST:PORT. The port may be 0. */
 static bool parse_url(const char *url, struct listener *out_listener) {
-    const bool tls = strncmp(url, "https://", 8) == 0;
-    if (!tls && strncmp(url, "http://", 7) != 0) {
-        return false;
-    }
-    const char *host = url + (tls ? 8 : 7);
-    const char *colon = strrchr(host, ':');
-    uint64_t port;
-    if (colon == NULL || colon - host >= LISTENER_HOST_SIZE || !option_value_number(colon + 1, UINT16_MAX, &port)) {
-        return false;
-    }
-    char text[URL_SIZE];
+    const struct url parts = url_split_string(url);
     struct options_address address;
-    snprintf(text, sizeof text, "%.*s:1", (int)(colon - host), host); /* option_value_address rejects port 0. */
-    if (!option_value_address(text, &address)) {
+    if (!url_is_web(parts) || !option_value_host_port(parts.authority.data, 0, &address)) {
         return false;
     }
-    *out_listener = (struct listener){.port = (uint16_t)port, .tls = tls};
+    *out_listener = (struct listener){.port = address.port, .tls = url_is_https(parts)};
     snprintf(out_listener->host, sizeof out_listener->host, "%s", address.host);
     return true;
 }
