@@ -114,7 +114,7 @@ const char *node_secure_url(const struct node *node, raft_node_id id, const char
     if (is_current || !contacts_is_downgrade(node, node->options.url, url)) {
         return url;
     }
-    snprintf(buffer, MEMBERS_URL_SIZE, "https%s", url + strcspn(url, ":"));
+    snprintf(buffer, MEMBERS_URL_SIZE, "https://%s", url_split_string(url).authority.data);
     return buffer;
 }
 
