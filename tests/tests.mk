@@ -273,6 +273,11 @@ check-mutants:
 mutants: | $(SETUP)-test ## check that the simulator finds planted bugs: NAMES= MUTANT_SEEDS=2000
 	@tests/simulation/mutants/run $(NAMES)
 
+.PHONY: mutate
+mutate: | $(SETUP)-mutate ## remove conditions of changed C code, and list those that make test does not miss: SINCE=REV COUNT=24 SEED=
+	@$(UNLESS_DRY) . tests/support/debian-python.sh && \
+	    python3 -B tests/mutate/run '$(or $(SINCE),HEAD)' $(if $(COUNT),--count $(COUNT)) $(if $(SEED),--seed $(SEED))
+
 test-long: ## run the tests that take minutes each: long runs of real nodes, power failures, growth, fuzzing, coverage
 	@$(UNLESS_DRY) MAKE='$(MAKE)' tests/summarize tests/run-long
 
