@@ -1,7 +1,7 @@
 /* Stands before each source that has mutants (conditions.py), so that one build serves for all of them.
  *
- * MUTANT is the number of the condition to remove. MUTANT_REACHED names a file with one byte for each condition, which is set
- * when the condition makes a difference. */
+ * MUTANT is the number of the condition to remove. MUTANT_REACHED names a file with one byte for each condition, which is
+ * set when the condition makes a difference. */
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/mman.h>
