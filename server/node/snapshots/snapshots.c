@@ -5,6 +5,7 @@
 #include "server/node/disk_space.h"
 #include "server/node/handover.h"
 #include "server/node/node_state.h"
+#include "server/node/snapshots/snapshot_receipt.h"
 #include "server/node/snapshots/snapshot_sends.h"
 #include "storage/failure.h"
 #include "storage/start_progress.h"
@@ -456,13 +457,13 @@ bool snapshots_may_name(const struct node *node, const struct storage_snapshot *
            (snapshots->naming_write == 0 || snapshot->id.index >= snapshots->naming.id.index);
 }
 
-/* One that is being named counts soon: it is replaced with the state. The leader's, with which the log begins since this
- * turn, is no part of this node's state, and the write that replaces the log must name it. */
+/* One that is being named counts soon: it is replaced with the state. A snapshot from the leader is no part of this node's
+ * state, and its installation ends only with the write that names it. */
 void snapshots_distrust(struct node *node) {
     struct snapshots *snapshots = node->snapshots;
     snapshots_shut_down(node);
     retention_drop_backup(node);
-    if (snapshots->fresh.length != 0 && raft_base(node->core).index < snapshots->fresh.id.index) {
+    if (snapshots->fresh.length != 0 && !node->snapshot_receipt->is_in_effect) {
         snapshots->fresh.length = 0;
         cleanup_schedule_files(node);
     }

@@ -390,6 +390,44 @@ START_TEST(the_same_snapshot_is_put_into_effect_again_when_it_is_needed_again) {
 }
 END_TEST
 
+/* Delivers a heartbeat with the leader's verdict, and runs no turn. */
+static void receive_verdict(struct cluster *cluster, size_t leader, size_t to, enum state_votes_verdict verdict) {
+    const struct node *node = cluster_node(cluster, to);
+    struct message_request request = network_request(cluster, leader, to, MESSAGE_APPEND_ENTRIES);
+    request.round = node->state_differs->round + 1;
+    request.raft.term = raft_current_term(node->core);
+    request.state = verdict;
+    request.diverged_since = verdict == STATE_VOTES_DIFFERS ? STATE_HASH_INTERVAL : 0;
+    network_ask(cluster, to, &request);
+}
+
+START_TEST(repair_completes_if_a_divergence_begins_before_its_snapshot_is_named) {
+    struct cluster *cluster;
+    const size_t leader = diverging_begin(&cluster, 3, 15);
+    const size_t wrong = cluster_other(cluster, leader);
+    struct member *member = &cluster->members[wrong];
+    const struct snapshot_receipt *receipt = member->node->snapshot_receipt;
+    member->hold_long = true;
+    diverging_show(cluster, wrong, leader);
+    for (unsigned ms = 0; !receipt->begun; ms++) {
+        ck_assert_uint_lt(ms, 60000);
+        cluster_run(cluster, 1);
+    }
+    member->hold_long = false;
+    while (!receipt->is_in_effect) {
+        disk_step_run(member, disk_next_run(member));
+    }
+    receive_verdict(cluster, leader, wrong, STATE_VOTES_AGREES);
+    ck_assert(diverging_all_well(cluster));
+    receive_verdict(cluster, leader, wrong, STATE_VOTES_DIFFERS);
+    ck_assert(diverging_one(cluster));
+    await_well(cluster);
+    ck_assert(snapshots_are_settled(member->node));
+    ck_assert_uint_gt(cluster_status(cluster, wrong).snapshot.length, 0);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 /* -- Where nobody can tell -- */
 
 START_TEST(of_two_that_differ_nobody_knows_which_is_right_and_an_alarm_is_all) {
@@ -477,6 +515,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_machine_that_errs_again_is_sent_snapshots_with_longer_and_longer_pauses);
     tcase_add_test(tcase, an_answer_that_was_overtaken_reports_nothing);
     tcase_add_test(tcase, the_same_snapshot_is_put_into_effect_again_when_it_is_needed_again);
+    tcase_add_test(tcase, repair_completes_if_a_divergence_begins_before_its_snapshot_is_named);
     tcase_add_test(tcase, of_two_that_differ_nobody_knows_which_is_right_and_an_alarm_is_all);
     tcase_add_test(tcase, a_sole_node_is_always_right);
     tcase_add_loop_test(tcase, under_load_with_deaths_whoever_differs_is_found_and_mended, 0, 6);
