@@ -429,8 +429,11 @@ START_TEST(large_commands_wait_at_a_follower_while_the_leader_is_slow) {
     struct node *follower = cluster_node(now.cluster, now.follower);
     follower->options.limits.queued_bytes_max = 8 * (uint64_t)PROPOSALS_BYTES_MIN;
     now.cluster->fate = responses_take_5_s;
-    cluster_propose_with(now.cluster, now.follower, PUT("a", "1"), 60000, true);
-    follower->proposals->bytes_ahead += PROPOSALS_BYTES_MIN;
+    static char command[PROPOSALS_PIECE_BYTES_MIN + 64];
+    snprintf(command, sizeof command, PUT("a", "\"%*s\""), PROPOSALS_PIECE_BYTES_MIN, "");
+    while (follower->proposals->bytes_ahead < PROPOSALS_BYTES_MIN) {
+        cluster_propose_with(now.cluster, now.follower, command, 60000, true);
+    }
     cluster_run(now.cluster, PROPOSALS_SLOW_MS / 2);
     ck_assert(node_has_room(follower, 1));
     cluster_run(now.cluster, PROPOSALS_SLOW_MS);
@@ -458,11 +461,15 @@ END_TEST
 START_TEST(a_leader_that_is_full_refuses_forwards) {
     struct setting now = begin(13);
     struct node *leader = cluster_node(now.cluster, now.leader);
-    leader->proposals->commands_ahead = leader->options.limits.queued_commands_max;
+    leader->proposals->commands_window = leader->options.limits.queued_commands_max = 2;
+    for (size_t i = 0; i < now.cluster->count; i++) {
+        now.cluster->members[i].hold_writes = true;
+    }
+    cluster_propose(now.cluster, now.leader, PUT("b", "1"));
     struct client *client = cluster_propose(now.cluster, now.follower, PUT("a", "1") "\n" PUT("a", "2"));
     cluster_settle(now.cluster);
     assert_problem(client, PROBLEM_OVERLOADED, false);
-    ck_assert_uint_eq(commands_in_log(now.cluster, now.leader), 0);
+    ck_assert_uint_eq(commands_in_log(now.cluster, now.leader), 1);
     cluster_destroy(now.cluster);
 }
 END_TEST

@@ -145,6 +145,17 @@ START_TEST(follower_forwards_one_chunk_at_a_time) {
 }
 END_TEST
 
+/* Fills the leader's queue just before each forward arrives. */
+static struct cluster_fate fill_queue(void *context, size_t from, size_t to, enum message_kind kind, bool is_answer) {
+    struct cluster *cluster = context;
+    (void)from;
+    if (kind == MESSAGE_PROPOSE && !is_answer) {
+        cluster_node(cluster, to)->proposals->commands_window = 1;
+        cluster_propose(cluster, to, PUT("a", "1"));
+    }
+    return (struct cluster_fate){0};
+}
+
 START_TEST(full_queue_rejects_a_forwarded_request_only_as_a_whole) {
     struct cluster *cluster = cluster_create(3, 6);
     size_t leader = cluster_form(cluster);
@@ -156,7 +167,8 @@ START_TEST(full_queue_rejects_a_forwarded_request_only_as_a_whole) {
     while (proposals->commands_waiting == 0) {
         cluster_run(cluster, 1);
     }
-    proposals->commands_ahead += proposals->commands_window;
+    cluster->fate = fill_queue;
+    cluster->fate_context = cluster;
     assert_all_done(client_await(admitted));
     struct client *rejected = client_await(propose_large(cluster, follower, 60000));
     for (size_t i = 0; i < LINES; i++) {

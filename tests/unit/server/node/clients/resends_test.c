@@ -206,12 +206,12 @@ START_TEST(leader_returns_a_record_while_other_requests_of_the_sender_are_pendin
     cluster_run(cluster, HEARTBEAT_MS);
     struct client *retry = lose_first_response();
     hold_commits(true);
-    struct forwards *forwards = cluster_node(cluster, follower)->forwards;
-    struct forward *in_doubt = forwards->in_doubt;
-    forwards->in_doubt = NULL; /* The other request goes first. */
+    struct forward *in_doubt = cluster_node(cluster, follower)->forwards->in_doubt;
+    in_doubt->is_repeated = true; /* The other request goes first. */
     const struct client *other = cluster_propose(cluster, follower, PUT("a", "1"));
     cluster_run(cluster, HEARTBEAT_MS);
-    forwards->in_doubt = in_doubt;
+    ck_assert_uint_eq(retry->answers, 0);
+    in_doubt->is_repeated = false;
     assert_result(client_await(retry), "{\"value\":1}");
     ck_assert(retry->lines[0].duplicate);
     ck_assert_uint_eq(other->answers, 0);
