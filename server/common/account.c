@@ -1,5 +1,6 @@
 #include "server/common/account.h"
 
+#include "server/base/invariant.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
@@ -235,4 +236,15 @@ void charge_close(struct charge *charge) {
 
 enum limit charge_limit(enum charge_kind kind) {
     return kind == CHARGE_REQUEST ? LIMIT_REQUEST_MEMORY : kind == CHARGE_WATCH ? LIMIT_WATCHES : LIMIT_RESPONSE_MEMORY;
+}
+
+void account_check_invariants(const struct account *account) {
+    size_t held = 0;
+    for (const struct account_client *client = account->clients; client != NULL; client = client->next) {
+        INVARIANT("only an open charge holds a client's memory", client->references > 1 || client->held == 0);
+        held += client->held;
+    }
+    /* The charges of dropped clients count, too, but are in no list. */
+    INVARIANT("the account covers the memory of its clients",
+              held + account->excess <= account->used && account->requests + account->responses <= account->used);
 }

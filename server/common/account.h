@@ -81,6 +81,8 @@ size_t account_size(const struct account_client *client);
 size_t account_held(const struct account_client *client);
 /* Drops clients while the account is overdrawn. Call it in every turn, outside the callbacks of any client. */
 void account_settle(struct account *account);
+/* Aborts if the sums are inconsistent. It visits all clients, so only tests call it. */
+void account_check_invariants(const struct account *account);
 
 /* Returns an empty charge, which the caller must close. `client` may be NULL. */
 struct charge charge_open(struct account_client *client, enum charge_kind kind);

@@ -1,5 +1,6 @@
 #include "server/node/entry_cache.h"
 
+#include "server/base/invariant.h"
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
 
@@ -98,4 +99,16 @@ const struct raft_entry *entry_cache_range(const struct entry_cache *cache, raft
         return NULL; /* Nothing may be here at all, and then there is no array to point into. */
     }
     return cache->entries + cache->begin + (first - entry_cache_first(cache));
+}
+
+void entry_cache_check_invariants(const struct entry_cache *cache) {
+    enum { CHECKED_ENTRIES_MAX = 256 }; /* A longer walk in each turn would dominate the time of a test. */
+    if (cache->end - cache->begin > CHECKED_ENTRIES_MAX) {
+        return;
+    }
+    uint64_t bytes = 0;
+    for (size_t i = cache->begin; i < cache->end; i++) {
+        bytes += cost(&cache->entries[i]);
+    }
+    INVARIANT("the size of the cache equals the sum over its entries", cache->bytes == bytes);
 }

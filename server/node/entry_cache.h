@@ -41,4 +41,6 @@ bool entry_cache_has(const struct entry_cache *cache, raft_index first, size_t c
  * changes. */
 const struct raft_entry *entry_cache_range(const struct entry_cache *cache, raft_index first, size_t count);
 
+void entry_cache_check_invariants(const struct entry_cache *cache);
+
 #endif

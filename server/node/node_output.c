@@ -18,6 +18,10 @@ uint64_t node_write(struct node *node, const struct storage_write *write) {
     return number;
 }
 
+bool node_is_writing(const struct node *node, uint64_t number) {
+    return number > node->writes_done && number <= node->writes_begun;
+}
+
 void node_address(const struct node *node, const struct members_member *to, struct message_address *out_address) {
     *out_address = (struct message_address){.from = node->options.id, .to = to->id};
     /* A node that is in no cluster yet uses the ID of the cluster that it wants to join. */

@@ -137,6 +137,8 @@ enum diagnostics_level node_log_level(const struct node *node, enum diagnostics_
 void node_check_logged_leader(struct node *node);
 /* Passes a write to the disk. Returns the write's number. */
 uint64_t node_write(struct node *node, const struct storage_write *write);
+/* Returns true if the write with this number has begun, and is not done. */
+bool node_is_writing(const struct node *node, uint64_t number);
 /* Starts the consensus core once the cluster is formed. The caller has restored the core's log. */
 void node_start_core(struct node *node, struct raft *core);
 /* Returns a new core with this node's options and an empty log. */

@@ -78,3 +78,20 @@ bool requests_in_flight_take(struct requests_in_flight *calls, uint64_t token, s
     }
     return false;
 }
+
+size_t requests_in_flight_count(const struct requests_in_flight *calls, enum message_kind kind) {
+    size_t count = 0;
+    for (size_t i = 0; i < calls->count; i++) {
+        count += calls->list[i].kind == kind ? 1 : 0;
+    }
+    return count;
+}
+
+bool requests_in_flight_has(const struct requests_in_flight *calls, enum message_kind kind, uint64_t context) {
+    for (size_t i = 0; i < calls->count; i++) {
+        if (calls->list[i].kind == kind && calls->list[i].context == context) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -46,5 +46,9 @@ void requests_in_flight_forward(struct node *node, const struct members_member *
 void requests_in_flight_connect(struct node *node, const struct members_member *to, uint32_t timeout_ms);
 /* Removes the call with `token` and copies it out. Returns false if there is none. */
 bool requests_in_flight_take(struct requests_in_flight *calls, uint64_t token, struct call *out_call);
+/* Returns the number of requests of this kind. */
+size_t requests_in_flight_count(const struct requests_in_flight *calls, enum message_kind kind);
+/* Returns true if a request of this kind was sent with `context`. */
+bool requests_in_flight_has(const struct requests_in_flight *calls, enum message_kind kind, uint64_t context);
 
 #endif

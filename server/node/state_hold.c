@@ -4,6 +4,7 @@
  * A holder also keeps alive what later commands replace. This file charges that memory to the holder's client. */
 #include "server/node/state_hold.h"
 
+#include "server/base/invariant.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
@@ -175,4 +176,11 @@ void node_release_state(struct node_state_hold *hold) {
     }
     charge_close(&hold->charge);
     free(hold);
+}
+
+void state_hold_check_invariants(const struct node *node) {
+    for (const struct node_state_hold *hold = node->state_hold; hold != NULL; hold = hold->next) {
+        INVARIANT("a hold's client is charged for what the hold keeps",
+                  hold->charge.client == NULL || hold->charge.bytes == hold->own_bytes + hold->kept_bytes);
+    }
 }

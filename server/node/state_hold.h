@@ -13,4 +13,6 @@ void node_free_state(struct node *node, const struct machine *machine, void *sta
 /* Updates the charges of node_charge_hold. Called in every turn. */
 void node_recharge_holds(struct node *node);
 
+void state_hold_check_invariants(const struct node *node);
+
 #endif

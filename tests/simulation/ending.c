@@ -6,6 +6,7 @@
 #include "etcd/etcd.h"
 #include "retries.h"
 #include "server/node/membership/formation.h"
+#include "server/node/turn/invariants.h"
 #include "service/service.h"
 
 enum { CALM_MS = 120000, CALM_ELECTIONS = 20, WRITE_MS = 30000 };
@@ -203,6 +204,21 @@ static void write_through(struct simulation *simulation, size_t at) {
     }
 }
 
+/* Waits until each member has ended all its requests, also those whose clients have gone. */
+static void await_no_leftovers(struct simulation *simulation) {
+    const struct members members = *faults_settled(simulation);
+    for (size_t i = 0; i < members.count; i++) {
+        const struct member *member = &simulation->cluster->members[members.list[i].id - 1];
+        const char *leftover;
+        for (uint64_t ms = 0; (leftover = node_find_leftover(member->node)) != NULL; ms += simulation->plan.heartbeat_ms) {
+            if (ms > 2 * calm_ms(simulation)) {
+                CLUSTER_STUCK("node %zu has no clients, but still holds %s", member->at + 1, leftover);
+            }
+            cluster_run(simulation->cluster, simulation->plan.heartbeat_ms);
+        }
+    }
+}
+
 void ending_run(struct simulation *simulation) {
     struct cluster *cluster = simulation->cluster;
     TELL(simulation, "all faults end");
@@ -262,4 +278,5 @@ void ending_run(struct simulation *simulation) {
     if (why != NULL) {
         CLUSTER_STUCK("the cluster does not come to rest again: %s", why);
     }
+    await_no_leftovers(simulation);
 }

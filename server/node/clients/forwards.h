@@ -77,4 +77,6 @@ void forwards_ended(struct node *node, uint64_t number, enum transport_end end, 
 /* The leader's side: a peer's MESSAGE_PROPOSE. */
 void forwards_receive(struct node *node, const struct message_request *request, struct buffer *body, uint64_t ticket);
 
+void forwards_check_invariants(const struct node *node);
+
 #endif

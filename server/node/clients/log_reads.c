@@ -1,5 +1,6 @@
 #include "server/node/clients/log_reads.h"
 
+#include "server/base/invariant.h"
 #include "server/base/memory.h"
 #include "server/base/table.h"
 #include "server/base/work.h"
@@ -169,4 +170,12 @@ bool log_reads_loaded(struct node *node, uint64_t token, const struct raft_entry
         return true;
     }
     return false;
+}
+
+void log_reads_check_invariants(const struct log_reads *reads) {
+    size_t on_disk = 0;
+    for (size_t i = 0; i < reads->count; i++) {
+        on_disk += reads->list[i].token != 0 ? 1 : 0;
+    }
+    INVARIANT("the counter of log reads on the disk equals their number", reads->on_disk == on_disk);
 }

@@ -33,4 +33,6 @@ void log_reads_turn(struct node *node);
 /* The disk has read entries. False: not for here. */
 bool log_reads_loaded(struct node *node, uint64_t token, const struct raft_entry *entries, size_t count);
 
+void log_reads_check_invariants(const struct log_reads *reads);
+
 #endif

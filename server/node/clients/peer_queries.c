@@ -1,5 +1,6 @@
 #include "server/node/clients/peer_queries.h"
 
+#include "server/base/invariant.h"
 #include "server/node/clients/reads.h"
 #include "server/node/node_state.h"
 
@@ -66,4 +67,13 @@ void peer_queries_receive(struct node *node, const struct message_request *reque
     node->reads->peer_query_count++;
     node_query(node, &query, on_query_done, waiting_peer_create(node, request, ticket));
     buffer_release(query.body);
+}
+
+void peer_queries_check_invariants(const struct node *node) {
+    const struct reads *reads = node->reads;
+    size_t count = 0;
+    for (size_t i = 0; i < reads->count; i++) {
+        count += reads->list[i].done == on_query_done && reads->list[i].state != READS_ENDED ? 1 : 0;
+    }
+    INVARIANT("the counter of the followers' queries equals their number", reads->peer_query_count == count);
 }

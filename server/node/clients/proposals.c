@@ -1,12 +1,14 @@
 /* Takes proposals from the queue through the log to their outcomes. proposals.h describes the states. */
 #include "server/node/clients/proposals.h"
 
+#include "server/base/invariant.h"
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
 #include "server/machine/operation.h"
 #include "server/base/work.h"
 #include "server/node/clients/arrivals.h"
 #include "server/node/clients/cluster_time.h"
+#include "server/node/clients/forwards.h"
 #include "server/node/clients/late_attempts.h"
 #include "server/node/clients/state_quota.h"
 #include "server/node/disk_space.h"
@@ -664,4 +666,83 @@ void proposals_shut_down(struct node *node) {
     while (node->proposals->held.head != NULL) {
         reject_shutting_down(node, proposal_list_pop(&node->proposals->held));
     }
+}
+
+/* -- Invariants -- */
+
+enum proposal_stage { STAGE_WAITING, STAGE_APPENDED, STAGE_FINISHED };
+
+struct proposal_sums {
+    size_t commands_waiting;
+    uint64_t bytes_waiting;
+    size_t commands_ahead;
+    uint64_t bytes_ahead;
+    uint64_t results_bytes;
+};
+
+static enum proposal_stage get_stage(const struct proposal *proposal) {
+    return proposal->in_log > 0 ? STAGE_APPENDED : proposal->resolved < proposal->count ? STAGE_WAITING : STAGE_FINISHED;
+}
+
+/* Unlike find_link, it counts no work, which would change the slices of a suspended turn. */
+static bool is_in_bucket(const struct proposals *proposals, const struct proposal *proposal) {
+    const struct proposal *other = proposals->buckets[proposal->ticket % PROPOSALS_BUCKETS];
+    while (other != NULL && other != proposal) {
+        other = other->next_in_bucket;
+    }
+    return other != NULL;
+}
+
+/* Checks a list whose proposals must be at `stage`, and adds them to the sums. */
+static void check_list(const struct node *node, const struct proposal_list *list, enum proposal_stage stage,
+                       struct proposal_sums *sums) {
+    for (const struct proposal *proposal = list->head; proposal != NULL; proposal = proposal->next) {
+        INVARIANT("a proposal is in the one list for its stage",
+                  get_stage(proposal) == stage && (proposal->next == NULL) == (proposal == list->tail));
+        INVARIANT("a client's ticket leads to its proposal",
+                  proposal->done == NULL || is_in_bucket(node->proposals, proposal));
+        sums->results_bytes += proposal->results.size;
+        if (stage != STAGE_FINISHED) {
+            sums->commands_waiting += proposal->count;
+            sums->bytes_waiting += proposal->bytes;
+            sums->commands_ahead += MIN(proposal->count, proposals_piece_commands(node));
+            sums->bytes_ahead += MIN(proposal->bytes, proposals_piece_bytes(node));
+        }
+    }
+}
+
+static void check_appended(const struct node *node) {
+    raft_term term = 0;
+    raft_index end = 0;
+    for (const struct proposal *proposal = node->proposals->appended.head; proposal != NULL; proposal = proposal->next) {
+        const bool is_in_order = proposal->term > term || (proposal->term == term && proposal->next_index >= end);
+        INVARIANT("appended proposals wait for unapplied entries, in order",
+                  is_in_order && proposal->next_index > node->applier.applied.index);
+        INVARIANT("no appended proposal is due before the list", proposal->deadline_ms >= node->proposals->appended_due_ms);
+        term = proposal->term;
+        end = proposal->next_index + proposal->in_log;
+    }
+}
+
+void proposals_check_invariants(const struct node *node) {
+    const struct proposals *proposals = node->proposals;
+    struct proposal_sums sums = {0};
+    check_list(node, &proposals->queued, STAGE_WAITING, &sums);
+    check_list(node, &proposals->held, STAGE_WAITING, &sums);
+    check_list(node, &proposals->appended, STAGE_APPENDED, &sums);
+    check_list(node, &proposals->finished, STAGE_FINISHED, &sums);
+    for (const struct forward *forward = node->forwards->list; forward != NULL; forward = forward->next) {
+        check_list(node, &forward->proposals, STAGE_WAITING, &sums);
+    }
+    for (const struct forward *forward = node->forwards->in_doubt; forward != NULL; forward = forward->next) {
+        check_list(node, &forward->proposals, STAGE_WAITING, &sums);
+    }
+    check_appended(node);
+    if (node_is_preparing(node)) {
+        return; /* The suspended turn has the proposals of its batch. */
+    }
+    INVARIANT("the counters of the queue equal the sums over its proposals",
+              proposals->commands_waiting == sums.commands_waiting && proposals->bytes_waiting == sums.bytes_waiting &&
+                  proposals->commands_ahead == sums.commands_ahead && proposals->bytes_ahead == sums.bytes_ahead);
+    INVARIANT("proposals hold all results that are counted", proposals->results_bytes == sums.results_bytes);
 }

@@ -130,6 +130,7 @@ void proposals_abandon(struct node *node, raft_index through, const struct probl
 void proposals_deliver(struct node *node);
 /* Rejects the queued proposals that have not begun. The others keep their deadlines, at most until the grace is over. */
 void proposals_shut_down(struct node *node);
+void proposals_check_invariants(const struct node *node);
 
 /* -- One (proposal.c) -- */
 

@@ -1,5 +1,6 @@
 #include "server/node/clients/reads.h"
 
+#include "server/base/invariant.h"
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
 #include "server/base/table.h"
@@ -611,4 +612,46 @@ void reads_deliver(struct node *node) {
 
 void reads_resume_deferred(struct node *node) {
     deliver_queries(node, true);
+}
+
+/* -- Invariants -- */
+
+static void check_parked(const struct reads *reads) {
+    const struct reads_parked *parked = &reads->parked;
+    bool are_covered = parked->count <= reads->count;
+    size_t cancelled = 0;
+    for (size_t i = 0; are_covered && i < parked->count; i++) {
+        const struct reads_query *query = &reads->list[i];
+        are_covered = query->deadline_ms >= parked->deadline_ms &&
+                      (query->state == READS_NEW || (query->state == READS_WAITING && query->index >= parked->index));
+        cancelled += query->done == NULL ? 1 : 0;
+    }
+    INVARIANT("the summary of the parked queries covers each of them", are_covered && cancelled == parked->cancelled);
+}
+
+static void check_requests(const struct node *node) {
+    const struct reads *reads = node->reads;
+    const struct requests_in_flight *calls = node->requests_in_flight;
+    bool are_sent = true;
+    for (size_t i = 0; i < reads->ask_count; i++) {
+        are_sent = are_sent && requests_in_flight_has(calls, MESSAGE_READ_INDEX, reads->asks[i].question);
+    }
+    for (size_t i = 0; i < reads->forwards.count; i++) {
+        are_sent = are_sent && requests_in_flight_has(calls, MESSAGE_READ_INDEX, reads->forwards.tickets[i]);
+    }
+    INVARIANT("each slot for a read at the leader has one request in flight",
+              are_sent && reads->ask_count + reads->forwards.count == requests_in_flight_count(calls, MESSAGE_READ_INDEX));
+}
+
+void reads_check_invariants(const struct node *node) {
+    const struct reads *reads = node->reads;
+    for (size_t i = 0; i < reads->count; i++) {
+        const struct reads_query *query = &reads->list[i];
+        const bool has_client = query->done != NULL && query->state != READS_ENDED;
+        INVARIANT("a query without a client holds no body", has_client || query->body == NULL);
+        INVARIANT("the state machine has each running query",
+                  query->state != READS_RUNNING || node_is_busy(node) || queries_is_pending(node));
+    }
+    check_parked(reads);
+    check_requests(node);
 }

@@ -119,4 +119,6 @@ void reads_receive(struct node *node, const struct message_request *request, uin
 /* Returns true if a response or an event of `bytes` must wait for memory, and then schedules a turn to check again. */
 bool reads_awaits_memory(const struct node *node, struct account_client *client, size_t bytes);
 
+void reads_check_invariants(const struct node *node);
+
 #endif

@@ -1,5 +1,6 @@
 #include "server/node/clients/watches.h"
 
+#include "server/base/invariant.h"
 #include "server/base/memory.h"
 #include "server/base/table.h"
 #include "server/base/work.h"
@@ -242,4 +243,16 @@ bool watches_loaded(struct node *node, uint64_t token, const struct raft_entry *
         hand_out(node, at, &entries[i]);
     }
     return true;
+}
+
+void watches_check_invariants(const struct watches *watches) {
+    size_t gone = 0;
+    size_t reads = 0;
+    for (size_t i = 0; i < watches->count; i++) {
+        const struct watches_watch *watch = &watches->list[i];
+        INVARIANT("a turn skips no watch that has work", i >= watches->settled || is_settled(watch, watches->applied));
+        gone += watch->state == WATCHES_GONE ? 1 : 0;
+        reads += watch->token != 0 ? 1 : 0;
+    }
+    INVARIANT("the counters of the watches equal their numbers", watches->gone == gone && watches->reads == reads);
 }

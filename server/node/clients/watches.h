@@ -52,4 +52,6 @@ void watches_turn(struct node *node);
 /* The disk has read entries. False: not for here. */
 bool watches_loaded(struct node *node, uint64_t token, const struct raft_entry *entries, size_t count);
 
+void watches_check_invariants(const struct watches *watches);
+
 #endif

@@ -1,5 +1,6 @@
 #include "server/node/program/service_queries.h"
 
+#include "server/base/invariant.h"
 #include "server/base/min_max.h"
 #include "server/base/work.h"
 #include "server/node/node_state.h"
@@ -137,4 +138,11 @@ void service_queries_turn(struct node *node) {
 struct pollfd node_get_query_event(const struct node *node) {
     const struct runner *runner = node->service_queries->runner;
     return runner != NULL && runner->is_querying ? runner->driver->get_event(runner->process) : (struct pollfd){.fd = -1};
+}
+
+/* -- Invariants -- */
+
+void service_queries_check_invariants(const struct service_queries *queries) {
+    INVARIANT("only a running query of a service holds buffers",
+              service_queries_is_running(queries) || (queries->result.data == NULL && queries->reads.data == NULL));
 }

@@ -49,4 +49,6 @@ void service_queries_turn(struct node *node);
 /* Returns true if entries must wait, because the view keeps what they replace, and memory is short. */
 bool service_queries_block_applier(const struct node *node);
 
+void service_queries_check_invariants(const struct service_queries *queries);
+
 #endif

@@ -41,3 +41,7 @@ void pending_origins_trim(struct pending_origins *pending, raft_index applied, r
         remove_item(pending, pending->last);
     }
 }
+
+raft_index pending_origins_get_last_index(const struct pending_origins *pending) {
+    return pending->last != NULL ? pending->last->index : 0;
+}

@@ -18,5 +18,7 @@ struct pending_origins {
 bool pending_origins_add(struct pending_origins *pending, const struct origin *origin, raft_index index);
 /* Removes the origins of the entries up to `applied`, and of those after `last`. */
 void pending_origins_trim(struct pending_origins *pending, raft_index applied, raft_index last);
+/* Returns the index of the newest origin, or 0 if there is none. */
+raft_index pending_origins_get_last_index(const struct pending_origins *pending);
 
 #endif

@@ -1,5 +1,6 @@
 #include "server/node/service/preparer.h"
 
+#include "server/base/invariant.h"
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
 #include "server/node/clients/arrivals.h"
@@ -334,4 +335,17 @@ void preparer_turn(struct node *node) {
     if (may_run_handlers(node)) {
         run_commands(node, skips_timers);
     }
+}
+
+/* -- Invariants -- */
+
+void preparer_check_invariants(const struct node *node) {
+    if (node_is_busy(node) || !is_draft_valid(node)) {
+        return; /* A handler's batch is not in the log yet, and nothing uses an invalid draft. */
+    }
+    const struct preparer *preparer = node->preparer;
+    const raft_index last = raft_last_index(node->core);
+    INVARIANT("the draft has only what the log has",
+              preparer->draft.changed_index <= last && pending_origins_get_last_index(&preparer->origins) <= last);
+    timers_check_invariants(node);
 }

@@ -36,4 +36,6 @@ void preparer_turn(struct node *node);
 /* Call it for each applied entry. */
 void preparer_applied(struct node *node, const struct raft_entry *entry, const struct message_outcome *outcome);
 
+void preparer_check_invariants(const struct node *node);
+
 #endif

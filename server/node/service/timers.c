@@ -1,5 +1,6 @@
 #include "server/node/service/timers.h"
 
+#include "server/base/invariant.h"
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
 #include "server/node/node_state.h"
@@ -356,4 +357,13 @@ void timers_finish(struct node *node, struct timer_round *round, bool is_appende
     timer_backoff_begin_rest(&timers->backoff, failed_lanes, timer_queue_get_occupied(round->queue), round->begun_ms,
                              cost_us);
     timers->round_limit = choose_limit(round, timers->round_limit);
+}
+
+/* -- Invariants -- */
+
+void timers_check_invariants(const struct node *node) {
+    const struct service_state *state = node->applier.state;
+    INVARIANT("a timer stays taken only while an entry is unapplied",
+              state->map.timers.lanes[TIMER_LANE_TAKEN].count == 0 ||
+                  node->applier.applied.index < raft_last_index(node->core));
 }

@@ -70,4 +70,7 @@ void timers_prepare(struct timer_round *round, struct runner *runner);
  * batch was dropped with a problem, that is the failure of all its timers. */
 void timers_finish(struct node *node, struct timer_round *round, bool is_appended, const struct problem *problem);
 
+/* The draft must be valid, and the node must not be busy. */
+void timers_check_invariants(const struct node *node);
+
 #endif

@@ -1,5 +1,6 @@
 #include "server/node/snapshots/snapshot_receipt.h"
 
+#include "server/base/invariant.h"
 #include "server/base/memory.h"
 #include "server/machine/traits.h"
 #include "server/node/clients/proposals.h"
@@ -374,4 +375,12 @@ void snapshot_receipt_judged(struct node *node, const struct raft_message *answe
         refuse_piece(node, &piece, PROBLEM_CONFLICT, "this node has recorded another leader for that term");
     }
     buffer_release(piece.install.buffer);
+}
+
+/* -- Invariants -- */
+
+void snapshot_receipt_check_invariants(const struct node *node) {
+    const struct snapshot_receipt *receipt = node->snapshot_receipt;
+    INVARIANT("a write names the snapshot that has taken effect",
+              receipt->is_in_effect ? node_is_writing(node, receipt->write) : receipt->write == 0);
 }

@@ -62,4 +62,6 @@ void snapshot_receipt_write_begun(struct node *node, const struct storage_write 
 /* Call it when writes are done. Calls `on_installed` if one of them has named the snapshot. */
 void snapshot_receipt_written(struct node *node, snapshot_receipt_installed on_installed);
 
+void snapshot_receipt_check_invariants(const struct node *node);
+
 #endif

@@ -1,5 +1,6 @@
 #include "server/node/snapshots/snapshot_sends.h"
 
+#include "server/base/invariant.h"
 #include "server/base/memory.h"
 #include "server/node/node_state.h"
 #include "server/node/requests_in_flight.h"
@@ -527,4 +528,27 @@ raft_index snapshot_sends_keep_after(const struct node *node) {
 int snapshot_sends_percent(const struct node *node, raft_node_id to) {
     const struct snapshot_send *send = find(node, to);
     return send != NULL && send->file != NULL ? (int)(send->stored * 100 / send->file->snapshot.length) : -1;
+}
+
+/* -- Invariants -- */
+
+/* Returns false if the transfer waits for a disk job or a response that will never come. */
+static bool can_proceed(const struct node *node, const struct snapshot_send *send) {
+    switch (send->state) {
+    case SNAPSHOT_SEND_OPENING:
+        return send->file->opening;
+    case SNAPSHOT_SEND_READING:
+        return send->file->reader != NULL && send->file->uses > 1; /* The job has a use of its own. */
+    case SNAPSHOT_SEND_POSTED:
+        return requests_in_flight_has(node->requests_in_flight, MESSAGE_INSTALL_SNAPSHOT, send->serial);
+    default:
+        return true;
+    }
+}
+
+void snapshot_sends_check_invariants(const struct node *node) {
+    for (size_t i = 0; i < node->snapshot_sends->count; i++) {
+        INVARIANT("a transfer waits only for a job or a request in progress",
+                  can_proceed(node, &node->snapshot_sends->list[i]));
+    }
 }

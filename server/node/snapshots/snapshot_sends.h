@@ -93,4 +93,6 @@ raft_index snapshot_sends_keep_after(const struct node *node);
 /* How much of a snapshot `to` has; -1: it gets none. */
 int snapshot_sends_percent(const struct node *node, raft_node_id to);
 
+void snapshot_sends_check_invariants(const struct node *node);
+
 #endif

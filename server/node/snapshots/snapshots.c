@@ -1,5 +1,6 @@
 #include "server/node/snapshots/snapshots.h"
 
+#include "server/base/invariant.h"
 #include "server/base/min_max.h"
 #include "server/machine/registry.h"
 #include "server/node/disk_space.h"
@@ -637,4 +638,19 @@ void snapshots_shut_down(struct node *node) {
     if (node->snapshots->taking != NULL) {
         snapshot_taking_cancel(node->snapshots->taking);
     }
+}
+
+/* -- Invariants -- */
+
+void snapshots_check_invariants(const struct node *node) {
+    const struct snapshots *snapshots = node->snapshots;
+    const raft_index current = snapshots->current.id.index;
+    const raft_index naming = snapshots->naming_write != 0 ? snapshots->naming.id.index : current;
+    const raft_index newest = snapshots->fresh.length != 0 ? snapshots->fresh.id.index : naming;
+    INVARIANT("the newest snapshot lies between the log's base and the state", current <= naming && naming <= newest &&
+                                                                                   raft_base(node->core).index <= newest &&
+                                                                                   newest <= node->applier.applied.index);
+    INVARIANT("snapshots wait only for writes in progress",
+              (snapshots->naming_write == 0 || node_is_writing(node, snapshots->naming_write)) &&
+                  (snapshots->cut_write == 0 || node_is_writing(node, snapshots->cut_write)));
 }

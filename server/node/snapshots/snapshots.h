@@ -113,6 +113,7 @@ void snapshots_written(struct node *node);
 /* UINT64_MAX: nothing is due by itself. */
 /* One that is being written is given up. */
 void snapshots_shut_down(struct node *node);
+void snapshots_check_invariants(const struct node *node);
 
 /* -- For those who send and receive them -- */
 

@@ -1,6 +1,7 @@
 /* Sends the changes of keys to their streams. key_streams.h describes the parts. */
 #include "server/node/streams/key_streams.h"
 
+#include "server/base/invariant.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
@@ -573,4 +574,22 @@ void key_streams_turn(struct node *node) {
         trim_views(node);
     }
     node->work |= collect_remains(streams);
+}
+
+/* -- Invariants -- */
+
+void key_streams_check_invariants(const struct key_streams *streams) {
+    size_t ready = 0;
+    bool are_ready = true;
+    for (size_t i = 0; i < streams->count; i++) {
+        const struct key_stream *stream = streams->list[i];
+        INVARIANT("the next change of its topic wakes a current stream", stream->behind || stream->topic->has_current);
+        are_ready = are_ready && (stream->is_ready || !has_work(stream));
+        ready += stream->is_ready ? 1 : 0;
+    }
+    size_t queued = 0;
+    for (const struct key_stream *stream = streams->first_ready; stream != NULL; stream = stream->next_ready) {
+        queued += stream->state != KEY_STREAM_GONE ? 1 : 0;
+    }
+    INVARIANT("each stream that has work is in the ready queue", are_ready && queued == ready);
 }

@@ -38,4 +38,6 @@ void key_streams_clear(struct key_streams *streams);
 bool key_streams_cancel(struct node *node, uint64_t ticket);
 void key_streams_turn(struct node *node);
 
+void key_streams_check_invariants(const struct key_streams *streams);
+
 #endif

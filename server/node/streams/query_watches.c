@@ -1,5 +1,6 @@
 #include "server/node/streams/query_watches.h"
 
+#include "server/base/invariant.h"
 #include "server/base/list.h"
 #include "server/base/memory.h"
 #include "server/base/min_max.h"
@@ -598,4 +599,25 @@ void query_watches_turn(struct node *node) {
     }
     end_unservable_watches(node);
     free_gone(watches);
+}
+
+/* -- Invariants -- */
+
+static bool has_valid_payer(const struct query_watches_topic *topic) {
+    const struct query_watches_watch *payer = topic->payer;
+    return payer != NULL && payer->state != QUERY_WATCHES_GONE && payer->watcher.client == topic->reads.charge.client;
+}
+
+void query_watches_check_invariants(const struct query_watches *watches) {
+    size_t count = 0;
+    bool are_in_place = true;
+    for (size_t i = 0; i < watches->count; i++) {
+        const struct query_watches_topic *topic = watches->list[i];
+        INVARIANT("a topic's reads are charged to one of its watches", !topic->reads.is_known || has_valid_payer(topic));
+        are_in_place = are_in_place && topic->at == i && topic->first != NULL;
+        for (const struct query_watches_watch *watch = topic->first; watch != NULL; watch = watch->next) {
+            count += watch->state != QUERY_WATCHES_GONE ? 1 : 0;
+        }
+    }
+    INVARIANT("the listed topics have all query watches that are counted", are_in_place && watches->watch_count == count);
 }

@@ -101,4 +101,6 @@ bool query_watches_go_first(const struct node *node);
 /* Sends changed results to all open watches. Costs nothing while there are no watches. */
 void query_watches_turn(struct node *node);
 
+void query_watches_check_invariants(const struct query_watches *watches);
+
 #endif

@@ -1,4 +1,5 @@
 #include "server/node/clients/state_quota.h"
+#include "server/base/invariant.h"
 #include "server/node/membership/admission.h"
 #include "server/node/turn/outbox.h"
 
@@ -236,4 +237,11 @@ bool outbox_loaded(struct node *node, uint64_t token, const struct raft_entry *e
         return true;
     }
     return false;
+}
+
+void outbox_check_invariants(const struct node *node) {
+    for (size_t i = 0; i < node->outbox->count; i++) {
+        INVARIANT("a message waits only for a write in progress",
+                  node_is_writing(node, node->outbox->waiting[i].after_write));
+    }
 }

@@ -30,4 +30,6 @@ void outbox_written(struct node *node);
 /* The disk has read entries. False: not for the outbox. */
 bool outbox_loaded(struct node *node, uint64_t token, const struct raft_entry *entries, size_t count);
 
+void outbox_check_invariants(const struct node *node);
+
 #endif

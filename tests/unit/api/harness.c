@@ -106,6 +106,7 @@ void harness_turn(struct harness *harness) {
     api_run(harness->api, harness->now_ms, API_READY_ALL);
     peers_run(harness->peers);
     fake_node_turn(harness->node);
+    account_check_invariants(&harness->api->account);
     if (harness->other != NULL) {
         peers_wait(harness->other->peers, NULL, 0, 0);
         api_run(harness->other->api, harness->other->now_ms, API_READY_ALL);

@@ -2,6 +2,13 @@
  * compile the whole network and disk again. */
 #include "tests/unit/server/cluster.h"
 
+#include "server/node/turn/invariants.h"
+
+static void run_turn(struct member *member, uint64_t now_ms) {
+    node_turn(member->node, now_ms);
+    node_check_invariants(member->node);
+}
+
 void cluster_blank_disk(struct cluster *cluster, size_t at) {
     struct member *member = &cluster->members[at];
     ck_assert_ptr_null(member->node);
@@ -96,9 +103,9 @@ void cluster_kill(struct cluster *cluster, size_t at) {
     uint64_t now_ms = member_now_ms(member);
     CLUSTER_TELL(cluster, "node %zu dies", at + 1);
     node_shut_down(member->node);
-    node_turn(member->node, now_ms);
+    run_turn(member, now_ms);
     node_tick(member->node, now_ms + NODE_SHUT_DOWN_GRACE_MS);
-    node_turn(member->node, now_ms + NODE_SHUT_DOWN_GRACE_MS);
+    run_turn(member, now_ms + NODE_SHUT_DOWN_GRACE_MS);
     while (member->run_count > 0) {
         disk_end_run(member, &member->runs[0]);
     }
@@ -143,7 +150,7 @@ void cluster_settle(struct cluster *cluster) {
                 uint64_t newest_read = reading > 0 ? reads->list[reading - 1].ticket : 0;
                 uint64_t moments = cluster->moments;
                 uint64_t writes = member->node->writes_begun;
-                node_turn(member->node, member_now_ms(member));
+                run_turn(member, member_now_ms(member));
                 turned = true;
                 moved = moved || cluster->moments != moments || member->node->writes_begun != writes;
                 moved = moved || member->node->applier.applied.index != applied || reads->count < reading;
