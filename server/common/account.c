@@ -238,6 +238,8 @@ enum limit charge_limit(enum charge_kind kind) {
     return kind == CHARGE_REQUEST ? LIMIT_REQUEST_MEMORY : kind == CHARGE_WATCH ? LIMIT_WATCHES : LIMIT_RESPONSE_MEMORY;
 }
 
+/* -- Invariants -- */
+
 void account_check_invariants(const struct account *account) {
     size_t held = 0;
     for (const struct account_client *client = account->clients; client != NULL; client = client->next) {

@@ -101,6 +101,8 @@ const struct raft_entry *entry_cache_range(const struct entry_cache *cache, raft
     return cache->entries + cache->begin + (first - entry_cache_first(cache));
 }
 
+/* -- Invariants -- */
+
 void entry_cache_check_invariants(const struct entry_cache *cache) {
     enum { CHECKED_ENTRIES_MAX = 256 }; /* A longer walk in each turn would dominate the time of a test. */
     if (cache->end - cache->begin > CHECKED_ENTRIES_MAX) {

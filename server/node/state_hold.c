@@ -178,6 +178,8 @@ void node_release_state(struct node_state_hold *hold) {
     free(hold);
 }
 
+/* -- Invariants -- */
+
 void state_hold_check_invariants(const struct node *node) {
     for (const struct node_state_hold *hold = node->state_hold; hold != NULL; hold = hold->next) {
         INVARIANT("a hold's client is charged for what the hold keeps",

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from clang.cindex import Cursor, CursorKind, Index, StorageClass
 
 PRODUCT = ("server/*.c", "storage/*.c", "api/*.c")
+INVARIANTS = b"/* -- Invariants -- */"  # The rest of a file only checks, and decides nothing.
 SWITCH = pathlib.Path(__file__).with_name("switch.h")
 
 
@@ -68,14 +69,15 @@ def find_removable(node: Cursor, source: bytes) -> Iterator[tuple[Cursor, bool]]
 
 
 def list_conditions(since: str) -> list[Condition]:
-    """Returns the conditions that begin in a changed line. Those in checks of invariants decide nothing, and are left out."""
+    """Returns the conditions that begin in a changed line."""
     headers = subprocess.check_output(["cc", "-print-file-name=include"], text=True).strip()
     flags = ["-std=c11", "-D_GNU_SOURCE", '-DRAFTD_VERSION=""', "-I.", "-Ibuild/include", "-idirafter", headers]
     conditions = set()
     for path, lines in list_changed_lines(since).items():
         source = pathlib.Path(path).read_bytes()
+        product_size = len(source.partition(INVARIANTS)[0])
         for function in Index.create().parse(path, flags).cursor.get_children():
-            if function.kind != CursorKind.FUNCTION_DECL or function.location.file.name != path or "invariant" in function.spelling:
+            if function.kind != CursorKind.FUNCTION_DECL or function.location.file.name != path or function.location.offset > product_size:
                 continue
             for node, forced in find_removable(function, source):
                 start, end = node.extent.start, node.extent.end

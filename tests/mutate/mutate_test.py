@@ -28,6 +28,7 @@ NEW = """int score(const int *x, int bonus) {
     }
     return base * SIGN(*x);
 }
+/* -- Invariants -- */
 void score_check_invariants(int x) { if (x > 0) { assert(x < 9); } }
 """
 TEST = """#include "server/score.c"

@@ -172,6 +172,8 @@ bool log_reads_loaded(struct node *node, uint64_t token, const struct raft_entry
     return false;
 }
 
+/* -- Invariants -- */
+
 void log_reads_check_invariants(const struct log_reads *reads) {
     size_t on_disk = 0;
     for (size_t i = 0; i < reads->count; i++) {

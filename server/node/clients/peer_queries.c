@@ -69,6 +69,8 @@ void peer_queries_receive(struct node *node, const struct message_request *reque
     buffer_release(query.body);
 }
 
+/* -- Invariants -- */
+
 void peer_queries_check_invariants(const struct node *node) {
     const struct reads *reads = node->reads;
     size_t count = 0;

@@ -245,6 +245,8 @@ bool watches_loaded(struct node *node, uint64_t token, const struct raft_entry *
     return true;
 }
 
+/* -- Invariants -- */
+
 void watches_check_invariants(const struct watches *watches) {
     size_t gone = 0;
     size_t reads = 0;

@@ -7,6 +7,8 @@
 #include "server/node/state_hold.h"
 #include "server/node/turn/node_parts.h"
 
+/* -- Invariants -- */
+
 static void check_applied_entry(const struct node *node) {
     const struct raft_entry_id applied = node->applier.applied;
     const raft_index committed = raft_commit_index(node->core);

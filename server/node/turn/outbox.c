@@ -239,6 +239,8 @@ bool outbox_loaded(struct node *node, uint64_t token, const struct raft_entry *e
     return false;
 }
 
+/* -- Invariants -- */
+
 void outbox_check_invariants(const struct node *node) {
     for (size_t i = 0; i < node->outbox->count; i++) {
         INVARIANT("a message waits only for a write in progress",
