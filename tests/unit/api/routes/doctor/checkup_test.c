@@ -5,28 +5,11 @@
 #include "server/replies/response_json.h"
 
 #include "tests/support/check_main.h"
+#include "tests/unit/api/routes/doctor/checkup_fixture.h"
 
-#include <regex.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define CLUSTER "00112233445566778899aabbccddeeff"
-
-static struct checkup *checkup;
-static struct checkup_findings *findings;
-
-static bool matches(const char *text, const char *pattern) {
-    regex_t compiled;
-    ck_assert_int_eq(regcomp(&compiled, pattern, REG_EXTENDED | REG_NOSUB), 0);
-    const bool is_match = regexec(&compiled, text, 0, NULL, 0) == 0;
-    regfree(&compiled);
-    return is_match;
-}
-
-static void assert_lacks(const char *text, const char *pattern) {
-    ck_assert_msg(!matches(text, pattern), "'%s' is in '%s'", pattern, text);
-}
 
 static void assert_reads_at_a_glance(const struct checkup_finding *finding) {
     ck_assert_msg(strlen(finding->problem) <= 120, "too long: %s", finding->problem);
@@ -159,73 +142,10 @@ static void judge(void) {
     }
 }
 
-static void take_status(size_t place, size_t time, const char *text, const struct checkup_clock *clock, bool taken) {
-    cJSON *status = response_json_parse(text, strlen(text));
-    ck_assert_msg(checkup_take_status(checkup, place, time, status, clock) == taken, "%s", text);
-    cJSON_Delete(status);
-}
-
 static void take_reach(size_t place, const char *text) {
     cJSON *reach = response_json_parse(text, strlen(text));
     checkup_take_reach(checkup, place, reach);
     cJSON_Delete(reach);
-}
-
-/* Three healthy voters; node 1, which leads, is asked. */
-static void given_a_healthy_cluster(void) {
-    free(checkup);
-    checkup = calloc(1, sizeof *checkup);
-    findings = findings != NULL ? findings : malloc(sizeof *findings);
-    checkup->self = 1;
-    checkup->service = (struct service){.manager = SERVICE_SYSTEMD, .unit = "raftd"};
-    checkup->leader = 1;
-    checkup->term = 3;
-    checkup->now_s = 1000000000;
-    strcpy(checkup->client_url, "http://client1.test:8001");
-    strcpy(checkup->cluster_id, CLUSTER);
-    for (size_t i = 0; i < 3; i++) {
-        struct checkup_node *node = &checkup->nodes[checkup->count++];
-        node->id = node->said_id = i + 1;
-        node->label = members_label(NULL, node->id);
-        snprintf(node->url, sizeof node->url, "http://node%zu.test:8001", i + 1);
-        node->member = node->voter = node->answered = node->was_ready = true;
-        snprintf(node->incarnation, sizeof node->incarnation, "%032zu", i);
-        strcpy(node->said_incarnation, node->incarnation);
-        strcpy(node->cluster_id, CLUSTER);
-        strcpy(node->version, "1.0.0");
-        strcpy(node->role, i == 0 ? "leader" : "follower");
-        node->term = 3;
-        node->last_index = 40;
-        node->write_p99_ms = 2;
-        node->write_count = 5000;
-        node->free_bytes = UINT64_MAX / 2;
-        for (size_t time = 0; time < 2; time++) {
-            uint64_t at_us = 5000000 + time * 1000000;
-            node->clocks[time] = (struct checkup_clock){.known = true,
-                                                        .sent_us = at_us,
-                                                        .got_us = at_us + 2000,
-                                                        .elapsed_us = 777000000 + at_us + 1000,
-                                                        .got_wall_ms = 1000000000000,
-                                                        .wall_ms = 1000000000001};
-        }
-        for (size_t j = 0; j < 3; j++) {
-            checkup->reach[i][j] = i == j ? CHECKUP_NOT_TRIED : CHECKUP_REACHED;
-        }
-    }
-    checkup->leader_last_index = 40;
-    for (size_t time = 0; time < 2; time++) {
-        checkup->peer_count[time] = 2;
-        checkup->peers_term[time] = 3;
-        checkup->peers[time][0] = (struct checkup_peer){.id = 2, .match_index = 40, .last_contact_ms = 20};
-        checkup->peers[time][1] = (struct checkup_peer){.id = 3, .match_index = 40, .last_contact_ms = 20};
-    }
-}
-
-static void end(void) {
-    free(checkup);
-    free(findings);
-    checkup = NULL;
-    findings = NULL;
 }
 
 /* Exactly that one is found, and says all there is to say. Answers it. */
@@ -245,23 +165,10 @@ static const struct checkup_finding *found(const char *code, enum checkup_severi
     return finding;
 }
 
-static const struct checkup_finding *finding_of(const char *code) {
-    for (size_t i = 0; i < findings->count; i++) {
-        if (strcmp(findings->list[i].code, code) == 0) {
-            return &findings->list[i];
-        }
-    }
-    ck_abort_msg("%s is not found", code);
-}
-
 static void nothing_is_found(void) {
     judge();
     ck_assert_msg(findings->count == 0, "%s: %s", findings->list[0].code, findings->list[0].evidence);
     ck_assert(!checkup_is_bad(findings));
-}
-
-static void says(const char *text, const char *part) {
-    ck_assert_msg(strstr(text, part) != NULL, "'%s' is not in '%s'", part, text);
 }
 
 START_TEST(a_healthy_cluster_has_nothing) {
@@ -327,20 +234,6 @@ START_TEST(failing_clients_are_one_finding_with_the_most_frequent_cause) {
     end();
 }
 END_TEST
-
-static void nobody_leads(size_t silent) {
-    given_a_healthy_cluster();
-    checkup->leader = 0;
-    strcpy(checkup->nodes[0].role, "follower");
-    checkup->peer_count[0] = checkup->peer_count[1] = 0;
-    for (size_t i = 3 - silent; i < 3; i++) {
-        checkup->nodes[i].answered = false;
-        for (size_t j = 0; j < 3; j++) {
-            checkup->reach[j][i] = j == 0 ? CHECKUP_NOT_REACHED : CHECKUP_NOT_TRIED;
-            checkup->reach[i][j] = CHECKUP_NOT_TRIED;
-        }
-    }
-}
 
 START_TEST(a_command_with_an_ipv6_address_can_be_pasted) {
     given_a_healthy_cluster();
@@ -614,18 +507,6 @@ START_TEST(a_dead_member_is_told_with_who_asked_and_when_it_was_heard) {
     end();
 }
 END_TEST
-
-/* Node `to` does not answer node 1, which is asked, and says why. */
-static void not_answered(size_t to, const char *why, enum peers_failure failure) {
-    struct checkup_node *node = &checkup->nodes[to - 1];
-    node->answered = false;
-    strcpy(node->why, why);
-    node->failure = failure;
-    checkup->reach[0][to - 1] = checkup_why_not(node->url, failure);
-    for (size_t i = 0; i < 3; i++) {
-        checkup->reach[to - 1][i] = CHECKUP_NOT_TRIED;
-    }
-}
 
 START_TEST(whom_the_leader_hears_is_not_to_be_removed_or_restarted) {
     given_a_healthy_cluster();
@@ -1449,10 +1330,6 @@ static const char *advise_under_compose(const char *code) {
     return finding_of(code)->command;
 }
 
-static void assert_begins(const char *text, const char *beginning) {
-    ck_assert_msg(strstr(text, beginning) == text, "'%s' does not begin with '%s'", text, beginning);
-}
-
 START_TEST(compose_starts_a_killed_node_however_the_call_fails) {
     static const enum peers_failure failures[] = {PEERS_NO_NAME, PEERS_NO_ROUTE, PEERS_REFUSED, PEERS_WRONG_NODE};
     given_a_healthy_cluster();
@@ -1489,14 +1366,6 @@ START_TEST(compose_recovers_only_when_no_voter_is_left_to_start) {
     end();
 }
 END_TEST
-
-static struct checkup_node *add_voter_like(size_t place) {
-    struct checkup_node *node = &checkup->nodes[checkup->count++];
-    *node = checkup->nodes[place];
-    node->id = node->said_id = checkup->count;
-    node->label = members_label(NULL, node->id);
-    return node;
-}
 
 START_TEST(survivor_has_the_newest_log) {
     disks_are_lost(2, 0);
@@ -1644,12 +1513,6 @@ END_TEST
 #define REBUILD_NODE_2 "kubectl -n shop delete pvc data-db-raftd-1 --wait=false && kubectl -n shop delete pod db-raftd-1"
 #define UPGRADE        "helm upgrade db CHART -n shop --reuse-values"
 
-static const char *advise_under_helm(const char *code) {
-    checkup->service = (struct service){.manager = SERVICE_HELM, .helm = {"db", "shop", "db-raftd"}};
-    checkup_judge(checkup, findings);
-    return finding_of(code)->command;
-}
-
 START_TEST(helm_gives_a_volume_up_only_after_a_long_silence) {
     given_a_healthy_cluster();
     not_answered(2, "no name", PEERS_NO_NAME);
@@ -1745,27 +1608,6 @@ END_TEST
 static const char *advise_with_bundle(const char *code) {
     judge_with_bundle();
     return finding_of(code)->command;
-}
-
-static void empty_disk(raft_node_id id) {
-    struct checkup_node *node = &checkup->nodes[id - 1];
-    node->cluster_id[0] = '\0';
-    strcpy(node->role, "waiting");
-    memset(node->said_incarnation, 'f', STORAGE_INCARNATION_SIZE);
-}
-
-/* Node 1 is empty, and reports this reason about the node that it contacts. */
-static void given_a_waiting_node(raft_node_id contact, const char *why) {
-    given_a_healthy_cluster();
-    checkup->count = 1;
-    checkup->leader = 0;
-    checkup->cluster_id[0] = checkup->nodes[0].incarnation[0] = '\0';
-    checkup->nodes[0].member = checkup->nodes[0].voter = false;
-    char status[512];
-    snprintf(status, sizeof status,
-             "{\"id\":1,\"last_index\":0,\"role\":\"waiting\",\"waiting_for\":[{\"id\":%d,\"why\":\"%s\"}]}", (int)contact,
-             why);
-    take_status(0, 1, status, &(struct checkup_clock){0}, true);
 }
 
 START_TEST(bundle_joins_an_emptied_node_once_there_is_a_majority) {

@@ -13,7 +13,7 @@ static struct node_status status = {.disk = {.free_bytes = UINT64_C(10) << 30}};
 static struct troubles_sample sample = {.status = &status, .why_not_ready = "", .backup_error = ""};
 static uint64_t filled_bytes_per_second;
 static uint64_t logged_bytes_per_second;
-static struct checkup checkup = {.count = 1, .nodes = {{.id = 1, .member = true}}};
+static struct checkup checkup = {.service = {.manager = SERVICE_SYSTEMD}, .count = 1, .nodes = {{.id = 1, .member = true}}};
 static struct checkup_findings findings;
 
 /* Lets time pass, and runs the doctor. Returns the number of findings. */
@@ -51,6 +51,9 @@ START_TEST(failed_backup_is_a_warning_until_one_succeeds) {
     ck_assert_str_eq(findings.list[0].evidence, "13 since the node started; the last: disk full");
     sample.backup_error = "";
     expect_finding(14, "backup_failed", CHECKUP_HINT);
+    ck_assert_ptr_nonnull(strstr(findings.list[0].problem, "backups, but the last one succeeded"));
+    ck_assert_ptr_nonnull(strstr(findings.list[0].steps[0].command.text, "journalctl"));
+    ck_assert_str_eq(findings.list[0].steps[0].remark, "its log shows the errors");
     ck_assert_uint_eq(run_minutes(1), 0);
 }
 END_TEST

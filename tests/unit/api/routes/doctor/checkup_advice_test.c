@@ -1,0 +1,292 @@
+/* How the advice depends on the manager of the nodes, and on what is safe in the state of the cluster. */
+#include "tests/support/check_main.h"
+#include "tests/unit/api/routes/doctor/checkup_fixture.h"
+
+static const struct checkup_finding *find_under(enum service_manager manager, const char *code) {
+    checkup->service.manager = manager;
+    checkup_judge(checkup, findings);
+    return finding_of(code);
+}
+
+static const struct checkup_finding *find_with_bundle(const char *code) {
+    checkup->service.has_bundle = true;
+    return find_under(SERVICE_SYSTEMD, code);
+}
+
+static void remove_node_1(size_t silent_members) {
+    nobody_leads(silent_members);
+    checkup->nodes[0].member = checkup->nodes[0].voter = false;
+    strcpy(checkup->nodes[0].role, "removed");
+}
+
+/* -- Under any manager -- */
+
+START_TEST(local_command_names_the_machine_to_run_it_on) {
+    checkup->nodes[1].full = true;
+    says(find_under(SERVICE_SYSTEMD, "disk_full")->command, "on its machine");
+    assert_lacks(find_under(SERVICE_COMPOSE, "disk_full")->command, "on its machine");
+}
+END_TEST
+
+START_TEST(flags_stay_flags_beside_etcds_options) {
+    char text[CHECKUP_TEXT_SIZE] = "start it with --replace";
+    checkup->service.manager = SERVICE_COMPOSE;
+    checkup->has_etcd_options = true;
+    checkup_name_variables(checkup, text, sizeof text);
+    ck_assert_str_eq(text, "start it with --replace");
+    checkup->has_etcd_options = false;
+    checkup_name_variables(checkup, text, sizeof text);
+    ck_assert_str_eq(text, "start it with RAFTD_REPLACE=true");
+}
+END_TEST
+
+START_TEST(stopped_voters_are_no_choice_if_the_majority_needs_all) {
+    nobody_leads(0);
+    empty_disk(3);
+    silence_node_2(PEERS_REFUSED);
+    assert_begins(find_under(SERVICE_SYSTEMD, "no_leader")->command, "start node 2: ");
+}
+END_TEST
+
+START_TEST(container_without_a_host_name_is_probably_stopped) {
+    silence_node_2(PEERS_NO_NAME);
+    lose_contact(2);
+    says(find_under(SERVICE_CONTAINER, "member_silent")->problem, "probably stopped");
+    says(find_under(SERVICE_KUBERNETES, "member_silent")->problem, "probably stopped");
+    says(find_under(SERVICE_HELM, "member_silent")->problem, "probably stopped");
+    says(find_under(SERVICE_SYSTEMD, "member_silent")->problem, "cannot resolve its host name");
+}
+END_TEST
+
+START_TEST(removed_node_reports_whether_a_member_responds) {
+    remove_node_1(0);
+    ck_assert_str_eq(find_under(SERVICE_SYSTEMD, "removed")->evidence, "its role is removed");
+    remove_node_1(2);
+    ck_assert_str_eq(find_under(SERVICE_SYSTEMD, "removed")->evidence, "its role is removed, and no member responds");
+}
+END_TEST
+
+START_TEST(advice_for_a_lost_file_undoes_its_likely_cause) {
+    static const char *const cases[][2] = {
+        {"lock", "FILE   # stop the other process; then start it"},
+        {"log.db", "the node resumes by itself; otherwise start it"},
+        {"snapshots", "the node resumes by itself; otherwise start it"},
+        {"log.db/000005.ldb", "FILE   # then start it"},
+    };
+    struct checkup_node *node = &checkup->nodes[1];
+    node->files_deleted = true;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        snprintf(node->lost_file, sizeof node->lost_file, "%s", cases[i][0]);
+        says(find_under(SERVICE_SYSTEMD, "files_deleted")->command, cases[i][1]);
+    }
+}
+END_TEST
+
+START_TEST(ping_is_advised_only_outside_containers_and_with_a_known_host) {
+    checkup->peers[0][1].match_index = checkup->peers[1][1].match_index = 39;
+    says(find_under(SERVICE_SYSTEMD, "voter_stuck")->command, "ping ");
+    assert_lacks(find_under(SERVICE_COMPOSE, "voter_stuck")->command, "ping ");
+    strcpy(checkup->nodes[0].url, "http://node1.test");
+    assert_lacks(find_under(SERVICE_SYSTEMD, "voter_stuck")->command, "ping ");
+}
+END_TEST
+
+/* -- Under Helm -- */
+
+START_TEST(helm_asks_the_pod_that_is_in_another_cluster) {
+    nobody_leads(0);
+    silence_node_2(PEERS_REFUSED);
+    move_to_another_cluster(3);
+    assert_begins(advise_under_helm("no_leader"), "kubectl -n shop exec db-raftd-2 -- raftd doctor ");
+}
+END_TEST
+
+START_TEST(helm_sends_an_empty_pod_to_a_known_member_or_else_to_another_pod) {
+    given_a_waiting_node(0, "connection refused");
+    struct checkup_node *node = &checkup->nodes[0];
+    assert_begins(advise_under_helm("waiting"), "kubectl -n shop exec db-raftd-1 -- raftd doctor ");
+    checkup->self = node->id = node->said_id = 2;
+    assert_begins(advise_under_helm("waiting"), "kubectl -n shop exec db-raftd-0 -- raftd doctor ");
+    node->wait.member = 3;
+    assert_begins(advise_under_helm("waiting"), "kubectl -n shop exec db-raftd-2 -- raftd doctor ");
+}
+END_TEST
+
+START_TEST(helm_shows_the_inodes_of_a_disk_that_lacks_them) {
+    checkup->nodes[1].full = true;
+    says(advise_under_helm("disk_full"), " -- df -h ");
+    checkup->nodes[1].lacks_inodes = true;
+    says(advise_under_helm("disk_full"), " -- df -i ");
+}
+END_TEST
+
+START_TEST(helm_gives_only_the_instruction_that_fits_the_rejection) {
+    checkup->reach[1][2] = CHECKUP_TOKEN_REFUSED;
+    const struct checkup_finding *finding = find_under(SERVICE_HELM, "refused");
+    ck_assert_uint_eq(finding->step_count, 1);
+    says(finding->steps[0].words, "the Secret with the tokens");
+}
+END_TEST
+
+START_TEST(helm_has_its_tokens_in_a_secret) {
+    strcpy(checkup->nodes[0].token_warnings[TOKEN_WARNING_SHORT], "line 3");
+    ck_assert_str_eq(find_under(SERVICE_HELM, "short_token")->evidence, "line 3 of its Secret");
+    ck_assert_str_eq(find_under(SERVICE_SYSTEMD, "short_token")->evidence, "line 3 of its --token-file");
+}
+END_TEST
+
+/* -- With a bundle -- */
+
+START_TEST(bundle_advises_no_recovery_while_another_node_leads) {
+    nobody_leads(1);
+    add_voter_like(2);
+    add_voter_like(2);
+    checkup->leaderless_ms = CHECKUP_LOST_MS;
+    says(find_with_bundle("no_leader")->command, "raftd-node recover");
+    checkup->nodes[1].said_leader = 2;
+    checkup->reach[1][0] = CHECKUP_NOT_REACHED;
+    assert_begins(find_with_bundle("no_leader")->command, "repair that link");
+}
+END_TEST
+
+START_TEST(bundle_checks_the_mounts_first_if_all_voters_respond) {
+    nobody_leads(0);
+    strcpy(checkup->nodes[1].role, "waiting");
+    strcpy(checkup->nodes[2].role, "waiting");
+    checkup->leaderless_ms = CHECKUP_LOST_MS;
+    assert_begins(find_with_bundle("no_leader")->command, "if a disk is merely not mounted");
+}
+END_TEST
+
+START_TEST(bundle_changes_an_even_number_of_voters_only_while_all_respond) {
+    add_voter_like(2);
+    says(find_with_bundle("even_voters")->command, "raftd-bundle HOST");
+    silence_node_2(PEERS_REFUSED);
+    assert_begins(find_with_bundle("even_voters")->command, "bring node 2 back first");
+}
+END_TEST
+
+START_TEST(bundle_lets_a_silent_node_join_only_if_it_is_stopped_and_dispensable) {
+    lose_contact(2);
+    silence_node_2(PEERS_NO_ROUTE);
+    assert_lacks(find_with_bundle("member_silent")->command, "raftd-node join");
+    silence_node_2(PEERS_REFUSED);
+    says(find_with_bundle("member_silent")->command, "raftd-node join");
+    checkup->nodes[2].files_deleted = true;
+    assert_lacks(find_with_bundle("member_silent")->command, "raftd-node join");
+}
+END_TEST
+
+START_TEST(bundle_does_not_let_a_silent_leader_join) {
+    nobody_leads(0);
+    checkup->leader = 2;
+    silence_node_2(PEERS_REFUSED);
+    assert_lacks(find_with_bundle("member_silent")->command, "raftd-node join");
+}
+END_TEST
+
+START_TEST(bundle_gives_the_data_of_another_cluster_up_only_if_it_is_not_in_use) {
+    move_to_another_cluster(2);
+    says(find_with_bundle("other_cluster")->command, "its data is not the cause");
+    lose_contact(2);
+    assert_begins(find_with_bundle("other_cluster")->command,
+                  "if that data is old, on the machine of node 2: raftd-node join");
+    checkup->nodes[1].said_leader = 2;
+    says(find_with_bundle("other_cluster")->command, "decide which one is in use before you give up any data");
+}
+END_TEST
+
+START_TEST(bundle_keeps_the_data_of_a_member_whose_address_another_node_has) {
+    checkup->nodes[1].said_id = 9;
+    lose_contact(2);
+    assert_begins(find_with_bundle("other_cluster")->command, "correct the host name or port");
+}
+END_TEST
+
+START_TEST(bundle_lists_the_nodes_that_a_restored_cluster_lacks) {
+    struct checkup_node *node = &checkup->nodes[0];
+    strcpy(node->waits_for, "others");
+    node->wait = (struct checkup_wait){.ids = {4, 5}, .count = 2};
+    ck_assert_str_eq(find_with_bundle("waiting")->evidence,
+                     "the cluster was restored or recovered, and lacks node 4, node 5");
+}
+END_TEST
+
+START_TEST(bundle_offers_no_creation_beside_an_existing_cluster) {
+    strcpy(checkup->nodes[1].role, "waiting");
+    checkup->nodes[1].wait.has_empty_contact = true;
+    assert_lacks(find_with_bundle("waiting")->command, "raftd-node create");
+}
+END_TEST
+
+START_TEST(bundle_explains_why_a_cluster_keeps_a_node_out) {
+    given_a_waiting_node(2, MEMBERS_REPLACE_ADVICE ": the cluster knows node 1 with another data directory");
+    says(find_with_bundle("waiting")->evidence, "with another data directory");
+    checkup->nodes[0].wait.needs_replace = false;
+    says(find_with_bundle("waiting")->evidence, "its log has the reason");
+}
+END_TEST
+
+START_TEST(bundle_retires_a_removed_node_only_if_a_member_responds) {
+    remove_node_1(0);
+    assert_begins(find_with_bundle("removed")->command, "to retire it");
+    remove_node_1(2);
+    assert_begins(find_with_bundle("removed")->command, "keep its data");
+}
+END_TEST
+
+START_TEST(bundle_offers_recovery_of_an_outdated_node_only_without_a_majority) {
+    checkup->nodes[2].last_index = 30;
+    assert_lacks(find_with_bundle("forgot_entries")->command, "raftd-node recover");
+    silence_node_2(PEERS_REFUSED);
+    says(find_with_bundle("forgot_entries")->command, "raftd-node recover");
+}
+END_TEST
+
+START_TEST(bundle_offers_a_restore_after_lost_files_only_without_a_majority) {
+    checkup->nodes[2].files_deleted = true;
+    assert_lacks(find_with_bundle("files_deleted")->command, "raftd-node restore");
+    silence_node_2(PEERS_REFUSED);
+    says(find_with_bundle("files_deleted")->command, "raftd-node restore");
+}
+END_TEST
+
+START_TEST(bundle_does_not_apply_beside_etcds_options) {
+    checkup->nodes[0].certificate_expires_s = checkup->now_s + 60;
+    says(find_with_bundle("certificate_expires")->command, "raftd-bundle");
+    checkup->has_etcd_options = true;
+    assert_lacks(find_with_bundle("certificate_expires")->command, "raftd-bundle");
+}
+END_TEST
+
+static void add_tests(TCase *tcase) {
+    tcase_add_checked_fixture(tcase, given_a_healthy_cluster, end);
+    tcase_add_test(tcase, local_command_names_the_machine_to_run_it_on);
+    tcase_add_test(tcase, flags_stay_flags_beside_etcds_options);
+    tcase_add_test(tcase, stopped_voters_are_no_choice_if_the_majority_needs_all);
+    tcase_add_test(tcase, container_without_a_host_name_is_probably_stopped);
+    tcase_add_test(tcase, removed_node_reports_whether_a_member_responds);
+    tcase_add_test(tcase, advice_for_a_lost_file_undoes_its_likely_cause);
+    tcase_add_test(tcase, ping_is_advised_only_outside_containers_and_with_a_known_host);
+    tcase_add_test(tcase, helm_asks_the_pod_that_is_in_another_cluster);
+    tcase_add_test(tcase, helm_sends_an_empty_pod_to_a_known_member_or_else_to_another_pod);
+    tcase_add_test(tcase, helm_shows_the_inodes_of_a_disk_that_lacks_them);
+    tcase_add_test(tcase, helm_gives_only_the_instruction_that_fits_the_rejection);
+    tcase_add_test(tcase, helm_has_its_tokens_in_a_secret);
+    tcase_add_test(tcase, bundle_advises_no_recovery_while_another_node_leads);
+    tcase_add_test(tcase, bundle_checks_the_mounts_first_if_all_voters_respond);
+    tcase_add_test(tcase, bundle_changes_an_even_number_of_voters_only_while_all_respond);
+    tcase_add_test(tcase, bundle_lets_a_silent_node_join_only_if_it_is_stopped_and_dispensable);
+    tcase_add_test(tcase, bundle_does_not_let_a_silent_leader_join);
+    tcase_add_test(tcase, bundle_gives_the_data_of_another_cluster_up_only_if_it_is_not_in_use);
+    tcase_add_test(tcase, bundle_keeps_the_data_of_a_member_whose_address_another_node_has);
+    tcase_add_test(tcase, bundle_lists_the_nodes_that_a_restored_cluster_lacks);
+    tcase_add_test(tcase, bundle_offers_no_creation_beside_an_existing_cluster);
+    tcase_add_test(tcase, bundle_explains_why_a_cluster_keeps_a_node_out);
+    tcase_add_test(tcase, bundle_retires_a_removed_node_only_if_a_member_responds);
+    tcase_add_test(tcase, bundle_offers_recovery_of_an_outdated_node_only_without_a_majority);
+    tcase_add_test(tcase, bundle_offers_a_restore_after_lost_files_only_without_a_majority);
+    tcase_add_test(tcase, bundle_does_not_apply_beside_etcds_options);
+}
+
+CHECK_MAIN(add_tests)
