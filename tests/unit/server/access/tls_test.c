@@ -156,6 +156,23 @@ START_TEST(only_single_node_may_omit_node_id_from_certificate) {
 }
 END_TEST
 
+START_TEST(explicit_curve_is_an_error_only_in_the_nodes_own_key) {
+    char log[2048];
+    run("openssl ec -in node1.key -param_enc explicit -out explicit.key && "
+        "openssl req -x509 -key explicit.key -subj /CN=explicit -out explicit.pem%s",
+        "");
+    run("cat explicit.pem ca.pem >both.pem && mv both.pem ca.pem && cat explicit.pem >>%s", "node1.key");
+    struct tls *tls = open_files();
+    refresh(tls, 0, 0, log);
+    ck_assert_ptr_nonnull(strstr(log, "ca.pem cannot be used: " TLS_EXPLICIT_CURVE));
+    refresh(tls, 0, 0, log);
+    ck_assert_str_eq(log, "");
+    tls_close(tls);
+    run("mv explicit.key %s", "node1.key");
+    assert_rejected("node1.key: " TLS_EXPLICIT_CURVE);
+}
+END_TEST
+
 START_TEST(approaching_expiry_is_logged_once_a_day) {
     char log[2048];
     const int64_t day = 24 * 60 * 60;
@@ -213,6 +230,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, changed_files_are_reloaded_once_they_match);
     tcase_add_test(tcase, certificate_of_another_node_is_rejected);
     tcase_add_test(tcase, only_single_node_may_omit_node_id_from_certificate);
+    tcase_add_test(tcase, explicit_curve_is_an_error_only_in_the_nodes_own_key);
     tcase_add_test(tcase, approaching_expiry_is_logged_once_a_day);
     tcase_add_test(tcase, expiry_is_the_earliest_in_the_chain);
 }

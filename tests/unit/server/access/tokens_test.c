@@ -301,6 +301,12 @@ START_TEST(error_names_line_ends_of_cr_alone) {
 }
 END_TEST
 
+START_TEST(cr_is_not_blamed_in_a_valid_file_or_beside_lf) {
+    tokens_close(open_with("peer s3cret\r\r"));
+    refused("peer s3cret\r\nwrite\r\n", "line 2: the role must be followed by a token");
+}
+END_TEST
+
 START_TEST(token_in_the_wrong_place_gets_warning) {
     static const char *const slips[] = {
         "command:mark_sent send_reminder_mail " SECRET " mailer",
@@ -315,6 +321,7 @@ START_TEST(token_in_the_wrong_place_gets_warning) {
         "admin q8Zr3kLm9XwPq8Zr3kLm9X==certificate admin ops",
         "write t shop s3cret\nadmin s3cret",
         "certificate read reportswrite " SECRET,
+        "certificate read reportscertificate admin ops",
         "certificate read reports " SECRET,
         "# applicationswrite " SECRET " search\npeer t",
         "# Add new tokens below.write " SECRET " search\npeer t",
@@ -537,6 +544,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, short_token_gets_warning);
     tcase_add_test(tcase, name_like_restriction_gets_warning);
     tcase_add_test(tcase, error_names_line_ends_of_cr_alone);
+    tcase_add_test(tcase, cr_is_not_blamed_in_a_valid_file_or_beside_lf);
     tcase_add_test(tcase, token_in_the_wrong_place_gets_warning);
     tcase_add_test(tcase, name_that_may_hold_a_token_gets_an_alias_and_still_identifies_the_client);
     tcase_add_test(tcase, name_that_only_looks_generated_keeps_its_text);
