@@ -80,6 +80,12 @@ START_TEST(white_space_is_dropped_where_it_cannot_be_part_of_a_value) {
 }
 END_TEST
 
+START_TEST(unchanged_value_is_not_copied) {
+    const char *const text = "word";
+    ck_assert_ptr_eq(command_line_value(text, COMMAND_LINE_WORD), text);
+}
+END_TEST
+
 START_TEST(line_end_stays_in_the_path_of_an_existing_file) {
     char path[] = "/tmp/raftd-option-XXXXXX\r";
     ck_assert_int_eq(close(mkstemps(path, 1)), 0);
@@ -137,6 +143,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, value_follows_option_or_equals_sign);
     tcase_add_test(tcase, invalid_argument_is_returned);
     tcase_add_test(tcase, white_space_is_dropped_where_it_cannot_be_part_of_a_value);
+    tcase_add_test(tcase, unchanged_value_is_not_copied);
     tcase_add_test(tcase, line_end_stays_in_the_path_of_an_existing_file);
     tcase_add_test(tcase, switch_has_several_spellings);
     tcase_add_test(tcase, subcommands_and_their_variables_follow_the_same_rule);

@@ -4,7 +4,15 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
+
+static bool is_child_of_init;
+
+/* Replaces the C library's, because the test cannot choose its parent. */
+pid_t getppid(void) {
+    return is_child_of_init ? 1 : 2;
+}
 
 START_TEST(commands_name_the_unit) {
     static const char *const cases[][3] = {
@@ -90,8 +98,14 @@ START_TEST(compose_commands_name_project_and_service) {
 END_TEST
 
 START_TEST(helm_declares_itself_with_valid_names) {
-    static const char *const invalid[][2] = {{"HOSTNAME", "raftd"},  {"HOSTNAME", "a b-1"},     {"POD_NAMESPACE", ""},
-                                             {"HELM_RELEASE", "-f"}, {"POD_NAMESPACE", "$(a)"}, {"MANAGED_BY", "other"}};
+    static const char *const invalid[][2] = {
+        {"HOSTNAME", "raftd"},
+        {"HOSTNAME", "a b-1"},
+        {"POD_NAMESPACE", ""},
+        {"HELM_RELEASE", "-f"},
+        {"POD_NAMESPACE", "$(a)"},
+        {"MANAGED_BY", "other"},
+        {"HELM_RELEASE", "a123456789b123456789c123456789d123456789e123456789f123456789g123"}};
     setenv("MANAGED_BY", "helm", 1);
     setenv("HELM_RELEASE", "db", 1);
     setenv("POD_NAMESPACE", "shop", 1);
@@ -136,7 +150,27 @@ START_TEST(bundle_needs_its_marker_and_the_main_process_of_the_system_unit) {
     ck_assert(!detect_bundle("0::/user.slice/user@1000.service/app.slice/raftd.service\n", "/dev/null"));
     ck_assert(!detect_bundle("0::/user.slice/session-1.scope\n", "/dev/null"));
     name_main_process(getpid() + 1);
-    ck_assert(detect_bundle(unit, "/dev/null") == (getppid() == 1));
+    ck_assert(!detect_bundle(unit, "/dev/null"));
+    is_child_of_init = true; /* As under a systemd that does not name the main process. */
+    ck_assert(detect_bundle(unit, "/dev/null"));
+    is_child_of_init = false;
+}
+END_TEST
+
+START_TEST(commands_on_data_run_in_the_nodes_container) {
+    struct service service = {.manager = SERVICE_COMPOSE};
+    assert_command(service_format_command(&service, SERVICE_SHOW_SPACE, 2, false),
+                   "docker compose exec -T node2 df -h /var/lib/raftd");
+    service = (struct service){.manager = SERVICE_HELM, .helm = {"db", "shop", "db-raftd"}};
+    assert_command(service_format_command(&service, SERVICE_SHOW_SPACE, 2, false),
+                   "kubectl -n shop exec db-raftd-1 -- df -h /var/lib/raftd");
+}
+END_TEST
+
+START_TEST(helm_recovers_without_naming_a_node) {
+    const struct service service = {.manager = SERVICE_HELM, .helm = {"db", "shop", "db-raftd"}};
+    const struct service_command command = service_format_command(&service, SERVICE_RECOVER, 0, false);
+    ck_assert_msg(strstr(command.text, "restore.from=survivor") != NULL, "%s", command.text);
 }
 END_TEST
 
@@ -153,10 +187,12 @@ START_TEST(bundle_commands_use_raftd_node) {
 END_TEST
 
 static void add_tests(TCase *tcase) {
-    tcase_add_loop_test(tcase, helm_declares_itself_with_valid_names, 0, 6);
+    tcase_add_loop_test(tcase, helm_declares_itself_with_valid_names, 0, 7);
     tcase_add_test(tcase, compose_declares_itself_and_its_project);
     tcase_add_test(tcase, compose_commands_name_project_and_service);
     tcase_add_test(tcase, bundle_needs_its_marker_and_the_main_process_of_the_system_unit);
+    tcase_add_test(tcase, commands_on_data_run_in_the_nodes_container);
+    tcase_add_test(tcase, helm_recovers_without_naming_a_node);
     tcase_add_test(tcase, bundle_commands_use_raftd_node);
     tcase_add_test(tcase, commands_name_the_unit);
     tcase_add_test(tcase, only_the_main_process_belongs_to_its_unit);

@@ -3,6 +3,7 @@
 
 #include "tests/support/check_main.h"
 
+#include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -68,6 +69,8 @@ static const struct {
     {"", "RAFTD_DATA_DIR=\"/a\"", "RAFTD_DATA_DIR: the path \"/a\" begins with a literal \""},
     {"--backup-dir=~/a", "", "--backup-dir: the path ~/a"},
     {"", "RAFTD_AUDIT_LOG=$HOME/a", "literal $"},
+    {"--data-dir=\t/a", "", "begins or ends with white space"},
+    {"--data-dir=/a\t", "", "begins or ends with white space"},
     {"--allow-origin http://a,*", "", "'*' never matches"},
     {"--allow-origin app:3000", "", "SCHEME://"},
     {"--allow-origin http://app/page", "", "never matches"},
@@ -335,6 +338,7 @@ START_TEST(an_unknown_option_or_a_missing_value_is_refused) {
     wrong("--id", "", "--id needs a value");
     wrong("--id --insecure", "", "--id needs a value");
     wrong("--data-dir=", "", "--data-dir needs a value");
+    wrong("--allow-host=", "", "--allow-host needs a value");
     wrong("--insecure=maybe", "", "--insecure");
     wrong("--machine tape", "", "hashmap, register, etcd, sqlite, a library like ./mine.so, or a program");
     wrong("--log-level loud", "", "warning");
@@ -394,6 +398,18 @@ START_TEST(paths_and_commands_keep_their_case_and_spaces) {
     ck_assert_str_eq(options.machine_path, "exec:./Run\t");
     ck_assert_ptr_nonnull(strstr(options.warnings[0], "--data-dir: the path '\tData,\t' begins or ends with white space"));
     options_clear(&options);
+}
+END_TEST
+
+START_TEST(clearing_frees_paths_and_words) {
+    enum { ROUNDS = 1000 };
+    const size_t before = mallinfo2().uordblks;
+    for (int round = 0; round < ROUNDS; round++) {
+        struct options options = good("--data-dir a --discover raftd:8001 --expect 3 --advertise http://a:1", "");
+        options_clear(&options);
+    }
+    /* The allocator caches a few blocks. A leaked one would take at least 32 bytes in each round. */
+    ck_assert_uint_lt(mallinfo2().uordblks, before + (ROUNDS * 16));
 }
 END_TEST
 
@@ -595,6 +611,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_backup_is_for_a_node_that_founds_a_cluster);
     tcase_add_test(tcase, values_are_read_as_people_and_templates_write_them);
     tcase_add_test(tcase, paths_and_commands_keep_their_case_and_spaces);
+    tcase_add_test(tcase, clearing_frees_paths_and_words);
     tcase_add_test(tcase, options_of_later_versions_are_not_known);
     tcase_add_test(tcase, a_cluster_list_is_checked_against_this_node);
     tcase_add_test(tcase, every_address_of_the_machine_is_none_to_call);

@@ -274,6 +274,14 @@ START_TEST(white_space_is_dropped_except_from_the_cluster_token) {
 }
 END_TEST
 
+START_TEST(variable_keeps_the_initial_cluster) {
+    expect_run("", "RAFTD_KEEP_INITIAL_CLUSTER=true", NULL);
+    ck_assert(options->member.keeps_list);
+    expect_run("", "RAFTD_KEEP_INITIAL_CLUSTER=false", NULL);
+    ck_assert(!options->member.keeps_list);
+}
+END_TEST
+
 START_TEST(variables_of_raftd_do_not_move_the_member) {
     expect_run("", "RAFTD_DATA_DIR=d RAFTD_MACHINE=hashmap RAFTD_JOIN=http://a:1 RAFTD_BACKUP_DIR=b RAFTD_REPLACE=true",
                NULL);
@@ -310,6 +318,7 @@ static const struct {
     {"--max-state-bytes=1", "", NULL, ETCD_WRONG_FLAG, "use --quota-backend-bytes"},
     {"--machine=etcd", "", NULL, ETCD_WRONG_FLAG, "see etcd --help"},
     {"", "RAFTD_TOKENS_OPTIONAL=1", NULL, ETCD_WRONG_SETTING, "RAFTD_TOKENS_OPTIONAL needs RAFTD_TOKEN_FILE"},
+    {"", "RAFTD_KEEP_INITIAL_CLUSTER=maybe", NULL, ETCD_WRONG_SETTING, "'maybe' is not true or false"},
     {"---name=a", "", NULL, ETCD_WRONG_FLAG, "not defined"},
     {"--name", "", NULL, ETCD_WRONG_FLAG, "needs an argument"},
     {"--pre-vote=yes", "", NULL, ETCD_WRONG_FLAG, "--pre-vote: 'yes' is not true or false"},
@@ -388,6 +397,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, only_listed_sites_and_hosts_are_allowed);
     tcase_add_test(tcase, log_options_are_translated);
     tcase_add_test(tcase, white_space_is_dropped_except_from_the_cluster_token);
+    tcase_add_test(tcase, variable_keeps_the_initial_cluster);
     tcase_add_test(tcase, variables_of_raftd_do_not_move_the_member);
     tcase_add_test(tcase, every_ignored_flag_gets_one_line);
     tcase_add_test(tcase, errors_name_the_option);
