@@ -3,8 +3,10 @@
 import os
 import pathlib
 import subprocess
+import tempfile
 import unittest
 
+import canned_node
 from credentials import make_certs
 from harness import RAFTD, ClusterTest, free_ports, wait_for
 
@@ -57,6 +59,37 @@ class ProbeTest(ClusterTest):
         self.assert_facts(probe(url, RAFTD_TLS_CA=certificates / "ca.pem"), state="unauthorized", cluster=None)
         self.assert_facts(probe(url, RAFTD_TLS_CA=certificates / "ca.pem", RAFTCTL_TOKEN_FILE=certificates / "admin.token"),
                           state="running", id="1", cluster="", ready="false", has_leader="false", voter=None)
+
+
+class InputTest(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory(prefix="raftd-test-")
+        self.addCleanup(folder.cleanup)
+        self.folder = folder.name
+
+    def probe_certificate(self, name, *arguments):
+        """Returns the exit code and the output."""
+        done = subprocess.run([RAFTD, "probe", "--certificate", name, *arguments], cwd=self.folder, capture_output=True, text=True, check=False)
+        return done.returncode, done.stdout
+
+    def test_only_a_status_with_an_id_is_a_running_node(self):
+        for status, body, state in ((200, b'{"id":1}', "running"), (200, b"<html>", "failed"), (503, b'{"id":1}', "failed"),
+                                    (403, b"{}", "unauthorized")):
+            with self.subTest(status=status, body=body), canned_node.serve((status, body)) as address:
+                self.assertEqual(probe(f"http://{address}")["state"], state)
+
+    def test_other_names_of_a_certificate_are_no_hosts(self):
+        """The URI is longer than any host name, and the e-mail address has the size of an IPv6 address."""
+        names = f"subjectAltName=URI:raftd://{'a' * 300},email:ops@example.test,DNS:node1"
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-pkeyopt", "ec_param_enc:named_curve",
+                        "-nodes", "-subj", "/CN=node1", "-addext", names, "-keyout", "node1.key", "-out", "node1.pem"],
+                       cwd=self.folder, check=True, capture_output=True)
+        self.assertEqual(self.probe_certificate("node1.pem"), (0, "host node1\n"))
+        self.assertEqual(self.probe_certificate("node1.key"), (0, ""))
+        self.assertEqual(self.probe_certificate("missing.pem"), (0, ""))
+
+    def test_unknown_option_is_rejected(self):
+        self.assertEqual(self.probe_certificate("missing.pem", "--unknown"), (2, ""))
 
 
 class WaitTest(unittest.TestCase):

@@ -85,6 +85,56 @@ START_TEST(intact_store_passes_without_a_message) {
 }
 END_TEST
 
+static void forbid_pause(void) {
+    ck_abort_msg("the dry run waits for a repair");
+}
+
+START_TEST(damage_of_a_stopped_node_is_reported_at_once) {
+    open_damaged_store();
+    dry_run_close(&run);
+    storage_close(storage);
+    storage = NULL;
+    on_pause = forbid_pause;
+    open_run(fixture.data);
+    ck_assert(!dry_run_verify(&run, machine_hashmap(), &message));
+}
+END_TEST
+
+START_TEST(empty_directory_passes) {
+    ck_assert_int_eq(mkdir(fixture.data, 0700), 0);
+    open_run(fixture.data);
+    ck_assert(!run.has_log);
+    ck_assert(dry_run_verify(&run, machine_hashmap(), &message));
+}
+END_TEST
+
+START_TEST(missing_snapshot_is_left_to_the_verification) {
+    storage = fixture_open(&fixture);
+    fixture_append(storage, 1, 3, 10);
+    fixture_compact(storage, 3, (struct raft_entry_id){.index = 3, .term = 1});
+    open_run(fixture.data);
+    ck_assert(!dry_run_verify(&run, machine_hashmap(), &message));
+}
+END_TEST
+
+START_TEST(store_that_is_being_salvaged_gets_a_warning_without_a_cure) {
+    char current[FIXTURE_PATH], salvage[FIXTURE_PATH], log[512] = "";
+    storage_close(fixture_open(&fixture));
+    fixture_path(salvage, &fixture, "log.db/salvage");
+    ck_assert_int_eq(mkdir(salvage, 0700), 0);
+    fixture_path(current, &fixture, "log.db/CURRENT");
+    fixture_path(salvage, &fixture, "log.db/salvage/CURRENT");
+    ck_assert_int_eq(rename(current, salvage), 0);
+    FILE *file = tmpfile();
+    ck_assert_ptr_nonnull(file);
+    const struct diagnostics warnings = {.descriptor = fileno(file), .level = DIAGNOSTICS_WARNING};
+    ck_assert_int_eq(dry_run_open(fixture.data, FIXTURE_NODE, &warnings, &run, &message), STORAGE_OK);
+    ck_assert_int_gt(pread(fileno(file), log, sizeof log - 1, 0), 0);
+    fclose(file);
+    ck_assert_msg(strstr(log, "not checked: their files are changing") != NULL, "%s", log);
+}
+END_TEST
+
 START_TEST(damage_is_reported_with_the_data_directory) {
     open_damaged_store();
     ck_assert(!dry_run_verify(&run, machine_hashmap(), &message));
@@ -123,6 +173,10 @@ static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, start_creates_only_a_missing_parent_on_the_path_to_the_data_directory);
     tcase_add_test(tcase, intact_store_passes_without_a_message);
+    tcase_add_test(tcase, damage_of_a_stopped_node_is_reported_at_once);
+    tcase_add_test(tcase, empty_directory_passes);
+    tcase_add_test(tcase, missing_snapshot_is_left_to_the_verification);
+    tcase_add_test(tcase, store_that_is_being_salvaged_gets_a_warning_without_a_cure);
     tcase_add_test(tcase, damage_is_reported_with_the_data_directory);
     tcase_add_test(tcase, store_passes_once_the_node_has_repaired_it);
     tcase_add_test(tcase, damage_is_reported_if_the_store_cannot_be_copied_again);

@@ -1,0 +1,29 @@
+"""A server on loopback that stands in for a node, with responses that a real one does not give on demand."""
+
+import contextlib
+import http.server
+import threading
+
+
+@contextlib.contextmanager
+def serve(*responses):
+    """Yields HOST:PORT of a server that sends each (status, body) once, in this order."""
+    remaining = iter(responses)
+
+    class Handler(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            status, body = next(remaining)
+            self.send_response(status)
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+
+        def log_message(self, *arguments):
+            pass
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        try:
+            yield f"127.0.0.1:{server.server_port}"
+        finally:
+            server.shutdown()
