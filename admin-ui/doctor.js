@@ -94,7 +94,8 @@ export class DoctorPanel {
         const serious = causes.filter(({ id, severity }) => severity !== "hint" || (isAlarm && id === "operation_fails"));
         const shown = this.hints.getAttribute("aria-expanded") === "true" ? causes : serious;
         const nothing = this.isBarred ? "Advice needs a login that is not limited." : this.findings ? "No cause found yet. Still checking." : "Checking all nodes …";
-        if (shown.length > 0) updateChildren(element("findings"), shown, ({ id }) => this.makeCause(id), fillCause);
+        const fill = (row, cause) => fillCause(row, cause, showsCure(cause, shown[0]));
+        if (shown.length > 0) updateChildren(element("findings"), shown, ({ id }) => this.makeCause(id), fill);
         else updateChildren(element("findings"), [{ id: "" }], () => make("p"), (line) => setText(line, nothing));
         updateChildren(element("finding-links"), serious.slice(0, linksShown + 1), () => make("li", {}, make("a")), (item, cause, at) => {
             setAttribute(item, "data-tone", tones[cause.severity]);
@@ -135,12 +136,19 @@ function formatSentence(text) {
     return prose(withNames(text)).replace(/^(?!raft|etcd)./, (letter) => letter.toUpperCase());
 }
 
-function fillCause({ children: [details, cure] }, { id, severity, title, isRemedy, findings }) {
+// Returns whether the cause shows its first step without a click. The first command in sight must be one for the worst cause.
+function showsCure(cause, worst) {
+    const [step] = worst.findings[0].steps;
+    const isCommandShown = worst.isRemedy ? worst.id === "member_silent" : worst.severity === "problem" || step.runnable;
+    return cause === worst || (cause.severity === worst.severity && Boolean(step.command && isCommandShown));
+}
+
+function fillCause({ children: [details, cure] }, { id, severity, title, isRemedy, findings }, isCureShown) {
     const { firstChild: summary, lastChild: body } = details;
     const [{ steps }] = findings;
     const [step] = steps;
     // If the title is the remedy, the line adds the first check. Otherwise the first step follows it.
-    const check = isRemedy && id === "member_silent" && step.command ? `. To check, run ${step.words ?? "this"}: ` : "";
+    const check = isCureShown && isRemedy && id === "member_silent" && step.command ? `. To check, run ${step.words ?? "this"}: ` : "";
     setAttribute(details, "data-severity", severity);
     setAttribute(summary.firstChild, "data-tone", tones[severity]);
     setText(summary.firstChild, severity);
@@ -150,7 +158,7 @@ function fillCause({ children: [details, cure] }, { id, severity, title, isRemed
     // A command with a condition is not the cure by itself, so its alternatives are shown with it.
     const first = step.conditional ? steps : [step];
     const hasCure = severity === "problem" || (severity === "warning" && step.runnable);
-    fillSteps(cure, hasCure && !isRemedy ? first : []);
+    fillSteps(cure, isCureShown && hasCure && !isRemedy ? first : []);
     updateChildren(body, findings, makeFinding, ({ children: [heading, advice, { lastChild: evidence }] }, finding, at) => {
         heading.hidden = finding.problem === title;
         setUnselected(heading, formatSentence(finding.problem));

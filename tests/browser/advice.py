@@ -9,6 +9,7 @@ from stand_in import PICTURES, make_cluster, make_cure, make_peer, make_status, 
 from webdriver import PATIENCE, wait_for
 
 VISIBLE_TEXT = "return document.querySelector(arguments[0]).innerText"
+VISIBLE_COMMANDS = "return [...document.querySelectorAll('#findings .curl code')].filter((one) => one.checkVisibility()).map((one) => one.innerText)"
 EVIDENCE = "its data directory has instance ID 0123456789abcdef0123456789abcdef"
 REPLACE = "RAFTD_REPLACE=true docker compose -p shop up -d --no-deps node2"
 # Replaces the script by a function that prints its arguments.
@@ -128,6 +129,20 @@ class Findings(AdviceCase):
                     "getComputedStyle(words).fontWeight >= 600 && words.getBoundingClientRect().bottom <= code.getBoundingClientRect().top)"))
                 self.assert_fits_and_is_accessible()
         self.keep_picture("finding-conditional")
+
+    def test_the_first_command_is_one_for_the_worst_finding(self):
+        start = make_step("use the same options and data directory as before", "start node 2", runnable=False)
+        stopped = {**make_problem([start], "no_leader", node=None), "evident": True}
+        stalled = make_problem([make_step("iostat -x 1")], "disk_stalled", node=1)
+        slow = {**stalled, "code": "disk_slow", "severity": "warning"}
+        lost = make_problem([make_step(REPLACE)])
+        for findings, commands in (([slow, stopped], []), ([stopped, stalled], []), ([slow, lost], [REPLACE]),
+                                   ([lost, stalled], [REPLACE, "iostat -x 1"])):
+            with self.subTest([finding["code"] for finding in findings]):
+                self.open_with(findings)
+                self.assertEqual(commands, self.browser.run(VISIBLE_COMMANDS))
+                self.browser.click("#findings > :last-child summary")
+                wait_for(lambda: "iostat -x 1" in self.browser.run(VISIBLE_COMMANDS), PATIENCE, "the lesser finding's command")
 
     def test_a_command_with_a_placeholder_is_not_offered_to_copy(self):
         for command in ("docker start CONTAINER", "kubectl logs POD", "systemctl start UNIT", "server/package/restore.sh FILE -p shop"):
