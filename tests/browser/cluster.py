@@ -18,12 +18,12 @@ ELECTION_SECONDS = 3
 class Cluster:
     """`size` nodes with ids from 1. A context manager: on leaving, all of them have ended and their data is gone."""
 
-    def __init__(self, raftd, size, *flags, token=None, parent=None):
+    def __init__(self, raftd, size, *flags, token=None, parent=None, ports=None, election=f"{ELECTION_SECONDS}s"):
         self.raftd, self.size = raftd, size
         self.headers = bearer(token) if token else {}
-        self.processes = harness.Cluster(0, heartbeat=None, election=f"{ELECTION_SECONDS}s", extra=flags, program=raftd, parent=parent)
+        self.processes = harness.Cluster(0, heartbeat=None, election=election, extra=flags, program=raftd, parent=parent)
         self.folder = pathlib.Path(self.processes.directory)
-        self.ports = dict(enumerate(free_ports(size), 1))
+        self.ports = dict(enumerate(ports or free_ports(size), 1))
         self.within = []  # The command through which `start` runs a node.
         self.nodes = {}  # The latest process of each ID.
 

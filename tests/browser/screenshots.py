@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Stages the manual's screenshots with real nodes, and checks that each shows what its caption says.
 
-As a part of the suite, it writes nothing into docs. As a program, it retakes docs/images, for which it needs pngquant:
+As a part of the suite, it writes nothing into docs. As a program, it retakes docs/images, with the README's ports and default options.
+That needs pngquant, and an idle machine, because the pictures show measured latencies:
 
     tests/browser/screenshots.py build/raftd
 """
@@ -15,6 +16,7 @@ import math
 import pathlib
 import random
 import re
+import socket
 import subprocess
 import sys
 import tempfile
@@ -31,7 +33,7 @@ from page_case import PageCase  # noqa: E402
 from webdriver import PATIENCE, Browser, wait_for  # noqa: E402
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-QUOTA = "32MiB"  # Small enough for the load to fill a visible part of it.
+README_PORTS = [8001, 8002, 8003]
 CHART_SECONDS = 60
 WIDTH, SCALE = 1280, 1.5
 BANK = f"""
@@ -100,6 +102,12 @@ class Screenshots(PageCase):
             self.skipTest("needs --raftd to start nodes of its own")
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
+    def start_cluster(self, *flags: str) -> Cluster:
+        """Starts three nodes. In the suite they have free ports, and an election timeout that tolerates a busy machine."""
+        if self.is_retaking:
+            return self.enterContext(Cluster(self.raftd, 3, *flags, ports=README_PORTS, election=None))
+        return self.enterContext(Cluster(self.raftd, 3, *flags))
+
     def take(self, name: str, end: str | int, *patterns: str) -> None:
         """Takes the page down to `end`, a panel or a height, once that part shows all patterns and all that the caption quotes."""
         [caption] = re.findall(rf"!\[([^]]*)\]\(images/{name}\.png\)", (ROOT / "docs/page.md").read_text(encoding="utf-8"))
@@ -123,13 +131,15 @@ class Screenshots(PageCase):
             self.keep_picture(f"{name}-{device}")
 
     def test_healthy_cluster_loses_its_leader(self) -> None:
-        cluster = self.enterContext(Cluster(self.raftd, 3, "--max-state-bytes", QUOTA))
+        cluster = self.start_cluster()
         leader = wait_for(cluster.leader, PATIENCE, "a leader")
         followers = [node for node in cluster.ports if node != leader]
+        # The page opens before the load begins, because the browser would take the nodes' CPU and raise their latency.
+        self.open_page(cluster.url(followers[0]), height=640, place="#/")
+        self.browser.set_view(WIDTH, 640, scale=SCALE)
         with under_load([cluster.ports[node] for node in followers]):
             if self.is_retaking:
                 time.sleep(CHART_SECONDS)
-            self.open_page(cluster.url(followers[0]), height=640, place="#/")
             self.wait_for_state("fine")
             self.take("healthy", 640, "Served[1-9]", "survives the loss of 1 voter", "committed up to")
             cluster.kill(leader)
@@ -140,7 +150,7 @@ class Screenshots(PageCase):
     def test_handler_fails(self) -> None:
         program = self.folder / "bank.py"
         program.write_text(BANK)
-        cluster = self.enterContext(Cluster(self.raftd, 3, "--machine", f"exec:{sys.executable} {program}"))
+        cluster = self.start_cluster("--machine", f"exec:{sys.executable} {program}")
         for path, op, count in ("propose", "deposit", 24), ("propose", "withdraw", 9), ("query", "balance", 41):
             for _ in range(count):
                 cluster.ask(1, f"/v1/{path}", json.dumps({"op": op, "account": "ann"}).encode())
@@ -151,7 +161,7 @@ class Screenshots(PageCase):
         self.take("failing-handler", "#operations", "the operation “withdraw” has failed", "KeyError in withdraw")
 
     def test_key_is_edited_and_write_is_watched(self) -> None:
-        cluster = self.enterContext(Cluster(self.raftd, 3))
+        cluster = self.start_cluster()
         config = {"workers": 8, "currency": "EUR", "features": {"search": True, "reviews": False}}
         for key, value in {"config": config, "banner": "Free shipping", "stock/apples": 120, "stock/pears": 45, "theme": "blue"}.items():
             cluster.ask(1, "/v1/propose", json.dumps({"op": "put", "key": f"shop/{key}", "value": value}).encode())
@@ -171,6 +181,10 @@ def main() -> int:
     parser.add_argument("raftd", help="the program")
     parser.add_argument("--pictures", type=pathlib.Path, help="an existing directory for the whole pages, at desktop and phone width")
     options = parser.parse_args()
+    for port in README_PORTS:
+        with socket.socket() as probe:
+            if probe.connect_ex(("127.0.0.1", port)) == 0:
+                parser.error(f"port {port} is in use; stop the cluster that runs there")
     Screenshots.raftd, Screenshots.pictures, Screenshots.is_retaking = options.raftd, options.pictures, True
     with Browser() as Screenshots.browser:
         result = unittest.TextTestRunner().run(unittest.defaultTestLoader.loadTestsFromTestCase(Screenshots))
