@@ -18,7 +18,7 @@ from shop import ShopTest, edit
 from terminal import Terminal
 
 BUILD = os.path.dirname(os.path.abspath(RAFTD))
-RECIPE = manual.page("docs/backup.md", "Undo a mistake")
+RECIPE = manual.page("docs/backup.md", "Undo a mistake: recover deleted keys or a point in time")
 RECIPE_BLOCKS = re.findall(r"^```sh\n(.*?)^```$", RECIPE, re.MULTILINE | re.DOTALL)
 
 

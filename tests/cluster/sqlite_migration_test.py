@@ -24,7 +24,7 @@ ROWS = {"sql": "SELECT unixepoch(created), token, sent, name FROM customers JOIN
 class SqliteMigrationTest(ClusterTest):
     def test_all_nodes_have_the_same_rows(self):
         cluster = self.cluster(extra=["--machine", Sqlite.argument]).start()
-        migration = manual.page("docs/sqlite.md", "Run a migration").split("```sql\n")[1].split("```")[0]
+        migration = manual.page("docs/sqlite.md", "Run a schema migration").split("```sql\n")[1].split("```")[0]
         follower = cluster.followers()[0]
         start = int(time.time())
         for command in ({"script": SCHEMA}, {"script": migration}, {"sql": "INSERT INTO invoices (customer) VALUES (1)"}):

@@ -115,12 +115,12 @@ class TutorialTest(LoggedTest):
         manual.check(self, re.sub(r":800([123])/", lambda port: f":{self.port + int(port[1]) - 1}/", text), [], min_count)
 
     def test_the_bank_works_from_the_first_deposit_until_after_the_migration(self) -> None:
-        self.write_bank("".join([*find_blocks("python", "Keep a second index"), *find_blocks("python", "Act later"),
+        self.write_bank("".join([*find_blocks("python", "A secondary index"), *find_blocks("python", "Schedule tasks with timers"),
                                  find_blocks("python", "Send mail through a worker")[0]]))
         self.start_cluster("bank.py")
-        for heading in "A bank in fifteen lines", "Keep a second index", "Send mail through a worker":
+        for heading in "A bank in fifteen lines", "A secondary index", "Send mail through a worker":
             self.check_examples(manual.page(TUTORIAL, heading), 2)
-        schedule, read = find_blocks("sh", "Act later")[0].split("sleep 3\n")
+        schedule, read = find_blocks("sh", "Schedule tasks with timers")[0].split("sleep 3\n")
         self.check_examples(f"```sh\n{schedule}```", 1)
         wait_for(lambda: self.post("query", op="balance", account="bob")["result"], "the timer has run")
         self.check_examples(f"```sh\n{read}```", 1)
@@ -142,13 +142,13 @@ class TutorialTest(LoggedTest):
         self.assertEqual(self.post("query", op="next_mail")["result"][1]["to"], "ann")
 
     def test_the_bonus_recurs_without_drift(self) -> None:
-        self.write_bank(find_blocks("python", "Act later")[1])
+        self.write_bank(find_blocks("python", "Schedule tasks with timers")[1])
         (self.folder / "pay.py").write_text("from bank import bank\nbox = bank.sandbox()\nbox.propose({'op': 'subscribe', 'account': 'ann'})\n"
                                             "box.advance(3 * 24 * 3600)\nprint(box.query({'op': 'balance', 'account': 'ann'}))\n")
         self.assertEqual(self.run_shell("PYTHONPATH=api/python python3 pay.py"), "4\n")
 
     def test_the_second_index_lists_the_newest_payments(self) -> None:
-        self.write_bank(find_blocks("python", "Keep a second index")[0])
+        self.write_bank(find_blocks("python", "A secondary index")[0])
         self.start_cluster("bank.py")
         for amount in range(120):
             self.post("propose", op="add_payment", account=["ann", "bob"][amount % 2], amount=amount)

@@ -25,9 +25,9 @@ class GuidesTest(FleetTest):
         self.follow("running", "Make the bundles")
         self.follow("running", "Install the bundles")
         self.wait_for_output(self.machines["node2"], "raftctl doctor", "raftd-node create")
-        self.assertIn("3 of 3 nodes can be reached", self.follow("running", "Create the cluster"))
+        self.assertIn("3 of 3 nodes can be reached", self.follow("running", "Bootstrap the cluster"))
         self.assertEqual(list(self.list_voters()), [1, 2, 3])
-        self.assertEqual(self.follow("running", "Check it", "curl").splitlines()[-1], "hello")
+        self.assertEqual(self.follow("running", "Check the cluster's health", "curl").splitlines()[-1], "hello")
         self.assertEqual(self.machines["node3"].run("raftctl get greeting"), "hello")
         self.wait_for_output(self.desk, "raftctl doctor", "node 1 leads")
         self.writer = Writer(self.desk)
@@ -38,13 +38,13 @@ class GuidesTest(FleetTest):
         return self.desk.run(block + "declare -p token").splitlines()[-1] + "\n"
 
     def manage_tokens(self):
-        shop = self.add_token("Add an application")
-        self.check_output("tokens", "Add an application", "whoami", shop)
-        billing = self.add_token("Limit a token to prefixes")
-        self.follow("tokens", "Accept a certificate instead of a token", "openssl")
+        shop = self.add_token("Create a token for a user or application")
+        self.check_output("tokens", "Create a token for a user or application", "whoami", shop)
+        billing = self.add_token("Restrict a token to key prefixes")
+        self.follow("tokens", "Accept client certificates (mutual TLS, mTLS)", "openssl")
         self.follow("running", "Install the bundles")
-        self.check_output("tokens", "Limit a token to prefixes", "curl", billing)
-        self.check_output("tokens", "Accept a certificate instead of a token", "curl")
+        self.check_output("tokens", "Restrict a token to key prefixes", "curl", billing)
+        self.check_output("tokens", "Accept client certificates (mutual TLS, mTLS)", "curl")
         self.desk.run("sed -i '/ shop$/d' tokens")
         self.follow("tokens", "Revoke a token", "raftd-bundle")
         self.check_output("tokens", "Revoke a token", "curl", shop)
@@ -65,14 +65,14 @@ class GuidesTest(FleetTest):
             self.wait_for_output(self.desk, f"openssl s_client {host}:8001 2>/dev/null | openssl x509 -noout -serial", serial)
 
     def renew_certificates(self):
-        self.follow("tls", "Replace a certificate")
+        self.follow("tls", "Renew or rotate certificates before they expire")
         self.wait_for_certificates()
-        self.check_output("tls", "Connect a client", "curl")
+        self.check_output("tls", "Verify the certificate in a client", "curl")
 
     def replace_authority(self):
         self.desk.run("cp ca.pem ~/old.pem")
         for step in 1, 2, 3:
-            self.assertIn(f"Step {step} of 3", self.follow("tls", "Replace the authority"))
+            self.assertIn(f"Step {step} of 3", self.follow("tls", "Rotate the certificate authority (CA)"))
             self.wait_for_certificates()
             self.assert_nothing_lost()
         self.assertEqual(self.desk.attempt("curl --cacert ~/old.pem https://node1:8001/readyz").status, 60)
@@ -103,12 +103,12 @@ class GuidesTest(FleetTest):
 
     def add_and_remove_node(self):
         node4, = self.add_machines("node4")
-        self.assertNotIn("restart", self.follow("members", "Add a node", "raftd-bundle"))
-        self.check_output("members", "Add a node", "raftctl members")
+        self.assertNotIn("restart", self.follow("members", "Add a node to an existing cluster", "raftd-bundle"))
+        self.check_output("members", "Add a node to an existing cluster", "raftctl members")
         self.assertIn("node4", self.machines["node1"].run("echo $RAFTCTL_ENDPOINTS"))
         self.assert_nothing_lost()
-        self.follow("members", "Remove a node", "raftctl")
-        self.follow("members", "Remove a node", "raftd-bundle")
+        self.follow("members", "Remove or decommission a node", "raftctl")
+        self.follow("members", "Remove or decommission a node", "raftd-bundle")
         self.wait_for_health()
         self.assertEqual(node4.get_pid(), 0)
         self.assertFalse(self.desk.succeeds("ls node4.bundle"))
@@ -119,19 +119,19 @@ class GuidesTest(FleetTest):
         for machine in node3, self.machines["node1"]:
             advice = self.wait_for_output(machine, "raftd doctor https://localhost:8001", "raftd-node join")
             self.assertNotRegex(advice, "--replace|RAFTD_REPLACE")
-        self.follow("members", "Replace a dead node", "node3 sudo")
+        self.follow("members", "Replace a dead or failed node", "node3 sudo")
         self.wait_for_health()
 
         old_directories = node3.count_old_directories()
         node3.run("systemctl stop raftd; echo damaged >/var/lib/raftd/identity; ! systemctl start raftd")
-        self.assertIn("Moved the old data", self.follow("members", "Replace a dead node", "node3 sudo"))
+        self.assertIn("Moved the old data", self.follow("members", "Replace a dead or failed node", "node3 sudo"))
         self.assertEqual(node3.count_old_directories(), old_directories + 1)
         self.wait_for_health()
         self.assert_nothing_lost()
 
     def restore_backup(self):
         in_backup = self.writer.list_acknowledged()
-        self.check_output("backup", "Take a backup", "snapshot save", "cd /tmp\n")
+        self.check_output("backup", "Take a backup (snapshot)", "snapshot save", "cd /tmp\n")
         self.desk.run("raftctl del greeting")
         block = manual.find_block(manual.page("docs/backup.md", "Restore a backup"), "raftd-node restore")
         self.assertLessEqual(len(block.splitlines()), 4)
@@ -148,18 +148,19 @@ class GuidesTest(FleetTest):
         node3.crash()
         node2.lose_disk()
         self.wait_for_output(node1, "raftd health --ready https://localhost:8001", " 503 ")
-        self.assertRegex(self.follow("troubleshooting", "When a majority is lost", computer=node1), r"TWO clusters:\s+node3")
+        output = self.follow("troubleshooting", "When a majority is lost: no quorum, cluster down", computer=node1)
+        self.assertRegex(output, r"TWO clusters:\s+node3")
         self.assertEqual(node1.count_old_directories("before"), 1)
         node2.run("raftd-node join")
         node3.boot()
-        self.assertIn("ANOTHER cluster", self.follow("members", "Replace a dead node", "node3 sudo"))
+        self.assertIn("ANOTHER cluster", self.follow("members", "Replace a dead or failed node", "node3 sudo"))
         self.wait_for_health()
         self.assert_nothing_lost()
 
     def replace_machine(self):
         self.machines["node3"].crash()
         self.add_machines("db3")
-        self.follow("members", "Replace a dead node", "3=db3")
+        self.follow("members", "Replace a dead or failed node", "3=db3")
         self.wait_for_health("node1", "node2", "db3")
         self.assert_nothing_lost()
 
@@ -176,7 +177,7 @@ class GuidesTest(FleetTest):
         address = self.get_address("node3")
         for computer in self.desk, *self.machines.values():
             computer.run(f"sed 's/.*db3/{address} db3/' /etc/hosts >/tmp/hosts; sudo cp /tmp/hosts /etc/hosts")
-        self.follow("members", "Change a node's address")
+        self.follow("members", "Change a node's IP address or hostname")
         self.wait_for_health("node1", "node2", "db3")
         self.assert_nothing_lost()
 
