@@ -4,7 +4,6 @@ The site has README.md and every file that its links reach, each at its path in 
 with one code block. The navigation follows the index, docs/README.md. Each warning fails the build.
 """
 
-import json
 import logging
 import pathlib
 import posixpath
@@ -17,11 +16,11 @@ from mkdocs.structure.files import File, Files
 from mkdocs.structure.pages import Page
 
 import github_markdown
+import search_index
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 HOME = "README.md"
 INDEX = "docs/README.md"
-GUIDE_BOOST = 3
 
 log = logging.getLogger("mkdocs.hooks")
 
@@ -118,13 +117,13 @@ def on_env(env: object, config: MkDocsConfig, files: Files) -> None:
                 log.warning(f"{file.src_uri}: {path} has no heading #{anchor}")
 
 
+def on_page_content(content: str, page: Page, config: MkDocsConfig, files: Files) -> str:
+    """Gives each option in a table an anchor."""
+    return search_index.add_option_anchors(content)
+
+
 def on_post_build(config: MkDocsConfig) -> None:
-    """Limits the search to the pages of the navigation, and ranks the guides first. Material 8 has no setting for either."""
-    urls = {File(path, str(TOP), config.site_dir, use_directory_urls=False).url: path for path in list_navigation_pages()}
-    guides = {path for headings, path in read_index() if headings[:1] == ("Guides",)}
-    file = pathlib.Path(config.site_dir, "search/search_index.json")
-    index = json.loads(file.read_text(encoding="utf-8"))
-    index["docs"] = [entry for entry in index["docs"] if entry["location"].partition("#")[0] in urls]
-    for entry in index["docs"]:
-        entry["boost"] = GUIDE_BOOST if urls[entry["location"].partition("#")[0]] in guides else 1
-    file.write_text(json.dumps(index), encoding="utf-8")
+    """Limits the search to the pages of the navigation, and ranks them by their part of the index."""
+    parts = {HOME: "", INDEX: "Reference"} | {path: headings[0] if headings else "" for headings, path in read_index()}
+    boosts = {File(path, str(TOP), config.site_dir, use_directory_urls=False).url: search_index.get_boost(path, part) for path, part in parts.items()}
+    search_index.rewrite(pathlib.Path(config.site_dir), boosts)

@@ -9,6 +9,7 @@ hooks: [hooks.py]
 
 theme:
   name: material
+  custom_dir: theme
   font: false # The theme would load its fonts from Google.
   logo: admin-ui/icon.svg
   favicon: admin-ui/icon.svg
@@ -21,11 +22,10 @@ theme:
       scheme: slate
       toggle: { icon: material/weather-sunny, name: Switch to light mode }
 extra_css: [site.css]
-extra_javascript: [search.js]
 
 plugins:
-  # The name of an option stays one word; see static/search.js.
-  - search: { separator: '[\s/:=,;()"]+|--|\.\s' }
+  # An option or a path is found by each of its words. An error code or a variable stays one word.
+  - search: { separator: '[\s/:=,;()"''-]+|\.\s' }
 
 markdown_extensions:
   - sane_lists

@@ -16,8 +16,24 @@ sys.path.append(str(ROOT / "tests/browser"))
 from webdriver import PATIENCE, Browser, wait_for  # noqa: E402
 
 RESULTS = "return [...document.querySelectorAll('.md-search-result__item > a:first-child')].map((link) => link.pathname.split('/').pop())"
+PASTE = "const input = document.querySelector('.md-search__input'); input.value = arguments[0]; input.dispatchEvent(new Event('keyup'))"
 BRIGHTNESS = "return Number(getComputedStyle(document.body).backgroundColor.match(/[0-9]+/)[0])"
 COPY_BUTTON = "article .highlight button"
+# Each search has its page in the first or second place, and the test accepts the third.
+SEARCHES = {
+    "rotating certificates": "tls.html",
+    "max value size": "limits.html",
+    "migrate from etcd": "etcd.html",
+    "lost quorum": "troubleshooting.html",
+    "no leader elected": "troubleshooting.html",
+    "no space left on device": "troubleshooting.html",
+    "rolling upgrade": "upgrade.html",
+    "health check endpoint": "http-api.html",
+    "compare-and-swap": "keys.html",
+    "distributed lock": "recipes.html",
+    "hardware requirements": "capacity.html",
+    "is data encrypted at rest?": "faq.html",
+}
 
 
 class QuietHandler(http.server.SimpleHTTPRequestHandler):
@@ -52,22 +68,45 @@ class BrowserTest(unittest.TestCase):
         self.assertEqual([], [url for url in urls if url.startswith("http") and not url.startswith(self.url)])
         self.assertEqual([], [entry["message"] for entry in self.browser.take_log("browser") if entry["level"] == "SEVERE"])
 
-    def search(self, words, page):
-        """Waits until the page is among the first five results."""
+    def search(self, words, page, rank=3):
+        """Waits until the page is among the first `rank` results. Pastes the words, so that no result for a part of them counts."""
+        self.browser.run(PASTE, "")
+        wait_for(lambda: not self.browser.run(RESULTS), PATIENCE, "no results")
+        self.browser.run(PASTE, words)
+        wait_for(lambda: page in self.browser.run(RESULTS)[:rank], PATIENCE, lambda: f"{page} for {words}, not {self.browser.run(RESULTS)}")
+
+    def open_search(self):
+        self.open_page("docs/start.html")
         self.browser.click(".md-search__input")
-        self.browser.type_into(".md-search__input", words)
-        wait_for(lambda: page in self.browser.run(RESULTS)[:5], PATIENCE, lambda: f"{page} for {words}, not {self.browser.run(RESULTS)}")
 
     def wait_for_scheme(self, dark):
         wait_for(lambda: (self.browser.run(BRIGHTNESS) < 128) == dark, PATIENCE, "a dark page" if dark else "a light page")
 
-    def test_search_finds_words_options_paths_and_error_codes(self):
-        self.open_page("index.html")
+    def test_search_answers_in_the_words_of_users(self):
+        self.open_search()
+        for words, page in SEARCHES.items():
+            self.search(words, page)
+
+    def test_search_finds_options_paths_and_error_codes(self):
+        self.open_search()
         self.search("--max-query-bytes", "options.html")
+        self.search("max query bytes", "options.html")
+        self.search("--initial-cluster-state", "etcd-options.html")
         self.search("unsupported_encoding", "errors.html")
         self.search("/v1/query/watch", "watch.html")
-        self.search("quorum", "troubleshooting.html")
-        self.search("RAFTD_REPLACE", "by-hand.html")
+        self.search("RAFTD_BACKUP_KEEP", "options.html")
+
+    def test_search_ranks_a_guide_above_the_reference(self):
+        self.open_search()
+        self.search("disk space", "capacity.html", rank=1)  # Its heading in limits.html is the closer match.
+
+    def test_search_ranks_the_changelog_low(self):
+        self.open_search()
+        self.search("upgrading", "upgrade.html")
+        self.assertNotIn("CHANGELOG.html", self.browser.run(RESULTS)[:3])  # It has a heading "Upgrading" for each release.
+
+    def test_result_leads_to_its_page(self):
+        self.open_search()
         self.search("restore backup", "backup.html")
         self.browser.click(".md-search-result__item > a[href*='/backup.html']")
         wait_for(lambda: self.browser.run("return location.pathname.endsWith('/docs/backup.html')"), PATIENCE, "the result's page")
