@@ -99,14 +99,25 @@ securityContext:
   readOnlyRootFilesystem: true
   capabilities: {drop: [ALL]}
 
-podAnnotations: {}
-podLabels: {}
+# For all pods, like imagePullSecrets and the security contexts.
 priorityClassName: ""
 nodeSelector: {}
 tolerations: []
+
+# For the pods of the nodes.
+podAnnotations: {}
+podLabels: {}
 # By default, the nodes prefer different hosts.
 affinity: {}
 # By default, the nodes prefer different zones.
 topologySpreadConstraints: []
 extraVolumes: []
 extraVolumeMounts: []
+
+# For the pods that check and finish a change, take a backup, or run `helm test`.
+jobs:
+  podAnnotations: {}
+  podLabels: {}
+  affinity: {}
+  # For the containers that load no backup. Merged into {requests: {cpu: 50m, memory: 32Mi}, limits: {memory: 256Mi}}.
+  resources: {}

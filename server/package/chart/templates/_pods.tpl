@@ -21,9 +21,36 @@ securityContext: {{ toJson .Values.securityContext }}
 terminationMessagePolicy: FallbackToLogsOnError
 {{- end }}
 
-{{- define "raftd.smallResources" -}}
-resources: {requests: {cpu: 50m, memory: 32Mi}, limits: {memory: 256Mi}}
+{{/* -- The pods of the Jobs. After `--reuse-values` from 1.0.0, .Values.jobs is absent, so its defaults are here. -- */}}
+
+{{- define "raftd.jobLabels" -}}
+{{- include "raftd.labels" . }}
+{{- include "raftd.textMap" (.Values.jobs).podLabels }}
 {{- end }}
+
+{{- define "raftd.jobPodMetadata" -}}
+labels: {{- include "raftd.jobLabels" . | nindent 2 }}
+{{- with (.Values.jobs).podAnnotations }}
+annotations: {{- include "raftd.textMap" . | indent 2 }}
+{{- end }}
+{{- end }}
+
+{{- define "raftd.jobPodSettings" -}}
+{{ include "raftd.podSettings" . }}
+restartPolicy: Never
+{{- with (.Values.jobs).affinity }}
+affinity: {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{- define "raftd.jobResources" -}}
+{{- $resources := (.Values.jobs).resources | default dict -}}
+resources:
+  requests: {{ mergeOverwrite (dict "cpu" "50m" "memory" "32Mi") ($resources.requests | default dict) | toJson }}
+  limits: {{ mergeOverwrite (dict "memory" "256Mi") ($resources.limits | default dict) | toJson }}
+{{- end }}
+
+{{/* -- Variables, volumes and containers -- */}}
 
 {{/* What scripts/common.sh reads. */}}
 {{- define "raftd.scriptEnv" -}}
@@ -82,7 +109,7 @@ image: {{ .Values.backup.s3.image | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext: {{ toJson .Values.securityContext }}
 terminationMessagePolicy: FallbackToLogsOnError
-{{ include "raftd.smallResources" . }}
+{{ include "raftd.jobResources" . }}
 command: [sh, /etc/raftd/scripts/s3.sh]
 env:
   {{- include "raftd.goalEnv" . | nindent 2 }}

@@ -16,12 +16,10 @@ spec:
       # A Job that hangs would hold up all later ones.
       activeDeadlineSeconds: 3600
       template:
-        metadata:
-          labels: {{- include "raftd.labels" . | nindent 12 }}
+        metadata: {{- include "raftd.jobPodMetadata" . | nindent 10 }}
         spec:
-          {{- include "raftd.podSettings" . | nindent 10 }}
+          {{- include "raftd.jobPodSettings" . | nindent 10 }}
           automountServiceAccountToken: false
-          restartPolicy: Never
           {{ empty .Values.backup.s3.path | ternary "containers" "initContainers" }}:
             - name: backup
               {{- include "raftd.containerSettings" . | nindent 14 }}

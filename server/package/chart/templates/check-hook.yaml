@@ -28,16 +28,14 @@ spec:
   activeDeadlineSeconds: 280
   ttlSecondsAfterFinished: 86400
   template:
-    metadata:
-      labels: {{- include "raftd.labels" . | nindent 8 }}
+    metadata: {{- include "raftd.jobPodMetadata" . | nindent 6 }}
     spec:
-      {{- include "raftd.podSettings" . | nindent 6 }}
+      {{- include "raftd.jobPodSettings" . | nindent 6 }}
       automountServiceAccountToken: false
-      restartPolicy: Never
       containers:
         - name: check
           {{- include "raftd.containerSettings" . | nindent 10 }}
-          {{- include "raftd.smallResources" . | nindent 10 }}
+          {{- include "raftd.jobResources" . | nindent 10 }}
           command: [bash, /etc/raftd/scripts/check.sh]
           env:
             {{- include "raftd.scriptEnv" . | nindent 12 }}

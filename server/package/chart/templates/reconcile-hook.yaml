@@ -20,12 +20,10 @@ spec:
     rules: [{action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}]
   ttlSecondsAfterFinished: 86400
   template:
-    metadata:
-      labels: {{- include "raftd.labels" . | nindent 8 }}
+    metadata: {{- include "raftd.jobPodMetadata" . | nindent 6 }}
     spec:
-      {{- include "raftd.podSettings" . | nindent 6 }}
+      {{- include "raftd.jobPodSettings" . | nindent 6 }}
       serviceAccountName: {{ $name }}-reconcile
-      restartPolicy: Never
       {{- if eq $from "s3" }}
       initContainers:
         - {{- include "raftd.rclone" . | nindent 10 }}
@@ -56,7 +54,7 @@ spec:
           {{- if $loadsBackup }}
           resources: {{ toJson .Values.resources }}
           {{- else }}
-          {{- include "raftd.smallResources" . | nindent 10 }}
+          {{- include "raftd.jobResources" . | nindent 10 }}
           {{- end }}
           volumeMounts:
             - {name: scripts, mountPath: /etc/raftd/scripts}
