@@ -8,6 +8,8 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
+# Replaces "raftd" in the names and selectors. Each cluster in one release needs its own. It cannot change later.
+nameOverride: ""
 # Replaces the name of all objects, which is RELEASE-raftd, or RELEASE if that contains "raftd". It cannot change later.
 fullnameOverride: ""
 clusterDomain: cluster.local

@@ -1,11 +1,17 @@
+{{/* The default is not .Chart.Name, which an alias changes: a StatefulSet's selector is immutable. */}}
+{{- define "raftd.appName" -}}
+{{- .Values.nameOverride | default "raftd" -}}
+{{- end }}
+
 {{/* 42 characters leave room for the suffixes: a CronJob's name may have 52. */}}
 {{- define "raftd.name" -}}
-{{- $name := contains "raftd" .Release.Name | ternary .Release.Name (printf "%s-raftd" .Release.Name) -}}
+{{- $app := include "raftd.appName" . -}}
+{{- $name := contains $app .Release.Name | ternary .Release.Name (printf "%s-%s" .Release.Name $app) -}}
 {{- .Values.fullnameOverride | default $name | trunc 42 | trimSuffix "-" -}}
 {{- end }}
 
 {{- define "raftd.labels" -}}
-app.kubernetes.io/name: raftd
+app.kubernetes.io/name: {{ include "raftd.appName" . | quote }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
