@@ -3,8 +3,10 @@
 image:
   # Required: raftd's image, or one of your own that is built on it.
   repository: ""
-  # The default is the chart's version of raftd.
+  # The default is the chart's version of raftd. Write a number in quotes.
   tag: ""
+  # sha256:... If it is set, the tag is ignored.
+  digest: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 

@@ -1,4 +1,21 @@
 {{- /* Rejects values that contradict each other. values.schema.json checks their names and types. */ -}}
+
+{{- /* A heading without entries is null, for which Helm deletes the defaults. Helm renders this file first, as the last by name. */}}
+{{- $headings := list "image" "tokens" "tls" "tls.certManager" "service" "persistence" "backup" "backup.s3" "restore" }}
+{{- $headings = concat $headings (list "metrics" "metrics.serviceMonitor" "metrics.prometheusRule") }}
+{{- if or (.Values.backup).enabled (eq (toString (.Values.restore).from) "volume") }}
+{{- $headings = append $headings "backup.persistence" }}
+{{- end }}
+{{- range $heading := $headings }}
+{{- $value := $.Values }}
+{{- range splitList "." $heading }}
+{{- $value = get $value . }}
+{{- end }}
+{{- if not (kindIs "map" $value) }}
+{{- fail (printf "the heading %s has no entries: remove it, or write {} after its colon" $heading) }}
+{{- end }}
+{{- end }}
+
 {{- $backup := .Values.backup }}
 {{- $restore := .Values.restore }}
 
@@ -6,7 +23,13 @@
 {{- fail "set image.repository to raftd's image" }}
 {{- end }}
 {{- if regexMatch "[:@][^/]*$" .Values.image.repository }}
-{{- fail "image.repository has a tag or digest: put that into image.tag" }}
+{{- fail "image.repository has a tag or digest: put that into image.tag or image.digest" }}
+{{- end }}
+{{- if not (or (typeIs "string" .Values.image.tag) (kindIs "invalid" .Values.image.tag)) }}
+{{- fail "image.tag is a number, and YAML reads 1.10 as 1.1: write it in quotes, or use --set-string" }}
+{{- end }}
+{{- if regexMatch "^(@|sha[0-9]+:)" (.Values.image.tag | default "") }}
+{{- fail "image.tag is a digest: put that into image.digest, as sha256:..." }}
 {{- end }}
 
 {{- if and .Values.tls.existingSecretPrefix .Values.tls.certManager.issuerRef }}
@@ -28,6 +51,13 @@
 
 {{- if and .Values.metrics.prometheusRule.enabled (not .Values.metrics.serviceMonitor.enabled) }}
 {{- fail "metrics.prometheusRule needs metrics.serviceMonitor, which sets the label job of its alerts" }}
+{{- end }}
+
+{{- /* Helm reads the numbers of a file and of --reuse-values as floats, which are exact only below 2^53. */}}
+{{- range $name, $value := .Values.env }}
+{{- if and (kindIs "float64" $value) (or (ge $value 9007199254740992.0) (le $value -9007199254740992.0)) }}
+{{- fail (printf "env.%s is a number that Helm rounds: write it in quotes, or use --set-string" $name) }}
+{{- end }}
 {{- end }}
 
 {{- $owned := dict "MACHINE" "machine" "ALLOW_HOST" "extraHosts" "RESTORE" "restore" "TOKEN_FILE" "tokens" "TLS_CERT" "tls" "TLS_KEY" "tls" "TLS_CA" "tls" }}
