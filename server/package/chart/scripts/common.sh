@@ -32,6 +32,14 @@ listen_address() {
     fi
 }
 
+# Gives their names back to the user's variables that are named like the chart's. Call it last before raftd starts.
+export_user_variables() {
+    local variable
+    for variable in "${!CHART_USER_@}"; do
+        export "${variable#CHART_USER_}=${!variable}"
+    done
+}
+
 read_admin_token() {
     tr -d '[:space:]' <"$admin_token_file"
 }

@@ -44,14 +44,14 @@ delete its claim and the pod."
 # Runs a node with the backup, from which the first pod downloads it. A pod cannot mount the backups, which may be in another zone.
 # It also proves that the state machine can load the file, before any pod is changed.
 serve_backup() {
-    local file=$RESTORE_FILE tls=() node
+    local file=$RESTORE_FILE options node
     [ -n "$file" ] || file=$(find /backups -maxdepth 1 -printf '%f\n' | select_newest)
     [[ -n $file && -f /backups/$file ]] || fail "Not restored: there is no backup${file:+ $file}. The files are: $(ls /backups)"
     echo "loading $file"
-    [ "$CLUSTER_SCHEME" = http ] || tls=(--tls-cert /etc/raftd/tls/tls.crt --tls-key /etc/raftd/tls/tls.key)
+    options=(--restore "/backups/$file" --data-dir /var/lib/raftd/data --listen "$(listen_address)" --advertise "$(node_url 1)")
+    [ "$CLUSTER_SCHEME" = http ] || options+=(--tls-cert /etc/raftd/tls/tls.crt --tls-key /etc/raftd/tls/tls.key)
     echo "admin $(derive_restore_token)" >/tmp/tokens
-    raftd --restore "/backups/$file" --data-dir /var/lib/raftd/data --listen "$(listen_address)" --advertise "$(node_url 1)" \
-        --token-file /tmp/tokens "${tls[@]}" >/tmp/node.log 2>&1 &
+    (export_user_variables && exec raftd "${options[@]}" --token-file /tmp/tokens) >/tmp/node.log 2>&1 &
     node=$!
     until token=$(derive_restore_token) call --connect-to ::127.0.0.1: "$(node_url 1)/readyz" >/dev/null 2>&1; do
         kill -0 $node 2>/dev/null || fail "Not restored: $file cannot be loaded: $(tail /tmp/node.log)"

@@ -3,7 +3,7 @@
 # shellcheck source=server/package/chart/scripts/common.sh
 . /etc/raftd/scripts/common.sh
 
-admin_token_file=$RAFTCTL_TOKEN_FILE
+admin_token_file=/etc/raftd/tokens/admin-token
 authority_file=${RAFTD_TLS_CA:-}
 volume=/var/lib/raftd
 backup=$volume/restore.snapshot
@@ -82,4 +82,6 @@ restore:1)
 restore:* | create:*) options=(--cluster "$(list_founders)") ;;
 *) options=(--join "$service_url" --replace) ;;
 esac
-exec raftd --id $id --listen "$(listen_address)" --advertise "$(node_url $id)" "${options[@]}"
+options+=(--id "$id" --listen "$(listen_address)" --advertise "$(node_url $id)")
+export_user_variables
+exec raftd "${options[@]}"

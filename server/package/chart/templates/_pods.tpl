@@ -67,12 +67,26 @@ resources:
 {{- end }}
 {{- end }}
 
+{{/*
+Prints the user's `env`. A variable that is named like one of raftd.scriptEnv or of `reserved` gets a prefix, also in later
+references to it. The scripts remove the prefix for raftd (export_user_variables).
+*/}}
 {{- define "raftd.userEnv" -}}
-{{- range $name, $value := .Values.env }}
+{{- $reserved := concat (list "CLUSTER_NAME" "CLUSTER_SCHEME" "POD_NAMESPACE") .reserved }}
+{{- $renamed := list }}
+{{- range $name, $value := .env }}
+{{- $variable := has $name $reserved | ternary (print "CHART_USER_" $name) $name }}
 {{- if kindIs "map" $value }}
-- {name: {{ $name | quote }}, valueFrom: {{ toJson $value.valueFrom }}}
+- {name: {{ $variable | quote }}, valueFrom: {{ toJson $value.valueFrom }}}
 {{- else }}
-- {name: {{ $name | quote }}, value: {{ include "raftd.text" $value | quote }}}
+{{- $text := include "raftd.text" $value }}
+{{- range $renamed }}
+{{- $text = replace (printf "$(%s)" .) (printf "$(CHART_USER_%s)" .) $text }}
+{{- end }}
+- {name: {{ $variable | quote }}, value: {{ quote $text }}}
+{{- end }}
+{{- if ne $variable $name }}
+{{- $renamed = append $renamed $name }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -49,7 +49,8 @@ spec:
             - {name: BACKUP_CLASS, value: {{ .Values.backup.persistence.storageClassName | quote }}}
             {{- end }}
             {{- if $loadsBackup }}
-            {{- include "raftd.userEnv" . | indent 12 }}
+            {{- $reserved := list "REPLICAS" "RESTORE_ID" "RESTORE_FROM" "RESTORE_FILE" "POD_IP" "TOKEN_SECRET" "CREATE_TOKENS" "BACKUP_SIZE" "BACKUP_CLASS" }}
+            {{- include "raftd.userEnv" (dict "env" .Values.env "reserved" $reserved) | indent 12 }}
             {{- end }}
           {{- if $loadsBackup }}
           resources: {{ toJson .Values.resources }}
