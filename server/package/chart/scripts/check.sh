@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs before Helm changes anything. Refuses a change that would stop the cluster, and removes the members whose pods will be deleted.
-# It needs a leader only for that removal, so that it blocks no repair.
+# It needs a leader only for that removal, so that it blocks no repair. Its arguments are the nodes' new options.
 # shellcheck source=server/package/chart/scripts/common.sh
 . /etc/raftd/scripts/common.sh
 
@@ -18,6 +18,14 @@ check_settings() {
         refuse "the cluster's state machine is $(from_state machine), and cannot change to $(machine_kind). Install another release"
     [ "$(from_state scheme)" = "$CLUSTER_SCHEME" ] ||
         refuse "the cluster uses $(from_state scheme), and TLS can be turned on or off only by a restore (docs/kubernetes.md#turn-tls-on-or-off)"
+}
+
+# Blocks neither a rollback nor the repair of a cluster that does not serve.
+check_options() { # RAFTD_NAME=VALUE...
+    local error
+    [ -n "${IS_UPGRADE:-}" ] && is_serving || return 0
+    error=$(bash /etc/raftd/scripts/dry-run.sh "$@") || return 0
+    [ -z "$error" ] || refuse "the nodes cannot start with these values, so nothing was changed. $error"
 }
 
 shrink() {
@@ -47,5 +55,6 @@ elif is_restore_requested; then
         refuse "the pods that would be deleted may have the newest data. Restore with replicaCount=$(from_state members), and shrink afterwards"
 else
     check_settings
+    check_options "$@"
     shrink
 fi

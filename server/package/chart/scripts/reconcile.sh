@@ -16,9 +16,13 @@ mapfile -t ids < <(seq "$REPLICAS" -1 1)
 health=()
 is_outdated=()
 was_voter=()
+# The last time, in SECONDS, at which the pod was ready or had an old template.
+waiting_since=()
 
 last_report=
 is_turn_over=
+has_new_template=
+has_warned=
 
 # Ends the turn. Logs the reason if it is new.
 end_turn() { # REASON
@@ -117,6 +121,22 @@ restart_all_pods() {
     local id
     for id in "${ids[@]}"; do
         delete_pod "$id"
+    done
+}
+
+# Helm prints this log when it gives up. A pod that is merely slow looks the same, so the Job keeps waiting.
+warn_of_bad_template() {
+    local id helm="helm -n $POD_NAMESPACE"
+    [[ ${is_outdated[*]} != *yes* || -n $(from_state action) ]] || has_new_template=yes
+    for id in "${ids[@]}"; do
+        if [[ ${health[id]} == ready || -n ${is_outdated[id]} ]]; then
+            waiting_since[id]=$SECONDS
+        elif [[ -n $has_new_template && -z $has_warned ]] && ((SECONDS - ${waiting_since[id]:-0} > 60)); then
+            has_warned=yes
+            echo "$(pod_name "$id") has not become ready within a minute. If the new values or the new image are the cause, the cluster is exposed:
+each pod that is deleted or evicted gets them too, until no majority is left. Correct them now, or roll back:
+  $helm rollback $RELEASE_NAME \$($helm history $RELEASE_NAME | awk '\$7 == \"deployed\" { print \$1 }') --timeout 30m"
+        fi
     done
 }
 
@@ -267,7 +287,8 @@ load_tokens
 load_state
 while true; do
     is_turn_over=
-    for step in read_pods correct_founders replace_down_pods replace_unready_pod restore change_members wait_for_all_pods replace_ready_pod finish; do
+    for step in read_pods warn_of_bad_template correct_founders replace_down_pods replace_unready_pod restore change_members \
+        wait_for_all_pods replace_ready_pod finish; do
         $step
         [ -z "$is_turn_over" ] || break
     done

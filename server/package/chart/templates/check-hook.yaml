@@ -10,7 +10,22 @@ metadata:
     helm.sh/hook: pre-install,pre-upgrade,pre-rollback
     helm.sh/hook-weight: "-1"
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-data: {{- (.Files.Glob "scripts/{common,check}.sh").AsConfig | nindent 2 }}
+data: {{- (.Files.Glob "scripts/{common,check,dry-run}.sh").AsConfig | nindent 2 }}
+---
+# A rollback runs the Job below as it was rendered for its revision. Only an upgrade creates this, which is how the Job tells them apart.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-dry-run
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "raftd.labels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: pre-upgrade
+    helm.sh/hook-weight: "-1"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+data:
+  # An interrupted upgrade leaves the object behind, so the key has the revision.
+  revision-{{ .Release.Revision }}: "true"
 ---
 apiVersion: batch/v1
 kind: Job
@@ -37,9 +52,19 @@ spec:
           {{- include "raftd.containerSettings" . | nindent 10 }}
           {{- include "raftd.jobResources" . | nindent 10 }}
           command: [bash, /etc/raftd/scripts/check.sh]
+          {{- /* A valueFrom stays a reference: its Secret or ConfigMap may be one that this very upgrade creates or changes. */}}
+          {{- $options := list }}
+          {{- range $variable, $value := .Values.env }}
+          {{- if regexMatch "^RAFTD_[A-Z0-9_]+$" $variable }}
+          {{- $text := kindIs "map" $value | ternary (printf "$(%s)" $variable) (include "raftd.text" $value) }}
+          {{- $options = append $options (printf "%s=%s" $variable $text) }}
+          {{- end }}
+          {{- end }}
+          args: {{ toJson $options }}
           env:
             {{- include "raftd.scriptEnv" . | nindent 12 }}
             {{- include "raftd.goalEnv" . | nindent 12 }}
+            - {name: IS_UPGRADE, valueFrom: {configMapKeyRef: {name: {{ $name }}-dry-run, key: revision-{{ .Release.Revision }}, optional: true}}}
           volumeMounts:
             {{- include "raftd.clientMounts" . | nindent 12 }}
             - {name: tmp, mountPath: /tmp}

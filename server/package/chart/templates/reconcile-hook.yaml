@@ -39,6 +39,7 @@ spec:
           env:
             {{- include "raftd.scriptEnv" . | nindent 12 }}
             {{- include "raftd.goalEnv" . | nindent 12 }}
+            - {name: RELEASE_NAME, value: {{ .Release.Name | quote }}}
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - {name: TOKEN_SECRET, value: {{ include "raftd.tokenSecret" . | quote }}}
             {{- if not .Values.tokens.existingSecret }}
@@ -49,7 +50,8 @@ spec:
             - {name: BACKUP_CLASS, value: {{ .Values.backup.persistence.storageClassName | quote }}}
             {{- end }}
             {{- if $loadsBackup }}
-            {{- $reserved := list "REPLICAS" "RESTORE_ID" "RESTORE_FROM" "RESTORE_FILE" "POD_IP" "TOKEN_SECRET" "CREATE_TOKENS" "BACKUP_SIZE" "BACKUP_CLASS" }}
+            {{- $reserved := list "REPLICAS" "RESTORE_ID" "RESTORE_FROM" "RESTORE_FILE" "RELEASE_NAME" "POD_IP" }}
+            {{- $reserved = concat $reserved (list "TOKEN_SECRET" "CREATE_TOKENS" "BACKUP_SIZE" "BACKUP_CLASS") }}
             {{- include "raftd.userEnv" (dict "env" .Values.env "reserved" $reserved) | indent 12 }}
             {{- end }}
           {{- if $loadsBackup }}

@@ -1,0 +1,30 @@
+#!/usr/bin/env bash
+# dry-run.sh RAFTD_NAME=VALUE...: prints why a node cannot start with these options and those of the image, or nothing.
+# It must accept all that works on the nodes, but has neither their volumes nor their Secrets. So it replaces what depends on those.
+set -euo pipefail
+
+# A value that still has a reference, $(NAME), is known only in the pod of a node.
+is_complete=yes
+for variable; do
+    # shellcheck disable=SC2016 # Kubernetes' syntax.
+    if [[ $variable == *'$('* ]]; then
+        unset "${variable%%=*}"
+        is_complete=
+    else
+        export "${variable?}"
+    fi
+done
+
+folder=$(mktemp -d)
+trap 'rm -rf "$folder"' EXIT
+echo "admin a-token-of-the-dry-run" >"$folder/tokens"
+unset RAFTD_{ID,LISTEN,ADVERTISE,CLUSTER,JOIN,DISCOVER,EXPECT,LEARNER,REPLACE,RESTORE,TLS_CERT,TLS_KEY,TLS_CA}
+[ "$CLUSTER_SCHEME" = http ] || unset RAFTD_TLS_OPTIONAL
+export RAFTD_AUDIT_LOG=${RAFTD_AUDIT_LOG:+-} RAFTD_BACKUP_DIR=${RAFTD_BACKUP_DIR:+$folder/backups}
+
+status=0
+report=$(raftd --dry-run --machine hashmap --data-dir "$folder/data" --token-file "$folder/tokens" 2>&1) || status=$?
+# Status 2 is an invalid option. An error that begins with a variable is in its own value, and any other may be due to an unknown one.
+if [[ $status == 2 && $report != *"unknown option '--dry-run'"* && (-n $is_complete || $report == 'raftd: RAFTD_'*) ]]; then
+    echo "${report#raftd: }"
+fi
