@@ -46,7 +46,7 @@ app.kubernetes.io/component: node
 {{- define "raftd.clientHosts" -}}
 {{- $name := include "raftd.name" . -}}
 {{- $host := printf "%s.%s" $name .Release.Namespace -}}
-{{- concat (list $name $host (printf "%s.svc" $host) (printf "%s.svc.%s" $host .Values.clusterDomain)) .Values.extraHosts | join "," -}}
+{{- concat (list $name $host (printf "%s.svc" $host) (printf "%s.svc.%s" $host .Values.clusterDomain)) (.Values.extraHosts | default list) | join "," -}}
 {{- end }}
 
 {{/* Prints a string as it is, and a number without an exponent. */}}

@@ -18,6 +18,7 @@
 
 {{- $backup := .Values.backup }}
 {{- $restore := .Values.restore }}
+{{- $env := .Values.env | default dict }}
 
 {{- if not .Values.image.repository }}
 {{- fail "set image.repository to raftd's image" }}
@@ -54,7 +55,7 @@
 {{- end }}
 
 {{- /* Helm reads the numbers of a file and of --reuse-values as floats, which are exact only below 2^53. */}}
-{{- range $name, $value := .Values.env }}
+{{- range $name, $value := $env }}
 {{- if and (kindIs "float64" $value) (or (ge $value 9007199254740992.0) (le $value -9007199254740992.0)) }}
 {{- fail (printf "env.%s is a number that Helm rounds: write it in quotes, or use --set-string" $name) }}
 {{- end }}
@@ -62,12 +63,12 @@
 
 {{- $owned := dict "MACHINE" "machine" "ALLOW_HOST" "extraHosts" "RESTORE" "restore" "TOKEN_FILE" "tokens" "TLS_CERT" "tls" "TLS_KEY" "tls" "TLS_CA" "tls" }}
 {{- range $option, $value := $owned }}
-{{- if hasKey $.Values.env (print "RAFTD_" $option) }}
+{{- if hasKey $env (print "RAFTD_" $option) }}
 {{- fail (printf "env.RAFTD_%s belongs to the chart: use the value %s" $option $value) }}
 {{- end }}
 {{- end }}
 {{- range list "ID" "LISTEN" "ADVERTISE" "DATA_DIR" "CLUSTER" "JOIN" "DISCOVER" "EXPECT" "LEARNER" "REPLACE" "DRY_RUN" }}
-{{- if hasKey $.Values.env (print "RAFTD_" .) }}
+{{- if hasKey $env (print "RAFTD_" .) }}
 {{- fail (printf "env.RAFTD_%s belongs to the chart, which decides how each node starts" .) }}
 {{- end }}
 {{- end }}
