@@ -55,49 +55,7 @@ resources:
   limits: {{ mergeOverwrite (dict "memory" "256Mi") ($resources.limits | default dict) | toJson }}
 {{- end }}
 
-{{/* -- Variables, volumes and containers -- */}}
-
-{{/* What scripts/common.sh reads. */}}
-{{- define "raftd.scriptEnv" -}}
-- {name: CLUSTER_NAME, value: {{ include "raftd.name" . | quote }}}
-- {name: CLUSTER_SCHEME, value: {{ include "raftd.scheme" . }}}
-- {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
-{{- with .Values.machine }}
-- {name: RAFTD_MACHINE, value: {{ . }}}
-{{- end }}
-{{- end }}
-
-{{/*
-Prints the user's `env`. A variable that is named like one of raftd.scriptEnv or of `reserved` gets a prefix, also in later
-references to it. The scripts remove the prefix for raftd (export_user_variables).
-*/}}
-{{- define "raftd.userEnv" -}}
-{{- $reserved := concat (list "CLUSTER_NAME" "CLUSTER_SCHEME" "POD_NAMESPACE") .reserved }}
-{{- $renamed := list }}
-{{- range $name, $value := .env }}
-{{- $variable := has $name $reserved | ternary (print "CHART_USER_" $name) $name }}
-{{- if kindIs "map" $value }}
-- {name: {{ $variable | quote }}, valueFrom: {{ toJson $value.valueFrom }}}
-{{- else }}
-{{- $text := include "raftd.text" $value }}
-{{- range $renamed }}
-{{- $text = replace (printf "$(%s)" .) (printf "$(CHART_USER_%s)" .) $text }}
-{{- end }}
-- {name: {{ $variable | quote }}, value: {{ quote $text }}}
-{{- end }}
-{{- if ne $variable $name }}
-{{- $renamed = append $renamed $name }}
-{{- end }}
-{{- end }}
-{{- end }}
-
-{{/* What a hook is to achieve. */}}
-{{- define "raftd.goalEnv" -}}
-- {name: REPLICAS, value: "{{ .Values.replicaCount }}"}
-- {name: RESTORE_ID, value: {{ include "raftd.text" (.Values.restore.id | default "") | quote }}}
-- {name: RESTORE_FROM, value: {{ .Values.restore.from | default "" | quote }}}
-- {name: RESTORE_FILE, value: {{ .Values.restore.file | default "" | quote }}}
-{{- end }}
+{{/* -- Volumes and containers -- */}}
 
 {{- define "raftd.scriptVolume" -}}
 - {name: scripts, configMap: {name: {{ include "raftd.name" . }}-scripts}}

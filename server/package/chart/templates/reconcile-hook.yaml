@@ -50,8 +50,8 @@ spec:
             - {name: BACKUP_CLASS, value: {{ .Values.backup.persistence.storageClassName | quote }}}
             {{- end }}
             {{- if $loadsBackup }}
-            {{- $reserved := list "REPLICAS" "RESTORE_ID" "RESTORE_FROM" "RESTORE_FILE" "RELEASE_NAME" "POD_IP" }}
-            {{- $reserved = concat $reserved (list "TOKEN_SECRET" "CREATE_TOKENS" "BACKUP_SIZE" "BACKUP_CLASS") }}
+            {{- $reserved := list "CLUSTER_NAME" "CLUSTER_SCHEME" "POD_NAMESPACE" "REPLICAS" "RESTORE_ID" "RESTORE_FROM" "RESTORE_FILE" }}
+            {{- $reserved = concat $reserved (list "RELEASE_NAME" "POD_IP" "TOKEN_SECRET" "CREATE_TOKENS" "BACKUP_SIZE" "BACKUP_CLASS") }}
             {{- include "raftd.userEnv" (dict "env" .Values.env "reserved" $reserved) | indent 12 }}
             {{- end }}
           {{- if $loadsBackup }}

@@ -1,14 +1,6 @@
 {{- $name := include "raftd.name" . }}
 {{- $scheme := include "raftd.scheme" . }}
 {{- $tls := include "raftd.tlsPrefix" . }}
-{{- $env := .Values.env | default dict }}
-{{- /* For the advice of the doctor and the page, and for `kubectl exec POD -- raftctl`. The user's variables replace these. */}}
-{{- $defaults := dict "MANAGED_BY" "helm" "HELM_RELEASE" .Release.Name }}
-{{- $_ := set $defaults "RAFTCTL_ENDPOINTS" (printf "%s://localhost:8001" $scheme) }}
-{{- $_ = set $defaults "RAFTCTL_TOKEN_FILE" "/etc/raftd/tokens/admin-token" }}
-{{- if $tls }}
-{{- $_ = set $defaults "RAFTCTL_TLS_CA" "/etc/raftd/tls/$(POD_NAME)/ca.crt" }}
-{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -65,23 +57,7 @@ spec:
           command: [bash, /etc/raftd/scripts/start.sh]
           ports:
             - {name: api, containerPort: 8001}
-          env:
-            {{- include "raftd.scriptEnv" . | nindent 12 }}
-            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            {{- range $variable, $value := $defaults }}
-            {{- if not (hasKey $env $variable) }}
-            - {name: {{ $variable }}, value: {{ quote $value }}}
-            {{- end }}
-            {{- end }}
-            - {name: RAFTD_DATA_DIR, value: /var/lib/raftd/data}
-            - {name: RAFTD_ALLOW_HOST, value: {{ include "raftd.clientHosts" . | quote }}}
-            - {name: RAFTD_TOKEN_FILE, value: /etc/raftd/tokens/tokens}
-            {{- if $tls }}
-            - {name: RAFTD_TLS_CA, value: /etc/raftd/tls/$(POD_NAME)/ca.crt}
-            - {name: RAFTD_TLS_CERT, value: /etc/raftd/tls/$(POD_NAME)/tls.crt}
-            - {name: RAFTD_TLS_KEY, value: /etc/raftd/tls/$(POD_NAME)/tls.key}
-            {{- end }}
-            {{- include "raftd.userEnv" (dict "env" $env "reserved" (list "POD_NAME")) | indent 12 }}
+          env: {{- include "raftd.nodeEnv" . | nindent 12 }}
           # Clients are still sent here until all of Kubernetes knows that the pod ends.
           lifecycle:
             preStop: {exec: {command: [sleep, "5"]}}
