@@ -3,10 +3,11 @@
 import base64
 import concurrent.futures
 import os
+import re
 import subprocess
 
 from kubectl import run, wait_until
-from release import ReleaseTest
+from release import UNWRITABLE_PATH, ReleaseTest, extract_first_chart
 
 PODS = ["raftd-0", "raftd-1", "raftd-2"]
 
@@ -79,20 +80,54 @@ class UpgradeTest(ReleaseTest):
         self.assertEqual(self.list_replaced(runs), PODS)
         self.assertEqual(writer.find_lost(self.client()), [])
 
+    def test_a_healthy_pod_may_be_deleted_after_a_failed_upgrade(self):
+        self.install()
+        writer = self.start_writer(self.client())
+        self.assert_fails(self.upgrade_arguments("env.RAFTD_HEARTBEAT=soon"), "nothing was changed. RAFTD_HEARTBEAT: 'soon'")
+        self.assertEqual(self.get("statefulset", "raftd")["metadata"]["generation"], 1)
+        self.kubectl("delete", "pod", "raftd-0")
+        self.wait_ready(*PODS)
+
+        # A mistake that the dry run misses. The previous revision has failed too, so the command must name the first.
+        runs = self.list_runs()
+        self.assert_upgrade_stalls([UNWRITABLE_PATH], "the cluster is exposed")
+        self.kubectl("delete", "pod", "raftd-0")
+        self.wait_for_log("raftd-0", "--audit-log")
+        [command] = re.findall(r"(?m)^  (helm .*)$", self.kubectl("logs", "job/raftd-reconcile"))
+        run("bash", "-ec", command)
+        self.assertEqual(self.list_replaced(runs), ["raftd-0", "raftd-2"])
+        self.assertEqual(writer.find_lost(self.client()), [])
+
     def test_a_pod_that_cannot_start_gets_its_fix(self):
         self.install()
         writer = self.start_writer(self.client())
         runs = self.list_runs()
-        self.assert_upgrade_stalls(["env.RAFTD_HEARTBEAT=soon"], "waiting for raftd-2, which is down")
-        self.roll_back(1)
+        self.assert_upgrade_stalls([UNWRITABLE_PATH], "waiting for raftd-2, which is down")
+        self.follow_guide("helm rollback")
         self.assertEqual(self.list_replaced(runs), ["raftd-2"])
         self.assertEqual(writer.find_lost(self.client()), [])
 
+        # A rollback has no dry run, so it reaches even a revision that was rejected.
+        self.assert_fails(self.upgrade_arguments("env.RAFTD_HEARTBEAT=soon"), "nothing was changed")
+        self.assert_fails(["rollback", "raftd", str(self.revision()), "--timeout", "45s"], "raftd-reconcile")
+        self.wait_for_log("job/raftd-reconcile", "waiting for raftd-2, which is down")
+        self.follow_guide("owner=helm")
+
         # Restarts spread the mistake to all pods, so the hooks find no cluster.
-        self.assert_upgrade_stalls(["env.RAFTD_HEARTBEAT=soon"], "waiting for raftd-2, which is down")
         self.kubectl("delete", "pod", "raftd-0", "raftd-1")
         self.upgrade("env.RAFTD_HEARTBEAT=50ms")
         self.assertEqual(writer.find_lost(self.client()), [])
+
+    def test_a_release_of_the_first_chart_is_upgraded_and_rolled_back(self):
+        self.install("env.RAFTD_AUDIT_LOG=/var/lib/raftd/$(POD_NAME).log", chart=extract_first_chart(self.directory))
+        writer = self.start_writer(self.client())
+        runs = self.list_runs()
+        self.upgrade()
+        self.assertEqual(self.list_replaced(runs), PODS)
+        self.helm("test", "raftd")
+        self.roll_back(1)
+        self.assertEqual(writer.find_lost(self.client()), [])
+        self.assertEqual(writer.failures, [])
 
 
 class TlsTest(ReleaseTest):

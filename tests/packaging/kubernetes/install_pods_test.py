@@ -78,6 +78,30 @@ class InstallTest(ReleaseTest):
         self.install("image.repository=counter", "image.tag=test", "env.STEP=1000000")
         self.assertEqual(self.client().call("POST", "/v1/propose", {"op": "increment"})["result"], 1000000)
 
+    def test_a_namespace_with_a_quota_admits_all_pods(self):
+        hard = {"requests.cpu": "1", "requests.memory": "1Gi", "limits.cpu": "3", "limits.memory": "6Gi", "pods": "3"}
+        self.apply({"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "quota"}, "spec": {"hard": hard}})
+        wait_until(lambda: self.get("resourcequota", "quota")["status"].get("used"), "the quota is in force")
+        self.install("replicaCount=1", "backup.enabled=true", "backup.schedule=0 0 29 2 *",
+                     "resources.limits.cpu=1", "jobs.resources.limits.cpu=500m")
+        self.assertEqual(self.client().put("key", "saved")[0], 200)
+        self.back_up()
+        self.helm("test", "raftd")
+        self.lose_volumes("raftd-0")
+        self.upgrade("restore.id=1", "restore.from=volume")
+        self.assertEqual(self.client().get("key"), "saved")
+
+    def test_a_service_gets_its_variables_that_are_named_like_those_of_the_chart(self):
+        self.install("image.repository=counter", "image.tag=test", "replicaCount=2", "backup.enabled=true", "backup.schedule=0 0 29 2 *",
+                     "env.CLUSTER_NAME=shop", "env.POD_NAME=till", "env.REPLICAS=7", "env.STEP=$(REPLICAS)")
+        self.assertEqual(self.client().call("POST", "/v1/propose", {"op": "increment"})["result"], 7)
+        variables = self.kubectl("exec", "raftd-0", "--", "cat", "/proc/1/environ").split("\0")
+        self.assertLess({"CLUSTER_NAME=shop", "POD_NAME=till"}, set(variables))
+        self.back_up()
+        self.lose_volumes("raftd-0", "raftd-1")
+        self.upgrade("restore.id=1", "restore.from=volume")
+        self.assertEqual((self.client().call("POST", "/v1/propose", {"op": "increment"})["result"], self.client().voters()), (14, [1, 2]))
+
     def test_pods_spread_over_hosts_and_zones(self):
         pool = uuid.uuid4().hex[:6]
         resources = {"cpu": "8", "memory": "8Gi", "pods": "10"}

@@ -7,7 +7,7 @@ import signal
 import subprocess
 
 from kubectl import MACHINE_ADDRESS, run, wait_until
-from release import BASE_VALUES, CHART, ReleaseTest, set_values
+from release import BASE_VALUES, CHART, UNWRITABLE_PATH, ReleaseTest, set_values
 
 PODS = ["raftd-0", "raftd-1", "raftd-2"]
 S3_ENDPOINT = f"http://{MACHINE_ADDRESS}:8333"
@@ -135,12 +135,12 @@ class RecoveryTest(ReleaseTest):
 
     def test_the_guide_continues_after_the_terminal_of_helm_was_closed(self):
         self.install("replicaCount=1")
-        with subprocess.Popen(["helm", "--namespace", self.namespace, *self.upgrade_arguments("env.RAFTD_HEARTBEAT=soon")]) as helm:
+        with subprocess.Popen(["helm", "--namespace", self.namespace, *self.upgrade_arguments(UNWRITABLE_PATH)]) as helm:
             wait_until(lambda: self.get("job", "raftd-reconcile"), "the Job exists")
             helm.send_signal(signal.SIGHUP)
         self.assert_fails(self.upgrade_arguments(), "another operation")
         self.follow_guide("owner=helm")
-        self.upgrade("env.RAFTD_HEARTBEAT=100ms")
+        self.upgrade("env.RAFTD_AUDIT_LOG=-")
         self.put("key", "written")
 
     def test_the_guide_deletes_everything_after_a_failed_restore(self):

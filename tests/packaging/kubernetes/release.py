@@ -5,6 +5,7 @@ import json
 import os
 import re
 import subprocess
+import unittest
 import uuid
 
 from kubectl import ROOT, Client, PodsTest, run, wait_until
@@ -12,10 +13,23 @@ from kubectl import ROOT, Client, PodsTest, run, wait_until
 CHART = os.path.join(ROOT, "server", "package", "chart")
 # Several releases must fit on two cores.
 BASE_VALUES = ["image.repository=raftd", "image.tag=latest", "image.pullPolicy=Never", "resources.requests.cpu=10m"]
+FIRST_RELEASE = "243c962a"  # 1.0.0
+# No node can start with it, but the dry run before an upgrade does not see that.
+UNWRITABLE_PATH = "env.RAFTD_AUDIT_LOG=/etc/audit.log"
 
 
 def set_values(values):
     return [argument for value in values for argument in ("--set", value)]
+
+
+def extract_first_chart(directory):
+    """Returns the folder of the chart of 1.0.0. Skips the test in a clone without that commit."""
+    archive = subprocess.run(["git", "-C", ROOT, "archive", FIRST_RELEASE, "server/package/chart", "api/prometheus"],
+                             capture_output=True, check=False)
+    if archive.returncode != 0:
+        raise unittest.SkipTest("needs the history of the repository")
+    subprocess.run(["tar", "-x", "-C", directory], input=archive.stdout, check=True)
+    return os.path.join(directory, "server", "package", "chart")
 
 
 class ReleaseTest(PodsTest):
@@ -26,8 +40,8 @@ class ReleaseTest(PodsTest):
     def helm(self, *arguments):
         return run("helm", "--namespace", self.namespace, *arguments)
 
-    def install(self, *values, name="raftd"):
-        return self.helm("install", name, CHART, "--wait", "--timeout", "10m", *set_values([*BASE_VALUES, *values]))
+    def install(self, *values, name="raftd", chart=CHART):
+        return self.helm("install", name, chart, "--wait", "--timeout", "10m", *set_values([*BASE_VALUES, *values]))
 
     def follow_guide(self, text, **variables):
         """Runs the guide's only block of commands that contains the text."""

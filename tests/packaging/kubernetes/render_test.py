@@ -16,6 +16,11 @@ EVERYTHING = ["machine=etcd", "tls.certManager.issuerRef.name=authority", "backu
 REJECTED = {
     "image.repository=": "set image.repository",
     "image.repository=registry:5000/raftd:1.0": "put that into image.tag",
+    "image.repository=raftd@sha256:abc": "image.digest",
+    "image.tag=sha256:abc": "put that into image.digest",
+    "image.tag=20270104": "use --set-string",
+    "image.digest=abc": "/image/digest",
+    "jobs.labels.team=shop": "'labels' not allowed",
     "replicas=5": "'replicas' not allowed",
     "backup.enable=true": "'enable' not allowed",
     "replicaCount=0": "replicaCount",
