@@ -311,6 +311,17 @@ START_TEST(output_is_logged_after_a_claim_of_the_response_pipe) {
 }
 END_TEST
 
+START_TEST(only_an_end_with_an_exit_code_counts_as_an_exit) {
+    const bool exits = _i == 0;
+    struct program *program = started(exits ? "exit 7" : "kill -KILL $$");
+    while (program_check_idle(program, &message) || strstr(message.text, exits ? "exit code 7" : "signal 9") == NULL) {
+        sched_yield();
+    }
+    ck_assert_int_eq(program_has_exited(program), exits);
+    program_end(program);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, ignore_pipes, remove_script);
     tcase_add_test(tcase, a_large_exchange_proceeds_at_its_events_without_a_wait);
@@ -329,6 +340,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, print_while_idle_is_quoted);
     tcase_add_test(tcase, pipelined_requests_may_exceed_both_pipes);
     tcase_add_loop_test(tcase, output_is_logged_after_a_claim_of_the_response_pipe, 0, 2);
+    tcase_add_loop_test(tcase, only_an_end_with_an_exit_code_counts_as_an_exit, 0, 2);
 }
 
 CHECK_MAIN(add_tests)

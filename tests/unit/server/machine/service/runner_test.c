@@ -168,6 +168,17 @@ START_TEST(a_kill_from_outside_fails_no_request) {
 }
 END_TEST
 
+START_TEST(an_idle_process_for_queries_counts_as_failed_if_it_is_killed_but_not_if_it_exits) {
+    tested.runs_only_queries = true;
+    ck_assert(runner_start(&tested));
+    echo.is_killed = true;
+    echo.exits = _i == 1;
+    runner_poll(&tested);
+    ck_assert_ptr_null(tested.process);
+    ck_assert_uint_eq(tested.failures, echo.exits ? 0 : 1);
+}
+END_TEST
+
 START_TEST(a_suspect_in_quarantine_leaves_no_suspicion_on_later_commands) {
     run_commands("[{\"exit\":true,\"ms\":1},{\"exit\":true,\"ms\":1},{\"exit\":true,\"ms\":1}]");
     echo.is_killed = true;
@@ -392,6 +403,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_command_that_runs_again_counts_once);
     tcase_add_test(tcase, a_handler_that_the_node_ends_gets_its_time);
     tcase_add_loop_test(tcase, a_reported_time_counts_unless_the_node_has_stood_still, 0, 2);
+    tcase_add_loop_test(tcase, an_idle_process_for_queries_counts_as_failed_if_it_is_killed_but_not_if_it_exits, 0, 2);
 }
 
 CHECK_MAIN(add_tests)
