@@ -201,6 +201,38 @@ START_TEST(attempt_that_awaits_the_leader_after_a_restart_is_not_applied_again) 
 }
 END_TEST
 
+/* The owner stands in the place of a key. Run 0 opens the session late, and run 1 uses it late. */
+START_TEST(loss_of_keys_does_not_stop_a_request_of_an_owned_session) {
+    const char *owner = ORIGIN_OWNER_LABEL "ann";
+    const uint64_t session =
+        _i == 1 ? client_await(cluster_propose_as(cluster, leader, owner, 0, 0, ""))->lines[0].id.index : 0;
+    cluster->held[follower][leader] = true;
+    struct client *client = cluster_propose_as(cluster, follower, owner, session, (uint64_t)_i, _i == 1 ? ADD : "");
+    cluster_settle(cluster);
+    client_await(propose_with_key(leader, "key"));
+    drop_keys();
+    cluster->held[follower][leader] = false;
+    assert_problem(client_await(client), PROBLEM_NONE, false);
+}
+END_TEST
+
+/* Another node chooses the members of its forward. */
+START_TEST(only_a_command_with_a_key_and_an_index_of_arrival_can_be_late) {
+    client_await(propose_with_key(leader, "key"));
+    drop_keys();
+    const struct node *node = cluster_node(cluster, leader);
+    struct origin origin = {.type = RAFT_COMMAND, .key = json_span_of("\"key\"")};
+    struct proposal proposal = {.count = 1, .origins = &origin, .attempt = {.keys_from = 1, .first_index = 1}};
+    ck_assert_uint_eq(late_attempts_count_timely(node, &proposal, 0, 1), 0);
+    if (_i == 0) {
+        proposal.origins = NULL;
+    } else {
+        proposal.attempt.first_index = 0;
+    }
+    ck_assert_uint_eq(late_attempts_count_timely(node, &proposal, 0, 1), 1);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_loop_test(tcase, attempt_is_not_applied_after_a_later_one_whose_key_was_dropped, 0, DELAYS);
@@ -213,6 +245,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, loss_of_older_keys_does_not_stop_an_attempt);
     tcase_add_test(tcase, restarted_follower_is_served_if_the_keys_were_dropped_before_its_stop);
     tcase_add_test(tcase, attempt_that_awaits_the_leader_after_a_restart_is_not_applied_again);
+    tcase_add_loop_test(tcase, loss_of_keys_does_not_stop_a_request_of_an_owned_session, 0, 2);
+    tcase_add_loop_test(tcase, only_a_command_with_a_key_and_an_index_of_arrival_can_be_late, 0, 2);
 }
 
 CHECK_MAIN(add_tests)

@@ -112,6 +112,39 @@ START_TEST(one_long_command_changes_nothing) {
 }
 END_TEST
 
+/* Lets the disk of each follower finish one more write. */
+static void allow_write(void) {
+    for (size_t i = 0; i < cluster->count; i++) {
+        cluster->members[i].write_limit = i != leader ? cluster->members[i].writes_done + 1 : UINT64_MAX;
+    }
+}
+
+static void commit_during_long_command(void) {
+    const struct raft *core = cluster_node(cluster, leader)->core;
+    during_call = NULL;
+    for (int tick = 0; tick < 2 * LAG_TICKS; tick++) {
+        const raft_index committed = raft_commit_index(core);
+        allow_write();
+        cluster_run(cluster, LAG_MS / LAG_TICKS);
+        ck_assert_uint_gt(raft_commit_index(core), committed);
+        ck_assert_msg(is_ready(leader), "%s", why);
+    }
+}
+
+START_TEST(leader_stays_ready_if_earlier_entries_commit_during_a_long_command) {
+    form_cluster();
+    slow_member = leader;
+    during_call = commit_during_long_command;
+    allow_write();
+    for (int i = 0; i < 900; i++) {
+        cluster_propose(cluster, leader, PUT("a", "1"));
+    }
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert(during_call == NULL);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 static void run_hung_command(void) {
     during_call = NULL;
     ck_assert_int_eq(write_for(LAG_MS + ELECTION_MS), 1);
@@ -159,6 +192,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, one_long_command_changes_nothing, 0, 2);
     tcase_add_test(tcase, follower_that_hangs_alone_in_a_command_has_an_outage);
     tcase_add_loop_test(tcase, backlog_makes_only_a_follower_unready, 0, 2);
+    tcase_add_test(tcase, leader_stays_ready_if_earlier_entries_commit_during_a_long_command);
 }
 
 CHECK_MAIN(add_tests)

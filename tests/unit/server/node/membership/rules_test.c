@@ -77,7 +77,7 @@ static struct rules_own blank_own(void) {
 /* -- Classifying node 2 of the list -- */
 
 enum { UNKNOWN_LEVEL = CLUSTER_LEVEL_NEWEST + 1 };
-enum started { PLAIN, REPLACE, DISCOVER, TAKEN_IN, RESERVED };
+enum started { PLAIN, REPLACE, DISCOVER, NAMED, TAKEN_IN, RESERVED };
 
 #define BLANK(...)                                                                                                         \
     { .state = MESSAGE_BLANK, __VA_ARGS__ }
@@ -99,6 +99,7 @@ static const struct founder_case {
     {"both are blank", NULL, PLAIN, BLANK(), .means = RULES_FITS},
     {"it has another list", NULL, PLAIN, BLANK(.list = "1 2"), .means = RULES_BLOCKS, "a different --cluster list"},
     {"it has found others", NULL, DISCOVER, BLANK(.list = "1 2"), .means = RULES_BLOCKS, "the same nodes"},
+    {"it has other names", NULL, NAMED, BLANK(.list = "1 2"), .means = RULES_BLOCKS, "a different initial cluster"},
     {"it runs another machine", NULL, PLAIN, BLANK(.machine = "register"), .means = RULES_BLOCKS, "--machine register"},
     {"another node is there", NULL, PLAIN, BLANK(.id = 3), .means = RULES_BLOCKS, "node 3 answers at http://node2"},
 
@@ -144,6 +145,7 @@ START_TEST(listed_peer_is_classified_by_its_probe_response) {
     own.cluster_id = now->holds == NULL ? "" : "c1";
     own.replaces = now->started == REPLACE;
     own.discovers = now->started == DISCOVER;
+    own.is_named = now->started == NAMED;
     own.has_admitter = now->started == TAKEN_IN;
     enum rules_founder means = rules_founder(&own, &listed, &peer, why, own_why);
     ck_assert_msg(means == now->means, "%s: %d", now->when, (int)means);

@@ -424,6 +424,16 @@ START_TEST(a_new_leader_expires_no_key_during_its_first_election_timeout) {
 }
 END_TEST
 
+/* The follower may become the leader, and the request may have waited at the previous one. */
+START_TEST(a_request_that_arrives_at_a_follower_precedes_all_expiries) {
+    struct proposal_list list = {0};
+    struct proposal proposal = {0};
+    cluster_run(cluster, 2 * ELECTION_MS);
+    arrivals_add(cluster_node(cluster, follower), &list, &proposal, 0);
+    ck_assert_uint_eq(proposal.arrived_ms, 0);
+}
+END_TEST
+
 /* The follower reports only its wait for this leader, but the previous one may have returned the request. */
 START_TEST(a_request_that_was_kept_since_the_leader_was_new_precedes_all_expiries) {
     struct node *node = cluster_node(cluster, leader);
@@ -538,6 +548,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, the_clock_runs_during_a_handler);
     tcase_add_loop_test(tcase, a_transfer_loses_no_time_and_waits_for_no_query, 0, 2);
     tcase_add_test(tcase, the_clock_runs_during_a_start_until_renewals_time_out);
+    tcase_add_test(tcase, a_request_that_arrives_at_a_follower_precedes_all_expiries);
 }
 
 CHECK_MAIN(add_tests)

@@ -425,6 +425,30 @@ START_TEST(a_timeout_names_the_restart_of_the_second_process) {
 }
 END_TEST
 
+START_TEST(a_timeout_names_the_restart_of_the_first_process_although_the_second_is_starting) {
+    allow_second();
+    echo.hangs_at_start = true;
+    cluster_settle(cluster);
+    send_commands(EXIT, NULL);
+    assert_timeout(QUERY(cluster, leader, .text = READ, .timeout_ms = ELECTION_MS), "restarting its service");
+}
+END_TEST
+
+static void time_out_during_handler(void) {
+    assert_timeout(pending, "busy with a long request");
+}
+
+/* A busy node cannot see whether the second process has become ready. */
+START_TEST(a_timeout_during_a_handler_names_the_handler_although_the_second_process_restarts) {
+    start_second();
+    echo.hangs_at_start = true;
+    kill_process(&get_program(leader)->query_runner);
+    pending = QUERY(cluster, leader, .text = READ, .timeout_ms = HEARTBEAT_MS);
+    echo.in_handler = time_out_during_handler;
+    assert_result(client_await(send_commands(STORE("a", "1"), NULL)), "1");
+}
+END_TEST
+
 static void set_sources(const char *hash) {
     snprintf(echo.features.sources, sizeof echo.features.sources, "%s", hash);
 }
@@ -479,6 +503,21 @@ START_TEST(a_command_that_crashes_does_not_interrupt_the_start_of_the_second_pro
     cluster_settle(cluster);
     send_commands(EXIT, NULL);
     ck_assert(get_program(leader)->runner.process == NULL && get_program(leader)->query_runner.starting != NULL);
+}
+END_TEST
+
+/* Otherwise it might take the port or the lock that the first needs. */
+START_TEST(the_second_process_restarts_only_once_the_first_is_ready) {
+    start_second();
+    const unsigned starts = echo.starts;
+    echo.hangs_at_start = true;
+    kill_process(&get_program(leader)->runner);
+    kill_process(&get_program(leader)->query_runner);
+    cluster_run(cluster, 2000);
+    ck_assert_uint_eq(echo.starts, starts + 1);
+    echo.hangs_at_start = false;
+    cluster_run(cluster, HEARTBEAT_MS);
+    assert_not_shared();
 }
 END_TEST
 
@@ -551,6 +590,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_command_that_crashes_does_not_interrupt_the_start_of_the_second_process);
     tcase_add_test(tcase, the_second_process_ends_if_the_first_cannot_start);
     tcase_add_loop_test(tcase, the_second_process_outlasts_a_slow_start_of_the_first_but_not_one_that_hangs, 0, 2);
+    tcase_add_test(tcase, a_timeout_names_the_restart_of_the_first_process_although_the_second_is_starting);
+    tcase_add_test(tcase, a_timeout_during_a_handler_names_the_handler_although_the_second_process_restarts);
+    tcase_add_test(tcase, the_second_process_restarts_only_once_the_first_is_ready);
 }
 
 CHECK_MAIN(add_tests)

@@ -271,6 +271,30 @@ START_TEST(option_for_a_short_log_ends_the_delay_and_the_gathering) {
 }
 END_TEST
 
+START_TEST(short_log_counts_from_the_start_of_the_undo) {
+    const struct {
+        uint64_t file_mib, log_mib, undo_file_mib, undo_log_mib;
+        bool is_due;
+    } rows[] = {{100, 99, 0, 0, false}, {100, 100, 0, 0, true}, {1, 40, 100, 59, false}, {1, 40, 100, 60, true}};
+    struct snapshot_facts facts = make_facts(rows[_i].file_mib, rows[_i].log_mib, AMPLE);
+    facts.options.entries--;
+    facts.has_undo = facts.is_retaining = rows[_i].undo_file_mib > 0;
+    facts.undo_file_bytes = rows[_i].undo_file_mib * MIB;
+    facts.undo_log_bytes = rows[_i].undo_log_mib * MIB;
+    ck_assert_int_eq(snapshot_policy_choose_snapshot(&facts), rows[_i].is_due ? SNAPSHOT_TO_COMPACT : SNAPSHOT_NOT_DUE);
+}
+END_TEST
+
+START_TEST(idle_node_with_an_undo_takes_a_snapshot_only_after_a_large_delete) {
+    struct snapshot_facts facts = make_facts(100, 200, AMPLE);
+    ck_assert(snapshot_policy_is_due_when_idle(&facts));
+    facts.has_undo = true;
+    ck_assert(!snapshot_policy_is_due_when_idle(&facts));
+    facts.state_bytes = 49 * MIB;
+    ck_assert(snapshot_policy_is_due_when_idle(&facts));
+}
+END_TEST
+
 START_TEST(retained_file_counts_as_space_for_the_next_snapshot) {
     struct snapshot_facts facts = make_facts(100, 30, 38 * MIB);
     facts.has_undo = _i == 1;
@@ -309,6 +333,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, retained_file_counts_as_space_for_the_next_snapshot, 0, 2);
     tcase_add_loop_test(tcase, backup_becomes_the_snapshot_only_after_a_large_delete, 0, 3);
     tcase_add_loop_test(tcase, early_backup_replaces_no_checkpoint_and_no_undo, 0, 4);
+    tcase_add_loop_test(tcase, short_log_counts_from_the_start_of_the_undo, 0, 4);
+    tcase_add_test(tcase, idle_node_with_an_undo_takes_a_snapshot_only_after_a_large_delete);
 }
 
 CHECK_MAIN(add_tests)

@@ -390,6 +390,27 @@ START_TEST(a_leader_whose_state_differs_sends_none) {
 }
 END_TEST
 
+/* The undo keeps the log after the older file, but that file may have data that has been deleted since. */
+START_TEST(retry_during_an_undo_sends_the_newest_snapshot) {
+    struct installing now = installing_begin(1);
+    struct node *leader = cluster_node(now.cluster, now.leader);
+    installing_set_small_disk(now.cluster, now.sleeper, true);
+    now.cluster->members[now.sleeper].options.snapshot_entries = 1000000; /* It takes none of its own. */
+    cluster_start(now.cluster, now.sleeper);
+    cluster_run(now.cluster, ELECTION_MS);
+    const raft_index older = installing_send(now)->index;
+    installing_put(now.cluster, now.leader, 1);
+    snapshots_request(leader, SNAPSHOT_FOR_IDLENESS, SNAPSHOTS_STANDING);
+    cluster_run(now.cluster, HEARTBEAT_MS);
+    const raft_index newest = snapshots_current(leader)->id.index;
+    ck_assert(raft_base(leader->core).index <= older && older < newest);
+    installing_set_small_disk(now.cluster, now.sleeper, false);
+    installing_assert_equal(now);
+    ck_assert_uint_eq(cluster_status(now.cluster, now.sleeper).raft.first_index, newest + 1);
+    cluster_destroy(now.cluster);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_leader_whose_state_differs_sends_none);
     tcase_add_test(tcase, who_lacks_what_the_log_has_forgotten_gets_the_snapshot_in_pieces);
@@ -408,6 +429,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, a_file_that_is_gone_before_it_is_opened_makes_place_for_a_new_one);
     tcase_add_test(tcase, file_that_was_replaced_causes_no_new_snapshot);
     tcase_add_test(tcase, who_loses_leadership_sends_no_more);
+    tcase_add_test(tcase, retry_during_an_undo_sends_the_newest_snapshot);
 }
 
 CHECK_MAIN(add_tests)

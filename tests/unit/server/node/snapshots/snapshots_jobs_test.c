@@ -140,6 +140,20 @@ START_TEST(later_job_keeps_the_undo_and_gets_its_snapshot_when_the_hour_ends) {
 }
 END_TEST
 
+START_TEST(backup_after_a_later_job_keeps_the_undo) {
+    struct cluster *cluster = form_node(HASHMAP, 1);
+    run_job(cluster, "a", KEYS, JOB_WRITES);
+    delete_keys(cluster, "a");
+    wait_minutes(cluster, 1);
+    run_job(cluster, "b", KEYS, JOB_WRITES);
+    const struct client *client = client_await(cluster_snapshot_with(cluster, 0, true, 0));
+    node_snapshot_closed(cluster_node(cluster, 0), client->lines[0].id.index);
+    wait_minutes(cluster, 1);
+    ck_assert_uint_eq(find_replay_start(cluster, 0), 0);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 /* In run 1 a job lies between the two deletes. In run 2 the node starts from a checkpoint after the second. */
 START_TEST(second_delete_renews_the_hour_and_moves_the_start_only_after_a_job) {
     struct cluster *cluster = form_node(WITH_CHECKPOINTS, 1);
@@ -258,6 +272,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, loads_that_are_deleted_after_a_restart_do_not_add_up);
     tcase_add_loop_test(tcase, disk_space_and_the_work_of_a_start_do_not_depend_on_earlier_jobs_and_restarts, 0,
                         3 * KIND_COUNT);
+    tcase_add_test(tcase, backup_after_a_later_job_keeps_the_undo);
 }
 
 CHECK_MAIN(add_tests)

@@ -230,6 +230,37 @@ START_TEST(backup_waits_for_the_space_of_a_replaced_snapshot) {
 }
 END_TEST
 
+START_TEST(download_does_not_postpone_the_snapshot_of_an_idle_node) {
+    struct cluster *cluster = form_cluster(HASHMAP, 1, LOG_BYTES);
+    put_values(cluster, KEYS);
+    take_snapshots(cluster);
+    put_values(cluster, 1);
+    begin_download(cluster, 0);
+    const raft_index index = delete_keys(cluster, true);
+    cause_event(cluster, IDLENESS);
+    ck_assert_uint_eq(get_snapshot_index(cluster), index);
+    cluster_destroy(cluster);
+}
+END_TEST
+
+START_TEST(command_waits_for_the_space_of_a_backup_that_is_being_written) {
+    struct cluster *cluster = form_cluster(HASHMAP, 1, LOG_BYTES);
+    put_values(cluster, 2);
+    cluster->members[0].hold_long = true;
+    struct client *backup = cluster_snapshot_with(cluster, 0, true, 0);
+    cluster_run(cluster, HEARTBEAT_MS);
+    set_space(cluster, 1);
+    struct client *client = cluster_propose(cluster, 0, PUT("a", "1"));
+    cluster_run(cluster, HEARTBEAT_MS);
+    ck_assert_uint_eq(client->answers, 0);
+    cluster->members[0].hold_long = false;
+    client_await(backup);
+    set_space(cluster, UINT64_C(100) * MIB);
+    assert_problem(client_await(client), PROBLEM_NONE, false);
+    cluster_destroy(cluster);
+}
+END_TEST
+
 START_TEST(lack_of_inodes_rejects_commands_and_keeps_the_undo) {
     struct cluster *cluster = form_cluster(HASHMAP, 1, LOG_BYTES);
     struct node *node = cluster_node(cluster, 0);
@@ -262,6 +293,8 @@ static void add_tests(TCase *tcase) {
     tcase_add_loop_test(tcase, verified_backup_replaces_the_log_only_if_that_is_still_needed, 0, 2);
     tcase_add_loop_test(tcase, backup_waits_for_the_space_of_a_replaced_snapshot, 0, 2);
     tcase_add_test(tcase, lack_of_inodes_rejects_commands_and_keeps_the_undo);
+    tcase_add_test(tcase, download_does_not_postpone_the_snapshot_of_an_idle_node);
+    tcase_add_test(tcase, command_waits_for_the_space_of_a_backup_that_is_being_written);
 }
 
 CHECK_MAIN(add_tests)
