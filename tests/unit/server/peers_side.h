@@ -191,13 +191,19 @@ static inline void got(void *context, unsigned status, const char *body, size_t 
     snprintf(side->got_why, sizeof side->got_why, "%s", why.text);
 }
 
-static inline struct side *side_start_tls(const struct tls_files *tls) {
+/* Sets the timeout and the limit of the options itself. */
+static inline struct side *side_start_with(struct peers_options options) {
     struct side *side = memory_zalloc(sizeof *side);
-    struct peers_options options = {.connect_timeout_ms = 1000 * patience(), .answer_bytes_max = ANSWER_MAX, .tls = tls};
+    options.connect_timeout_ms = 1000 * patience();
+    options.answer_bytes_max = ANSWER_MAX;
     side->peers = peers_create(&options);
     peers_attach(side->peers, answered, side);
     side->transport = peers_transport(side->peers);
     return side;
+}
+
+static inline struct side *side_start_tls(const struct tls_files *tls) {
+    return side_start_with((struct peers_options){.tls = tls});
 }
 
 static inline struct side *side_start(void) {

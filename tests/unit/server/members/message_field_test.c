@@ -84,6 +84,8 @@ START_TEST(a_detail_names_the_place) {
     ck_assert_str_eq(problem.detail, "\"term\" must be a whole number from 1 to 9007199254740991");
     ck_assert(!message_field_read(value_of("7"), &field, 1, (struct message_place){"entries", 3}, &problem));
     ck_assert_str_eq(problem.detail, "\"entries\" must hold objects only");
+    ck_assert(!message_field_read(value_of("7"), &field, 1, top, &problem));
+    ck_assert_str_eq(problem.detail, "the body must be an object");
 }
 END_TEST
 

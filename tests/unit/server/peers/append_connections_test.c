@@ -21,7 +21,24 @@ struct wire {
     unsigned status;
     char response[RESPONSE_MAX + 1];
     uint64_t token;
+    bool sends_again; /* on_response sends one more request, whose timeout is 0. */
 };
+
+static bool post_body(struct wire *wire, const char *url, struct message_body body, uint32_t timeout_ms) {
+    struct peers_post message = {.to = 2, .token = 5, .timeout_ms = timeout_ms, .body = body};
+    snprintf(message.url, sizeof message.url, "%s", url);
+    bool sent = append_connections_send(&wire->connections, &message, "secret");
+    if (!sent) {
+        message_body_clear(&message.body);
+    }
+    return sent;
+}
+
+static bool post(struct wire *wire, const char *url, const char *text, size_t size, uint32_t timeout_ms) {
+    struct message_body body = {0};
+    json_write_bytes(&body.frame, text, size);
+    return post_body(wire, url, body, timeout_ms);
+}
 
 static void on_response(void *context, const struct peers_post *post, unsigned status, char *response, size_t size) {
     struct wire *wire = context;
@@ -30,6 +47,9 @@ static void on_response(void *context, const struct peers_post *post, unsigned s
     wire->token = post->token;
     snprintf(wire->response, sizeof wire->response, "%.*s", (int)size, response);
     free(response);
+    if (wire->sends_again) {
+        ck_assert(post_body(wire, post->url, (struct message_body){0}, 0));
+    }
 }
 
 static void on_timeout(void *context, const struct peers_post *post) {
@@ -57,22 +77,6 @@ static void start(struct wire *wire) {
 static void stop(struct wire *wire) {
     append_connections_clear(&wire->connections);
     close(wire->peer_socket);
-}
-
-static bool post_body(struct wire *wire, const char *url, struct message_body body, uint32_t timeout_ms) {
-    struct peers_post message = {.to = 2, .token = 5, .timeout_ms = timeout_ms, .body = body};
-    snprintf(message.url, sizeof message.url, "%s", url);
-    bool sent = append_connections_send(&wire->connections, &message, "secret");
-    if (!sent) {
-        message_body_clear(&message.body);
-    }
-    return sent;
-}
-
-static bool post(struct wire *wire, const char *url, const char *text, size_t size, uint32_t timeout_ms) {
-    struct message_body body = {0};
-    json_write_bytes(&body.frame, text, size);
-    return post_body(wire, url, body, timeout_ms);
 }
 
 /* Runs one turn of the event loop, waiting at most `wait_ms`. */
@@ -248,6 +252,45 @@ START_TEST(new_addresses_end_idle_and_busy_connections) {
 }
 END_TEST
 
+START_TEST(request_of_a_callback_gets_its_own_callback_even_if_it_is_due_at_once) {
+    struct wire wire;
+    start(&wire);
+    wire.sends_again = true;
+    ck_assert(post(&wire, ORIGIN "/", "{}", 2, 60000));
+    send_response(&wire, RESPONSE, strlen(RESPONSE));
+    turn(&wire, 10000);
+    turn(&wire, 0);
+    ck_assert_uint_eq(wire.responded, 1);
+    ck_assert_uint_eq(wire.timed_out, 1);
+    stop(&wire);
+}
+END_TEST
+
+START_TEST(wait_ends_at_the_timeout_of_a_request) {
+    struct wire wire;
+    struct curl_waitfd wait;
+    int timeout_ms = 60000;
+    start(&wire);
+    ck_assert(post(&wire, ORIGIN "/", "{}", 2, 500));
+    ck_assert_uint_eq(append_connections_prepare(&wire.connections, &wait, &timeout_ms), 1);
+    ck_assert_int_le(timeout_ms, 500);
+    stop(&wire);
+}
+END_TEST
+
+START_TEST(failed_attempt_carries_no_request_and_holds_back_only_its_node) {
+    struct wire wire;
+    start(&wire);
+    ck_assert(append_connections_wanted(&wire.connections, ORIGIN "/", 2));
+    ck_assert(post(&wire, ORIGIN "/", "{}", 2, 10000));
+    append_connections_add(&wire.connections, ORIGIN "/", 2, (struct peer_socket){.descriptor = -1}, UINT64_MAX);
+    ck_assert(!post(&wire, ORIGIN "/", "{}", 2, 10000));
+    ck_assert(!append_connections_wanted(&wire.connections, ORIGIN "/", 2));
+    ck_assert(append_connections_wanted(&wire.connections, ORIGIN "/", 3));
+    stop(&wire);
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, request_is_sent_at_once_and_response_is_reported);
     tcase_add_test(tcase, a_connection_serves_one_node);
@@ -257,6 +300,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, response_with_connection_close_is_reported);
     tcase_add_test(tcase, missing_response_times_out);
     tcase_add_test(tcase, new_addresses_end_idle_and_busy_connections);
+    tcase_add_test(tcase, request_of_a_callback_gets_its_own_callback_even_if_it_is_due_at_once);
+    tcase_add_test(tcase, wait_ends_at_the_timeout_of_a_request);
+    tcase_add_test(tcase, failed_attempt_carries_no_request_and_holds_back_only_its_node);
 }
 
 CHECK_MAIN(add_tests)

@@ -5,6 +5,7 @@
 #include "tests/unit/server/peers_side.h"
 
 #include <poll.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <sys/syscall.h>
 
@@ -104,6 +105,18 @@ static void *accept_connections(void *context) {
 static char paths[3][128];
 static struct tls_files files;
 static struct side *side;
+
+/* Puts the test's authority in the place of the system's. */
+CURLMcode curl_multi_add_handle(CURLM *multi_handle, CURL *curl_handle) {
+    CURLMcode (*real)(CURLM *, CURL *);
+    void *symbol = dlsym(RTLD_NEXT, "curl_multi_add_handle");
+    memcpy(&real, &symbol, sizeof real);
+    if (files.authority == NULL) {
+        (void)curl_easy_setopt(curl_handle, CURLOPT_CAPATH, NULL);
+        ck_assert_int_eq(curl_easy_setopt(curl_handle, CURLOPT_CAINFO, paths[2]), CURLE_OK);
+    }
+    return real(multi_handle, curl_handle);
+}
 
 static void start(void) {
     fake_tls_make_files(&server.files);
@@ -298,6 +311,43 @@ START_TEST(message_of_a_broken_connection_goes_through_libcurl) {
 }
 END_TEST
 
+/* Checks that a series of messages shares libcurl's connection. */
+static void assert_no_append_connection(enum message_kind kind) {
+    for (uint64_t token = 0; token < 20; token++) {
+        assert_end(ask(side, server.url, kind, token, LONG_MS), TRANSPORT_ANSWERED, "");
+    }
+    ck_assert_uint_eq(server.accepted, 1);
+}
+
+START_TEST(other_messages_open_no_append_connection) {
+    start();
+    assert_no_append_connection(MESSAGE_READ_INDEX);
+    stop();
+}
+END_TEST
+
+/* Each would hold a copy of them. In run 1 the node has no certificate of its own. */
+START_TEST(authorities_of_the_system_rule_out_append_connections) {
+    start();
+    side_stop(side);
+    files.authority = NULL;
+    side = side_start_with((struct peers_options){.tls = _i == 0 ? &files : NULL, .tls_optional = _i == 1});
+    assert_no_append_connection(MESSAGE_APPEND_ENTRIES);
+    stop();
+}
+END_TEST
+
+START_TEST(peer_without_tls_needs_no_certificate_where_tls_is_optional) {
+    start();
+    struct fake_peer *peer = fake_peer_start(FAKE_PEER_ANSWERS, READ_INDEX_ANSWER);
+    struct side *lenient = side_start_with((struct peers_options){.tls = &files, .tls_optional = true});
+    assert_end(ask(lenient, peer->url, MESSAGE_READ_INDEX, 0, LONG_MS), TRANSPORT_ANSWERED, "");
+    side_stop(lenient);
+    fake_peer_stop(peer);
+    stop();
+}
+END_TEST
+
 /* Returns an exchange in `multi` that has completed its handshake with node 2. */
 static struct peers_exchange *connect_to_server(CURLM *multi) {
     const struct peers_options options = {.connect_timeout_ms = LONG_MS, .answer_bytes_max = ANSWER_MAX, .tls = &files};
@@ -332,6 +382,36 @@ START_TEST(socket_is_closed_if_its_server_has_hung_up_after_the_handshake) {
 }
 END_TEST
 
+/* Without an authority of the cluster, libcurl's own check is enough. */
+START_TEST(socket_is_closed_if_libcurl_has_skipped_a_necessary_check_of_the_server) {
+    const bool needs_check = _i == 0;
+    start();
+    files.authority = needs_check ? files.authority : NULL;
+    CURLM *multi = curl_multi_init();
+    struct peers_exchange *exchange = connect_to_server(multi);
+    exchange->has_passed_check = false;
+    struct peer_socket socket = peer_socket_open(multi, exchange);
+    ck_assert_int_eq(socket.descriptor < 0, needs_check);
+    peer_socket_close(&socket);
+    curl_multi_cleanup(multi);
+    stop();
+}
+END_TEST
+
+START_TEST(send_reports_the_end_of_the_connection) {
+    char bytes[] = "{}";
+    signal(SIGPIPE, SIG_IGN);
+    start();
+    CURLM *multi = curl_multi_init();
+    struct peer_socket socket = peer_socket_open(multi, connect_to_server(multi));
+    ck_assert_int_eq(shutdown(socket.descriptor, SHUT_WR), 0);
+    ck_assert_int_eq(peer_socket_send(&socket, &(struct iovec){bytes, 2}, 1), -1);
+    peer_socket_close(&socket);
+    curl_multi_cleanup(multi);
+    stop();
+}
+END_TEST
+
 static void add_tests(TCase *tcase) {
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, request_has_the_host_and_the_token);
@@ -342,6 +422,11 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, replaced_authority_counts_after_the_lifetime);
     tcase_add_test(tcase, message_of_a_broken_connection_goes_through_libcurl);
     tcase_add_test(tcase, socket_is_closed_if_its_server_has_hung_up_after_the_handshake);
+    tcase_add_test(tcase, other_messages_open_no_append_connection);
+    tcase_add_loop_test(tcase, authorities_of_the_system_rule_out_append_connections, 0, 2);
+    tcase_add_test(tcase, peer_without_tls_needs_no_certificate_where_tls_is_optional);
+    tcase_add_loop_test(tcase, socket_is_closed_if_libcurl_has_skipped_a_necessary_check_of_the_server, 0, 2);
+    tcase_add_test(tcase, send_reports_the_end_of_the_connection);
 }
 
 CHECK_MAIN(add_tests)

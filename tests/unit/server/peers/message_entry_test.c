@@ -3,6 +3,9 @@
 #include "tests/support/check_main.h"
 #include "tests/unit/server/message_text.h"
 
+#include <sys/mman.h>
+#include <unistd.h>
+
 static bool read_entries(const char *text, struct raft_entry_id prev, raft_term term, struct raft_entry **out_entries,
                          size_t *out_count, struct problem *problem) {
     struct json_reader reader = json_reader_begin(json_span_of(text));
@@ -379,6 +382,52 @@ START_TEST(two_entries_mean_the_same_together_and_apart) {
 }
 END_TEST
 
+#define FIRST "{\"index\":41," COMMON ",\"command\":1}"
+
+static bool is_well_formed(struct json_span text) {
+    struct json_reader reader = json_reader_begin(text);
+    struct message_entries list = {0};
+    (void)message_entries_take(&reader, &list);
+    message_entries_free(list.entries, list.count);
+    return json_reader_finish(&reader);
+}
+
+START_TEST(an_entry_that_resembles_the_last_must_still_be_json) {
+    static const char *const texts[] = {
+        "[{\"term\":5,\"type\":\"noop\"},{42\"a\"}]",
+        "[" FIRST ",{42," COMMON ",\"command\":1}]",
+        "[" FIRST ",{\"index\":42\"a\"}]",
+        "[" FIRST ",{\"index\":," COMMON ",\"command\":1}]",
+        "[" FIRST ",{\"index\":042," COMMON ",\"command\":1}]",
+    };
+    ck_assert_msg(!is_well_formed(json_span_of(texts[_i])), "%s", texts[_i]);
+}
+END_TEST
+
+/* The page after the text cannot be read. */
+START_TEST(a_truncated_entry_is_not_read_beyond_its_end) {
+    static const char text[] = "[" FIRST ",{\"index\":42," COMMON ",\"command\":1}]";
+    const size_t page_size = (size_t)sysconf(_SC_PAGESIZE);
+    char *pages = mmap(NULL, 2 * page_size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    ck_assert(pages != MAP_FAILED && mprotect(pages + page_size, page_size, PROT_NONE) == 0);
+    for (size_t size = 1; size < sizeof text; size++) {
+        const char *copy = memcpy(pages + page_size - size, text, size);
+        ck_assert_int_eq(is_well_formed((struct json_span){copy, size}), size == strlen(text));
+    }
+    munmap(pages, 2 * page_size);
+}
+END_TEST
+
+START_TEST(valid_entries_leave_the_problem_as_it_is) {
+    struct raft_entry *entries = NULL;
+    size_t count = 0;
+    struct problem problem = {.code = PROBLEM_TIMEOUT};
+    ck_assert(read_entries("[" FIRST "]", (struct raft_entry_id){40, 5}, 7, &entries, &count, &problem));
+    ck_assert_int_eq(problem.code, PROBLEM_TIMEOUT);
+    message_entries_free(entries, count);
+}
+END_TEST
+
 /* The commands are numbers around the size from which they are shared. */
 START_TEST(shared_commands_give_the_same_text) {
     enum { COUNT = 4, LARGE = MESSAGE_BODY_COPIED_MAX + 1 };
@@ -438,6 +487,9 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, ten_thousand_entries_come_through_unchanged);
     tcase_add_test(tcase, two_entries_mean_the_same_together_and_apart);
     tcase_add_test(tcase, shared_commands_give_the_same_text);
+    tcase_add_loop_test(tcase, an_entry_that_resembles_the_last_must_still_be_json, 0, 5);
+    tcase_add_test(tcase, a_truncated_entry_is_not_read_beyond_its_end);
+    tcase_add_test(tcase, valid_entries_leave_the_problem_as_it_is);
 }
 
 CHECK_MAIN(add_tests)

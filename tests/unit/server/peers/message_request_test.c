@@ -118,6 +118,15 @@ START_TEST(what_a_leader_says_of_the_receivers_state_is_read_and_written) {
 }
 END_TEST
 
+START_TEST(full_members_must_be_member_ids) {
+    static const char *const lists[] = {"[0]", "[3,\"1\"]"};
+    const char *plain = texts[MESSAGE_APPEND_ENTRIES];
+    char text[1024];
+    snprintf(text, sizeof text, "{\"full_members\":%s,%s", lists[_i], plain + 1);
+    assert_refused(MESSAGE_APPEND_ENTRIES, text, "\"full_members\" must be a list of member IDs");
+}
+END_TEST
+
 START_TEST(a_vote_request_is_read) {
     struct message_request request = read_good(MESSAGE_REQUEST_VOTE, texts[MESSAGE_REQUEST_VOTE], NULL);
     ck_assert_int_eq(request.raft.type, RAFT_REQUEST_VOTE);
@@ -548,6 +557,7 @@ static void add_tests(TCase *tcase) {
     tcase_add_test(tcase, the_last_entries_are_checked_against_the_last_of_the_other_members);
     tcase_add_test(tcase, a_body_that_is_not_json_is_rejected);
     tcase_add_test(tcase, a_command_may_be_as_deep_as_the_message_allows);
+    tcase_add_loop_test(tcase, full_members_must_be_member_ids, 0, 2);
 }
 
 CHECK_MAIN(add_tests)
