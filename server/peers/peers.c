@@ -694,8 +694,7 @@ static void run_exchanges(struct peers *peers) {
         stop(peers, exchange);
         report(peers, exchange, result);
         if (result == CURLE_OK && !exchange->is_connecting) {
-            if (exchange->kind == MESSAGE_APPEND_ENTRIES && exchange->ticket == 0 &&
-                !is_connection_costly(peers, exchange)) {
+            if (exchange->kind == MESSAGE_APPEND_ENTRIES && !is_connection_costly(peers, exchange)) {
                 connect_append(peers, exchange->url, exchange->to);
             }
             give_back(peers, exchange);
