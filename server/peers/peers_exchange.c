@@ -252,9 +252,10 @@ void peers_exchange_set_addresses(struct peers_exchange *exchange, const struct 
 }
 
 int peers_exchange_socket(const struct peers_exchange *exchange) {
+    _Static_assert(CURL_SOCKET_BAD == -1, "callers expect -1 if there is no connection");
     curl_socket_t socket = CURL_SOCKET_BAD;
     check(curl_easy_getinfo(exchange->handle, CURLINFO_ACTIVESOCKET, &socket));
-    return socket == CURL_SOCKET_BAD ? -1 : socket;
+    return socket;
 }
 
 bool peers_exchange_has_tls(const struct peers_exchange *exchange) {
